@@ -13,8 +13,8 @@ package struct HostName: Hashable, Sendable, Codable, RawRepresentable {
   package static let aws = HostName("aws")
   /// The same for Ansible.
   package static let ansible = HostName("ansible-playbook")
-  /// The same for commands that the inventory names.
-  package static let here = HostName("here")
+  /// The same for commands that the inventory names; with a space, which the name of no real host has.
+  package static let here = HostName("this machine")
 }
 
 extension HostName: Comparable, CustomStringConvertible, ExpressibleByStringLiteral {

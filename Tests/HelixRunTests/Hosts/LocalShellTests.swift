@@ -125,6 +125,13 @@ struct LocalShellTests {
     #expect(try await shells(local).shell(to: .controller) is LocalShell)
   }
 
+  @Test("a host named here does not get the commands that are for this machine")
+  func hostNamedHere() async throws {
+    let shells = HostShells(hosts: [host("here")], remote: ScriptedProvider([]))
+    #expect(try await shells.shell(to: .here) is LocalShell)
+    #expect(!shells.isHere("here"))
+  }
+
   @Test("Ansible alone gets the sudo password that was asked for")
   func becomePassword() async throws {
     let shells = HostShells(
