@@ -283,6 +283,13 @@ extension NodeRemoval {
             + NodeScripts.uninstalling(leaving.declared?.role ?? .agent), severity: .warning))
     }
     guard let node = leaving.declared else { return warnings }
+    if cluster.turns.hasCommands {
+      warnings.append(
+        Diagnostic(
+          "the commands of turns do not run around the removal of \(name)",
+          reason: "it does not come back, so nothing would undo what they do before",
+          remedy: "take it out of load balancers and storage yourself", severity: .warning))
+    }
     warnings.append(
       Diagnostic(
         "\(node.host) is still in the inventory", reason: "the next apply would let it join again",
