@@ -66,13 +66,16 @@ struct RobustnessTests {
     #expect(refused > 200)
   }
 
-  @Test("ten thousand hosts are read in seconds", .timeLimit(.minutes(1)))
+  @Test("ten thousand hosts in a file of 10 MB are read", .timeLimit(.minutes(3)))
   func tenThousand() throws {
     var hosts = "all:\n  children:\n    servers:\n      hosts:\n        server-[1:3]:\n"
     hosts += "    agents:\n      vars: { ansible_user: ops }\n      hosts:\n"
+    let notes = String(repeating: "n", count: 1000)
     for number in 0..<10_000 {
-      hosts += "        agent-\(number): { ansible_host: 10.\(number / 250).\(number % 250).1 }\n"
+      let address = "10.\(number / 250).\(number % 250).1"
+      hosts += "        agent-\(number): { ansible_host: \(address), notes: \(notes) }\n"
     }
+    #expect(hosts.utf8.count > 10_000_000)
     let cluster = """
       cluster: large
       k3s:

@@ -230,7 +230,7 @@ package struct Project {
         let delegated = plays[number].delegated(because: reason)
       else { continue }
       plays[number] = delegated
-      // Without its tasks, others may be free of contradictions.
+      // Only all plays together show a contradiction, and without this one's tasks others may be free of them.
       return try desiredState(of: plays, ansible, inventory: inventory)
     }
     problems += contradictions

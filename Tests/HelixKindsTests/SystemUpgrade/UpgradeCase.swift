@@ -24,6 +24,7 @@ import Testing
 ///     process worker-1 812 host there /usr/local/bin/k3s k3s-agent.service     none
 ///     controller absent
 ///     deprecated group="policy",removed_release="1.30",resource="things",version="v1beta1"
+///     turns before: balancer drain
 ///     fresh
 ///
 /// What a host answers otherwise than it would when all is well stands in `facts/HOST/FACT.txt`.
@@ -73,6 +74,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
       for node in nodes(true) { text += "server \(node[0]) \(isFresh ? "fresh" : "server")\n" }
       for node in nodes(false) { text += "agent \(node[0]) \(isFresh ? "fresh" : "agent")\n" }
       for taint in rows("node-taint") { text += "server-config node-taint [\(taint[0])]\n" }
+      for turns in rows("turns") { text += "turns \(turns.joined(separator: " "))\n" }
       return try K3sCaseCluster(text)
     }
   }
