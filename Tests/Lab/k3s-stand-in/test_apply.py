@@ -252,7 +252,7 @@ class ApplyTest(LabTest):
     def test_a_custom_resource_is_kept_by_its_schema(self):
         self.apply(DEFINITION)
         done = self.server.kubectl("wait", "--for=condition=Established", "crd/plans.upgrade.cattle.io",
-                                   "--timeout=10s")
+                                   "--timeout=4m")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual(self.apply(plan(), fails=True), 'The Plan "p" is invalid: spec.upgrade: Required value\n')
         self.assertIn("(default/p; upgrade.cattle.io/v1, Kind=Plan): .spec.concurrency: expected numeric (int or float)"

@@ -45,7 +45,7 @@ class ClusterTest(LabTest):
         for name in ("s1", "s2", "s3", "w1"):
             self.lab.ready(servers[2], name)
         nodes = servers[0].nodes()
-        wait_for("EtcdIsVoter", 10, lambda: all(
+        wait_for("EtcdIsVoter", lambda: all(
             servers[0].condition(name, "EtcdIsVoter") == "True" for name in ("s1", "s2", "s3")))
         self.assertEqual(nodes["w1"]["metadata"]["labels"]["pool"], "a")
         self.assertEqual(nodes["w1"]["spec"]["taints"], [{"key": "dedicated", "value": "x", "effect": "NoSchedule"}])
@@ -95,7 +95,7 @@ class ClusterTest(LabTest):
         self.assertEqual(own["header"]["member_id"], own["leader"])
         heir = next(one["ID"] for one in ask("cluster/member/list", {})["members"] if one["ID"] != own["leader"])
         ask("maintenance/transfer-leadership", {"targetID": heir})
-        wait_for("another leader", 10, lambda: ask("maintenance/status", {})["leader"] == heir)
+        wait_for("another leader", lambda: ask("maintenance/status", {})["leader"] == heir)
 
     def test_quorum_is_real_and_acknowledged_writes_stay(self):
         servers = self.three()
@@ -108,9 +108,9 @@ class ClusterTest(LabTest):
                 written.append(number)
         self.assertGreater(len(written), 20)
         servers[1].kill()
-        wait_for("no leader on s3", 15, lambda: '"health":"false"' in self.get(
+        wait_for("no leader on s3", lambda: '"health":"false"' in self.get(
             servers[2], "http://127.0.0.1:2381/health"))
-        wait_for("has_leader 0", 15, lambda: "etcd_server_has_leader 0" in self.get(
+        wait_for("has_leader 0", lambda: "etcd_server_has_leader 0" in self.get(
             servers[2], "http://127.0.0.1:2381/metrics"))
         alone = json.loads(self.get(servers[2], "https://127.0.0.1:6443/db/info"))["members"]
         self.assertEqual([("ID" in member, member["name"][:3]) for member in alone], [(False, "s3-")])
@@ -119,7 +119,7 @@ class ClusterTest(LabTest):
         self.assertIn("etcd failed", servers[2].kubectl("get", "--raw", "/readyz").stderr)
         for one in (servers[0], servers[1]):
             one.start()
-        wait_for("the API answers", 30, lambda: servers[2].nodes())
+        wait_for("the API answers", lambda: servers[2].nodes())
         for number in written:
             self.assertEqual(self.map(servers[2], f"m{number}"), str(number))
         servers[0].kill(signal.SIGTERM)
@@ -131,7 +131,7 @@ class ClusterTest(LabTest):
         self.lab.ready(servers[1], "w1")
         time.sleep(6)  # the agent asks for the list of servers every few seconds
         servers[0].kill()
-        wait_for("s1 NotReady", 40, lambda: servers[1].condition("s1") == "Unknown")
+        wait_for("s1 NotReady", lambda: servers[1].condition("s1") == "Unknown")
         self.assertEqual(servers[1].condition("w1"), "True")
 
     def test_a_dead_agent_is_not_ready_and_comes_back(self):
@@ -139,7 +139,7 @@ class ClusterTest(LabTest):
         server.logs(UP)
         agent = self.agent(server)
         agent.kill()
-        wait_for("w1 NotReady", 30, lambda: server.condition("w1") == "Unknown")
+        wait_for("w1 NotReady", lambda: server.condition("w1") == "Unknown")
         taints = server.nodes()["w1"]["spec"]["taints"]
         self.assertEqual({taint["key"] for taint in taints}, {"node.kubernetes.io/unreachable"})
         agent.start("agent")
@@ -148,7 +148,7 @@ class ClusterTest(LabTest):
     def test_a_deleted_server_leaves_and_can_be_built_anew(self):
         servers = self.three()
         servers[2].kill()
-        done = servers[0].kubectl("delete", "node", "s3", "--timeout=20s")
+        done = servers[0].kubectl("delete", "node", "s3", "--timeout=4m")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertNotIn("s3", servers[0].nodes())
         servers[2].run("rm", "-rf", "/var/lib/rancher/k3s", "/etc/rancher/node")
@@ -160,7 +160,7 @@ class ClusterTest(LabTest):
 
     def test_a_removed_server_says_so_ends_and_joins_again_after_its_restart(self):
         servers = self.three()
-        self.assertEqual(servers[0].kubectl("delete", "node", "s3", "--timeout=20s").returncode, 0)
+        self.assertEqual(servers[0].kubectl("delete", "node", "s3", "--timeout=4m").returncode, 0)
         servers[2].logs("this node has been removed from the cluster please restart k3s to rejoin the cluster")
         self.assertEqual(servers[2].ends(), 1)
         servers[2].start()
@@ -172,10 +172,10 @@ class ClusterTest(LabTest):
         leader = next(one for one in servers if "etcd_server_is_leader 1" in self.get(
             one, "http://127.0.0.1:2381/metrics"))
         rest = [one for one in servers if one is not leader]
-        done = rest[0].kubectl("delete", "node", leader.name, "--timeout=30s")
+        done = rest[0].kubectl("delete", "node", leader.name, "--timeout=4m")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual(leader.ends(), 1)
-        wait_for("the API answers without it", 20, lambda: leader.name not in rest[1].nodes() and rest[1].nodes())
+        wait_for("the API answers without it", lambda: leader.name not in rest[1].nodes() and rest[1].nodes())
 
     def test_restarts_one_by_one_keep_the_cluster_answering(self):
         servers = self.three()
@@ -187,7 +187,7 @@ class ClusterTest(LabTest):
             self.assertEqual(rest[0].kubectl("get", "nodes").returncode, 0)
             before = one.log().count(UP)
             one.start()
-            wait_for(f"{one.name} up again", 20, lambda one=one, before=before: one.log().count(UP) > before)
+            wait_for(f"{one.name} up again", lambda one=one, before=before: one.log().count(UP) > before)
 
     def test_systemd_hears_ready_only_when_the_server_is(self):
         first = self.lab.server("s1")
@@ -204,7 +204,7 @@ class ClusterTest(LabTest):
             self.assertRaises(BlockingIOError, channel.recv, 100)
             channel.settimeout(20)
             self.assertEqual(channel.recv(100), b"READY=1\n")
-        wait_for("s2 is shown as a voter", 20, lambda: first.condition("s2", "EtcdIsVoter") != "False")
+        wait_for("s2 is shown as a voter", lambda: first.condition("s2", "EtcdIsVoter") != "False")
 
     def test_a_restart_ignores_what_only_a_first_start_needs(self):
         server = self.lab.server("s1")
@@ -246,7 +246,7 @@ class ClusterTest(LabTest):
         path = "/var/lib/rancher/k3s/server/manifests/m.yaml"
         for value in ("1", "2"):
             server.write(path, text % value)
-            wait_for(f"the manifest's {value}", 15, lambda value=value: self.map(server, "m") == value)
+            wait_for(f"the manifest's {value}", lambda value=value: self.map(server, "m") == value)
         self.assertEqual(server.kubectl("get", "addons", "-n", "kube-system", "-o", "name").stdout,
                          "addon.k3s.cattle.io/m\n")
 

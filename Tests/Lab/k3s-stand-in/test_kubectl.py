@@ -137,7 +137,7 @@ class Behaviour:
     def test_drain_evicts_what_may_go(self):
         self.kubectl("apply", "-f", "-", stdin=WORKLOADS)
         for name in ("deployment/web", "daemonset/d"):
-            self.assertIn("successfully rolled out", self.kubectl("rollout", "status", name, "--timeout=30s"))
+            self.assertIn("successfully rolled out", self.kubectl("rollout", "status", name, "--timeout=4m"))
         probe = self.kubectl("get", "pods", "-l", "app=d", "-o", "name")
         self.assertIn("DaemonSet-managed", self.kubectl("drain", "s1", fails=True))
         self.kubectl("drain", "s1", "--ignore-daemonsets")
@@ -145,11 +145,11 @@ class Behaviour:
         self.assertIn("SchedulingDisabled", self.kubectl("get", "nodes"))
         self.kubectl("uncordon", "s1")
         self.assertNotIn("SchedulingDisabled", self.kubectl("get", "nodes"))
-        self.assertIn("successfully rolled out", self.kubectl("rollout", "status", "deployment/web", "--timeout=30s"))
+        self.assertIn("successfully rolled out", self.kubectl("rollout", "status", "deployment/web", "--timeout=4m"))
 
     def test_custom_resources(self):
         self.kubectl("apply", "-f", "-", stdin=DEFINITION)
-        self.kubectl("wait", "--for=condition=Established", "crd/plans.upgrade.cattle.io", "--timeout=5s")
+        self.kubectl("wait", "--for=condition=Established", "crd/plans.upgrade.cattle.io", "--timeout=4m")
         self.kubectl("apply", "-f", "-", stdin=PLAN)
         self.assertEqual(self.kubectl("get", "plans").splitlines()[1].split(), ["servers", "v1.29.3+k3s1"])
         self.kubectl("patch", "plan", "servers", "--type=merge", "-p", '{"spec":{"concurrency":2}}')

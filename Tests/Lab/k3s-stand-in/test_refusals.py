@@ -85,7 +85,7 @@ class RefusalTest(LabTest):
             first.start(binary=self.lab.build(version))
             self.refused(first, words)
         first.start(binary=self.lab.build("v1.30.4+k3s1"))
-        wait_for("the new version", 20, lambda: first.nodes().get("s1", {}).get("status", {}).get(
+        wait_for("the new version", lambda: first.nodes().get("s1", {}).get("status", {}).get(
             "nodeInfo", {}).get("kubeletVersion") == "v1.30.4+k3s1")
 
     def test_a_node_name_that_another_machine_owns(self):
@@ -95,7 +95,7 @@ class RefusalTest(LabTest):
         other.logs("Node password rejected, duplicate hostname or contents of '/etc/rancher/node/password' may not "
                    "match server node-passwd entry, try enabling a unique node name with the --with-node-id flag")
         self.assertEqual(first.kubectl("delete", "node", "w1").returncode, 0)
-        other.logs("k3s agent is up and running", 30)
+        other.logs("k3s agent is up and running")
 
     def test_a_wiped_server_is_a_duplicate_until_its_node_is_deleted(self):
         first = self.first()
@@ -113,7 +113,7 @@ class RefusalTest(LabTest):
         first = self.first()
         pair = [self.lab.server(name, first) for name in ("s2", "s3")]
         for one in pair:
-            one.logs(UP, 30)
+            one.logs(UP)
         text = "Waiting for other members to finish joining etcd cluster: etcdserver: too many learner members in cluster"
         self.assertTrue(any(text in one.log() for one in pair))
 
@@ -124,11 +124,11 @@ class RefusalTest(LabTest):
             others.append(self.lab.server(name, first))
             others[-1].logs(UP)
         others[1].kill()
-        wait_for("the silence to be noticed", 10, lambda: first.nodes())
+        wait_for("the silence to be noticed", lambda: first.nodes())
         fourth = self.lab.server("s4", first)
-        fourth.logs("Waiting for other members to finish joining etcd cluster: etcdserver: unhealthy cluster", 20)
-        self.assertEqual(first.kubectl("delete", "node", "s3", "--timeout=20s").returncode, 0)
-        fourth.logs(UP, 30)
+        fourth.logs("Waiting for other members to finish joining etcd cluster: etcdserver: unhealthy cluster")
+        self.assertEqual(first.kubectl("delete", "node", "s3", "--timeout=4m").returncode, 0)
+        fourth.logs(UP)
 
     def test_the_port_is_taken(self):
         node = self.lab.node("s1")

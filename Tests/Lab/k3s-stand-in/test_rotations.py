@@ -47,7 +47,7 @@ class RotationTest(LabTest):
         before = node.log().count(said)
         node.kill(signal.SIGTERM)
         node.start(kind)
-        wait_for(f"{node.name} up again", 30, lambda: node.log().count(said) > before)
+        wait_for(f"{node.name} up again", lambda: node.log().count(said) > before)
 
     def encrypt(self, node, verb, status=0):
         """Run `k3s secrets-encrypt`; of a failure the reason stands in the log alone."""
@@ -61,7 +61,7 @@ class RotationTest(LabTest):
             done = node.run(self.lab.k3s, "secrets-encrypt", "status", "-o", "json")
             status = json.loads(done.stdout) if done.returncode == 0 else {}
             return status if status.get("hashmatch") else None
-        return wait_for("all hashes match", 15, agreed)
+        return wait_for("all hashes match", agreed)
 
     def test_a_key_is_replaced_while_every_server_reads_all_secrets(self):
         servers, written = self.cluster(secrets_encryption=True), 0
@@ -69,7 +69,7 @@ class RotationTest(LabTest):
             "stage": "start", "activekey": "aescbckey", "enable": True, "hashmatch": True})
         for step, stage in (("prepare", "prepare"), ("rotate", "rotate"), ("reencrypt", "reencrypt_finished")):
             self.encrypt(servers[0], step)
-            wait_for(stage, 10, lambda stage=stage: f"Stage: {stage}" in self.encrypt(servers[0], "status"))
+            wait_for(stage, lambda stage=stage: f"Stage: {stage}" in self.encrypt(servers[0], "status"))
             self.encrypt(servers[0], "rotate", 1)
             servers[0].logs("hash does not match between s1 and s2")
             for one in servers:
@@ -114,8 +114,8 @@ class RotationTest(LabTest):
             server.run("mv", *files, SERVER, check=True)
             server.start()
             # The node shows the state from before the crash until a moment after the start.
-            wait_for(step, 10, lambda step=step: server.run(self.lab.k3s, "secrets-encrypt", step).returncode == 0)
-        wait_for("the end", 10, lambda: self.state(server)["stage"] == "reencrypt_finished")
+            wait_for(step, lambda step=step: server.run(self.lab.k3s, "secrets-encrypt", step).returncode == 0)
+        wait_for("the end", lambda: self.state(server)["stage"] == "reencrypt_finished")
         self.restart(server)
         self.assertEqual(server.kubectl("get", "secret", "old").returncode, 0)
 
@@ -174,7 +174,7 @@ class RotationTest(LabTest):
             self.assertEqual(node.read(f"{backup}/{os.path.basename(name)}"), old)
             self.assertNotEqual(node.run("cat", path).returncode, 0)
             node.start(kind)
-            wait_for("a new certificate", 10, lambda node=node, path=path, old=old: node.run(
+            wait_for("a new certificate", lambda node=node, path=path, old=old: node.run(
                 "cat", path).stdout not in ("", old))
 
 

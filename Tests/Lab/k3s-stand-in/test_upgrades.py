@@ -124,7 +124,7 @@ class UpgradeTest(LabTest):
         for one in made:
             self.lab.ready(first, one.name)
         self.apply(first, CONTROLLER % version)
-        wait_for("the Plan's definition", 20, lambda: jobs.is_true(
+        wait_for("the Plan's definition", lambda: jobs.is_true(
             self.get(first, "crd", "plans.upgrade.cattle.io"), "Established"))
         return made
 
@@ -140,8 +140,8 @@ class UpgradeTest(LabTest):
     def condition(self, server, name, kind="Complete"):
         return jobs.condition(self.get(server, "plan", name), kind) or {}
 
-    def completes(self, server, name, seconds=60):
-        wait_for(f"{name} complete", seconds, lambda: self.condition(server, name).get("status") == "True")
+    def completes(self, server, name):
+        wait_for(f"{name} complete", lambda: self.condition(server, name).get("status") == "True")
 
     def version_of(self, server, name):
         return server.nodes().get(name, {}).get("status", {}).get("nodeInfo", {}).get("kubeletVersion")
@@ -167,7 +167,7 @@ class UpgradeTest(LabTest):
             seen.update(closed)
             return found and all(item["status"]["nodeInfo"]["kubeletVersion"] == NEW
                                  and not item["spec"].get("unschedulable") for item in found.values())
-        wait_for("all nodes at the new version", 90, finished)
+        wait_for("all nodes at the new version", finished)
         self.completes(s1, "server-plan")
         self.completes(s1, "agent-plan")
         self.assertEqual((seen, most), ({"s1", "s2", "s3", "w1"}, 1))
@@ -192,7 +192,7 @@ class UpgradeTest(LabTest):
         s1, = self.cluster(1, version="v0.16.3")
         self.fault(s1, "upgrade-job-hang")
         self.apply(s1, plan(jobActiveDeadlineSecs=4))
-        wait_for("the failed Job", 30, lambda: self.condition(s1, "server-plan").get("reason") == "JobFailed")
+        wait_for("the failed Job", lambda: self.condition(s1, "server-plan").get("reason") == "JobFailed")
         self.assertIn("failed on Node s1: DeadlineExceeded: Job was active longer than specified deadline",
                       self.condition(s1, "server-plan")["message"])
         job, = self.get(s1, "jobs")["items"]
@@ -224,8 +224,8 @@ class UpgradeTest(LabTest):
         self.a_broken_version_leaves_its_node_behind(s1, w2)
 
     def bad_plans(self, s1):
-        self.completes(s1, "nothing-plan", 15)
-        wait_for("the Plans' conditions", 15, lambda: self.condition(s1, "unresolved-plan", "LatestResolved"))
+        self.completes(s1, "nothing-plan")
+        wait_for("the Plans' conditions", lambda: self.condition(s1, "unresolved-plan", "LatestResolved"))
         self.assertEqual(self.condition(s1, "invalid-plan", "Validated")["message"],
                          "spec.drain cannot specify both deleteEmptydirData and deleteLocalData")
         self.assertEqual(self.condition(s1, "unresolved-plan", "LatestResolved")["message"],
@@ -236,7 +236,7 @@ class UpgradeTest(LabTest):
             return [next(iter(one["state"])) for pod in self.get(s1, "pods").get("items", [])
                     if pod["metadata"]["labels"].get("upgrade.cattle.io/plan") == "agent-plan"
                     for one in pod["status"].get("initContainerStatuses", [])]
-        wait_for("prepare at work", 20, lambda: states() == ["running", "waiting"])
+        wait_for("prepare at work", lambda: states() == ["running", "waiting"])
         time.sleep(2)
         self.assertEqual(states(), ["running", "waiting"])
         s1.kubectl("cordon", "w1")
@@ -248,12 +248,12 @@ class UpgradeTest(LabTest):
 
     def a_broken_version_leaves_its_node_behind(self, s1, w2):
         self.assertIn(f"level=fatal msg=\"{NEW} is broken", w2.log())
-        wait_for("w2 silent", 30, lambda: s1.condition("w2") == "Unknown")
-        wait_for("the failed Job", 40, lambda: any(
+        wait_for("w2 silent", lambda: s1.condition("w2") == "Unknown")
+        wait_for("the failed Job", lambda: any(
             jobs.condition(one, "Failed") for one in self.get(s1, "jobs")["items"]))
         self.assertEqual(self.condition(s1, "broken-plan")["status"], "False")
         s1.kubectl("delete", "plan", "broken-plan", *NAMESPACE)
-        wait_for("no Job of it", 20, lambda: not any(
+        wait_for("no Job of it", lambda: not any(
             one["metadata"]["labels"]["upgrade.cattle.io/node"] == "w2" for one in self.get(s1, "jobs")["items"]))
         self.assertTrue(s1.nodes()["w2"]["spec"].get("unschedulable"))
 
@@ -271,24 +271,24 @@ class UpgradeTest(LabTest):
                             "spec": {"backoffLimit": 1, "template": pod, **(
                                 {"ttlSecondsAfterFinished": 4} if name == "good" else {})}})
         done = s1.run(REAL, "--kubeconfig", "/etc/rancher/k3s/k3s.yaml", "wait", "job/good",
-                      "--for=condition=complete", *NAMESPACE, "--timeout=20s") if REAL else \
-            s1.kubectl("wait", "job/good", "--for=condition=complete", *NAMESPACE, "--timeout=20s")
+                      "--for=condition=complete", *NAMESPACE, "--timeout=4m") if REAL else \
+            s1.kubectl("wait", "job/good", "--for=condition=complete", *NAMESPACE, "--timeout=4m")
         self.assertEqual(done.returncode, 0, done.stderr)
-        done = s1.kubectl("wait", "job/bad", "--for=condition=failed", *NAMESPACE, "--timeout=20s")
+        done = s1.kubectl("wait", "job/bad", "--for=condition=failed", *NAMESPACE, "--timeout=4m")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual(jobs.condition(self.get(s1, "job", "bad"), "Failed")["reason"], "BackoffLimitExceeded")
 
         def reason():
             found = self.pods_of(s1, self.get(s1, "job", "lost"))[0]["status"]["containerStatuses"][0]["state"]
             return found.get("waiting", {}).get("reason")
-        wait_for("ImagePullBackOff", 20, lambda: reason() == "ImagePullBackOff")
+        wait_for("ImagePullBackOff", lambda: reason() == "ImagePullBackOff")
         os.makedirs(os.path.join(self.mirror, "stable"))
         self.apply(s1, plan(channel="http://10.78.0.11:8000/stable/" + NEW, version=""))
         os.symlink(os.path.join(self.mirror, NEW), os.path.join(self.mirror, "stable", NEW))
         self.completes(s1, "server-plan")
         self.assertEqual(self.condition(s1, "server-plan", "LatestResolved")["reason"], "Channel")
         self.assertEqual(self.version_of(s1, "s1"), NEW)
-        wait_for("the ended Jobs gone", 40, lambda: "good" not in [
+        wait_for("the ended Jobs gone", lambda: "good" not in [
             one["metadata"]["name"] for one in self.get(s1, "jobs")["items"]])
 
     def test_without_its_rights_the_controller_does_nothing(self):

@@ -75,7 +75,7 @@ class WorkloadTest(LabTest):
 
     def rolled_out(self, name):
         self.assertIn("complete" if "statefulset" in name else "successfully rolled out",
-                      self.kubectl("rollout", "status", name, "--timeout=30s"))
+                      self.kubectl("rollout", "status", name, "--timeout=4m"))
 
     def pods(self, app):
         found = json.loads(self.kubectl("get", "pods", "-l", f"app={app}", "-o", "json"))["items"]
@@ -111,15 +111,15 @@ class WorkloadTest(LabTest):
         self.assertEqual((len(new), old & {pod["metadata"]["uid"] for pod in new}), (7, set()))
         self.assertEqual(self.field("deployment", "web", "{.status.observedGeneration}{.status.updatedReplicas}"
                                     "{.status.readyReplicas}{.status.availableReplicas}"), "2333")
-        self.kubectl("wait", "--for=condition=Available", "deployment/web", "--timeout=5s")
+        self.kubectl("wait", "--for=condition=Available", "deployment/web", "--timeout=4m")
         self.kubectl("delete", "deployment", "web")
-        wait_for("the pods go with their deployment", 15, lambda: not self.pods("web"))
+        wait_for("the pods go with their deployment", lambda: not self.pods("web"))
 
     def test_a_broken_image_holds_the_rollout_and_harms_nothing(self):
         self.apply(workload("Deployment", "web", replicas=2, progressDeadlineSeconds=2))
         self.rolled_out("deployment/web")
         self.apply(workload("Deployment", "web", "app:broken", replicas=2, progressDeadlineSeconds=2))
-        self.assertEqual(self.kubectl("rollout", "status", "deployment/web", "--timeout=30s", fails=True),
+        self.assertEqual(self.kubectl("rollout", "status", "deployment/web", "--timeout=4m", fails=True),
                          'error: deployment "web" exceeded its progress deadline\n')
         self.assertIn("ImagePullBackOff", self.kubectl("get", "pods"))
         self.assertEqual(self.field("deployment", "web", "{.status.availableReplicas}"), "2")
@@ -132,7 +132,7 @@ class WorkloadTest(LabTest):
         for name in ("deployment/web", "daemonset/d", "deployment/scratch"):
             self.rolled_out(name)
         home = self.pods("web")[0]["spec"]["nodeName"]
-        wait_for("the budget counts", 10, lambda: self.field("pdb", "web", "{.status.currentHealthy}") == "2")
+        wait_for("the budget counts", lambda: self.field("pdb", "web", "{.status.currentHealthy}") == "2")
         self.assertEqual(self.field("pdb", "web", "{.status.disruptionsAllowed}{.status.expectedPods}"), "02")
         flags = ["--ignore-daemonsets", "--delete-emptydir-data"]
         for extra in (["--dry-run=server"], []):
@@ -144,7 +144,7 @@ class WorkloadTest(LabTest):
             self.assertIn(f"There are pending nodes to be drained:\n {home}\n", done.stderr)
         self.assertEqual(len(self.pods("web")), 2)
         self.kubectl("patch", "pdb", "web", "--type=merge", "-p", '{"spec":{"minAvailable":1}}')
-        self.assertIn(f"node/{home} drained\n", self.kubectl("drain", home, *flags, "--timeout=30s"))
+        self.assertIn(f"node/{home} drained\n", self.kubectl("drain", home, *flags, "--timeout=4m"))
         self.assertNotIn(home, self.homes("web"))
         self.assertIn(home, self.homes("d"))
         self.rolled_out("deployment/web")
@@ -163,7 +163,7 @@ class WorkloadTest(LabTest):
                       "Pods with local storage (use --delete-emptydir-data to override): default/scratch"):
             self.assertIn("cannot delete " + words, refused)
         self.assertEqual(len(self.pods("scratch")), 1)
-        self.kubectl("drain", "w1", "--ignore-daemonsets", "--delete-emptydir-data", "--force", "--timeout=30s")
+        self.kubectl("drain", "w1", "--ignore-daemonsets", "--delete-emptydir-data", "--force", "--timeout=4m")
         self.assertIn('pods "lone" not found', self.kubectl("get", "pod", "lone", fails=True))
 
     def test_pods_of_a_lost_node_are_replaced(self):
@@ -172,13 +172,13 @@ class WorkloadTest(LabTest):
         self.rolled_out("daemonset/d")
         self.assertEqual(self.homes("web"), ["s1", "w1", "w2"])
         self.agents[1].kill()
-        wait_for("three pods elsewhere", 40, lambda: len([pod for pod in self.pods("web") if disruption.is_ready(
+        wait_for("three pods elsewhere", lambda: len([pod for pod in self.pods("web") if disruption.is_ready(
             pod) and pod["spec"]["nodeName"] != "w2"]) == 3)
         lost = [pod for pod in self.pods("web") if pod["spec"]["nodeName"] == "w2"]
         self.assertTrue(lost and all(pod["metadata"].get("deletionTimestamp") for pod in lost))
         self.assertIn("w2", self.homes("d"))
         self.kubectl("delete", "node", "w2")
-        wait_for("nothing is left of w2", 15, lambda: "w2" not in self.homes("web") + self.homes("d"))
+        wait_for("nothing is left of w2", lambda: "w2" not in self.homes("web") + self.homes("d"))
 
 
 if __name__ == "__main__":

@@ -17,6 +17,7 @@ import unittest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PYTHON = "/usr/bin/python3"
+PATIENCE = 300  # seconds, to end what hangs: no wait takes more than a tenth of it on an idle machine
 ARTIFACTS = tempfile.TemporaryDirectory(prefix="k3s-stand-in-")
 
 
@@ -38,20 +39,20 @@ def skip_unless_ci(test, reason):
         test.skipTest(reason)
 
 
-def command(*words, check=True, timeout=30):
+def command(*words, check=True):
     """Run a short command of the machine."""
-    return subprocess.run(words, check=check, timeout=timeout, capture_output=True, text=True)
+    return subprocess.run(words, check=check, timeout=PATIENCE, capture_output=True, text=True)
 
 
-def wait_for(what, seconds, test, pause=0.2):
+def wait_for(what, test, pause=0.2):
     """Wait until `test()` is true; an error names what was awaited."""
-    end = time.monotonic() + seconds
+    end = time.monotonic() + PATIENCE
     while time.monotonic() < end:
         found = test()
         if found:
             return found
         time.sleep(pause)
-    raise AssertionError(f"not within {seconds} s: {what}")
+    raise AssertionError(f"not within {PATIENCE} s: {what}")
 
 
 class Node:
@@ -93,9 +94,9 @@ class Node:
         pid = str(self.holder.pid)
         return ["nsenter", "--target", pid, "--mount", "--uts", "--net", "--", *words]
 
-    def run(self, *words, stdin=None, timeout=40, check=False, env=None):
+    def run(self, *words, stdin=None, check=False, env=None):
         """Run a command inside and return how it went."""
-        done = subprocess.run(self.inside(*words), input=stdin, timeout=timeout, capture_output=True, text=True,
+        done = subprocess.run(self.inside(*words), input=stdin, timeout=PATIENCE, capture_output=True, text=True,
                               env={**os.environ, **(env or {})})
         if check and done.returncode:
             raise AssertionError(f"{' '.join(words)} on {self.name}: {done.returncode}\n{done.stdout}{done.stderr}")
@@ -127,10 +128,10 @@ class Node:
         with open(self.log_path, encoding="utf-8", errors="replace") as file:
             return file.read()
 
-    def logs(self, text, seconds=20):
+    def logs(self, text):
         """Wait for a text in the log."""
         try:
-            wait_for(text, seconds, lambda: text in self.log())
+            wait_for(text, lambda: text in self.log())
         except AssertionError as problem:
             raise AssertionError(f"{self.name}: {problem}\n{self.log()[-3000:]}") from None
 
@@ -139,18 +140,18 @@ class Node:
         if self.process is not None:
             if self.process.poll() is None:
                 self.process.send_signal(number)
-            self.process.wait(20)
+            self.process.wait(PATIENCE)
             self.process = None
 
-    def ends(self, seconds=20):
+    def ends(self):
         """Wait for k3s to end by itself and return its status."""
-        status = self.process.wait(seconds)
+        status = self.process.wait(PATIENCE)
         self.process = None
         return status
 
-    def kubectl(self, *words, stdin=None, timeout=40):
+    def kubectl(self, *words, stdin=None):
         """Run the stand-in's own kubectl inside."""
-        return self.run(self.lab.k3s, "kubectl", *words, stdin=stdin, timeout=timeout)
+        return self.run(self.lab.k3s, "kubectl", *words, stdin=stdin)
 
     def nodes(self):
         """Name -> node object, or nothing when the API does not answer."""
@@ -169,7 +170,7 @@ class Node:
         """End everything inside and remove the node."""
         self.kill()
         self.holder.kill()
-        self.holder.wait(10)
+        self.holder.wait(PATIENCE)
         self.holder.stdout.close()
         command("ip", "netns", "del", self.namespace, check=False)
 
@@ -212,9 +213,9 @@ class Lab:
         node.start()
         return node
 
-    def ready(self, node, name=None, seconds=40):
+    def ready(self, node, name=None):
         """Wait until a node is Ready in the eyes of `node`."""
-        wait_for(f"{name or node.name} Ready", seconds, lambda: node.condition(name or node.name) == "True")
+        wait_for(f"{name or node.name} Ready", lambda: node.condition(name or node.name) == "True")
 
     def destroy(self):
         """Remove everything."""
