@@ -7,9 +7,14 @@ import Testing
 
 @Suite("k3s fixtures")
 struct K3sFixtureTests {
-  @Test("a cluster in a given state gives the recorded plan", arguments: K3sCase.all)
+  @Test(
+    "a cluster in a given state gives the recorded plan, each time in the same bytes",
+    arguments: K3sCase.all)
   func recordedPlan(_ fixture: K3sCase) throws {
-    let plan = try plan(fixture.cluster, fixture.observation())
+    let observation = try fixture.observation()
+    let again = try plan(fixture.cluster, observation)
+    let plan = try plan(fixture.cluster, observation)
+    #expect(try json(plan) == json(again))
     try expectRecorded(words(of: plan), at: fixture.folder.appending(path: "plan.txt"))
     let refused = fixture.folder.appending(path: "refused.txt")
     if plan.refusals.isEmpty {
@@ -26,13 +31,6 @@ struct K3sFixtureTests {
   @Test("every case has a plan of its own")
   func thereAreCases() {
     #expect(K3sCase.all.count >= 17)
-  }
-
-  @Test("the same facts give the same bytes", arguments: K3sCase.all)
-  func samePlanSameBytes(_ fixture: K3sCase) throws {
-    let observation = try fixture.observation()
-    #expect(
-      try json(plan(fixture.cluster, observation)) == json(plan(fixture.cluster, observation)))
   }
 
   private func json(_ value: some Encodable) throws -> String {

@@ -8,12 +8,14 @@ import Testing
 /// What must hold for every state the hosts of a cluster can be in.
 @Suite("k3s laws")
 struct K3sLawTests {
-  static let seeds = Array(UInt64(1)...150)
+  static let seeds = 0..<150
+  /// Planned once for all laws.
+  private static let clusters = seeds.map { RandomCluster(seed: UInt64($0 + 1)) }
 
   @Test("at most one server starts a cluster, and none if one may exist", arguments: seeds)
-  func oneBeginning(seed: UInt64) throws {
-    let hosts = RandomCluster(seed: seed)
-    let plan = try plan(hosts.cluster, hosts.observation())
+  func oneBeginning(seed: Int) throws {
+    let hosts = Self.clusters[seed]
+    let plan = try hosts.plan.get()
     let begins = plan.graph.steps.filter(\.beginsCluster)
     let mayBegin = hosts.serverProfiles.allSatisfy { $0 == "fresh" }
     #expect(begins.map(\.host) == (mayBegin ? ["master-1"] : []), "\(hosts.serverProfiles)")
@@ -23,9 +25,9 @@ struct K3sLawTests {
   }
 
   @Test("steps that may cost a vote never stand side by side", arguments: seeds)
-  func oneVoteAtATime(seed: UInt64) throws {
-    let hosts = RandomCluster(seed: seed)
-    let plan = try plan(hosts.cluster, hosts.observation())
+  func oneVoteAtATime(seed: Int) throws {
+    let hosts = Self.clusters[seed]
+    let plan = try hosts.plan.get()
     for step in plan.graph.steps where step.title.hasPrefix("restart k3s on master") {
       #expect(step.spends != nil)
       #expect(step.disruptsAlone(in: plan.graph), "\(step.id)")
@@ -33,9 +35,9 @@ struct K3sLawTests {
   }
 
   @Test("a stopped server is started before another one is restarted", arguments: seeds)
-  func mendingFirst(seed: UInt64) throws {
-    let hosts = RandomCluster(seed: seed)
-    let graph = try plan(hosts.cluster, hosts.observation()).graph
+  func mendingFirst(seed: Int) throws {
+    let hosts = Self.clusters[seed]
+    let graph = try hosts.plan.get().graph
     let starts = graph.steps.filter { $0.title.hasPrefix("start k3s on master") }
     for step in graph.steps where step.title.hasPrefix("restart k3s on master") {
       #expect(starts.allSatisfy { step.waits(for: $0.id, in: graph) }, "\(step.id)")
@@ -43,10 +45,10 @@ struct K3sLawTests {
   }
 
   @Test("no step of a server is planned while another server is unreachable", arguments: seeds)
-  func silentServer(seed: UInt64) throws {
-    let hosts = RandomCluster(seed: seed)
+  func silentServer(seed: Int) throws {
+    let hosts = Self.clusters[seed]
     guard hosts.serverProfiles.contains("silent") else { return }
-    let plan = try plan(hosts.cluster, hosts.observation())
+    let plan = try hosts.plan.get()
     #expect(
       plan.graph.steps.allSatisfy { step in
         step.id.address.host?.rawValue.hasPrefix("worker") ?? true
@@ -55,13 +57,13 @@ struct K3sLawTests {
   }
 
   @Test("no member changes its release while no server answers", arguments: seeds)
-  func releasesStay(seed: UInt64) throws {
-    let hosts = RandomCluster(seed: seed)
+  func releasesStay(seed: Int) throws {
+    let hosts = Self.clusters[seed]
     let isAsleep =
       !hosts.serverProfiles.contains("server")
       && hosts.serverProfiles.contains("stopped-server")
     guard isAsleep else { return }
-    let plan = try plan(hosts.cluster, hosts.observation())
+    let plan = try hosts.plan.get()
     let members = Set(
       hosts.cluster.hosts.filter { ["stopped-server", "agent"].contains($0.profile) }.map(\.name))
     for step in plan.graph.steps where step.host.map(members.contains) ?? false {
@@ -72,9 +74,9 @@ struct K3sLawTests {
   }
 
   @Test("a step lasts at least as long as its waits", arguments: seeds)
-  func stepsOutlastWaits(seed: UInt64) throws {
-    let hosts = RandomCluster(seed: seed)
-    for step in try plan(hosts.cluster, hosts.observation()).graph.steps {
+  func stepsOutlastWaits(seed: Int) throws {
+    let hosts = Self.clusters[seed]
+    for step in try hosts.plan.get().graph.steps {
       for row in [step.instructions, step.undo] {
         #expect(step.timeout > row.reduce(0) { $0 + $1.seconds }, "\(step.id)")
       }
@@ -82,9 +84,9 @@ struct K3sLawTests {
   }
 
   @Test("scripts contain no secret's name or fingerprint", arguments: seeds)
-  func scriptsHoldNoSecrets(seed: UInt64) throws {
-    let hosts = RandomCluster(seed: seed)
-    let plan = try plan(hosts.cluster, hosts.observation())
+  func scriptsHoldNoSecrets(seed: Int) throws {
+    let hosts = Self.clusters[seed]
+    let plan = try hosts.plan.get()
     for script in plan.graph.steps.flatMap({ $0.instructions + $0.undo }).compactMap(\.script) {
       #expect(!script.contains("k3s-token") && !script.contains("fp-"))
     }
@@ -92,10 +94,7 @@ struct K3sLawTests {
 
   @Test("among them are upgrades, with drains")
   func upgradesAmongThem() throws {
-    let steps = try Self.seeds.flatMap { seed in
-      let hosts = RandomCluster(seed: seed)
-      return try plan(hosts.cluster, hosts.observation()).graph.steps
-    }
+    let steps = try Self.clusters.flatMap { try $0.plan.get().graph.steps }
     let launches = steps.flatMap(\.instructions).filter { instruction in
       if case .launch = instruction { true } else { false }
     }
@@ -163,7 +162,7 @@ extension Step {
 private struct RandomCluster {
   let cluster: K3sCaseCluster
   let serverProfiles: [String]
-  private let changes: Bool
+  let plan: Result<Plan, any Error>
 
   init(seed: UInt64) {
     var random = SeededGenerator(seed: seed)
@@ -175,7 +174,7 @@ private struct RandomCluster {
     for index in profiles.indices where isMixed || random.next() % 4 == 0 {
       profiles[index] = states[Int(random.next() % UInt64(states.count))]
     }
-    changes = random.next() % 2 == 0
+    let changes = random.next() % 2 == 0
     serverProfiles = profiles
     var lines = ["version v1.29.1+k3s2", "endpoint 192.0.2.10"]
     lines += ["config kubelet-arg [image-gc-high-threshold=55]"]
@@ -196,7 +195,6 @@ private struct RandomCluster {
       preconditionFailure("the cluster of seed \(seed) cannot be read")
     }
     self.cluster = cluster
+    plan = Result { try HelixKindsTests.plan(cluster, cluster.observation { _, _ in nil }) }
   }
-
-  func observation() throws -> Observation { try cluster.observation { _, _ in nil } }
 }

@@ -15,14 +15,20 @@ struct UpgradeLawTests {
     }
   }
 
-  struct Upgrade: CustomTestStringConvertible, Sendable {
+  /// Planned once for all laws.
+  private static let plans = Dictionary(
+    uniqueKeysWithValues: upgrades.map { upgrade in (upgrade, Result { try upgrade.planAnew() }) })
+
+  struct Upgrade: CustomTestStringConvertible, Hashable, Sendable {
     var concurrency: Int
     var words: String
     var agents: Int
 
     var testDescription: String { "\(agents) agents, \(concurrency) at once,\(words)" }
 
-    func plan() throws -> Plan {
+    func plan() throws -> Plan { try UpgradeLawTests.plans[self]?.get() ?? planAnew() }
+
+    fileprivate func planAnew() throws -> Plan {
       let servers = (1...3).map { "server master-\($0) server\n" }.joined()
       let agents = (0..<agents).map { "agent worker-\($0 + 1) agent\n" }.joined()
       let cluster = try K3sCaseCluster(
