@@ -31,10 +31,7 @@ struct LargeFileTests {
 
   /// The most memory in KiB that a run took.
   private static func ageSpeed(_ arguments: [String]) throws -> Int {
-    let program = Bundle.main.bundleURL.appendingPathComponent("age-speed")
-    let built = repository.appendingPathComponent(".build/debug/age-speed")
-    let path = FileManager.default.fileExists(atPath: program.path) ? program : built
-    let ran = try run(path.path, arguments)
+    let ran = try run(builtProgram("age-speed"), arguments)
     try #require(ran.status == 0, "\(ran.all)")
     return try #require(Int(ran.output.split(separator: " ")[1]))
   }

@@ -8,7 +8,6 @@ import Testing
 @Suite("stacks at AWS")
 struct AWSStacksTests {
   private static let oracles = ProcessInfo.processInfo.environment["HELIX_ORACLES"]
-  private static let binary = repository.appending(path: ".build/debug/helix-infra").path
   private let folder: URL
 
   init() throws {
@@ -50,7 +49,7 @@ struct AWSStacksTests {
 
   private func helix(_ arguments: String..., with moto: Moto? = nil) throws -> ProcessResult {
     try run(
-      Self.binary, arguments, in: folder, environment: Moto.environment(home: folder.path, moto))
+      helixInfra, arguments, in: folder, environment: Moto.environment(home: folder.path, moto))
   }
 
   // MARK: - With moto
@@ -75,7 +74,7 @@ struct AWSStacksTests {
     try declare(target)
 
     let running = try RunningProcess(
-      Self.binary, ["apply", "--auto-approve"], in: folder, environment: environment)
+      helixInfra, ["apply", "--auto-approve"], in: folder, environment: environment)
     let stacks = { () throws in
       try run(
         "/usr/bin/env",
@@ -114,7 +113,7 @@ struct AWSStacksTests {
       [.posixPermissions: 0o755], ofItemAtPath: folder.appending(path: "bin/aws").path)
     var environment = Moto.environment(home: folder.path)
     environment["PATH"] = "\(folder.path)/bin:/usr/bin:/bin"
-    return try run(Self.binary, ["plan"], in: folder, environment: environment)
+    return try run(helixInfra, ["plan"], in: folder, environment: environment)
   }
 
   @Test(

@@ -50,7 +50,7 @@ struct DelegatedPlaysTests {
     _ arguments: String..., path: String = "\(oracles ?? "")/bin:/usr/bin:/bin"
   ) throws -> ProcessResult {
     try run(
-      repository.appending(path: ".build/debug/helix-infra").path, arguments,
+      helixInfra, arguments,
       in: URL(filePath: folder.path),
       environment: ["PATH": path, "HOME": folder.path, "NO_COLOR": "1", "COLUMNS": "200"])
   }
@@ -104,13 +104,12 @@ struct DelegatedPlaysTests {
               dest: "\(folder.path)/answers"
 
       """, to: "asking.yaml")
-    let program = repository.appending(path: ".build/debug/helix-infra").path
     let refused = try helix("plan", "asking.yaml")
     #expect(refused.errors.contains("fix: give it on the command line: -e who="), "\(refused.all)")
     let alone = try helix("apply", "--auto-approve", "-e", "who=ann pin=1234", "asking.yaml")
     #expect(alone.status == 4 && alone.errors.contains("asks \"Is all ready?\""), "\(alone.all)")
     let asked = try run(
-      "python3", ["-c", Self.typist, program, "apply", "--auto-approve", "asking.yaml"],
+      "python3", ["-c", Self.typist, helixInfra, "apply", "--auto-approve", "asking.yaml"],
       in: URL(filePath: folder.path),
       input: "Who are you?: \tann\nWhich PIN?: \t12345\n[red]: \t\nIs all ready?: \tyes, all\n",
       environment: [

@@ -17,7 +17,6 @@ import Testing
     if: ProcessInfo.processInfo.environment["HELIX_ORACLES"] != nil,
     "moto is installed with the other $HELIX_ORACLES"))
 struct FailoverRecordTests {
-  private static let binary = repository.appending(path: ".build/debug/helix-infra").path
   private let folder: ScratchFolder
   private let moto: Moto
   private let environment: [String: String]
@@ -75,7 +74,7 @@ struct FailoverRecordTests {
   private func helix(_ words: [String], path: String? = nil) throws -> ProcessResult {
     var environment = self.environment
     environment["PATH"] = path ?? environment["PATH"]
-    return try run(Self.binary, words, in: URL(filePath: folder.path), environment: environment)
+    return try run(helixInfra, words, in: URL(filePath: folder.path), environment: environment)
   }
 
   /// Saves a snapshot as k3s names it, so many hours old.

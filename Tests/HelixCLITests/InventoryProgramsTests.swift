@@ -27,7 +27,7 @@ struct InventoryProgramsTests {
 
   private func helix(_ arguments: String...) throws -> ProcessResult {
     try run(
-      repository.appending(path: ".build/debug/helix-infra").path, arguments,
+      helixInfra, arguments,
       in: URL(filePath: folder.path), environment: environment)
   }
 

@@ -33,7 +33,7 @@ struct KustomizeTests {
 
   private func helix(_ arguments: String...) throws -> ProcessResult {
     try run(
-      repository.appending(path: ".build/debug/helix-infra").path, arguments,
+      helixInfra, arguments,
       in: URL(filePath: folder.path),
       environment: ["PATH": "/usr/bin:/bin", "HOME": folder.path, "NO_COLOR": "1"])
   }

@@ -78,7 +78,7 @@ struct PasswordTests {
       ExpectScript.arguments(
         typing: "hunterX\u{7F}2\r", at: "login password: ",
         into: [
-          binary, "exec", "-k", "--color", "never", "localhost", "--",
+          helixInfra, "exec", "-k", "--color", "never", "localhost", "--",
           "sleep 1; echo echoed; sleep 1",
         ]),
       in: folder)
@@ -93,7 +93,7 @@ struct PasswordTests {
     let folder = try estate()
     defer { try? FileManager.default.removeItem(at: folder) }
     let ran = try run(
-      "setsid", ["--wait", binary, "exec", "-k", "localhost", "--", "true"], in: folder)
+      "setsid", ["--wait", helixInfra, "exec", "-k", "localhost", "--", "true"], in: folder)
     #expect(ran.status == 1)
     #expect(
       ran.errors == """
@@ -103,8 +103,6 @@ struct PasswordTests {
 
         """)
   }
-
-  private let binary = repository.appendingPathComponent(".build/debug/helix-infra").path
 
   /// A folder with an inventory of one host.
   private func estate() throws -> URL {

@@ -68,9 +68,8 @@ private final class ConnectionDaemonFixture {
 
   /// Runs the program in the estate.
   func helix(_ arguments: String..., keepingByDefault time: String = "") throws -> ProcessResult {
-    let binary = repository.appendingPathComponent(".build/debug/helix-infra").path
-    return try run(
-      "/usr/bin/env", Self.withoutTracing + [binary] + arguments, in: folder,
+    try run(
+      "/usr/bin/env", Self.withoutTracing + [helixInfra] + arguments, in: folder,
       environment: [
         "PATH": "/usr/bin:/bin", "HOME": folder.path, "USER": NSUserName(),
         "XDG_RUNTIME_DIR": folder.appendingPathComponent("run").path, "HELIX_CANARY": "tweet",

@@ -6,7 +6,6 @@ import Testing
 /// stored; Fixtures/released/* was made by them.
 @Suite("released versions")
 struct ReleasedTests {
-  private static let binary = repository.appending(path: ".build/debug/helix-infra").path
   private static let released = repository.appending(
     path: "Tests/HelixCLITests/Fixtures/released")
   private static let versions = ["0.1-06683f4", "0.1-df6397a0"]
@@ -22,7 +21,7 @@ struct ReleasedTests {
 
   @Test("every command still takes the arguments that it took", arguments: versions)
   func commands(version: String) throws {
-    let told = try run(Self.binary, ["--experimental-dump-help"])
+    let told = try run(helixInfra, ["--experimental-dump-help"])
     try #require(told.status == 0)
     let now = try JSONDecoder().decode(Help.self, from: Data(told.output.utf8)).command.lines()
     let before = try JSONDecoder().decode(Help.self, from: Self.read("\(version)/commands.json"))
@@ -35,7 +34,7 @@ struct ReleasedTests {
   @Test("every key of a JSON document is still there, as it was", arguments: schemaFiles)
   func keys(file: String) throws {
     let name = URL(filePath: file).deletingPathExtension().lastPathComponent
-    let printed = try run(Self.binary, ["schema", name])
+    let printed = try run(helixInfra, ["schema", name])
     try #require(printed.status == 0, "\(printed.all)")
     let before = SchemaKeys(try JSONSerialization.jsonObject(with: Self.read(file)))
     let now = SchemaKeys(try JSONSerialization.jsonObject(with: Data(printed.output.utf8)))
@@ -59,7 +58,7 @@ struct ReleasedTests {
     arguments: versions, written.keys.sorted())
   func documents(version: String, schema: String) throws {
     let file = try #require(Self.written[schema])
-    let printed = try run(Self.binary, ["schema", schema])
+    let printed = try run(helixInfra, ["schema", schema])
     let checked = try JSONSchemaOracle.check(
       [Self.released.appending(path: "\(version)/\(file)")], against: printed.output)
     #expect(checked.status == 0, "\(checked.all)")
@@ -68,17 +67,17 @@ struct ReleasedTests {
   @Test("a saved plan can be opened, and shows its steps", arguments: versions)
   func savedPlan(version: String) throws {
     let path = Self.released.appending(path: "\(version)/saved.plan").path
-    let graph = try run(Self.binary, ["graph", path])
+    let graph = try run(helixInfra, ["graph", path])
     #expect(graph.status == 0, "\(graph.all)")
     #expect(graph.output.contains("master-1/k3s-service#restart"), "\(graph.all)")
-    let simulated = try run(Self.binary, ["simulate", path])
+    let simulated = try run(helixInfra, ["simulate", path])
     #expect(simulated.status == 0, "\(simulated.all)")
   }
 
   @Test("a run record can be read", arguments: versions)
   func runRecord(version: String) throws {
     let path = Self.released.appending(path: "\(version)/run-record.jsonl").path
-    let history = try run(Self.binary, ["history", path])
+    let history = try run(helixInfra, ["history", path])
     #expect(history.status == 0, "\(history.all)")
     #expect(history.output.contains("write the token on master-1  done"), "\(history.all)")
   }

@@ -106,9 +106,8 @@ struct RunScreenTests {
         tasks:
           - ansible.builtin.copy: { dest: /nonexistent-helix/one, content: "1" }
       """, to: "playbooks/site.yaml")
-    let binary = repository.appending(path: ".build/debug/helix-infra").path
     let ran = try run(
-      "script", ["-qefc", "TERM=xterm \(binary) plan --color never", "/dev/null"],
+      "script", ["-qefc", "TERM=xterm \(helixInfra) plan --color never", "/dev/null"],
       in: URL(fileURLWithPath: folder.path))
     #expect(
       ran.output.contains("querying 1 host: localhost\r\n\u{1B}[1A\u{1B}[Jlocalhost\r\n"),

@@ -102,7 +102,7 @@ struct ScriptTests {
   /// Runs the binary and tells status, answers and other words, each line marked.
   private func say(_ arguments: [String], in folder: URL) throws -> String {
     let ran = try run(
-      repository.appendingPathComponent(".build/debug/helix-infra").path, arguments, in: folder,
+      helixInfra, arguments, in: folder,
       environment: ["PATH": "/usr/bin:/bin", "HOME": folder.path, "COLUMNS": "80"])
     return "exit \(ran.status)\n" + marked(ran.output, "out> ") + marked(ran.errors, "err> ")
   }

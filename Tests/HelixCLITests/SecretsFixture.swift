@@ -4,7 +4,6 @@ import Testing
 
 /// A repository of a test's own, with a home that has no keys of anybody's.
 final class SecretsFixture {
-  static let binary = repository.appendingPathComponent(".build/debug/helix-infra").path
   let folder = FileManager.default.temporaryDirectory
     .appendingPathComponent("helix-secrets-\(UUID().uuidString)")
 
@@ -42,7 +41,7 @@ final class SecretsFixture {
       "SOPS_AGE_KEY_FILE": folder.appendingPathComponent("age.key").path,
     ].merging(variables) { $1 }
     return try RunningProcess(
-      "/bin/sh", ["-c", #"exec "$0" "$@" <"$STDIN""#, Self.binary] + arguments, in: folder,
+      "/bin/sh", ["-c", #"exec "$0" "$@" <"$STDIN""#, helixInfra] + arguments, in: folder,
       environment: environment.merging(["STDIN": stdin.path]) { $1 })
   }
 

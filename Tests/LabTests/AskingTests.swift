@@ -16,11 +16,11 @@ extension OnRealMachines {
 
     @Test("every host reports its facts, matching the schema, and an unreachable one is named")
     func facts() throws {
-      try lab.lab("cut", "worker-4")
-      defer { _ = try? lab.lab("mend", "worker-4") }
+      try lab.lab("cut", "worker-2")
+      defer { _ = try? lab.lab("mend", "worker-2") }
       let told = try workingCopy.helix("facts", "--json")
       #expect(told.status == 1, "\(told.all)")
-      #expect(told.errors.contains("worker-4"), "\(told.all)")
+      #expect(told.errors.contains("worker-2"), "\(told.all)")
       try workingCopy.write(told.output, to: "facts.json")
       try workingCopy.writeSchema("facts")
       try workingCopy.check(
@@ -28,8 +28,8 @@ extension OnRealMachines {
         facts = load("facts.json")
         jsonschema.validate(facts, load("facts.schema"))
         hosts = facts["hosts"]
-        assert "unreachable" in hosts.pop("worker-4")
-        assert len(hosts) == 6
+        assert "unreachable" in hosts.pop("worker-2")
+        assert len(hosts) == 4
         for name, host in hosts.items():
           server = name.startswith("master")
           assert host["hostname"] == name
@@ -43,7 +43,7 @@ extension OnRealMachines {
           assert abs(host["clock"]["offset"]) < 30
         worker = hosts["worker-1"]["network"]
         assert any("10.77.0.21/24" in all for all in worker["interfaces"].values()), worker
-        assert len({host["machineID"] for host in hosts.values()}) == 6
+        assert len({host["machineID"] for host in hosts.values()}) == 4
         """)
       let people = try workingCopy.helix("facts", "master-1")
       #expect(people.status == 0, "\(people.all)")
@@ -59,10 +59,10 @@ extension OnRealMachines {
       #expect(ran.status == 7, "\(ran.all)")
       #expect(
         ran.output.split(separator: "\n").sorted()
-          == (1...4).flatMap { ["worker-\($0) | 10.77.0.2\($0)", "worker-\($0) | ops"] },
+          == (1...2).flatMap { ["worker-\($0) | 10.77.0.2\($0)", "worker-\($0) | ops"] },
         "\(ran.all)")
       #expect(ran.errors.hasPrefix("worker-2 | alas\nworker-2 | exit status 7\n"), "\(ran.all)")
-      #expect(ran.errors.contains("Exec: 3 done, 1 failed in "), "\(ran.all)")
+      #expect(ran.errors.contains("Exec: 1 done, 1 failed in "), "\(ran.all)")
       let root = try workingCopy.helix("exec", "worker-1", "-b", "--", "id", "-un")
       #expect(root.output == "worker-1 | root\n", "\(root.all)")
       let nobody = try workingCopy.helix(
@@ -72,10 +72,11 @@ extension OnRealMachines {
 
     @Test("piped input reaches every host, and JSON output matches the schema")
     func inputAndJSON() throws {
-      try lab.lab("cut", "worker-4")
-      defer { _ = try? lab.lab("mend", "worker-4") }
-      let shell = #"head -c 3000000 /dev/zero | "$0" exec worker --json --stdin -- 'wc -c; exit 2'"#
-      let ran = try workingCopy.reach("/bin/sh", ["-c", shell, WorkingCopy.binary])
+      try lab.lab("cut", "worker-2")
+      defer { _ = try? lab.lab("mend", "worker-2") }
+      let shell =
+        #"head -c 3000000 /dev/zero | "$0" exec k3s_cluster --json --stdin -- 'wc -c; exit 2'"#
+      let ran = try workingCopy.reach("/bin/sh", ["-c", shell, helixInfra])
       #expect(ran.status == 255, "\(ran.all)")
       let lines = ran.output.split(separator: "\n").joined(separator: ",")
       try workingCopy.write("[\(lines)]", to: "exec.json")
@@ -84,8 +85,8 @@ extension OnRealMachines {
         """
         hosts = {host["host"]: host for host in load("exec.json")}
         for host in hosts.values(): jsonschema.validate(host, load("exec.schema"))
-        assert "unreachable" in hosts.pop("worker-4")
-        assert len(hosts) == 3
+        assert "unreachable" in hosts.pop("worker-2")
+        assert len(hosts) == 4
         assert all(host["stdout"] == "3000000\\n" for host in hosts.values()), hosts
         assert all(host["status"] == 2 for host in hosts.values()), hosts
         """)
@@ -109,7 +110,7 @@ extension OnRealMachines {
         ExpectScript.arguments(
           typing: "s3same\n", at: "password: ",
           into: [
-            WorkingCopy.binary, "exec", "--color", "never", "worker-1:worker-2", "-bK", "--",
+            helixInfra, "exec", "--color", "never", "worker-1:worker-2", "-bK", "--",
             "id -un",
           ]))
       #expect(ran.output.contains("worker-1 | root"), "\(ran.all)")

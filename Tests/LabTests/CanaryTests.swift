@@ -78,7 +78,7 @@ extension OnRealMachines {
           printf 'creation_rules: [{ age: %s }]\\n' "$recipient" >.sops.yaml
           "$0" secrets encrypt -i inventory/group_vars/worker/own.sops.yaml
           ansible-vault encrypt inventory/group_vars/worker/vault.yaml
-          """, WorkingCopy.binary,
+          """, helixInfra,
         ])
       try #require(made.status == 0, "\(made.all)")
       try workingCopy.write(
@@ -122,7 +122,7 @@ extension OnRealMachines {
           "python3",
           ExpectScript.arguments(
             typing: "canary0f-sudo\n", at: "password: ",
-            into: [WorkingCopy.binary] + arguments + [
+            into: [helixInfra] + arguments + [
               "-K", "playbooks/site.yaml", "playbooks/canary.yaml",
             ]))
       }

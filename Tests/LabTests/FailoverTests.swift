@@ -37,7 +37,7 @@ extension OnRealMachines {
 
     @discardableResult
     private func failover(_ arguments: String..., status: Int32 = 0) throws -> ProcessResult {
-      let ran = try begin(WorkingCopy.binary, ["failover"] + arguments).finish()
+      let ran = try begin(helixInfra, ["failover"] + arguments).finish()
       try #require(ran.status == status, "\(ran.all)")
       return ran
     }
@@ -147,7 +147,7 @@ extension OnRealMachines {
       let said = try lab.inside("master-1", "systemctl start k3s; journalctl -u k3s -b -o cat")
       #expect(said.output.contains("the cluster has moved to pilot-light"), "\(said.all)")
       #expect(try lab.inside("master-1", "systemctl is-active k3s").output == "inactive\n")
-      let applied = try begin(WorkingCopy.binary, ["apply", "--auto-approve"]).finish()
+      let applied = try begin(helixInfra, ["apply", "--auto-approve"]).finish()
       #expect(
         applied.status == 4 && applied.errors.contains("lives at pilot-light"), "\(applied.all)")
       // k3s at home is of an older release than the data by now.

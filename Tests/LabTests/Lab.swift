@@ -13,7 +13,7 @@ final class Lab {
   /// The token of all the tests' clusters, a text that stands nowhere else.
   static let token = "canary0f00d5ecre7of-the-labs"
   static let all = repository.appendingPathComponent(".build/lab-test")
-  /// A lab is idle for two thirds of the time; more than this many would starve on two cores.
+  /// As many as scripts/test runs at once; more would starve on two cores.
   private static let count = 4
 
   /// Nil when there can be a lab on this machine; else why not.
@@ -28,8 +28,6 @@ final class Lab {
   let name: String
   /// Locked for as long as a test has this lab.
   private let lock: Int32
-  private let test = Test.current.map { $0.displayName ?? $0.name }
-  private let taken = ContinuousClock.now
 
   /// Names the cluster that an apply can repair; empty after tests that need machines of their own.
   var cluster: String {
@@ -44,13 +42,7 @@ final class Lab {
     self.lock = lock
   }
 
-  deinit {
-    // Swift Testing counts the wait for a lab, too.
-    let seconds = (ContinuousClock.now - taken) / .seconds(1)
-    FileHandle.standardError.write(
-      Data(String(format: "lab: %.1f s for %@\n", seconds, test ?? "nothing").utf8))
-    close(lock)
-  }
+  deinit { close(lock) }
 
   /// Takes a lab that no test has, as soon as there is one, and makes it if it is not there yet.
   static func take() throws -> Lab {
@@ -59,7 +51,7 @@ final class Lab {
     guard !FileManager.default.fileExists(atPath: lab.folder.appending(path: "nodes").path) else {
       return lab
     }
-    let up = try lab.lab("up", "--servers", "5", "--agents", "4", "--bare")
+    let up = try lab.lab("up", "--servers", "5", "--agents", "4", "--bare", "--off")
     try #require(up.status == 0, "\(up.all)")
     try lab.offer(release)
     return lab

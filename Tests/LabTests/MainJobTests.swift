@@ -2,7 +2,6 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The main job on real machines, one chapter after the other on the same seven hosts.
 extension OnRealMachines {
   @Suite("the main job, on real machines")
   struct MainJobTests {
@@ -38,7 +37,9 @@ extension OnRealMachines {
       #expect(first.output == second.output)
     }
 
-    @Test("a wiped agent is planned alone, and joins again")
+    @Test(
+      "a wiped agent is planned alone; of two runs at once, one lets it join and the other is told who holds the lock"
+    )
     func wipedAgent() throws {
       try workingCopy.cluster()
       try workingCopy.wipe("worker-2")
@@ -47,7 +48,11 @@ extension OnRealMachines {
       #expect(headings.first == "worker-2", "\(plan.all)")
       #expect(
         !headings.contains { $0.hasPrefix("master") || $0.hasPrefix("worker-1") }, "\(plan.all)")
-      try workingCopy.apply()
+      let both = try (1...2).map { _ in try workingCopy.begin("apply", "--auto-approve") }
+        .map { $0.finish() }
+      let refused = try #require(both.first { $0.status == 5 }, "\(both.map(\.all))")
+      #expect(refused.errors.contains("holds the lock"), "\(refused.all)")
+      #expect(both.contains { $0.status == 0 }, "\(both.map(\.all))")
       try workingCopy.expectAllNodesReady()
       try workingCopy.expectNothingToDo()
     }
@@ -69,7 +74,7 @@ extension OnRealMachines {
     @Test("an unreachable agent is a warning, an unreachable server a refusal that says why")
     func unreachable() throws {
       try workingCopy.cluster()
-      try workingCopy.wipe("worker-3")
+      try workingCopy.wipe("worker-2")
       try lab.lab("cut", "worker-1")
       defer { _ = try? lab.lab("mend", "worker-1") }
       let withoutAgent = try workingCopy.helix("plan", "--detailed-exitcode")
@@ -80,7 +85,7 @@ extension OnRealMachines {
       let withoutServer = try workingCopy.helix("apply", "--auto-approve")
       #expect(withoutServer.status == 4, "\(withoutServer.all)")
       #expect(withoutServer.errors.contains("master-3"), "\(withoutServer.all)")
-      #expect(try lab.inside("worker-3", "ls /usr/local/bin").output.contains("k3s") == false)
+      #expect(try lab.inside("worker-2", "ls /usr/local/bin").output.contains("k3s") == false)
     }
 
     @Test("a saved plan is applied exactly, or refused naming the fact that moved")
@@ -129,25 +134,14 @@ extension OnRealMachines {
       try workingCopy.cluster()
       let count = "journalctl -u ssh -o cat | grep -c '^Starting session' || true"
       _ = try lab.inside(
-        "worker-4",
+        "worker-2",
         "echo LogLevel VERBOSE > /etc/ssh/sshd_config.d/verbose.conf; systemctl restart ssh")
       let before =
-        Int(try lab.inside("worker-4", count).output.trimmingCharacters(in: .newlines)) ?? -1
+        Int(try lab.inside("worker-2", count).output.trimmingCharacters(in: .newlines)) ?? -1
       try workingCopy.expectNothingToDo()
       let after =
-        Int(try lab.inside("worker-4", count).output.trimmingCharacters(in: .newlines)) ?? -1
+        Int(try lab.inside("worker-2", count).output.trimmingCharacters(in: .newlines)) ?? -1
       #expect((1...2).contains(after - before), "\(before) then \(after)")
-    }
-
-    @Test("of two runs at once, one applies and the other is told who holds the lock")
-    func oneRunAtATime() throws {
-      try workingCopy.cluster()
-      try workingCopy.wipe("worker-4")
-      let both = try (1...2).map { _ in try workingCopy.begin("apply", "--auto-approve") }
-        .map { $0.finish() }
-      let refused = try #require(both.first { $0.status == 5 }, "\(both.map(\.all))")
-      #expect(refused.errors.contains("holds the lock"), "\(refused.all)")
-      #expect(both.contains { $0.status == 0 }, "\(both.map(\.all))")
     }
 
     @Test("the real kubectl works with the kubeconfig that was fetched")
@@ -160,7 +154,7 @@ extension OnRealMachines {
         Lab.script,
         lab.reaching("kubectl", ["--kubeconfig", path.path, "get", "nodes", "-o", "name"]))
       #expect(kubectl.status == 0, "\(kubectl.all)")
-      #expect(kubectl.output.split(separator: "\n").count == 7, "\(kubectl.all)")
+      #expect(kubectl.output.split(separator: "\n").count == 5, "\(kubectl.all)")
       let context = try run(
         "/usr/bin/env", ["kubectl", "--kubeconfig", path.path, "config", "current-context"])
       #expect(context.output == "helix\n")

@@ -17,11 +17,11 @@ extension OnRealMachines {
       try FileManager.default.copyItem(
         at: repository.appendingPathComponent("Taskfile.yml"),
         to: workingCopy.folder.appendingPathComponent("Taskfile.yml"))
-      let plan = try workingCopy.reach("task", ["plan", "HELIX=\(WorkingCopy.binary)"])
+      let plan = try workingCopy.reach("task", ["plan", "HELIX=\(helixInfra)"])
       #expect(plan.status == 0, "\(plan.all)")
-      #expect(plan.output.hasSuffix("No changes. 7 hosts match.\n"), "\(plan.all)")
+      #expect(plan.output.hasSuffix("No changes. 5 hosts match.\n"), "\(plan.all)")
       let apply = try workingCopy.reach(
-        "task", ["apply", "HELIX=\(WorkingCopy.binary)", "--", "--auto-approve"])
+        "task", ["apply", "HELIX=\(helixInfra)", "--", "--auto-approve"])
       #expect(apply.status == 0, "\(apply.all)")
     }
 
@@ -30,15 +30,16 @@ extension OnRealMachines {
       // With the packages, which other tests' clusters do without.
       let hosts = try String(
         contentsOf: repository.appending(path: "inventory/hosts.yaml"), encoding: .utf8)
-      try workingCopy.write(hosts, to: "inventory/hosts.yaml")
+      try workingCopy.write(
+        hosts.replacing(#/ +worker-[34]:.*\n/#, with: ""), to: "inventory/hosts.yaml")
       let applied = try workingCopy.helix(
-        "apply", "--auto-approve", "--limit", "worker-4", "playbooks/prepare.yaml")
+        "apply", "--auto-approve", "--limit", "worker-2", "playbooks/prepare.yaml")
       try #require(applied.status == 0, "\(applied.all)")
       let ran = try workingCopy.reach(
         "ansible-playbook",
         [
           "-i", "inventory/hosts.yaml", "playbooks/prepare.yaml", "--check", "--diff", "--limit",
-          "worker-4",
+          "worker-2",
           // Ansible's modprobe reads /proc/modules, which a kernel without loadable modules lacks.
           "-e", #"{"kernel_modules": []}"#,
         ])

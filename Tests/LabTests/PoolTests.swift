@@ -159,7 +159,7 @@ final class LabLinode {
 
   /// The words behind `env` that run a `pool` command with this API.
   func environment(_ arguments: [String]) -> [String] {
-    ["LINODE_URL=http://\(Self.address):\(Self.port)", WorkingCopy.binary, "pool"] + arguments
+    ["LINODE_URL=http://\(Self.address):\(Self.port)", helixInfra, "pool"] + arguments
   }
 
   /// The machines that the account pays for, in order.

@@ -32,7 +32,7 @@ extension OnRealMachines {
         assert status["etcd"]["voters"] == status["etcd"]["well"] == 3
         assert status["etcd"]["leader"] in ("master-1", "master-2", "master-3")
         assert [node["name"] for node in status["nodes"]] == [
-          "master-1", "master-2", "master-3", "worker-1", "worker-2", "worker-3", "worker-4"]
+          "master-1", "master-2", "master-3", "worker-1", "worker-2"]
         assert all(node["version"] == "\(Lab.release)" for node in status["nodes"])
         """)
     }

@@ -127,7 +127,7 @@ extension OnRealMachines {
     }
 
     private func helix(_ arguments: String...) throws -> ProcessResult {
-      try reach(WorkingCopy.binary, arguments)
+      try reach(helixInfra, arguments)
     }
 
     private func reach(_ program: String, _ arguments: [String]) throws -> ProcessResult {

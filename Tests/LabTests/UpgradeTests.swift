@@ -24,8 +24,8 @@ extension OnRealMachines {
     }
 
     /// A cluster of the lab's first release that nobody has touched.
-    private func freshCluster(agents: Int = 2) throws {
-      try workingCopy.inventory(servers: 3, agents: agents)
+    private func freshCluster() throws {
+      try workingCopy.inventory(servers: 3, agents: 2)
       try workingCopy.newCluster()
     }
 
@@ -48,7 +48,7 @@ extension OnRealMachines {
       try workingCopy.editClusterFile {
         $0 = $0.replacingOccurrences(of: "  artifacts:\n", with: "  artifacts:\n    images: true\n")
       }
-      try freshCluster(agents: 4)
+      try freshCluster()
       let writer = try APIWriter(workingCopy)
       try workingCopy.setRelease(Self.minor)
       try workingCopy.apply()
@@ -89,7 +89,7 @@ extension OnRealMachines {
       let list = try String(
         contentsOf: lab.folder.appending(path: "mirror/\(release)/sha256sum-amd64.txt"),
         encoding: .utf8)
-      for node in ["master-1", "worker-4"] {
+      for node in ["master-1", "worker-2"] {
         let sum = try lab.inside(
           node, "cd /var/lib/rancher/k3s/agent/images && sha256sum k3s-airgap-images-*.tar.zst")
         #expect(!sum.output.isEmpty && list.contains(sum.output), "\(sum.all)")
@@ -173,25 +173,9 @@ extension OnRealMachines {
       try writer.expectNothingLost()
     }
 
-    @Test("a run that is killed in its background steps is continued by the next, step by step")
-    func killed() throws {
-      try freshCluster()
-      try workingCopy.setRelease(Self.patch)
-      let writer = try APIWriter(workingCopy)
-      for step in [
-        "cluster/snapshot#save", "master-1/k3s-drain#drain", "master-2/k3s-service#restart",
-        "worker-1/k3s-drain#drain",
-      ] {
-        try workingCopy.apply(killedAt: step)
-      }
-      try workingCopy.apply()
-      try workingCopy.expectAllNodesReady()
-      try workingCopy.expectEverywhere(Self.patch)
-      try workingCopy.expectNothingToDo()
-      try writer.expectNothingLost()
-    }
-
-    @Test("an upgrade over two minor releases takes one apply for each, and loses no write")
+    @Test(
+      "an upgrade over two minor releases takes one apply for each, goes on where runs were killed, and loses no write"
+    )
     func ladder() throws {
       try workingCopy.setRelease("v1.28.15+k3s1")
       try freshCluster()
@@ -203,11 +187,18 @@ extension OnRealMachines {
       try workingCopy.expectEverywhere("v1.28.15+k3s1")
       try workingCopy.upgrade(
         "  strategy: ssh\n  through: [\(Self.patch)]\n\(Self.plans)")
+      for step in [
+        "cluster/snapshot#save", "master-1/k3s-drain#drain", "master-2/k3s-service#restart",
+        "worker-1/k3s-drain#drain",
+      ] {
+        try workingCopy.apply(killedAt: step)
+      }
       for release in releases {
         let hop = try workingCopy.helix("apply", "--auto-approve")
         #expect(hop.status == (release == releases.last ? 0 : 3), "\(hop.all)")
         try workingCopy.expectEverywhere(release)
       }
+      try workingCopy.expectAllNodesReady()
       try workingCopy.expectNothingToDo()
       try writer.expectNothingLost()
       try workingCopy.upgrade("  strategy: ssh\n\(Self.plans)")

@@ -188,18 +188,23 @@ extension WorkingCopy {
     (try? FileManager.default.contentsOfDirectory(atPath: runs.path))?.max()
   }
 
-  /// The steps that the run after another one has begun so far, each with its host.
-  private func stepsBegun(after earlier: String?) -> [(step: String, host: String)] {
+  /// The steps that the run after another one has begun, each with its host, behind the bytes of its record that
+  /// were read.
+  private func stepsBegun(after earlier: String?, read: inout Int) -> [(step: String, host: String)]
+  {
     struct Line: Decodable {
       let event: String
       let step: String?
       let host: String?
     }
     guard let latest = latestRecord, latest != earlier,
-      let text = try? String(contentsOf: runs.appendingPathComponent(latest), encoding: .utf8)
+      let news = FileManager.default.contents(atPath: runs.appending(path: latest).path)?
+        .dropFirst(read),
+      let end = news.lastIndex(of: UInt8(ascii: "\n"))
     else { return [] }
-    return text.split(separator: "\n").compactMap { line in
-      guard let line = try? JSONDecoder().decode(Line.self, from: Data(line.utf8)),
+    read = end + 1
+    return news[..<end].split(separator: UInt8(ascii: "\n")).compactMap { line in
+      guard let line = try? JSONDecoder().decode(Line.self, from: line),
         line.event == "step-started", let step = line.step, let host = line.host
       else { return nil }
       return (step, host)
@@ -256,12 +261,10 @@ extension WorkingCopy {
   ) throws -> ProcessResult {
     let earlier = latestRecord
     let running = try begin(command + ["--auto-approve"])
-    var seen = 0
+    var read = 0
     while running.isRunning {
-      let steps = stepsBegun(after: earlier)
-      for (step, host) in steps.dropFirst(seen) { try begun(step, host, running) }
-      seen = max(seen, steps.count)
-      Thread.sleep(forTimeInterval: 0.01)
+      for (step, host) in stepsBegun(after: earlier, read: &read) { try begun(step, host, running) }
+      Thread.sleep(forTimeInterval: 0.02)
     }
     return running.finish()
   }

@@ -4,7 +4,6 @@ import Testing
 
 /// A copy of the repository's own inventory and playbooks, as a user's working folder.
 final class WorkingCopy {
-  static let binary = repository.appendingPathComponent(".build/debug/helix-infra").path
   let lab: Lab
   let folder: URL
   /// How many of each its inventory names.
@@ -46,7 +45,7 @@ final class WorkingCopy {
   }
 
   func begin(_ arguments: [String]) throws -> RunningProcess {
-    try begin(Self.binary, arguments)
+    try begin(helixInfra, arguments)
   }
 
   func begin(_ program: String, _ arguments: [String]) throws -> RunningProcess {
@@ -115,10 +114,10 @@ final class WorkingCopy {
     #expect(isDone, "master-\(size.servers) does not lead etcd")
   }
 
-  /// Brings up a cluster of the repository's seven hosts; what the test before has left is repaired,
+  /// Brings up a cluster of three servers and two agents; what the test before has left is repaired,
   /// not formed anew.
   func cluster() throws {
-    try inventory(servers: 3, agents: 4)
+    try inventory(servers: 3, agents: 2)
     let fingerprint = try fingerprint()
     if lab.cluster == fingerprint, try helix("apply", "--auto-approve").status == 0 { return }
     try newCluster()
@@ -131,7 +130,7 @@ final class WorkingCopy {
 
   /// Names the cluster that this inventory and this build of helix-infra form.
   private func fingerprint() throws -> String {
-    let built = try FileManager.default.attributesOfItem(atPath: Self.binary)[.modificationDate]
+    let built = try FileManager.default.attributesOfItem(atPath: helixInfra)[.modificationDate]
     let inventory = try run(
       "/bin/sh", ["-c", #"cat inventory/* | sha256sum - | cut -c 1-16"#], in: folder)
     let date = (built as? Date)?.timeIntervalSince1970 ?? 0

@@ -14,10 +14,16 @@ package func eventually(_ isSo: () async throws -> Bool) async rethrows -> Bool 
 }
 
 /// The same for tests that are not asynchronous: their thread waits.
+///
+/// A look that starts programs takes the processor from what it waits for, so a longer pause follows it.
 package func waited(until isSo: () throws -> Bool) rethrows -> Bool {
-  for _ in 0..<tries {
+  var left = Double(tries) * pause
+  while left > 0 {
+    let begun = ContinuousClock.now
     if try isSo() { return true }
-    Thread.sleep(forTimeInterval: pause)
+    let rest = min(max(pause, 2 * ((ContinuousClock.now - begun) / .seconds(1))), 0.5)
+    Thread.sleep(forTimeInterval: rest)
+    left -= rest
   }
   return false
 }

@@ -11,11 +11,11 @@ package final class ProcessWatch: @unchecked Sendable {
 
   package init(for canaries: [String]) {
     isOver.lock()
-    let needles = canaries.map { Data($0.utf8) }
     Thread {
       while !self.isOver.try() {
-        self.look(for: needles)
+        self.look(for: canaries)
         self.looks += 1
+        Thread.sleep(forTimeInterval: 0.05)
       }
       self.done.signal()
     }.start()
@@ -26,17 +26,29 @@ package final class ProcessWatch: @unchecked Sendable {
     done.wait()
   }
 
-  private func look(for needles: [Data]) {
-    let files = FileManager.default
-    for name in (try? files.contentsOfDirectory(atPath: "/proc")) ?? [] where Int(name) != nil {
-      for part in ["cmdline", "environ"] {
-        let path = "/proc/\(name)/\(part)"
-        guard let data = files.contents(atPath: path),
-          needles.contains(where: { data.range(of: $0) != nil })
-        else {
-          continue
+  /// With the system's own functions: by Foundation's, one look outlasts most processes.
+  private func look(for canaries: [String]) {
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
+    withUnsafeTemporaryAllocation(byteCount: 4 << 20, alignment: 1) { buffer in
+      guard let start = buffer.baseAddress else { return }
+      for name in names where Int(name) != nil {
+        for part in ["cmdline", "environ"] {
+          let file = open("/proc/\(name)/\(part)", O_RDONLY | O_CLOEXEC)
+          guard file >= 0 else { continue }
+          let count = max(0, read(file, start, buffer.count - 1))
+          close(file)
+          // Each argument or variable ends with a zero.
+          buffer[count] = 0
+          var offset = 0
+          while offset < count {
+            let word = (start + offset).assumingMemoryBound(to: CChar.self)
+            if canaries.contains(where: { strstr(word, $0) != nil }) {
+              seen.append(String(decoding: buffer[..<count], as: UTF8.self))
+              break
+            }
+            offset += strlen(word) + 1
+          }
         }
-        seen.append(String(decoding: data, as: UTF8.self))
       }
     }
   }

@@ -153,6 +153,15 @@ package func unreadable(_ scripts: [String], by shell: String = "sh") throws -> 
   return try run("sh", ["-c", check], in: folder).output
 }
 
+/// The path of a program of the same build as these tests.
+package func builtProgram(_ name: String) -> String {
+  URL(filePath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
+    .appending(path: name).path
+}
+
+/// The program under test.
+package let helixInfra = builtProgram("helix-infra")
+
 /// The repository's top folder.
 package let repository = URL(fileURLWithPath: #filePath)
   .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()

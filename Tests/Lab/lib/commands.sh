@@ -47,7 +47,7 @@ lab_up() {
   ensure_keys $(all_nodes)
   ensure_controller_network
   ensure_services
-  for_each_node start_node
+  [[ -n ${OPTIONS[off]:-} ]] || for_each_node start_node
   say "lab: $NAME is up: $SERVERS servers, $AGENTS agents, in $DIR"
 }
 

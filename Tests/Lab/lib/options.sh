@@ -18,7 +18,7 @@ read_options() {
         set_option "${1#--}" "$2"
         shift
         ;;
-      --bare) OPTIONS[bare]=yes ;;
+      --bare | --off) OPTIONS[${1#--}]=yes ;;
       --) shift && break ;;
       -*) usage_error "unknown option \"$1\"" ;;
       *)
