@@ -1,13 +1,12 @@
 #!/usr/bin/env python3
 """Tells how the parts of a test run went: usage: summary FOLDER
 
-FOLDER/parts has a line for each part: seconds, exit status and name, with tabs between them. FOLDER/NAME.jsonl
-are the events of Swift Testing for the part of that name, FOLDER/NAME.log is what it wrote.
+FOLDER/parts has a line for each part: seconds, exit status and name, with tabs between them. FOLDER/NAME.log is
+what the part wrote. FOLDER/NAME/ has the output of each process of Swift Testing, X.log, and its events, X.jsonl.
 """
 
 import json
 import pathlib
-import re
 import sys
 from dataclasses import dataclass, field
 
@@ -19,14 +18,15 @@ class Tests:
     passed: int = 0
     failures: list[str] = field(default_factory=list)
     skipped: int = 0
-    # How long each test took, its cases added up.
-    seconds: dict[str, float] = field(default_factory=dict)
+    # How long each test took with all its cases, and what it is called.
+    seconds: list[tuple[float, str]] = field(default_factory=list)
 
 
-def read(path: pathlib.Path) -> Tests:
-    """Reads one file of events."""
-    tests, names, begun, issues, whole = Tests(), {}, {}, {}, False
-    for line in path.read_text().splitlines():
+def read(log: pathlib.Path, tests: Tests) -> None:
+    """Adds the events of one process, which ran its tests one after the other."""
+    names, begun, issues, whole = {}, {}, {}, False
+    events = log.with_suffix(".jsonl")
+    for line in events.read_text().splitlines() if events.exists() else []:
         if not line:
             continue
         record = json.loads(line)
@@ -36,38 +36,27 @@ def read(path: pathlib.Path) -> Tests:
                 names[payload["id"]] = payload.get("displayName", payload["name"])
             continue
         test, kind = payload.get("testID"), payload["kind"]
-        case = payload.get("_testCase", {})
-        key = (test, case.get("id"))
-        messages = [message["text"] for message in payload["messages"]]
         if kind == "runEnded":
             whole = True
         elif kind == "issueRecorded":
-            issues.setdefault(test, []).extend(messages)
+            issues.setdefault(test, []).extend(message["text"] for message in payload["messages"])
         elif test not in names:
             continue
-        elif kind == "testCaseStarted":
-            begun[key] = payload["instant"]["absolute"]
-        elif kind == "testCaseEnded":
-            took = payload["instant"]["absolute"] - begun[key]
-            tests.seconds[names[test]] = tests.seconds.get(names[test], 0) + took
+        elif kind == "testStarted":
+            begun[test] = payload["instant"]["absolute"]
         elif kind == "testSkipped":
             tests.skipped += 1
-        elif kind == "testEnded" and test not in issues:
-            tests.passed += 1
-    log = path.with_suffix(".log")
-    on_labs: dict[str, float] = {}
-    for took, name in re.findall(
-        r"^lab: ([\d.]+) s for (.+)$", log.read_text(errors="replace"), re.MULTILINE
-    ):
-        on_labs[name] = on_labs.get(name, 0) + float(took)
-    tests.seconds.update(on_labs)
+        elif kind == "testEnded":
+            suite = test.rsplit("/", 2)[0].replace("/", ".").rsplit(".", 1)[-1]
+            took = payload["instant"]["absolute"] - begun[test]
+            tests.seconds.append((took, f"{suite}: {names[test]}"))
+            tests.passed += test not in issues
     for test, texts in issues.items():
         tests.failures.append(
             f"{names.get(test, test)} ({test})\n  " + "\n".join(texts).replace("\n", "\n  ")
         )
     if not whole:
         tests.failures.append("the run of tests broke off; it ended with:\n" + last_lines(log))
-    return tests
 
 
 def last_lines(log: pathlib.Path) -> str:
@@ -82,11 +71,12 @@ def main() -> int:
     rows, durations, failures = [], [], []
     for line in (folder / "parts").read_text().splitlines():
         seconds, status, name = line.split("\t")
-        events = folder / f"{name}.jsonl"
-        tests = read(events) if events.exists() else None
+        tests = Tests() if (folder / name).is_dir() else None
         if tests:
+            for log in sorted((folder / name).glob("*.log")):
+                read(log, tests)
             failures += [f"{name}: {failure}" for failure in tests.failures]
-            durations += [(took, test) for test, took in tests.seconds.items()]
+            durations += tests.seconds
         if status != "0" and not (tests and tests.failures):
             failures.append(f"{name}: exit status {status}\n{last_lines(folder / f'{name}.log')}")
         counts = (
