@@ -7,6 +7,7 @@ what the part wrote. FOLDER/NAME/ has the output of each process of Swift Testin
 
 import json
 import pathlib
+import re
 import sys
 from dataclasses import dataclass, field
 
@@ -56,7 +57,7 @@ def read(log: pathlib.Path, tests: Tests) -> None:
             f"{names.get(test, test)} ({test})\n  " + "\n".join(texts).replace("\n", "\n  ")
         )
     if not whole:
-        tests.failures.append("the run of tests broke off; it ended with:\n" + last_lines(log))
+        tests.failures.append(f"the tests of {log} broke off; they ended with:\n" + last_lines(log))
 
 
 def last_lines(log: pathlib.Path) -> str:
@@ -77,6 +78,11 @@ def main() -> int:
                 read(log, tests)
             failures += [f"{name}: {failure}" for failure in tests.failures]
             durations += tests.seconds
+        # Of the stand-in's tests.
+        output = (folder / f"{name}.log").read_text(errors="replace")
+        durations += [
+            (float(took), test) for took, test in re.findall(r"(?m)^took ([\d.]+) s: (.+)$", output)
+        ]
         if status != "0" and not (tests and tests.failures):
             failures.append(f"{name}: exit status {status}\n{last_lines(folder / f'{name}.log')}")
         counts = (

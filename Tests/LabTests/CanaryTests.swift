@@ -148,6 +148,7 @@ extension OnRealMachines {
       #expect(said[3].status == 0, "\(said[3].all)")
       // Who types the password here has it in its arguments.
       #expect(watch.looks > 3)
+      #expect(!watch.seen.isEmpty, "the watch must see it, or it proves nothing")
       #expect(watch.seen.allSatisfy { $0.contains("pty.fork") })
       for needle in Self.needles {
         for one in said { #expect(!one.all.contains(needle), "\(one.all)") }

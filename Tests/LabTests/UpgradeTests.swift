@@ -196,9 +196,9 @@ extension OnRealMachines {
       for release in releases {
         let hop = try workingCopy.helix("apply", "--auto-approve")
         #expect(hop.status == (release == releases.last ? 0 : 3), "\(hop.all)")
+        try workingCopy.expectAllNodesReady()
         try workingCopy.expectEverywhere(release)
       }
-      try workingCopy.expectAllNodesReady()
       try workingCopy.expectNothingToDo()
       try writer.expectNothingLost()
       try workingCopy.upgrade("  strategy: ssh\n\(Self.plans)")

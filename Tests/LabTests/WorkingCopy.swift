@@ -172,14 +172,10 @@ final class WorkingCopy {
   func wipe(_ node: String, asking server: String = "master-2") throws {
     let wiped = try lab.lab("wipe", node)
     try #require(wiped.status == 0, "\(wiped.all)")
-    for _ in 0..<60 {
-      let seen = try nodes(from: server)
-      guard seen.contains(where: { $0.hasPrefix("\(node) ") && $0.contains(" Ready=True") }) else {
-        return
-      }
-      Thread.sleep(forTimeInterval: 0.5)
+    let isGone = try waited {
+      try !nodes(from: server).contains { $0.hasPrefix("\(node) ") && $0.contains(" Ready=True") }
     }
-    Issue.record("\(node) still seems alive")
+    #expect(isGone, "\(node) still seems alive")
   }
 
   /// What a server's kubectl says of the nodes: name, Ready, voter.

@@ -7,7 +7,7 @@ import socket
 import time
 import unittest
 
-from testlab import LabTest, wait_for
+from testlab import PATIENCE, LabTest, wait_for
 
 UP = "k3s is up and running"
 
@@ -195,14 +195,14 @@ class ClusterTest(LabTest):
         path = os.path.join(self.lab.folder, "notify")
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as channel:
             channel.bind(path)
-            channel.settimeout(20)
+            channel.settimeout(PATIENCE)
             second = self.lab.node("s2")
             second.configure(server=f"https://{first.address}:6443", token="s3cret")
             second.start(env={"NOTIFY_SOCKET": path})
             second.logs("has not yet been promoted from learner to voting member")
             channel.setblocking(False)
             self.assertRaises(BlockingIOError, channel.recv, 100)
-            channel.settimeout(20)
+            channel.settimeout(PATIENCE)
             self.assertEqual(channel.recv(100), b"READY=1\n")
         wait_for("s2 is shown as a voter", lambda: first.condition("s2", "EtcdIsVoter") != "False")
 

@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from standin import datastore, membership, raft, timing
 from standin.paths import Layout
 from standin.raftdisk import RaftDisk
+from testlab import PATIENCE
 
 
 class Cluster:
@@ -65,12 +66,12 @@ class Cluster:
     def heal(self):
         self.cut = set()
 
-    def leader(self, seconds=30):
-        return self.lead(seconds)[0]
+    def leader(self):
+        return self.lead()[0]
 
-    def lead(self, seconds=30):
+    def lead(self):
         """Who leads, proven by a majority, and an index that covers every acknowledged write."""
-        end = time.monotonic() + seconds
+        end = time.monotonic() + PATIENCE
         while time.monotonic() < end:
             for member, one in list(self.members.items()):
                 if one.role == raft.LEADER:
@@ -168,7 +169,7 @@ class RaftTest(unittest.TestCase):
         cluster = self.cluster(3)
         old = cluster.leader()
         cluster.isolate(old)
-        deadline = time.monotonic() + 30
+        deadline = time.monotonic() + PATIENCE
         new = None
         while new is None and time.monotonic() < deadline:
             new = next((member for member, one in cluster.members.items()
@@ -210,7 +211,7 @@ class RaftTest(unittest.TestCase):
         self.assertEqual(dumps["1"], dumps["2"])
         leader.change_members(lambda members: membership.change(members, {"do": "promote", "id": "2"}, ["1", "2"]))
         leader.change_members(lambda members: membership.change(members, {"do": "remove", "id": "2"}, ["1", "2"]))
-        self.assertTrue(cluster.members["2"].removed.wait(30))
+        self.assertTrue(cluster.members["2"].removed.wait(PATIENCE))
 
 
 class MembershipTest(unittest.TestCase):

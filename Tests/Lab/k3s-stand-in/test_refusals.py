@@ -2,7 +2,7 @@
 
 import unittest
 
-from testlab import LabTest, wait_for
+from testlab import PATIENCE, LabTest, wait_for
 
 UP = "k3s is up and running"
 
@@ -137,7 +137,7 @@ class RefusalTest(LabTest):
         node.start()
         self.refused(node, "listen tcp :6443: bind: address already in use")
         holder.kill()
-        holder.wait(10)
+        holder.wait(PATIENCE)
 
     def hold(self, node, port):
         import subprocess

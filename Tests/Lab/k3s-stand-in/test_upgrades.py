@@ -10,7 +10,7 @@ import unittest
 
 from standin import jobs
 from test_plans import LABEL, NEW, OLD, agent_plan, plan
-from testlab import LabTest, wait_for
+from testlab import PATIENCE, LabTest, wait_for
 
 REAL = os.environ.get("KUBECTL") or shutil.which("kubectl")
 UP = "k3s is up and running"
@@ -109,7 +109,7 @@ class UpgradeTest(LabTest):
 
     def _end_web(self):
         self.web.kill()
-        self.web.wait(10)
+        self.web.wait(PATIENCE)
 
     def cluster(self, servers, agents=0, version="v0.13.4"):
         """Servers and agents, and the controller."""
