@@ -173,7 +173,8 @@ power_off() {
 # cut_power NODE: everything in it ends at once, nothing is told.
 cut_power() {
   local pid init=''
-  if pid=$(init_pid "$1"); then init=$(process_identity "$pid"); fi
+  # A node that is rebooting may lose its process 1 just now.
+  if pid=$(init_pid "$1"); then init=$(process_identity "$pid") || true; fi
   kill_recorded_group "$(supervisor_record "$1")"
   kill_recorded_group "$(container_record "$1")"
   [[ -n $init ]] || return 0
