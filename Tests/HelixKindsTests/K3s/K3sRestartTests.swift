@@ -175,14 +175,15 @@ struct K3sRestartTests {
         let word = isGood ? "good" : "bad"
         let files = [Self.config: "\(word)\n", Self.registries: "\(word) mirrors\n"]
         let restart = try restart(with: files)
-        for name in ["mv", "ln", "rm", "chmod", "systemctl-restart"] {
+        for name in ["mv", "ln", "rm", "chmod"] {
           try host.program(
             name,
             """
             count=$(($(cat "$ROOT/count" 2>/dev/null || echo 0) + 1))
             echo "$count" >"$ROOT/count"
-            [ "$count" != \(moment) ] || kill -9 "$PPID"
-            exec /bin/\(name) "$@"
+            [ "$count" = \(moment) ] || exec /bin/\(name) "$@"
+            /bin/\(name) "$@"
+            kill -9 "$PPID"
             """)
         }
         try host.write("0\n", to: "count")

@@ -1,5 +1,6 @@
 """Settings, tokens, patches, field ownership and templates: the rules that need no cluster."""
 
+import concurrent.futures
 import contextlib
 import datetime
 import io
@@ -20,6 +21,7 @@ from standin import (
     jsonpath,
     ownership,
     patches,
+    paths,
     pki,
     selectors,
     settings,
@@ -69,6 +71,14 @@ class SettingsTest(unittest.TestCase):
 
     def test_kubelet_arguments_keep_their_commas(self):
         self.assertEqual(self.load('kubelet-arg: ["eviction-hard=a,b"]\n')["kubelet-arg"], ["eviction-hard=a,b"])
+
+
+class FileTest(unittest.TestCase):
+    def test_two_threads_write_one_file(self) -> None:
+        with tempfile.TemporaryDirectory() as folder, concurrent.futures.ThreadPoolExecutor(2) as threads:
+            path = os.path.join(folder, "kubelet.kubeconfig")
+            list(threads.map(lambda _: paths.write(path, "whole"), range(100)))
+            self.assertEqual((os.listdir(folder), paths.read(path)), (["kubelet.kubeconfig"], "whole"))
 
 
 class TokenTest(unittest.TestCase):

@@ -8,7 +8,7 @@ import time
 import urllib.parse
 
 from standin import arguments as parts
-from standin import containers, httpclient, join, kubeconfig, kubelet, log, machine, paths, timing
+from standin import containers, httpclient, join, kubeconfig, kubeforks, kubelet, log, machine, paths, timing
 from standin import settings as config
 from standin.version import VERSION, minor
 
@@ -153,6 +153,7 @@ class Agent:
 def run(arguments):
     """Run the agent until TERM."""
     settings = config.load_or_exit("agent", arguments)
+    kubeforks.start()
     try:
         agent = Agent(settings)
     except config.SettingsError as problem:

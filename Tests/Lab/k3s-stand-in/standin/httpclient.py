@@ -108,7 +108,10 @@ class Client:
         if not status:
             raise ConnectionResetError("no answer")
         fields = Fields(self._local.answers)
-        data = self._local.answers.read(int(fields.get("Content-Length", "0")))
+        length = int(fields.get("Content-Length", "0"))
+        data = self._local.answers.read(length)
+        if len(data) < length:
+            raise ValueError("the server ended in the middle of its answer")
         if fields.get("Connection") == "close":
             self.close()
         return int(status.split()[1]), fields, data

@@ -1,6 +1,6 @@
 """A process that has kubectl loaded and forks for each call: a new python for each was a fifth of the lab's work.
 
-A server forks it and it ends with the server. The artifact's first lines (see make-k3s) hand it their standard streams
+A node forks it and it ends with the node. The artifact's first lines (see make-k3s) hand it their standard streams
 and wait for the exit status; where it is not there, each call loads kubectl itself.
 """
 

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import threading
 
 NODE_PASSWORD = "/etc/rancher/node/password"
 
@@ -39,7 +40,7 @@ def write(path, content, mode=0o600):
     os.makedirs(os.path.dirname(path), exist_ok=True)
     if isinstance(content, str):
         content = content.encode()
-    partial = path + ".tmp"
+    partial = f"{path}.{threading.get_native_id()}.tmp"  # two threads may write one file
     handle = os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode)
     try:
         view = memoryview(content)
