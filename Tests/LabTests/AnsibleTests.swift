@@ -47,27 +47,37 @@ extension OnRealMachines {
       let refused = try workingCopy.helix("plan", "--limit", "master-1", "playbooks/reboot.yaml")
       #expect(refused.status == 4, "etcd would lose its quorum: \(refused.all)")
       _ = try lab.inside("master-3", "systemctl start k3s")
-      let boot = "cat /proc/sys/kernel/random/boot_id"
-      let before = try workingCopy.hosts.map { try lab.inside($0, boot).output }
       let writer = try APIWriter(workingCopy)
       let planned = try workingCopy.helix("plan", "playbooks/reboot.yaml")
       #expect(planned.output.contains("one after the other"), "\(planned.all)")
-      let applied = try workingCopy.helix("apply", "--auto-approve", "playbooks/reboot.yaml")
-      try #require(applied.status == 0, "\(applied.all)")
-      for (host, id) in zip(workingCopy.hosts, before) {
-        #expect(try lab.inside(host, boot).output != id, "\(host) has not been rebooted")
-      }
+      try expectReboots(of: workingCopy.hosts, by: "playbooks/reboot.yaml", in: workingCopy)
       // A restart that nobody waits for keeps the others waiting all the same.
       try workingCopy.write(
         """
         - hosts: master
           become: true
           gather_facts: false
-          tasks: [{ shell: "sleep 3; systemctl reboot", async: 60, poll: 0 }]
+          tasks:
+            - { shell: "sleep 3; init 6", async: 60, poll: 0, when: inventory_hostname != "master-2" }
+            - shell: setsid sh -c 'sleep 5; systemctl reboot' >/dev/null 2>&1 &
+              when: inventory_hostname == "master-2"
         """, to: "playbooks/later.yaml")
-      try workingCopy.apply("playbooks/later.yaml")
+      try expectReboots(
+        of: ["master-1", "master-2", "master-3"], by: "playbooks/later.yaml", in: workingCopy)
       try workingCopy.expectAllNodesReady()
       try writer.expectNothingLost()
+    }
+
+    /// Applies, and requires that the hosts are back from a reboot by the end.
+    private func expectReboots(of hosts: [String], by playbook: String, in workingCopy: WorkingCopy)
+      throws
+    {
+      let boot = { try workingCopy.lab.inside($0, "cat /proc/sys/kernel/random/boot_id").output }
+      let before = try hosts.map(boot)
+      let applied = try workingCopy.apply(playbook)
+      for (host, old) in zip(hosts, before) {
+        #expect(try ![old, ""].contains(boot(host)), "\(host) is not back: \(applied.all)")
+      }
     }
   }
 }

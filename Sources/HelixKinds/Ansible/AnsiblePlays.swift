@@ -99,11 +99,17 @@ package struct AnsiblePlays: Resource {
   private static let timeout = 24 * 3600
 
   private static let restarts = "/run/helix-infra-restarts"
-  /// Prints what will restart the host: a scheduled shutdown, and commands that have one in their words.
+  /// Prints what may restart the host: a scheduled shutdown, commands that have one in their words, and Ansible's jobs
+  /// in their first minute.
+  ///
+  /// `poll: 0` returns before the job has begun its command (ansible/modules/async_wrapper.py, `_run_module`).
   private static let restartsAhead = """
     helix_restarts() {
       cat /run/systemd/shutdown/scheduled 2>/dev/null || true
       grep -lsaE '(^|[^a-z-])([r]eboot|[s]hutdown|[p]oweroff)([^a-z-]|$)' /proc/[0-9]*/cmdline || true
+      for helix_job in $(grep -lsa '[a]sync_wrapper' /proc/[0-9]*/cmdline); do
+        find "${helix_job%/*}" -maxdepth 0 -mmin -1 2>/dev/null || true
+      done
     }
     """
   /// Notes what was ahead before a server's turn, which is none of its business.
