@@ -8,7 +8,18 @@ import time
 import urllib.parse
 
 from standin import arguments as parts
-from standin import containers, httpclient, join, kubeconfig, kubeforks, kubelet, log, machine, paths, timing
+from standin import (
+    containers,
+    httpclient,
+    join,
+    kubeconfig,
+    kubeforks,
+    kubelet,
+    log,
+    machine,
+    paths,
+    timing,
+)
 from standin import settings as config
 from standin.version import VERSION, minor
 
