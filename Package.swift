@@ -21,11 +21,11 @@ let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
 func module(
   _ name: String, _ dependencies: [Target.Dependency] = [], resources: [Resource] = []
 ) -> Target {
-  // A hundred thousand simulated runs go through these in the tests, so debug builds optimise them, too.
+  // The simulated runs of the tests go through these, so every build optimises them; `-Xfrontend` has the last word.
   let isSimulated = ["HelixModel", "HelixPlan", "HelixRun"].contains(name)
   return .target(
     name: name, dependencies: dependencies, resources: resources,
-    swiftSettings: strict + (isSimulated ? [.unsafeFlags(["-O"])] : []))
+    swiftSettings: strict + (isSimulated ? [.unsafeFlags(["-Xfrontend", "-O"])] : []))
 }
 
 /// The tests of one module; what lies aside is read from the source tree, so nothing is copied.

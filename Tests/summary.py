@@ -18,7 +18,7 @@ class Tests:
 
     passed: int = 0
     failures: list[str] = field(default_factory=list)
-    skipped: int = 0
+    skipped: list[str] = field(default_factory=list)
     # How long each test took with all its cases, and what it is called.
     seconds: list[tuple[float, str]] = field(default_factory=list)
 
@@ -46,7 +46,7 @@ def read(log: pathlib.Path, tests: Tests) -> None:
         elif kind == "testStarted":
             begun[test] = payload["instant"]["absolute"]
         elif kind == "testSkipped":
-            tests.skipped += 1
+            tests.skipped.append(names[test])
         elif kind == "testEnded":
             suite = test.rsplit("/", 2)[0].replace("/", ".").rsplit(".", 1)[-1]
             took = payload["instant"]["absolute"] - begun[test]
@@ -67,9 +67,9 @@ def last_lines(log: pathlib.Path) -> str:
 
 
 def main() -> int:
-    """Prints how long each test took, then failures, then the table of parts."""
+    """Prints how long each test took, then those that were skipped, failures, and the table of parts."""
     folder = pathlib.Path(sys.argv[1])
-    rows, durations, failures = [], [], []
+    rows, durations, skipped, failures = [], [], [], []
     for line in (folder / "parts").read_text().splitlines():
         seconds, status, name = line.split("\t")
         tests = Tests() if (folder / name).is_dir() else None
@@ -78,6 +78,7 @@ def main() -> int:
                 read(log, tests)
             failures += [f"{name}: {failure}" for failure in tests.failures]
             durations += tests.seconds
+            skipped += tests.skipped
         # Of the stand-in's tests.
         output = (folder / f"{name}.log").read_text(errors="replace")
         durations += [
@@ -86,13 +87,15 @@ def main() -> int:
         if status != "0" and not (tests and tests.failures):
             failures.append(f"{name}: exit status {status}\n{last_lines(folder / f'{name}.log')}")
         counts = (
-            (tests.passed, len(tests.failures), tests.skipped)
+            (tests.passed, len(tests.failures), len(tests.skipped))
             if tests
             else ("", "" if status == "0" else 1, "")
         )
         rows.append((name, f"{int(seconds) // 60}:{int(seconds) % 60:02}", *counts))
     for seconds, name in sorted(durations):
         print(f"{seconds:7.1f} s  {name}")
+    for name in skipped:
+        print(f"  skipped  {name}")
     for failure in failures:
         print(f"\n{failure}")
     print()

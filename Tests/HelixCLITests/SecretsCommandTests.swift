@@ -348,7 +348,9 @@ struct SecretsCommandTests {
     #expect(!found.errors.contains("secrets encrypt"), "encrypted twice, it would be lost")
   }
 
-  @Test("check finds a large file in plain text, and one whose name cannot be read")
+  @Test(
+    "check finds a large file in plain text, and one whose name cannot be read",
+    .enabled(if: isLongRun))
   func largeAndUnreadable() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()

@@ -1,5 +1,6 @@
 import HelixModel
 import HelixPlaybooks
+import TestSupport
 import Testing
 
 /// Files in memory.
@@ -49,7 +50,9 @@ struct ScaleTests {
       groups: [Group(name: "all", children: ["nodes"]), Group(name: "nodes", hosts: names)])
   }
 
-  @Test("ten thousand hosts with twenty tasks each are read whole", .timeLimit(.minutes(2)))
+  @Test(
+    "ten thousand hosts with twenty tasks each are read whole", .timeLimit(.minutes(10)),
+    .enabled(if: isLongRun))
   func manyHosts() throws {
     let reader = PlaybookReader(
       inventory: Self.inventory(hosts: 10_000), catalogue: .sample,

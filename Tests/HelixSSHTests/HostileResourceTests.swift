@@ -1,5 +1,6 @@
 import Foundation
 import HelixModel
+import TestSupport
 import Testing
 
 @testable import HelixSSH
@@ -13,9 +14,8 @@ import Testing
 struct HostileResourceTests {
   @Test(
     "memory stays bounded whatever a server says without end",
-    arguments: [
-      "ignore-flood", "question-flood", "window-ignored", "noise-flood", "crumb-flood",
-    ])
+    arguments: cases(
+      ["window-ignored"], long: ["ignore-flood", "question-flood", "noise-flood", "crumb-flood"]))
   func flood(_ scenario: String) async {
     await #expect(processExitsWith: .success) { [scenario] in
       try await expectBounded(scenario)

@@ -46,7 +46,7 @@ struct SlowHostTests {
   @Test(
     "hosts that flood the connection do not delay the others",
     .enabled(if: HostileServer.isAvailable, "python3 with cryptography is not installed"),
-    arguments: ["crumb-flood", "noise-flood", "window-ignored"])
+    arguments: cases(["crumb-flood"], long: ["noise-flood", "window-ignored"]))
   func flooding(_ scenario: String) async throws {
     let server = try SSHServer()
     let ended = Lock(0)

@@ -17,7 +17,7 @@ extension OnRealMachines {
         text = text.replacing(
           "endpoint: 10.77.0.10 ", with: "endpoint: { address: \(Self.address) } ")
       }
-      try workingCopy.newCluster()
+      try workingCopy.formCluster()
     }
 
     /// The servers that hold it now.

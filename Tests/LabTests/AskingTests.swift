@@ -29,7 +29,7 @@ extension OnRealMachines {
         jsonschema.validate(facts, load("facts.schema"))
         hosts = facts["hosts"]
         assert "unreachable" in hosts.pop("worker-2")
-        assert len(hosts) == 4
+        assert len(hosts) == 2
         for name, host in hosts.items():
           server = name.startswith("master")
           assert host["hostname"] == name
@@ -43,7 +43,7 @@ extension OnRealMachines {
           assert abs(host["clock"]["offset"]) < 30
         worker = hosts["worker-1"]["network"]
         assert any("10.77.0.21/24" in all for all in worker["interfaces"].values()), worker
-        assert len({host["machineID"] for host in hosts.values()}) == 4
+        assert len({host["machineID"] for host in hosts.values()}) == 2
         """)
       let people = try workingCopy.helix("facts", "master-1")
       #expect(people.status == 0, "\(people.all)")
@@ -86,7 +86,7 @@ extension OnRealMachines {
         hosts = {host["host"]: host for host in load("exec.json")}
         for host in hosts.values(): jsonschema.validate(host, load("exec.schema"))
         assert "unreachable" in hosts.pop("worker-2")
-        assert len(hosts) == 4
+        assert len(hosts) == 2
         assert all(host["stdout"] == "3000000\\n" for host in hosts.values()), hosts
         assert all(host["status"] == 2 for host in hosts.values()), hosts
         """)

@@ -16,21 +16,21 @@ extension OnRealMachines {
       try workingCopy.newCluster()
     }
 
-    private static let settings = [
-      ("agent", "kubelet-arg: [max-pods=many]"),
-      ("agent", "kubelet-arg: [sync-frequency=often]"),
-      ("agent", "kubelet-arg: [fail-swap-on=perhaps]"),
-      ("agent", "kube-proxy-arg: [conntrack-tcp-timeout-established=long]"),
-      // Nothing ends for it: the node is never ready.
-      ("agent", "container-runtime-endpoint: /run/no-such-runtime.sock"),
-      ("server", "kubelet-arg: [event-qps=high]"),
-      ("server", "kube-apiserver-arg: [audit-log-maxage=old]"),
-      ("server", "kube-apiserver-arg: [request-timeout=long]"),
-      ("server", "kube-controller-manager-arg: [node-monitor-grace-period=soon]"),
-      ("server", "kube-scheduler-arg: [profiling=perhaps]"),
-    ]
+    private static let settings = cases(
+      [("agent", "kubelet-arg: [max-pods=many]"), ("server", "kubelet-arg: [event-qps=high]")],
+      long: [
+        ("agent", "kubelet-arg: [sync-frequency=often]"),
+        ("agent", "kubelet-arg: [fail-swap-on=perhaps]"),
+        ("agent", "kube-proxy-arg: [conntrack-tcp-timeout-established=long]"),
+        // Nothing ends for it: the node is never ready.
+        ("agent", "container-runtime-endpoint: /run/no-such-runtime.sock"),
+        ("server", "kube-apiserver-arg: [audit-log-maxage=old]"),
+        ("server", "kube-apiserver-arg: [request-timeout=long]"),
+        ("server", "kube-controller-manager-arg: [node-monitor-grace-period=soon]"),
+        ("server", "kube-scheduler-arg: [profiling=perhaps]"),
+      ])
 
-    @Test("ten wrong settings each reach one node, are taken back, and cost no acknowledged write")
+    @Test("wrong settings each reach one node, are taken back, and cost no acknowledged write")
     func settings() throws {
       let writer = try APIWriter(workingCopy)
       let cluster = try workingCopy.clusterText()
@@ -41,7 +41,7 @@ extension OnRealMachines {
         let applied = try workingCopy.helix("apply", "--auto-approve")
         #expect(applied.status != 0 && applied.all.contains("taken back"), "\(applied.all)")
         let restarted = try self.starts().filter { starts[$0.key] != $0.value }.keys.sorted()
-        #expect(restarted == [role == "agent" ? "worker-1" : "master-1"], "\(setting)")
+        #expect(restarted == [role == "agent" ? "worker-1" : "master-1"], "\(applied.all)")
         #expect(try configs() == before, "\(setting)")
       }
       try workingCopy.expectAllNodesReady()
@@ -58,7 +58,8 @@ extension OnRealMachines {
     }
 
     @Test(
-      "a run that is killed while a bad change is tried leaves the node healthy with its old files")
+      "a run that is killed while a bad change is tried leaves the node healthy with its old files",
+      .enabled(if: isLongRun))
     func killed() throws {
       let cluster = try workingCopy.clusterText()
       let before = try configs()

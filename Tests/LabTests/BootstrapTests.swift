@@ -24,8 +24,7 @@ extension OnRealMachines {
       try workingCopy.cluster()
     }
 
-    @Test(
-      "identities and Secrets are created after verification, and then there is nothing to do")
+    @Test("identities and Secrets are created after verification, and kept as they are written")
     func bootstrap() throws {
       _ = try lab.inside("master-1", "k3s kubectl delete namespace flux-system --ignore-not-found")
       let recipient = try prepare()
@@ -52,13 +51,12 @@ extension OnRealMachines {
       let doctor = try workingCopy.helix("secrets", "doctor")
       #expect(doctor.status == 0, "\(doctor.all)")
       #expect(doctor.output.contains("flux-system/sops-age age.agekey: \(recipient)\n"))
+      try revertManualChanges()
+      try refuseUnprovenIdentity()
     }
 
-    @Test("manual changes in the cluster show in the plan, and are reverted")
-    func drift() throws {
-      _ = try prepare()
-      let first = try workingCopy.helix("secrets", "bootstrap", "--auto-approve")
-      try #require(first.status == 0, "\(first.all)")
+    /// They show in the plan, too.
+    private func revertManualChanges() throws {
       let changed = try lab.inside(
         "master-1",
         """
@@ -75,11 +73,8 @@ extension OnRealMachines {
       #expect(try secret("github", "{.metadata.annotations}").isEmpty)
     }
 
-    @Test("an identity that cannot decrypt what it should is not created")
-    func unproven() throws {
-      _ = try prepare()
-      let first = try workingCopy.helix("secrets", "bootstrap", "--auto-approve")
-      try #require(first.status == 0, "\(first.all)")
+    /// One that cannot decrypt what it should is not created.
+    private func refuseUnprovenIdentity() throws {
       try FileManager.default.removeItem(at: file(".age.key"))
       let other = try workingCopy.helix("secrets", "keygen")
       try #require(other.status == 0, "\(other.all)")
@@ -139,7 +134,7 @@ extension OnRealMachines.BootstrapTests {
     let parts = part.split(separator: "|").map(String.init)
     let pipe = parts.count > 1 ? "| \(parts[1])" : ""
     let told = try lab.inside(
-      "master-2",
+      "master-1",
       "k3s kubectl -n flux-system get secret \(name) -o jsonpath='\(parts[0])' \(pipe)")
     try #require(told.status == 0, "\(told.all)")
     return told.output

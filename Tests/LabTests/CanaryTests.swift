@@ -3,38 +3,8 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  // Each looks for what the other writes.
-  @Suite("secrets are not exposed", .serialized)
+  @Suite("secrets are not exposed")
   struct CanaryTests {
-    @Test("the token is in no output, plan, record, argument, environment or journal")
-    func canary() throws {
-      let lab = try Lab.take()
-      let workingCopy = try WorkingCopy(lab)
-      try workingCopy.cluster()
-      for node in ["master-3", "worker-1"] { try workingCopy.wipe(node) }
-      let watch = ProcessWatch(for: [Lab.token])
-      let plan = try workingCopy.helix("plan", "--json", "--out", "next.plan")
-      let applied = try workingCopy.helix("apply", "--auto-approve")
-      watch.end()
-      #expect(applied.status == 0, "\(applied.status)")
-      #expect(watch.looks > 3)
-      #expect(watch.seen.isEmpty)
-      #expect(!plan.all.contains(Lab.token))
-      #expect(!applied.all.contains(Lab.token))
-      let grep = try run(
-        "/bin/grep", ["-rlF", Lab.token, "--exclude-dir=secrets", "--exclude-dir=.lab", "."],
-        in: workingCopy.folder)
-      #expect(grep.output.isEmpty, "\(grep.output)")
-      for node in ["master-1", "master-3", "worker-1"] {
-        let journal = try lab.inside(
-          node, "journalctl --no-pager -o cat | grep -cF \(Lab.token)")
-        #expect(journal.output == "0\n", "\(node): \(journal.all)")
-        let written = try lab.inside(node, "grep -lF \(Lab.token) /etc/rancher/k3s/* | wc -l")
-        #expect(
-          written.output == "1\n", "the canary must have got there, or this test proves nothing")
-      }
-    }
-
     /// What all canaries begin with, as it is and inside of anything that is base64.
     private static let needles: [String] = {
       let canary = Array("canary0f".utf8)
@@ -101,13 +71,14 @@ extension OnRealMachines {
     }
 
     @Test(
-      "secrets of vault, SOPS, registries, S3, sudo and Linode are nowhere else, in no encoding")
+      "the token and secrets of vault, SOPS, registries, S3, sudo and Linode are nowhere else, in no encoding"
+    )
     func everyKind() throws {
       let lab = try Lab.take()
       let workingCopy = try WorkingCopy(lab)
       try workingCopy.copySnapshotsToS3()
       try workingCopy.inventory(servers: 3, agents: 1)
-      try workingCopy.newCluster()
+      try lab.install(workingCopy.hosts)
       try write(workingCopy)
       let linode = try LabLinode(lab)
       try workingCopy.writeSecret("linode-token", FakeLinode.token)
@@ -157,10 +128,15 @@ extension OnRealMachines {
           ["-rlF", needle, "--exclude-dir=secrets", "--exclude-dir=.lab", "."],
           in: workingCopy.folder)
         #expect(grep.output.isEmpty, "\(grep.output)")
-        for node in ["master-1", "worker-1"] {
+        for node in ["master-1", "master-3", "worker-1"] {
           let journal = try lab.inside(node, "journalctl --no-pager -o cat | grep -cF \(needle)")
           #expect(journal.output == "0\n", "\(node): \(journal.all)")
         }
+      }
+      // The canaries must have got there, or this test proves nothing.
+      for node in workingCopy.hosts {
+        let token = try lab.inside(node, "grep -lF \(Lab.token) /etc/rancher/k3s/* | wc -l")
+        #expect(token.output == "1\n", "\(node): \(token.all)")
       }
       let written = try lab.inside(
         "worker-1", "grep -c canary0f-vault /root/vault /root/native; base64 -d /root/sops")

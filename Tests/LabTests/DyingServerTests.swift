@@ -22,11 +22,12 @@ extension OnRealMachines {
       try refuseWhileStopped("master-3", to: "master-1")
       try keepSnapshots(8)
       // Each run ends what the one before left, up to the next death.
-      for (server, step) in [
-        ("master-3", "master-1/k3s-config#write"),
-        ("master-1", "master-2/k3s-config#write"),
-        ("master-2", "master-3/k3s-config#write"),
-      ] {
+      let deaths = cases(
+        [("master-3", "master-1/k3s-config#write")],
+        long: [
+          ("master-1", "master-2/k3s-config#write"), ("master-2", "master-3/k3s-config#write"),
+        ])
+      for (server, step) in deaths {
         try stop(at: step, byDeathOf: server)
         try workingCopy.powerOn(server)
       }

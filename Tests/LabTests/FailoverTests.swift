@@ -113,10 +113,20 @@ extension OnRealMachines {
         .filter { !$0.contains("kube-root") }
     }
 
-    @Test("a cluster is rehearsed on AWS, moves there when its site burns down, and comes home")
+    /// A rehearsal runs a copy without what is to be quiet, and leaves home alone.
+    private func drill() throws {
+      let drilled = try failover("drill", "--auto-approve", "pilot-light")
+      #expect(drilled.output.contains("pilot-light would have served"), "\(drilled.all)")
+      let seen = try String(contentsOf: workingCopy.folder.appending(path: "seen"), encoding: .utf8)
+      #expect(seen == "0 2", "mailer ran in the copy")
+      #expect(try record.isEmpty)
+      #expect(try notes(on: "master-1") == ["before"])
+    }
+
+    @Test("a cluster moves to AWS when its site burns down, and comes home")
     func moved() throws {
       try declareTarget()
-      try workingCopy.newCluster()
+      try workingCopy.formCluster()
       _ = try kubectl("master-1", "create configmap before --from-literal=a=b")
       for name in ["mailer", "shop"] { try deploy(name) }
       let saved = try workingCopy.helix("etcd", "save", "--auto-approve")
@@ -124,12 +134,7 @@ extension OnRealMachines {
 
       let healthy = try failover("apply", "--auto-approve", "pilot-light", status: 4)
       #expect(healthy.errors.contains("runs at home"), "\(healthy.all)")
-      let drilled = try failover("drill", "--auto-approve", "pilot-light")
-      #expect(drilled.output.contains("pilot-light would have served"), "\(drilled.all)")
-      let seen = try String(contentsOf: workingCopy.folder.appending(path: "seen"), encoding: .utf8)
-      #expect(seen == "0 2", "mailer ran in the copy")
-      #expect(try record.isEmpty)
-      #expect(try notes(on: "master-1") == ["before"])
+      if isLongRun { try drill() }
       try failover("status")
       let status = try workingCopy.helix("status")
       #expect(status.output.contains("the newest in S3 is"), "\(status.all)")

@@ -5,16 +5,18 @@ import Testing
 extension OnRealMachines {
   @Suite("interrupted runs")
   struct InterruptionTests {
-    // Moments spread over the run's whole length, each a little off its neighbour's grid.
+    /// Each has its own part of the run's length.
+    private static let rounds = tries(4)
+
     @Test(
       "killed at any moment of an apply, the next one always converges to one cluster",
-      arguments: 0..<4)
+      arguments: 0..<rounds)
     func killed(round: Int) throws {
       let lab = try Lab.take()
       let workingCopy = try WorkingCopy(lab)
       try workingCopy.inventory(servers: 3, agents: 1)
       try lab.install(workingCopy.hosts)
-      let moment = 0.8 + Double(round) * 4.3 + Double.random(in: 0..<4)
+      let moment = 0.8 + 17 * (Double(round) + Double.random(in: 0..<1)) / Double(Self.rounds)
       let running = try workingCopy.begin("apply", "--auto-approve")
       Thread.sleep(forTimeInterval: moment)
       if running.isRunning { running.signal(SIGKILL) }

@@ -26,22 +26,11 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
     }
 
-    @Test("the same plan has the same bytes")
-    func samePlanSameBytes() throws {
-      try workingCopy.cluster()
-      _ = try lab.inside("worker-1", "hostnamectl set-hostname elsewhere")
-      defer { _ = try? lab.inside("worker-1", "hostnamectl set-hostname worker-1") }
-      let first = try workingCopy.helix("plan", "--json")
-      let second = try workingCopy.helix("plan", "--json")
-      #expect(first.status == 0, "\(first.all)")
-      #expect(first.output == second.output)
-    }
-
     @Test(
       "a wiped agent is planned alone; of two runs at once, one lets it join and the other is told who holds the lock"
     )
     func wipedAgent() throws {
-      try workingCopy.cluster()
+      try workingCopy.cluster(servers: 3)
       try workingCopy.wipe("worker-2")
       let plan = try workingCopy.helix("plan")
       let headings = plan.output.split(separator: "\n").filter { !$0.hasPrefix(" ") }
@@ -59,7 +48,7 @@ extension OnRealMachines {
 
     @Test("a server rebuilt from nothing joins through a living peer, never a second cluster")
     func rebuiltServer() throws {
-      try workingCopy.cluster()
+      try workingCopy.cluster(servers: 3)
       let identity = try workingCopy.identity(on: "master-2")
       try workingCopy.wipe("master-1")
       try workingCopy.apply()
@@ -73,7 +62,7 @@ extension OnRealMachines {
 
     @Test("an unreachable agent is a warning, an unreachable server a refusal that says why")
     func unreachable() throws {
-      try workingCopy.cluster()
+      try workingCopy.cluster(servers: 3)
       try workingCopy.wipe("worker-2")
       try lab.lab("cut", "worker-1")
       defer { _ = try? lab.lab("mend", "worker-1") }
@@ -88,12 +77,15 @@ extension OnRealMachines {
       #expect(try lab.inside("worker-2", "ls /usr/local/bin").output.contains("k3s") == false)
     }
 
-    @Test("a saved plan is applied exactly, or refused naming the fact that moved")
+    @Test(
+      "a plan has the same bytes each time; saved, it is applied exactly, or refused naming the fact that moved"
+    )
     func savedPlan() throws {
       try workingCopy.cluster()
       _ = try lab.inside("worker-1", "hostnamectl set-hostname elsewhere")
-      let saved = try workingCopy.helix("plan", "--out", "next.plan")
+      let saved = try workingCopy.helix("plan", "--json", "--out", "next.plan")
       #expect(saved.status == 0, "\(saved.all)")
+      #expect(try workingCopy.helix("plan", "--json").output == saved.output)
       _ = try lab.inside("worker-1", "hostnamectl set-hostname somewhere")
       let refused = try workingCopy.helix("apply", "--auto-approve", "next.plan")
       #expect(refused.status == 4, "\(refused.all)")
@@ -154,7 +146,7 @@ extension OnRealMachines {
         Lab.script,
         lab.reaching("kubectl", ["--kubeconfig", path.path, "get", "nodes", "-o", "name"]))
       #expect(kubectl.status == 0, "\(kubectl.all)")
-      #expect(kubectl.output.split(separator: "\n").count == 5, "\(kubectl.all)")
+      #expect(kubectl.output.split(separator: "\n").count == 3, "\(kubectl.all)")
       let context = try run(
         "/usr/bin/env", ["kubectl", "--kubeconfig", path.path, "config", "current-context"])
       #expect(context.output == "helix\n")

@@ -19,7 +19,7 @@ extension OnRealMachines {
         to: workingCopy.folder.appendingPathComponent("Taskfile.yml"))
       let plan = try workingCopy.reach("task", ["plan", "HELIX=\(helixInfra)"])
       #expect(plan.status == 0, "\(plan.all)")
-      #expect(plan.output.hasSuffix("No changes. 5 hosts match.\n"), "\(plan.all)")
+      #expect(plan.output.hasSuffix("No changes. 3 hosts match.\n"), "\(plan.all)")
       let apply = try workingCopy.reach(
         "task", ["apply", "HELIX=\(helixInfra)", "--", "--auto-approve"])
       #expect(apply.status == 0, "\(apply.all)")
@@ -31,7 +31,7 @@ extension OnRealMachines {
       let hosts = try String(
         contentsOf: repository.appending(path: "inventory/hosts.yaml"), encoding: .utf8)
       try workingCopy.write(
-        hosts.replacing(#/ +worker-[34]:.*\n/#, with: ""), to: "inventory/hosts.yaml")
+        hosts.replacing(#/ +(master-[23]|worker-[34]):.*\n/#, with: ""), to: "inventory/hosts.yaml")
       let applied = try workingCopy.helix(
         "apply", "--auto-approve", "--limit", "worker-2", "playbooks/prepare.yaml")
       try #require(applied.status == 0, "\(applied.all)")

@@ -173,7 +173,7 @@ extension OnRealMachines {
     }
 
     private func told(_ words: String) throws -> String {
-      let ran = try lab.inside("master-2", "k3s kubectl \(words)")
+      let ran = try lab.inside("master-1", "k3s kubectl \(words)")
       try #require(ran.status == 0, "\(ran.all)")
       return ran.output
     }

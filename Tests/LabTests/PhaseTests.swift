@@ -154,7 +154,7 @@ extension OnRealMachines {
         #"k3s kubectl -n kube-system patch helmchart cilium --type merge --field-manager=kustomize-controller -p '{"spec":{"version":"2.0.0"}}'"#
       )
       try #require(taken.status == 0, "\(taken.all)")
-      for _ in 1...10 { try expectNoChanges() }
+      for _ in 1...tries(10) { try expectNoChanges() }
       try workingCopy.setRelease("v1.29.15+k3s1")
       try workingCopy.apply(Self.playbook)
       try expectNoChanges()

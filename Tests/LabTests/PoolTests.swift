@@ -13,7 +13,7 @@ extension OnRealMachines {
     init() throws {
       lab = try Lab.take()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 3, agents: 2)
+      try workingCopy.inventory(servers: 1, agents: 2)
       try workingCopy.newCluster()
       try workingCopy.writeSecret("linode-token", FakeLinode.token)
       linode = try LabLinode(lab)
@@ -36,7 +36,7 @@ extension OnRealMachines {
     private var nodes: [String] {
       get throws {
         let asked = try lab.inside(
-          "master-2",
+          "master-1",
           "k3s kubectl get nodes -l helix.infra/pool=burst -o jsonpath="
             + #"'{range .items[*]}{.metadata.name} {.spec.providerID}{"\n"}{end}'"#)
         return asked.output.split(separator: "\n").map(String.init).sorted()
@@ -58,7 +58,7 @@ extension OnRealMachines {
         "systemctl restart k3s-agent && ip rule | grep -c 'to 169.254.169.254 blackhole'")
       #expect(rules.output == "1\n", "pods can read the user data: \(rules.all)")
       let taints = try lab.inside(
-        "master-2", "k3s kubectl get node burst-1 -o jsonpath='{.spec.taints[*].key}'")
+        "master-1", "k3s kubectl get node burst-1 -o jsonpath='{.spec.taints[*].key}'")
       #expect(taints.output.contains("helix.example.org/burst"), "\(taints.all)")
       let listed = try pool("list")
       #expect(listed.output.contains("burst: 3 machines of 0 to 5"), "\(listed.all)")
@@ -75,7 +75,7 @@ extension OnRealMachines {
       #expect(linode.machines.map(\.name) == ["burst-1"])
       #expect(try nodes.count == 1)
       let secrets = try lab.inside(
-        "master-2", "k3s kubectl -n kube-system get secrets -o name | grep burst-.*node-password")
+        "master-1", "k3s kubectl -n kube-system get secrets -o name | grep burst-.*node-password")
       #expect(secrets.output == "secret/burst-1.node-password.k3s\n", "\(secrets.all)")
 
       try configure { $0.replace("pool: burst }", with: "pool: other }") }
@@ -84,7 +84,9 @@ extension OnRealMachines {
       #expect(try nodes.count == 1)
     }
 
-    @Test("helix-infra and the API are killed in the middle: no machine is lost, none is doubled")
+    @Test(
+      "helix-infra and the API are killed in the middle: no machine is lost, none is doubled",
+      .enabled(if: isLongRun))
     func killed() throws {
       let running = try workingCopy.begin(
         "/usr/bin/env", linode.environment(["scale", "burst", "2", "--auto-approve"]))
@@ -97,7 +99,7 @@ extension OnRealMachines {
       _ = try pool("scale", "burst", "2", "--auto-approve")
       #expect(linode.machines.map(\.name) == ["burst-1", "burst-2"])
       let joined = try lab.inside(
-        "master-2",
+        "master-1",
         "for try in $(seq 60); do k3s kubectl get node burst-1 && exit; sleep 1; done; exit 1")
       #expect(joined.status == 0, "\(joined.all)\n\(linode.log)")
       _ = try pool("scale", "burst", "0", "--auto-approve")

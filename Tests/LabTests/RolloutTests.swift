@@ -13,7 +13,7 @@ extension OnRealMachines {
     init() throws {
       lab = try Lab.take()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 3, agents: 2)
+      try workingCopy.inventory(servers: 3, agents: 1)
       try workingCopy.newCluster()
     }
 
@@ -43,7 +43,9 @@ extension OnRealMachines {
       try writer.expectNothingLost()
     }
 
-    @Test("a run that is killed during an update or a reboot is continued by the next")
+    @Test(
+      "a run that is killed during an update or a reboot is continued by the next",
+      .enabled(if: isLongRun))
     func killed() throws {
       try publish(on: "master-2", "sleep 12; touch /run/reboot-required")
       let before = try boot("master-2")

@@ -19,11 +19,11 @@ extension OnRealMachines {
     }
 
     @Test(
-      "that of Secrets, with a server that crashes in every stage, and no Secret is ever unreadable"
+      "that of Secrets, with a server that crashes in its stages, and no Secret is ever unreadable"
     )
     func secretsKey() throws {
       let (workingCopy, writer) = try cluster()
-      let stages = ["prepare", "rotate", "reencrypt_finished"]
+      let stages = cases(["prepare"], long: ["rotate", "reencrypt_finished"])
       // Wherever a stage is begun, it crashes once.
       let fault = { (stage: String) in "/run/k3s-stand-in/faults/secrets-encrypt-crash-\(stage)" }
       let onServers = { (command: String) in
@@ -54,7 +54,7 @@ extension OnRealMachines {
     }
 
     @Test(
-      "the CA, with a run and a server that die in between; then certificates; then the old CA comes back"
+      "the CA, with a run and a server that die in between; then certificates"
     )
     func authorities() throws {
       let (workingCopy, writer) = try cluster()
@@ -102,7 +102,11 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
       // With the kubeconfig of before all of it.
       try writer.expectNothingLost()
+      if isLongRun { try restore(workingCopy, to: first) }
+    }
 
+    /// Brings the first CA back.
+    private func restore(_ workingCopy: WorkingCopy, to first: String) throws {
       let list = try workingCopy.helix("etcd", "list")
       // The oldest: a run that was killed may have stored the new CA before the next one saved its own.
       let name = try #require(

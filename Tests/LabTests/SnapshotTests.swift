@@ -19,7 +19,7 @@ extension OnRealMachines {
         moto.environment.map { "\($0.key)=\($0.value)" } + ["aws", "s3", "mb", "s3://backups"])
       try #require(made.status == 0, "\(made.all)")
       try workingCopy.inventory(servers: 3, agents: 1)
-      try workingCopy.newCluster()
+      try workingCopy.formCluster()
     }
 
     @Test("a restored cluster has the data of the snapshot, also on new machines")
@@ -39,6 +39,7 @@ extension OnRealMachines {
       try refuseForeign()
       try restore("backups/\(name)")
       #expect(try notes() == ["before"])
+      guard isLongRun else { return }
 
       // The site burns down; what is left is the repository with its secrets, and S3.
       try lab.install(workingCopy.hosts)

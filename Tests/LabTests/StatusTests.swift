@@ -11,7 +11,7 @@ extension OnRealMachines {
     init() throws {
       lab = try Lab.take()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.cluster()
+      try workingCopy.cluster(servers: 3)
     }
 
     @Test("a healthy cluster is reported as healthy, as text and as valid JSON")

@@ -8,8 +8,8 @@ extension OnRealMachines {
     @Test("stop further turns when they fail or hang, run for two agents at once, and stay owed")
     func commands() throws {
       let workingCopy = try WorkingCopy(Lab.take())
-      try workingCopy.inventory(servers: 3, agents: 3)
-      try workingCopy.newCluster()
+      try workingCopy.inventory(servers: 1, agents: 3)
+      try workingCopy.formCluster()
       let log = workingCopy.folder.appending(path: "log")
       let told = {
         defer { try? FileManager.default.removeItem(at: log) }

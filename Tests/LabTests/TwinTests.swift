@@ -52,7 +52,7 @@ extension OnRealMachines {
     @Test(
       "Ansible and helix-infra apply a playbook alike, and neither changes the other's result",
       .enabled(if: ansiblePlaybook != nil, "ansible is not in $HELIX_ORACLES/bin"),
-      arguments: ["files", "packages", "systemd"])
+      arguments: cases(["systemd"], long: ["files", "packages"]))
     func twins(name: String) throws {
       let playbook = Self.playbooks.appending(path: "\(name).yaml").path
       let first = try ansible(playbook, on: Self.theirs)
@@ -78,6 +78,7 @@ extension OnRealMachines {
     @Test(
       "random tasks for files have the same result",
       .enabled(if: ansiblePlaybook != nil, "ansible is not in $HELIX_ORACLES/bin"),
+      .enabled(if: isLongRun),
       arguments: [1])
     func files(seed: UInt64) throws {
       try folder.write(RandomFiles(seed: seed, count: 40).playbook, to: "random.yaml")
@@ -98,7 +99,8 @@ extension OnRealMachines {
 
     @Test(
       "a play that is not native is run as Ansible runs it",
-      .enabled(if: ansiblePlaybook != nil, "ansible is not in $HELIX_ORACLES/bin"))
+      .enabled(if: ansiblePlaybook != nil, "ansible is not in $HELIX_ORACLES/bin"),
+      .enabled(if: isLongRun))
     func delegated() throws {
       let playbook = Self.playbooks.appending(path: "ansible.yaml").path
       let first = try ansible(playbook, on: Self.theirs)

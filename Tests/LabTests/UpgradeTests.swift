@@ -20,13 +20,13 @@ extension OnRealMachines {
     init() throws {
       lab = try Lab.take()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.upgrade("  strategy: ssh\n\(Self.plans)")
     }
 
-    /// A cluster of the lab's first release that nobody has touched.
-    private func freshCluster() throws {
-      try workingCopy.inventory(servers: 3, agents: 2)
+    /// A cluster of the lab's first release, which helix-infra upgrades itself.
+    private func freshCluster(agents: Int) throws {
+      try workingCopy.inventory(servers: 3, agents: agents)
       try workingCopy.newCluster()
+      try workingCopy.upgrade("  strategy: ssh\n\(Self.plans)")
     }
 
     /// Leaves upgrades to system-upgrade-controller, whose images come from the lab's mirror.
@@ -43,21 +43,42 @@ extension OnRealMachines {
       }
     }
 
-    @Test("over SSH to the next minor release and back, no acknowledged write is lost")
+    @Test("over SSH that is cut at every step, applying again completes it, and no write is lost")
     func overSSH() throws {
+      try freshCluster(agents: 2)
       try workingCopy.editClusterFile {
         $0 = $0.replacingOccurrences(of: "  artifacts:\n", with: "  artifacts:\n    images: true\n")
       }
-      try freshCluster()
       let writer = try APIWriter(workingCopy)
       try workingCopy.setRelease(Self.minor)
-      try workingCopy.apply()
+      try applyWhileConnectionsAreCut()
       try workingCopy.expectAllNodesReady()
       try workingCopy.expectEverywhere(Self.minor)
       try expectImages(of: Self.minor)
       try workingCopy.expectNothingToDo()
       try writer.expectNothingLost()
-      try goBack()
+      if isLongRun { try goBack() }
+    }
+
+    private func applyWhileConnectionsAreCut() throws {
+      var runs = 0
+      var severed = 0
+      var status: Int32 = -1
+      // Once each; a step that is always cut could never be done.
+      var cut: Set<String> = []
+      while status != 0, runs < 40 {
+        runs += 1
+        let ran = try workingCopy.apply { step, host in
+          guard host.hasPrefix("master") || host.hasPrefix("worker"), cut.insert(step).inserted
+          else { return }
+          let killed = try lab.inside(host, "pkill -KILL -c -f '^sshd: ops' || true")
+          severed += Int(killed.output.trimmingCharacters(in: .newlines)) ?? 0
+        }
+        status = ran.status
+        #expect([0, 1, 3].contains(status), "\(ran.all)")
+      }
+      #expect(status == 0, "\(runs) runs")
+      #expect(severed >= 20, "\(severed) connections were cut at \(cut.count) steps")
     }
 
     /// To the release before, as docs/backup-and-restore.md says.
@@ -99,9 +120,10 @@ extension OnRealMachines {
     @Test("through system-upgrade-controller, just the same, to a version and then with a channel")
     func throughController() throws {
       try useController()
-      try freshCluster()
+      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.formCluster()
       let writer = try APIWriter(workingCopy)
-      for release in [Self.patch, Self.minor] {
+      for release in cases([Self.patch], long: [Self.minor]) {
         try workingCopy.setRelease(release)
         if release == Self.minor {
           let channel = try workingCopy.channel(to: release)
@@ -118,38 +140,11 @@ extension OnRealMachines {
       try writer.expectNothingLost()
     }
 
-    @Test("with SSH cut at every step, applying again always completes the upgrade")
-    func cutAtEveryStep() throws {
-      try freshCluster()
-      try workingCopy.setRelease(Self.patch)
-      let writer = try APIWriter(workingCopy)
-      var runs = 0
-      var severed = 0
-      var status: Int32 = -1
-      // Once each; a step that is always cut could never be done.
-      var cut: Set<String> = []
-      while status != 0, runs < 40 {
-        runs += 1
-        let ran = try workingCopy.apply { step, host in
-          guard host.hasPrefix("master") || host.hasPrefix("worker"), cut.insert(step).inserted
-          else { return }
-          let killed = try lab.inside(host, "pkill -KILL -c -f '^sshd: ops' || true")
-          severed += Int(killed.output.trimmingCharacters(in: .newlines)) ?? 0
-        }
-        status = ran.status
-        #expect([0, 1, 3].contains(status), "\(ran.all)")
-      }
-      #expect(status == 0, "\(runs) runs")
-      #expect(severed >= 20, "\(severed) connections were cut at \(cut.count) steps")
-      try workingCopy.expectAllNodesReady()
-      try workingCopy.expectEverywhere(Self.patch)
-      try workingCopy.expectNothingToDo()
-      try writer.expectNothingLost()
-    }
-
-    @Test("a node that fails after its upgrade is rolled back, and no other is upgraded")
+    @Test(
+      "a node that fails after its upgrade is rolled back, and no other is upgraded",
+      .enabled(if: isLongRun))
     func rolledBack() throws {
-      try freshCluster()
+      try freshCluster(agents: 1)
       try workingCopy.setRelease(Self.patch)
       let fault = "/run/k3s-stand-in/faults/broken-\(Self.patch)"
       _ = try lab.inside("master-2", "mkdir -p /run/k3s-stand-in/faults && touch \(fault)")
@@ -174,11 +169,14 @@ extension OnRealMachines {
     }
 
     @Test(
-      "an upgrade over two minor releases takes one apply for each, goes on where runs were killed, and loses no write"
+      "an upgrade over two minor releases takes one apply for each, goes on where runs were killed, and loses no write",
+      .enabled(if: isLongRun)
     )
     func ladder() throws {
       try workingCopy.setRelease("v1.28.15+k3s1")
-      try freshCluster()
+      try workingCopy.upgrade("  strategy: ssh\n\(Self.plans)")
+      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.formCluster()
       let releases = [Self.patch, Self.minor]
       for release in releases { try workingCopy.setRelease(release) }
       let writer = try APIWriter(workingCopy)

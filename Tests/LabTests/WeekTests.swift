@@ -16,7 +16,9 @@ extension OnRealMachines {
     }
 
     /// Only what happens to machines is done on machines; all work is helix-infra's.
-    @Test("is done from the files alone, and each evening there is nothing to do")
+    @Test(
+      "is done from the files alone, and each evening there is nothing to do",
+      .enabled(if: isLongRun))
     func week() throws {
       let summary = try workingCopy.helix("apply", "--auto-approve", "--summary")
       #expect(summary.output == "No changes. 5 hosts match.\n", "\(summary.all)")

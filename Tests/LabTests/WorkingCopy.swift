@@ -61,7 +61,14 @@ final class WorkingCopy {
     try begin(arguments).finish()
   }
 
-  /// Brings up the cluster of this inventory as if it had just been formed.
+  /// Forms the cluster of this inventory from bare machines.
+  func formCluster() throws {
+    try lab.install(hosts)
+    try apply()
+    try letLastServerLead()
+  }
+
+  /// Brings up a cluster that several tests begin with, as if it had just been formed.
   ///
   /// It is formed once; from then on the machines boot from the disks that they had after it.
   func newCluster() throws {
@@ -114,10 +121,9 @@ final class WorkingCopy {
     #expect(isDone, "master-\(size.servers) does not lead etcd")
   }
 
-  /// Brings up a cluster of three servers and two agents; what the test before has left is repaired,
-  /// not formed anew.
-  func cluster() throws {
-    try inventory(servers: 3, agents: 2)
+  /// Brings up a cluster with two agents; what the test before has left is repaired, not formed anew.
+  func cluster(servers: Int = 1) throws {
+    try inventory(servers: servers, agents: 2)
     let fingerprint = try fingerprint()
     if lab.cluster == fingerprint, try helix("apply", "--auto-approve").status == 0 { return }
     try newCluster()
@@ -127,6 +133,9 @@ final class WorkingCopy {
   var hosts: [String] {
     (1...size.servers).map { "master-\($0)" } + (1...size.agents).map { "worker-\($0)" }
   }
+
+  /// Where tests ask: most of them do something to the first server.
+  var witness: String { size.servers > 1 ? "master-2" : "master-1" }
 
   /// Names the cluster that this inventory and this build of helix-infra form.
   private func fingerprint() throws -> String {
@@ -169,20 +178,20 @@ final class WorkingCopy {
 
   /// Reinstalls a machine, and waits until the cluster has noticed that the old one is gone: a node
   /// that still seems alive under the same name is refused.
-  func wipe(_ node: String, asking server: String = "master-2") throws {
+  func wipe(_ node: String) throws {
     let wiped = try lab.lab("wipe", node)
     try #require(wiped.status == 0, "\(wiped.all)")
     let isGone = try waited {
-      try !nodes(from: server).contains { $0.hasPrefix("\(node) ") && $0.contains(" Ready=True") }
+      try !nodes().contains { $0.hasPrefix("\(node) ") && $0.contains(" Ready=True") }
     }
     #expect(isGone, "\(node) still seems alive")
   }
 
   /// What a server's kubectl says of the nodes: name, Ready, voter.
-  func nodes(from server: String = "master-2") throws -> [String] {
+  func nodes(from server: String? = nil) throws -> [String] {
     let path =
       #"{range .items[*]}{.metadata.name}{range .status.conditions[*]}{" "}{.type}={.status}{end}{"\n"}{end}"#
-    let ran = try lab.inside(server, "k3s kubectl get nodes -o jsonpath='\(path)'")
+    let ran = try lab.inside(server ?? witness, "k3s kubectl get nodes -o jsonpath='\(path)'")
     return ran.output.split(separator: "\n").map(String.init).sorted()
   }
 

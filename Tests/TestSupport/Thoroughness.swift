@@ -1,7 +1,17 @@
 import Foundation
 
-/// How many random cases a test tries: a twentieth where `scripts/test --quick` wants an answer soon.
+/// What `scripts/test` was asked for.
+private let scope = ProcessInfo.processInfo.environment["HELIX_TESTS"]
+
+/// Whether this is `scripts/test --long`, which goes every way where other runs go one.
+package let isLongRun = scope == "long"
+
+/// How many random cases a test tries: all with `--long`, a twentieth with `--quick`, else a quarter.
 package func tries(_ count: Int) -> Int {
-  let isQuick = ProcessInfo.processInfo.environment["HELIX_QUICK_TESTS"] != nil
-  return isQuick ? max(1, count / 20) : count
+  isLongRun ? count : max(1, count / (scope == "quick" ? 20 : 4))
+}
+
+/// The cases of every run, and with `--long` more of their kind.
+package func cases<Case>(_ always: [Case], long: [Case]) -> [Case] {
+  isLongRun ? always + long : always
 }

@@ -66,7 +66,7 @@ struct ObjectsQueryTests {
   func mixed(shell: String) throws {
     let kubectl = try #require(kubectl)
     var random = SeededGenerator(seed: 20)
-    for size in [1, 2, 3, 9, 30] {
+    for size in cases([1, 2, 3, 9], long: [30]) {
       let states = (0..<size).map { _ in State.allCases.randomElement(using: &random)! }
       let objects = try states.enumerated().map { try object($0.offset, $0.element) }
       let answers = try kubectl.ask(objects.map(LiveObject.fact), in: shell)

@@ -1,5 +1,6 @@
 """check.py [OBJECTS DEFINITION]…: holds Kubernetes objects (JSON lists) against their schemas."""
 
+import functools
 import json
 import pathlib
 import sys
@@ -22,6 +23,12 @@ def closed(schema):
     return schema
 
 
+@functools.cache
+def validate(text: str) -> None:
+    """Hold an object against Kubernetes's schema, once: most are the same in all releases."""
+    kubernetes_validate.validate(json.loads(text), "1.29", strict=True)
+
+
 def check(objects, definition):
     """Print of each object whether it is good, and end at the first that is not."""
     spec = closed(
@@ -33,7 +40,7 @@ def check(objects, definition):
             if one["kind"] == "Plan":
                 jsonschema.validate(one["spec"], spec)
             else:
-                kubernetes_validate.validate(one, "1.29", strict=True)
+                validate(json.dumps(one))
             print(f"good {name}")
         except (jsonschema.ValidationError, kubernetes_validate.ValidationError) as problem:
             print(f"bad {name}: {problem}".splitlines()[0])
