@@ -348,10 +348,8 @@ struct SecretsCommandTests {
     #expect(!found.errors.contains("secrets encrypt"), "encrypted twice, it would be lost")
   }
 
-  @Test(
-    "check finds a large file in plain text, and one whose name cannot be read",
-    .enabled(if: isLongRun))
-  func largeAndUnreadable() throws {
+  @Test("check finds a large file in plain text", .enabled(if: isLongRun))
+  func large() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
     let line = "password: \(String(repeating: "x", count: 1 << 20))\n"
@@ -365,6 +363,13 @@ struct SecretsCommandTests {
     #expect(found.errors.contains("secrets/dump.yaml:1:13: error: this file is in plain text"))
     #expect(found.errors.contains("secrets/dump.sql:1:1: error: this file is in plain text"))
     #expect(!found.errors.contains("elsewhere"), "\(found.errors)")
+  }
+
+  @Test("check finds a file whose name cannot be read")
+  func unreadableName() throws {
+    let fixture = try SecretsFixture()
+    try fixture.prepare()
+    try fixture.git("init", "-q")
     let made = try run(
       "/bin/sh", ["-c", "echo a: 1 >\"$(printf 'caf\\351.yaml')\""], in: fixture.folder)
     #expect(made.status == 0)

@@ -24,7 +24,7 @@ extension OnRealMachines {
       try workingCopy.cluster()
     }
 
-    @Test("identities and Secrets are created after verification, and kept as they are written")
+    @Test("only proven identities are created, and Secrets are kept as they are written")
     func bootstrap() throws {
       _ = try lab.inside("master-1", "k3s kubectl delete namespace flux-system --ignore-not-found")
       let recipient = try prepare()
@@ -55,7 +55,7 @@ extension OnRealMachines {
       try refuseUnprovenIdentity()
     }
 
-    /// They show in the plan, too.
+    /// What somebody has changed in the cluster shows in the plan, and is reverted.
     private func revertManualChanges() throws {
       let changed = try lab.inside(
         "master-1",
@@ -73,7 +73,7 @@ extension OnRealMachines {
       #expect(try secret("github", "{.metadata.annotations}").isEmpty)
     }
 
-    /// One that cannot decrypt what it should is not created.
+    /// An identity that cannot decrypt what it should is not created.
     private func refuseUnprovenIdentity() throws {
       try FileManager.default.removeItem(at: file(".age.key"))
       let other = try workingCopy.helix("secrets", "keygen")

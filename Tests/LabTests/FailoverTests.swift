@@ -121,6 +121,7 @@ extension OnRealMachines {
       #expect(seen == "0 2", "mailer ran in the copy")
       #expect(try record.isEmpty)
       #expect(try notes(on: "master-1") == ["before"])
+      try failover("status")
     }
 
     @Test("a cluster moves to AWS when its site burns down, and comes home")
@@ -135,7 +136,6 @@ extension OnRealMachines {
       let healthy = try failover("apply", "--auto-approve", "pilot-light", status: 4)
       #expect(healthy.errors.contains("runs at home"), "\(healthy.all)")
       if isLongRun { try drill() }
-      try failover("status")
       let status = try workingCopy.helix("status")
       #expect(status.output.contains("the newest in S3 is"), "\(status.all)")
 

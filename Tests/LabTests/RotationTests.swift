@@ -23,7 +23,7 @@ extension OnRealMachines {
     )
     func secretsKey() throws {
       let (workingCopy, writer) = try cluster()
-      let stages = cases(["prepare"], long: ["rotate", "reencrypt_finished"])
+      let stages = cases(["rotate"], long: ["prepare", "reencrypt_finished"])
       // Wherever a stage is begun, it crashes once.
       let fault = { (stage: String) in "/run/k3s-stand-in/faults/secrets-encrypt-crash-\(stage)" }
       let onServers = { (command: String) in
@@ -41,7 +41,8 @@ extension OnRealMachines {
           _ = try onServers("rm -f \(fault(stage))")
         }
         let status = try workingCopy.helix("status")
-        #expect(status.all.contains("secrets-encrypt") || failures == 1, "\(status.all)")
+        let mayNotHaveBegun = failures == 1 && stages.contains("prepare")
+        #expect(status.all.contains("secrets-encrypt") || mayNotHaveBegun, "\(status.all)")
         ran = try workingCopy.helix("secrets-encrypt", "rotate-keys", "--auto-approve")
       }
       #expect(ran.status == 0 && failures == stages.count, "\(failures): \(ran.all)")

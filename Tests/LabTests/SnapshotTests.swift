@@ -22,7 +22,7 @@ extension OnRealMachines {
       try workingCopy.formCluster()
     }
 
-    @Test("a restored cluster has the data of the snapshot, also on new machines")
+    @Test("a restored cluster has the data of the snapshot")
     func restored() throws {
       try note("before")
       let saved = try workingCopy.helix(

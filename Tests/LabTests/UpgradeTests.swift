@@ -29,6 +29,12 @@ extension OnRealMachines {
       try workingCopy.upgrade("  strategy: ssh\n\(Self.plans)")
     }
 
+    private func bringImages() throws {
+      try workingCopy.editClusterFile {
+        $0 = $0.replacingOccurrences(of: "  artifacts:\n", with: "  artifacts:\n    images: true\n")
+      }
+    }
+
     /// Leaves upgrades to system-upgrade-controller, whose images come from the lab's mirror.
     private func useController() throws {
       try workingCopy.upgrade("  strategy: controller\n\(Self.plans)")
@@ -46,9 +52,7 @@ extension OnRealMachines {
     @Test("over SSH that is cut at every step, applying again completes it, and no write is lost")
     func overSSH() throws {
       try freshCluster(agents: 2)
-      try workingCopy.editClusterFile {
-        $0 = $0.replacingOccurrences(of: "  artifacts:\n", with: "  artifacts:\n    images: true\n")
-      }
+      try bringImages()
       let writer = try APIWriter(workingCopy)
       try workingCopy.setRelease(Self.minor)
       try applyWhileConnectionsAreCut()
@@ -110,14 +114,14 @@ extension OnRealMachines {
       let list = try String(
         contentsOf: lab.folder.appending(path: "mirror/\(release)/sha256sum-amd64.txt"),
         encoding: .utf8)
-      for node in ["master-1", "worker-2"] {
+      for node in workingCopy.hosts {
         let sum = try lab.inside(
           node, "cd /var/lib/rancher/k3s/agent/images && sha256sum k3s-airgap-images-*.tar.zst")
         #expect(!sum.output.isEmpty && list.contains(sum.output), "\(sum.all)")
       }
     }
 
-    @Test("through system-upgrade-controller, just the same, to a version and then with a channel")
+    @Test("through system-upgrade-controller, no acknowledged write is lost")
     func throughController() throws {
       try useController()
       try workingCopy.inventory(servers: 3, agents: 1)
@@ -176,7 +180,9 @@ extension OnRealMachines {
       try workingCopy.setRelease("v1.28.15+k3s1")
       try workingCopy.upgrade("  strategy: ssh\n\(Self.plans)")
       try workingCopy.inventory(servers: 3, agents: 1)
+      try bringImages()
       try workingCopy.formCluster()
+      try expectImages(of: "v1.28.15+k3s1")
       let releases = [Self.patch, Self.minor]
       for release in releases { try workingCopy.setRelease(release) }
       let writer = try APIWriter(workingCopy)

@@ -49,11 +49,14 @@ final class WorkingCopy {
   }
 
   func begin(_ program: String, _ arguments: [String]) throws -> RunningProcess {
-    // A cache of its own: the stand-in is another file under a release's name.
-    let cache = lab.folder.appendingPathComponent("cache").path
+    let environment = [
+      // The stand-in is another file under a release's name.
+      "XDG_CACHE_HOME=\(lab.folder.path)/cache",
+      // Ansible shares connections by address, and other labs have the same ones.
+      "ANSIBLE_SSH_CONTROL_PATH_DIR=\(folder.path)",
+    ]
     return try RunningProcess(
-      Lab.script, lab.reaching("/usr/bin/env", ["XDG_CACHE_HOME=\(cache)", program] + arguments),
-      in: folder)
+      Lab.script, lab.reaching("/usr/bin/env", environment + [program] + arguments), in: folder)
   }
 
   /// Runs a helix-infra command to its end.
