@@ -62,6 +62,10 @@ STOPS = {
     "include_role",
     "include_tasks",
 }
+# Not /run/reboot-required, nor systemctl is-active k3s.
+STOPPING_WORDS = re.compile(
+    r"\b(reboot|shutdown|poweroff|halt)(?![\w.-])|\b(restart|stop) +k3s|k3s +(restart|stop)|k3s-killall"
+)
 PACKAGES = {"apt", "dnf", "dnf5", "package", "yum", "zypper"}
 SERVICES = {"service", "systemd", "systemd_service", "sysvinit"}
 # What needs no Python on the host, and may install it.
@@ -90,11 +94,19 @@ def module_of(task: Any) -> str:
     return str(task.action).rpartition(".")[2]
 
 
+def only_reads(task: Any) -> bool:
+    """Return whether a task says that it changes nothing, and may be believed."""
+    module = module_of(task)
+    # People write it to quiet ansible-lint, too.
+    stops = module == "reboot" or (module in STOPS and STOPPING_WORDS.search(str(task.args)))
+    return task.changed_when == [False] and not stops
+
+
 def could_stop(task: Any) -> bool:
     """Return whether a task may stop k3s on its host."""
     module = module_of(task)
     if module in STOPS:
-        return task.changed_when != [False]
+        return not only_reads(task)
     if module in PACKAGES:
         return str(task.args.get("state")) == "latest" or "upgrade" in task.args
     # A unit may come from a variable.
@@ -334,8 +346,8 @@ class CallbackModule(CallbackBase):
         )
         task.check_mode, task.ignore_errors = True, True
         task.async_val, task.until, task.retries = 0, [], 0
-        only_reads = mode is False and task.changed_when == [False] and module_of(task) != "pause"
-        if only_reads and not self.missing(task, host.name):
+        is_run = mode is False and only_reads(task) and module_of(task) != "pause"
+        if is_run and not self.missing(task, host.name):
             self.ran.add((task._uuid, host.name))
             task.check_mode, task.until, task.retries = False, until, retries
 
@@ -474,7 +486,7 @@ class CallbackModule(CallbackBase):
             if "skip_reason" in item
         )
         if any("skip_reason" not in item for item in items):
-            self.tell(result, "reads" if result._task.changed_when == [False] else "runs")
+            self.tell(result, "reads" if only_reads(result._task) else "runs")
         elif "ansible_check_mode" in conditions:
             self.tell(result, "runs")
         elif self.unknown[result._host.name].intersection(re.findall(r"\w+", conditions)):

@@ -64,7 +64,7 @@ struct AnsibleCheckTests {
   @Test(
     "a play that could stop k3s waits at each server",
     arguments: [
-      "- hosts: master\n  serial: 1\n  tasks: [{ reboot: }]\n",
+      "- hosts: master\n  serial: 1\n  tasks: [{ reboot: , changed_when: false }]\n",
       // Of a role's handler, by another name of the argument.
       "- hosts: all\n  gather_facts: false\n  roles: [k3s-options]\n",
       // In a group that is made during the run.
@@ -85,6 +85,22 @@ struct AnsibleCheckTests {
       to: "roles/k3s-options/handlers/main.yaml")
     let gates = try check(playbook, plays: playbook.contains("group_by") ? 2 : 1).gates
     #expect(gates.map(\.host).sorted() == ["s1", "s2", "s3"])
+  }
+
+  @Test("a command that says it changes nothing is believed, unless it names a stop")
+  func saysHarmless() throws {
+    func play(_ commands: String...) -> String {
+      "- hosts: master\n  gather_facts: false\n  tasks:\n"
+        + commands.map { "    - { shell: \($0), changed_when: false, check_mode: false }\n" }
+        .joined()
+    }
+    let reading = try check(play("echo /run/reboot-required", "echo systemctl is-active k3s"))
+    #expect(reading.gates.isEmpty)
+    let mark = folder.path + "/ran"
+    for words in ["systemctl restart k3s", "/sbin/reboot"] {
+      #expect(try check(play("echo \(words) >\(mark)")).gates.count == 3, "\(words)")
+    }
+    #expect(!FileManager.default.fileExists(atPath: mark), "the plan ran it")
   }
 
   @Test("a task that would stop servers from elsewhere is refused, kubectl on a server is not")
