@@ -98,10 +98,9 @@ extension OnRealMachines {
         #expect(ran.status == 0, "\(ran.all)")
       }
       let list = try workingCopy.helix("etcd", "list")
-      // The oldest: a run that goes on may save another, to which the new release has written.
       let saved = list.output.split(whereSeparator: \.isWhitespace)
         .filter { $0.hasPrefix("before-v1.30.14-k3s1-") }
-      let name = try #require(saved.min { $0.suffix(10) < $1.suffix(10) }, "\(list.all)")
+      let name = try #require(saved.max { $0.suffix(10) < $1.suffix(10) }, "\(list.all)")
       let restored = try workingCopy.helix("etcd", "restore", "--auto-approve", String(name))
       try #require(restored.status == 0, "\(restored.all)")
       try workingCopy.apply()

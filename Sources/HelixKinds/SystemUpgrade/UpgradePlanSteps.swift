@@ -156,8 +156,10 @@ extension UpgradePlanSteps {
       })?.host
     else { return nil }
     let to: K3sVersion? = if case .release(let release) = wanted.target { release } else { nil }
-    return ClusterSnapshot.save(
-      StepID(address, "snapshot"), of: rollout.cluster, before: to, on: host)
+    let name = ClusterSnapshot.name(
+      for: to, hasBegun: !rollout.nodes(role).allSatisfy(rollout.isBehind))
+    return SnapshotList.save(
+      StepID(address, "snapshot"), as: name, of: rollout.cluster, on: host, keepsResult: true)
   }
 
   private var mark: Step {

@@ -38,28 +38,22 @@ struct ClusterSnapshot: Resource {
     else { return .unchanged(reason: "no etcd answers, so none can be saved") }
     let warning = try DeprecatedAPIs.warning(
       cluster, from: from, to: round.target, &facts)
-    return .change(change(from, round.target, apiServer.host, [warning].compactMap(\.self)))
+    let hasBegun = clusterState.nodes.values.contains { $0.version == round.target }
+    let name = Self.name(for: round.target, hasBegun: hasBegun)
+    let step = SnapshotList.save(
+      StepID(address, "save"), as: name, of: cluster, on: apiServer.host, keepsResult: true)
+    return .change(
+      ResourceChange(
+        .create, fields: [FieldChange("snapshot", after: "\(name)-… on \(apiServer.host)")],
+        reason: "servers go from \(from) to \(round.target)",
+        warnings: [warning].compactMap(\.self), steps: [step]))
   }
 
-  private func change(
-    _ from: K3sVersion, _ to: K3sVersion, _ host: HostName, _ warnings: [Diagnostic]
-  ) -> ResourceChange {
-    let step = Self.save(StepID(address, "save"), of: cluster, before: to, on: host)
-    return ResourceChange(
-      .create, fields: [FieldChange("snapshot", after: "\(Self.name(before: to))-… on \(host)")],
-      reason: "servers go from \(from) to \(to)", warnings: warnings, steps: [step])
-  }
-
-  /// k3s adds the node's name and the time.
-  private static func name(before release: K3sVersion?) -> String {
-    "before-\(release?.imageTag ?? "upgrade")"
-  }
-
-  /// The step that saves a snapshot before servers come to a release; nil for one that is not known.
-  static func save(
-    _ id: StepID, of cluster: K3sCluster, before release: K3sVersion?, on host: HostName
-  ) -> Step {
-    SnapshotList.save(id, as: name(before: release), of: cluster, on: host, keepsResult: true)
+  /// The name of a snapshot on the way to a release, nil for a channel's; k3s adds the node and the time.
+  ///
+  /// Once a node has run the release, a snapshot is no way back from it, and must not look like one.
+  static func name(for release: K3sVersion?, hasBegun: Bool) -> String {
+    "\(hasBegun ? "during" : "before")-\(release?.imageTag ?? "upgrade")"
   }
 }
 
