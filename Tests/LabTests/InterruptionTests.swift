@@ -5,22 +5,25 @@ import Testing
 extension OnRealMachines {
   @Suite("interrupted runs")
   struct InterruptionTests {
-    /// Each has its own part of the run's length.
-    private static let rounds = tries(4)
-
     @Test(
       "killed at any moment of an apply, the next one always converges to one cluster",
-      arguments: 0..<rounds)
-    func killed(round: Int) throws {
+      arguments: cases(
+        ["master-1/k3s-service#start"],
+        long: [
+          "master-1/k3s-artifact#install", "master-2/k3s-service#start",
+          "master-3/k3s-service#start",
+        ]))
+    func killed(after step: String) throws {
       let lab = try Lab.take()
       let workingCopy = try WorkingCopy(lab)
       try workingCopy.inventory(servers: 3, agents: 1)
       try lab.install(workingCopy.hosts)
-      let moment = 0.8 + 17 * (Double(round) + Double.random(in: 0..<1)) / Double(Self.rounds)
-      let running = try workingCopy.begin("apply", "--auto-approve")
-      Thread.sleep(forTimeInterval: moment)
-      if running.isRunning { running.signal(SIGKILL) }
-      _ = running.finish()
+      let moment = Double.random(in: 0..<1.5)
+      let killed = try workingCopy.apply(killedAt: step) {
+        Thread.sleep(forTimeInterval: moment)
+        return true
+      }
+      try #require(killed.status != 0, "it ended within \(moment) s: \(killed.all)")
       // Nobody types faster; a server that is caught in its first second is refused, not guessed at.
       Thread.sleep(forTimeInterval: 2)
       let applied = try workingCopy.helix("apply", "--auto-approve")
