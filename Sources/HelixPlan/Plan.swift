@@ -40,13 +40,13 @@ extension Diagnostic {
 extension Plan {
   /// The changes that are to be made, in order.
   package var pending: [Change] {
-    changes.filter { $0.action != .none && $0.standing == .planned }
+    changes.filter { $0.action != .none && $0.status == .planned }
   }
 
   /// Why the plan must not be applied as it is; empty when it may.
   package var refusals: [Diagnostic] {
     let refused = changes.compactMap { change -> Diagnostic? in
-      if case .refused(let diagnostic) = change.standing { diagnostic } else { nil }
+      if case .refused(let diagnostic) = change.status { diagnostic } else { nil }
     }
     return refused.uniqued()
   }
@@ -56,7 +56,7 @@ extension Plan {
 
   /// The changes left for a later run.
   package var deferred: [Change] {
-    changes.filter { if case .deferred = $0.standing { true } else { false } }
+    changes.filter { if case .deferred = $0.status { true } else { false } }
   }
 
   /// The hosts on which something is left for a later run, each with the reason where it is its own, and the
@@ -65,7 +65,7 @@ extension Plan {
     var reasons: [String: String] = [:]
     var hosts: [String] = []
     for change in changes {
-      guard case .deferred(let why) = change.standing else { continue }
+      guard case .deferred(let why) = change.status else { continue }
       let host = change.address.scope.name
       if !hosts.contains(host) { hosts.append(host) }
       if reasons[host] == nil, !why.isConsequence { reasons[host] = why.summary }
@@ -80,6 +80,6 @@ extension Plan {
 
   /// How many changes are deferred, and how many are refused.
   package var exceptions: (deferred: Int, refused: Int) {
-    (deferred.count, changes.count { if case .refused = $0.standing { true } else { false } })
+    (deferred.count, changes.count { if case .refused = $0.status { true } else { false } })
   }
 }

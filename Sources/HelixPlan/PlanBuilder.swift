@@ -178,7 +178,7 @@ extension PlanBuilder {
 extension PlanBuilder {
   private mutating func leaveOutWhatStandsAroundNothing() {
     let kinds = Set(
-      changes.filter { $0.action != .none && $0.standing == .planned }.map(\.address.kind))
+      changes.filter { $0.action != .none && $0.status == .planned }.map(\.address.kind))
     var left: Set<StepID> = []
     for place in changes.indices {
       guard let kind = around[changes[place].address], !kinds.contains(kind) else { continue }
@@ -261,9 +261,9 @@ extension PlanBuilder {
   }
 
   private mutating func block(
-    _ change: inout Change, _ standing: ChangeStatus, _ blockage: Blockage
+    _ change: inout Change, _ status: ChangeStatus, _ blockage: Blockage
   ) {
-    change.standing = standing
+    change.status = status
     blocked[change.address] = blockage
   }
 

@@ -71,7 +71,7 @@ struct PasswordTests {
 
   @Test("on a terminal it is not echoed, can be edited, and the terminal is restored")
   func terminal() throws {
-    let folder = try estate()
+    let folder = try project()
     defer { try? FileManager.default.removeItem(at: folder) }
     let ran = try run(
       "python3",
@@ -90,7 +90,7 @@ struct PasswordTests {
 
   @Test("without a terminal it is an error")
   func noTerminal() throws {
-    let folder = try estate()
+    let folder = try project()
     defer { try? FileManager.default.removeItem(at: folder) }
     let ran = try run(
       "setsid", ["--wait", helixInfra, "exec", "-k", "localhost", "--", "true"], in: folder)
@@ -105,7 +105,7 @@ struct PasswordTests {
   }
 
   /// A folder with an inventory of one host.
-  private func estate() throws -> URL {
+  private func project() throws -> URL {
     let folder = FileManager.default.temporaryDirectory
       .appendingPathComponent("helix-password-\(UUID().uuidString)")
     let inventory = folder.appendingPathComponent("inventory")

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// An sshd of our own, an estate with one host on it, and a home for whoever runs the program.
+/// An sshd of our own, a project with one host on it, and a home for whoever runs the program.
 private final class ConnectionDaemonFixture {
   static let sshd = "/usr/sbin/sshd"
   static let isPossible =
@@ -66,7 +66,7 @@ private final class ConnectionDaemonFixture {
     server = try RunningProcess(Self.sshd, ["-D", "-e", "-f", "\(folder.path)/sshd_config"])
   }
 
-  /// Runs the program in the estate.
+  /// Runs the program in the project.
   func helix(_ arguments: String..., keepingByDefault time: String = "") throws -> ProcessResult {
     try run(
       "/usr/bin/env", Self.withoutTracing + [helixInfra] + arguments, in: folder,
@@ -98,8 +98,8 @@ private final class ConnectionDaemonFixture {
     try FileManager.default.removeItem(at: folder)
   }
 
-  /// The process numbers of our keepers.
-  var keepers: [pid_t] {
+  /// The process numbers of our daemons.
+  var daemons: [pid_t] {
     let all = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
     return all.compactMap { pid_t($0) }.filter { process in
       self.text(of: process, "cmdline").contains("keep-connections")
@@ -120,78 +120,78 @@ private final class ConnectionDaemonFixture {
 struct PersistentConnectionsTests {
   @Test("the next plan does not log in; the daemon has nothing of its run, and stops on --close")
   func keeping() throws {
-    let estate = try ConnectionDaemonFixture()
-    defer { try? estate.end() }
-    var first = try estate.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
+    let fixture = try ConnectionDaemonFixture()
+    defer { try? fixture.end() }
+    var first = try fixture.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
     // sshd may still be starting.
     for _ in 0..<50 where first.all.contains("refused") {
       usleep(100_000)
-      first = try estate.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
+      first = try fixture.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
     }
     #expect(first.errors.contains("connected"), "\(first.all)")
-    let second = try estate.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
+    let second = try fixture.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
     #expect(second.output == first.output)
     #expect(!second.errors.contains("connected"), "\(second.all)")
     #expect(second.errors.contains("command sent"), "\(second.all)")
-    let byDefault = try estate.helix("plan", "--log-level", "debug", keepingByDefault: "60s")
+    let byDefault = try fixture.helix("plan", "--log-level", "debug", keepingByDefault: "60s")
     #expect(!byDefault.errors.contains("connected"), "\(byDefault.all)")
-    let plain = try estate.helix("plan", "--log-level", "debug")
+    let plain = try fixture.helix("plan", "--log-level", "debug")
     #expect(plain.errors.contains("connected"), "\(plain.all)")
 
-    let keepers = estate.keepers
-    #expect(keepers.count == 1)
-    for keeper in keepers { try look(at: keeper, of: estate) }
-    let list = try estate.helix("connections")
+    let daemons = fixture.daemons
+    #expect(daemons.count == 1)
+    for daemon in daemons { try look(at: daemon, of: fixture) }
+    let list = try fixture.helix("connections")
     #expect(list.output.contains("web-1"), "\(list.all)")
-    let ended = try estate.helix("connections", "--close")
+    let ended = try fixture.helix("connections", "--close")
     #expect(ended.output.contains("closed"), "\(ended.all)")
-    #expect(waited { estate.keepers.isEmpty })
-    #expect(try estate.helix("connections").output == "No persistent connections.\n")
+    #expect(waited { fixture.daemons.isEmpty })
+    #expect(try fixture.helix("connections").output == "No persistent connections.\n")
   }
 
   @Test("a killed daemon is replaced, and --keep-connections 0 stops the new one")
   func killing() throws {
-    let estate = try ConnectionDaemonFixture()
-    defer { try? estate.end() }
-    for _ in 0..<50 where estate.keepers.isEmpty {
-      _ = try estate.helix("plan", "--keep-connections", "60s")
+    let fixture = try ConnectionDaemonFixture()
+    defer { try? fixture.end() }
+    for _ in 0..<50 where fixture.daemons.isEmpty {
+      _ = try fixture.helix("plan", "--keep-connections", "60s")
     }
-    for keeper in estate.keepers { kill(keeper, SIGKILL) }
-    var next = try estate.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
+    for daemon in fixture.daemons { kill(daemon, SIGKILL) }
+    var next = try fixture.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
     for _ in 0..<50 where next.all.contains("refused") {
       usleep(100_000)
-      next = try estate.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
+      next = try fixture.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
     }
     #expect(next.errors.contains("connected"), "\(next.all)")
-    #expect(estate.keepers.count == 1)
-    let last = try estate.helix("plan", "--keep-connections", "0", "--log-level", "debug")
+    #expect(fixture.daemons.count == 1)
+    let last = try fixture.helix("plan", "--keep-connections", "0", "--log-level", "debug")
     #expect(last.errors.contains("connected"), "\(last.all)")
-    #expect(waited { estate.keepers.isEmpty })
+    #expect(waited { fixture.daemons.isEmpty })
   }
 
-  /// Nothing of the run that started it is in the keeper's hands, and nothing of it can be dumped.
-  private func look(at keeper: pid_t, of estate: ConnectionDaemonFixture) throws {
-    #expect(estate.text(of: keeper, "cmdline") == "helix-infra keep-connections ")
-    #expect(!estate.text(of: keeper, "environ").contains("tweet"))
-    #expect(getsid(keeper) == keeper)
+  /// Nothing of the run that started it is in the daemon's hands, and nothing of it can be dumped.
+  private func look(at daemon: pid_t, of fixture: ConnectionDaemonFixture) throws {
+    #expect(fixture.text(of: daemon, "cmdline") == "helix-infra keep-connections ")
+    #expect(!fixture.text(of: daemon, "environ").contains("tweet"))
+    #expect(getsid(daemon) == daemon)
     let files = FileManager.default
-    #expect(try files.destinationOfSymbolicLink(atPath: "/proc/\(keeper)/cwd") == "/")
-    let limits = estate.text(of: keeper, "limits")
+    #expect(try files.destinationOfSymbolicLink(atPath: "/proc/\(daemon)/cwd") == "/")
+    let limits = fixture.text(of: daemon, "limits")
     let cores = limits.split(separator: "\n").first { $0.hasPrefix("Max core file size") }
     #expect(cores?.split(separator: " ").dropFirst(4).prefix(2) == ["0", "0"])
     // What cannot be dumped belongs to root in /proc, and cannot be looked into.
     var status = stat()
-    stat("/proc/\(keeper)/environ", &status)
+    stat("/proc/\(daemon)/environ", &status)
     #expect(status.st_uid == 0)
-    #expect(try estate.look(into: keeper).status != 0)
-    let open = try estate.openProcess()
+    #expect(try fixture.look(into: daemon).status != 0)
+    let open = try fixture.openProcess()
     // It has to give its rights up first.
-    #expect(try waited { try estate.look(into: open.pid).status == 0 })
+    #expect(try waited { try fixture.look(into: open.pid).status == 0 })
     kill(open.pid, SIGKILL)
     _ = open.finish()
-    let descriptors = try files.contentsOfDirectory(atPath: "/proc/\(keeper)/fd")
+    let descriptors = try files.contentsOfDirectory(atPath: "/proc/\(daemon)/fd")
     let links = descriptors.compactMap { name in
-      try? files.destinationOfSymbolicLink(atPath: "/proc/\(keeper)/fd/\(name)")
+      try? files.destinationOfSymbolicLink(atPath: "/proc/\(daemon)/fd/\(name)")
     }
     let foreign = links.filter { link in
       !["socket:", "anon_inode:", "/dev/null"].contains { link.hasPrefix($0) }

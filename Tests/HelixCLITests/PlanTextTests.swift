@@ -133,7 +133,7 @@ struct LimitAdviceTests {
       let scope = host.map { ResourceAddress.Scope.host(HostName($0)) } ?? .cluster
       return Change(
         address: ResourceAddress(scope, kind: "k"), action: refused ? .none : .update, reason: "",
-        standing: refused ? .refused(Diagnostic("no")) : .planned)
+        status: refused ? .refused(Diagnostic("no")) : .planned)
     }
     func limit(_ changes: [Change], _ given: String? = nil) -> String? {
       Plan(changes: changes, graph: .empty).limitWithoutRefusals(given)

@@ -33,7 +33,7 @@ struct RenderingTests {
           reason: "there is no swap"),
         Change(
           address: ResourceAddress(host: "worker-2", kind: "swap"), action: .none, reason: "",
-          standing: .deferred(
+          status: .deferred(
             Diagnostic("worker-2 does not answer", remedy: "see whether it is on"))),
       ], graph: try StepGraph([write, restart, other]))
   }

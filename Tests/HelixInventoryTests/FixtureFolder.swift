@@ -12,7 +12,7 @@ struct FixtureFolder: Sendable, CustomTestStringConvertible {
   static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
     .appendingPathComponent("Fixtures")
 
-  /// The repository's example estate.
+  /// The repository's example project.
   static let own = FixtureFolder(
     name: "the repository's own",
     url: root.deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()

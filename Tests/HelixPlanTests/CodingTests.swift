@@ -44,12 +44,12 @@ struct CodingTests {
       changes.append(
         Change(
           address: ResourceAddress(.cluster, kind: "k"), action: .none, reason: "",
-          standing: .deferred(why)
+          status: .deferred(why)
         ))
       changes.append(
         Change(
           address: ResourceAddress(.cluster, kind: "k"), action: .none, reason: "",
-          standing: .refused(why))
+          status: .refused(why))
       )
     }
     return Plan(changes: changes, graph: try StepGraph([step]))

@@ -41,7 +41,7 @@ struct PlannerTests {
     #expect(waits(made) == ["c/file:1#make"])
     #expect(made.deferred.map(\.address.description) == ["a/file:1", "b/file:1"])
     #expect(made.refusals.isEmpty)
-    guard case .deferred(let why) = made.deferred[1].standing else { return }
+    guard case .deferred(let why) = made.deferred[1].status else { return }
     #expect(why.reason == "it waits for a/file:1: a is not reachable")
   }
 

@@ -44,7 +44,7 @@ struct QuorumForecastTests {
 
   private func standings(_ plan: Plan) -> [String] {
     plan.changes.map { change in
-      switch change.standing {
+      switch change.status {
       case .planned: "\(change.address): \(change.action.rawValue)"
       case .deferred(let why): "\(change.address): deferred, \(why.reason ?? "")"
       case .refused(let why): "\(change.address): refused, \(why.reason ?? "")"

@@ -103,12 +103,12 @@ struct DaemonSocketTests {
     settings.proxyCommand = "./nc %h"
     settings.openSSHArguments = ["-F", "conf", "--", "h"]
     settings.jumps = [settings]
-    let absolute = settings.withAbsolutePaths(in: "/srv/my estate")
-    #expect(absolute.identityFiles == ["/srv/my estate/keys/id", "/abs/id"])
-    #expect(absolute.userKnownHostsFiles == ["/srv/my estate/known"])
-    #expect(absolute.openSSHArguments == ["-F", "/srv/my estate/conf", "--", "h"])
+    let absolute = settings.withAbsolutePaths(in: "/srv/my project")
+    #expect(absolute.identityFiles == ["/srv/my project/keys/id", "/abs/id"])
+    #expect(absolute.userKnownHostsFiles == ["/srv/my project/known"])
+    #expect(absolute.openSSHArguments == ["-F", "/srv/my project/conf", "--", "h"])
     #expect(absolute.jumps.first?.identityFiles == absolute.identityFiles)
     #expect(
-      absolute.proxyCommand == #"/bin/sh -c 'cd '\''/srv/my estate'\'' && exec ./nc %h'"#)
+      absolute.proxyCommand == #"/bin/sh -c 'cd '\''/srv/my project'\'' && exec ./nc %h'"#)
   }
 }

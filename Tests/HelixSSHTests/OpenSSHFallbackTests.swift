@@ -315,7 +315,7 @@ struct OpenSSHFallbackTests {
     let server = try SSHServer()
     let settings = try SSHSettings(
       server.host(transport: .ssh), local: server.local, policy: .strict)
-    var environment = ProgramEnvironment.current
+    var environment = OpenSSHEnvironment.current
     environment["PATH"] = server.folder.path
     let session = OpenSSHSession(settings, loop: .next(), environment: environment)
     let error = await #expect(throws: SSHError.self) { _ = try await session.logIn(KeyStore()) }

@@ -112,7 +112,7 @@ struct OpenSSHSessionTests {
     let folder = try ScratchFolder()
     let settings = try SSHSettings(
       server.host(transport: .ssh), local: server.local, policy: .strict)
-    var environment = ProgramEnvironment.current
+    var environment = OpenSSHEnvironment.current
     environment["XDG_RUNTIME_DIR"] = folder.path
     for _ in 0..<3 {
       let session = OpenSSHSession(settings, loop: .next(), environment: environment)
@@ -135,7 +135,7 @@ struct OpenSSHSessionTests {
     let folder = try ScratchFolder()
     let settings = try SSHSettings(
       server.host(transport: .ssh), local: server.local, policy: .strict)
-    var environment = ProgramEnvironment.current
+    var environment = OpenSSHEnvironment.current
     environment["XDG_RUNTIME_DIR"] = folder.path
     let session = OpenSSHSession(settings, loop: .next(), environment: environment)
     _ = try await session.logIn(KeyStore())

@@ -14,45 +14,45 @@ struct GitTests {
 
   init() throws {
     scratch = try ScratchFolder()
-    store = FolderSecretStore(folder: try scratch.folder("estate/secrets"))
+    store = FolderSecretStore(folder: try scratch.folder("project/secrets"))
     try inRepository("init", "-q")
-    try scratch.write("canary", to: "estate/secrets/token")
+    try scratch.write("canary", to: "project/secrets/token")
   }
 
   @Test("a file that git does not know is accepted")
   func untracked() throws {
-    try scratch.write("x", to: "estate/other")
-    try inRepository("add", "estate/other")
+    try scratch.write("x", to: "project/other")
+    try inRepository("add", "project/other")
     _ = try store.value(of: SecretName("token"))
   }
 
   @Test("a file that git tracks is refused", arguments: [["add", "-f"], ["add", "-f", "-N"]])
   func tracked(how: [String]) throws {
-    try inRepository(how + ["estate/secrets/token"])
+    try inRepository(how + ["project/secrets/token"])
     let problem = try #require(throws: Diagnostic.self) {
       try store.value(of: SecretName("token"))
     }
-    #expect(problem.summary.hasSuffix("estate/secrets/token is tracked by git"))
+    #expect(problem.summary.hasSuffix("project/secrets/token is tracked by git"))
   }
 
   @Test("a tracked file whose path only ends the same way does not matter")
   func sameEnding() throws {
-    try scratch.folder("copy/estate/secrets")
-    try scratch.write("x", to: "copy/estate/secrets/token")
-    try inRepository("add", "-f", "copy/estate/secrets/token")
+    try scratch.folder("copy/project/secrets")
+    try scratch.write("x", to: "copy/project/secrets/token")
+    try inRepository("add", "-f", "copy/project/secrets/token")
     _ = try store.value(of: SecretName("token"))
   }
 
   @Test("a worktree has an index of its own")
   func worktree() throws {
-    try scratch.write("x", to: "estate/other")
-    try inRepository("add", "estate/other")
+    try scratch.write("x", to: "project/other")
+    try inRepository("add", "project/other")
     try inRepository("-c", "user.name=t", "-c", "user.email=t@t", "commit", "-qm", "one")
     try inRepository("worktree", "add", "-q", "\(scratch.path)/tree")
-    try scratch.folder("tree/estate/secrets")
-    try scratch.write("canary", to: "tree/estate/secrets/token")
-    _ = try output(of: git, ["-C", "\(scratch.path)/tree", "add", "-f", "estate/secrets/token"])
-    let there = FolderSecretStore(folder: "\(scratch.path)/tree/estate/secrets")
+    try scratch.folder("tree/project/secrets")
+    try scratch.write("canary", to: "tree/project/secrets/token")
+    _ = try output(of: git, ["-C", "\(scratch.path)/tree", "add", "-f", "project/secrets/token"])
+    let there = FolderSecretStore(folder: "\(scratch.path)/tree/project/secrets")
     #expect(throws: Diagnostic.self) { try there.value(of: SecretName("token")) }
     _ = try store.value(of: SecretName("token"))
   }

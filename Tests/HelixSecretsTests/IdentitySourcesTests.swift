@@ -29,11 +29,11 @@ struct IdentitySourcesTests {
   }
 
   private func sources(
-    _ environment: [String: String], estate: String? = nil,
+    _ environment: [String: String], configured: String? = nil,
     run: @escaping IdentitySources.Runner = { _ in [] }
   ) -> IdentitySources {
     IdentitySources(
-      environment: environment, home: scratch.path, configuredFile: estate, keys: AgeKeys(),
+      environment: environment, home: scratch.path, configuredFile: configured, keys: AgeKeys(),
       run: run)
   }
 
@@ -41,14 +41,14 @@ struct IdentitySourcesTests {
   func order() throws {
     let keys = try (0..<6).map { _ in try key() }
     let printed = text(keys[4])
-    let estate = try file("estate.key", keys[0])
+    let configured = try file("configured.key", keys[0])
     _ = try file(".config/sops/age/keys.txt", keys[5])
     let found = sources(
       [
         "SOPS_AGE_KEY": "\(text(keys[1])) \(text(keys[2]))",
         "SOPS_AGE_KEY_FILE": try file("env.key", keys[3]),
         "SOPS_AGE_KEY_CMD": "pass 'my key' a\\ b",
-      ], estate: estate
+      ], configured: configured
     ) { program throws(Diagnostic) in
       let words = program.words
       guard words == ["pass", "my key", "a b"] else { throw Diagnostic("\(words)") }
@@ -64,7 +64,7 @@ struct IdentitySourcesTests {
     let pair = try key()
     let found = sources(
       ["SOPS_AGE_KEY_FILE": "/none", "SOPS_AGE_KEY": "AGE-SECRET-KEY-1BROKEN"],
-      estate: try file("estate.key", pair)
+      configured: try file("configured.key", pair)
     ).findings()
     #expect(found.flatMap(\.recipients) == [pair.recipient])
     #expect(found.compactMap(\.problem).count == 2)
@@ -75,13 +75,13 @@ struct IdentitySourcesTests {
   func clusterText() throws {
     let pair = try key()
     let found = sources(
-      ["SOPS_AGE_KEY": text(try key())], estate: try file("estate.key", pair)
+      ["SOPS_AGE_KEY": text(try key())], configured: try file("configured.key", pair)
     ).findings()
     let planted = try ClusterAgeIdentities(found).text()
     #expect(
       String(decoding: planted.reveal(), as: UTF8.self)
         == "# public key: \(pair.recipient)\n\(text(pair))\n")
-    let broken = sources(["SOPS_AGE_KEY": text(try key())], estate: "/none").findings()
+    let broken = sources(["SOPS_AGE_KEY": text(try key())], configured: "/none").findings()
     #expect(throws: Diagnostic.self, "the file that is meant is not silently passed over") {
       try ClusterAgeIdentities(broken).text()
     }

@@ -256,7 +256,7 @@ struct ApplyRunner {
 
   private func refuseApplied(_ saved: SavedPlan, now plan: Plan) throws {
     let left = Set(
-      plan.changes.filter { $0.action != .none || $0.standing != .planned }.map(\.address))
+      plan.changes.filter { $0.action != .none || $0.status != .planned }.map(\.address))
     let wanted = saved.plan.pending.map(\.address)
     guard !wanted.isEmpty, left.isDisjoint(with: wanted) else { return }
     throw Failure(
@@ -356,7 +356,7 @@ extension Plan {
   func limitWithoutRefusals(_ limit: String?) -> String? {
     var refused: Set<HostName> = []
     for change in changes {
-      guard case .refused = change.standing else { continue }
+      guard case .refused = change.status else { continue }
       guard let host = change.address.host else { return nil }
       refused.insert(host)
     }

@@ -136,9 +136,9 @@ struct DriftCommand: AsyncParsableCommand {
     try await Console(options.common).reportingErrors { console in
       let plan = try await Plan.read(playbooks, options, console)
       console.report(plan.warnings + plan.refusals)
-      let lines = plan.changes.filter { $0.action != .none || $0.standing != .planned }.map {
+      let lines = plan.changes.filter { $0.action != .none || $0.status != .planned }.map {
         change in
-        if case .deferred(let why) = change.standing {
+        if case .deferred(let why) = change.status {
           return "\(change.address)  not known: \(printable(why.summary))\n"
         }
         let who = change.origin.map(ChangeText.description) ?? "not known who changed it"

@@ -54,7 +54,7 @@ struct UnlockCommand: AsyncParsableCommand {
   }
 
   private func unlock(_ lock: ClusterLock, of cluster: String, _ console: Console) async throws {
-    let report = try await lock.look()
+    let report = try await lock.report()
     console.report(report.connectionErrors)
     let text = LockText(cluster: cluster, style: console.output)
     if !json { console.answer(text.render(report)) }

@@ -136,7 +136,7 @@ extension SavedPlan {
     let stepsNow = now.graph.stepWork
     return plan.pending.filter { change in
       guard let other = present[change.address] else { return true }
-      return change.action != other.action || change.standing != other.standing
+      return change.action != other.action || change.status != other.status
         || change.steps.map { stepsThen[$0] } != other.steps.map { stepsNow[$0] }
     }.map(\.address)
   }

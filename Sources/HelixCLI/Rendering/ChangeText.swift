@@ -40,7 +40,7 @@ extension ChangeText {
   init(_ change: Change) {
     let address = change.address
     name = printable(address.name.isEmpty ? address.kind : "\(address.kind):\(address.name)")
-    switch change.standing {
+    switch change.status {
     case .deferred(let why):
       mark = PlanLine("!", .yellow)
       reason = "deferred"

@@ -71,7 +71,7 @@ extension PlanText {
     let sections = sections(plan)
     let text = sections.map { section in
       heading(section.title) + exceptions(section)
-        + section.changes.filter { $0.change.standing == .planned }.map { change in
+        + section.changes.filter { $0.change.status == .planned }.map { change in
           var lines = shortened(change)
           return entry(change.text.mark, title(of: change, taking: &lines)) + render(lines)
         }.joined() + "\n"
@@ -85,12 +85,12 @@ extension PlanText {
 
   private func sections(_ plan: Plan) -> [SharedChanges.Section] {
     SharedChanges.sections(
-      plan.changes.filter { $0.action != .none || $0.standing != .planned })
+      plan.changes.filter { $0.action != .none || $0.status != .planned })
   }
 
   /// What is deferred or refused, each reason once.
   private func exceptions(_ section: SharedChanges.Section) -> String {
-    let exceptions = section.changes.filter { $0.change.standing != .planned }
+    let exceptions = section.changes.filter { $0.change.status != .planned }
     return exceptions.groups { $0.text.details }.map { details, changes in
       let titles = changes.groups { $0.text.mark }.map { mark, changes in
         let names = changes.map(\.text.name)
@@ -105,7 +105,7 @@ extension PlanText {
   }
 
   private func isDeferred(_ change: SharedChange) -> Bool {
-    if case .deferred = change.change.standing { true } else { false }
+    if case .deferred = change.change.status { true } else { false }
   }
 
   /// What stands behind the mark: a single detail, too, where there is room for it.
@@ -188,7 +188,7 @@ extension PlanText {
   private func summary(_ plan: Plan) -> String {
     sections(plan).map { section in
       var lines = ""
-      let planned = section.changes.filter { $0.change.standing == .planned }
+      let planned = section.changes.filter { $0.change.status == .planned }
       let created = planned.filter { $0.change.action == .create }
       if let mark = created.first?.text.mark {
         // Objects have names that say more than their kind.
@@ -245,7 +245,7 @@ extension PlanText {
       return heading(scope.name)
         + changes.map { change in
           let text = ChangeText(change)
-          let isNew = change.standing == .planned || explained.insert(text.details).inserted
+          let isNew = change.status == .planned || explained.insert(text.details).inserted
           return entry(text.mark, text.title) + (isNew ? render(text.details) : "")
             + change.steps.compactMap { steps[$0] }.map { render($0, of: change, steps) }.joined()
         }.joined() + "\n"

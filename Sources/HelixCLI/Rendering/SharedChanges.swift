@@ -67,7 +67,7 @@ enum SharedChanges {
       if let bundle = change.bundle {
         content = Change(
           address: ResourceAddress(.cluster, kind: "bundle", name: bundle), action: change.action,
-          reason: "", standing: change.standing)
+          reason: "", status: change.status)
       }
       content.address = ResourceAddress(
         .cluster, kind: content.address.kind, name: content.address.name)

@@ -73,8 +73,7 @@ package struct Change: Hashable, Sendable, Codable {
   package var disruption: String?
   /// What it is a part of, for people who want to see that as one: `system-upgrade-controller`.
   package var bundle: String?
-  /// Saved plans have it under this name.
-  package var standing: ChangeStatus
+  package var status: ChangeStatus
   /// The facts it was worked out from.
   package var relied: [UsedFact]
   /// The steps that carry it out.
@@ -86,9 +85,14 @@ package struct Change: Hashable, Sendable, Codable {
     case files, host
   }
 
+  private enum CodingKeys: String, CodingKey {
+    case address, action, fields, reason, disruption, bundle, relied, steps, origin
+    case status = "standing"
+  }
+
   package init(
     address: ResourceAddress, action: Action, fields: [FieldChange] = [], reason: String,
-    disruption: String? = nil, standing: ChangeStatus = .planned, relied: [UsedFact] = [],
+    disruption: String? = nil, status: ChangeStatus = .planned, relied: [UsedFact] = [],
     steps: [StepID] = []
   ) {
     self.address = address
@@ -96,7 +100,7 @@ package struct Change: Hashable, Sendable, Codable {
     self.fields = fields
     self.reason = reason
     self.disruption = disruption
-    self.standing = standing
+    self.status = status
     self.relied = relied
     self.steps = steps
   }

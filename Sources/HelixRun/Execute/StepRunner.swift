@@ -176,8 +176,9 @@ extension Diagnostic {
         "everything was undone\(place), but it is unhealthy; see why, then run apply again"
       return diagnostic
     }
-    let work = changes.map(\.summary).joined(separator: ", ")
-    diagnostic.remedy = "undo it by hand\(place): \(work)" + (remedy.map { "; then \($0)" } ?? "")
+    let summary = changes.map(\.summary).joined(separator: ", ")
+    diagnostic.remedy =
+      "undo it by hand\(place): \(summary)" + (remedy.map { "; then \($0)" } ?? "")
     return diagnostic
   }
 

@@ -54,7 +54,7 @@ extension ClusterLock {
   /// Asks every server about its copy; changes nothing.
   ///
   /// - Throws: `CancellationError` only.
-  package func look() async throws -> LockReport {
+  package func report() async throws -> LockReport {
     let lockState = try await service.readState(waitingForAll: true)
     let servers = service.servers.map { server -> (HostName, LockReport.Answer) in
       if let lock = lockState.locks[server] { return (server, .seen(lock)) }

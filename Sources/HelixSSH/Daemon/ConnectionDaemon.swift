@@ -151,18 +151,18 @@ extension ConnectionDaemon {
     if let timer, timer.due > .now + span { arm() }
   }
 
-  /// Looks again when the next thing's time is over.
+  /// Sets the timer for the lease that expires next.
   private func arm() {
     guard !isEnding else { return }
     if let timer { loop.cancel(timer.id) }
     let due = leases.next
     let id = loop.schedule(after: max(.zero, due - .now)) {
-      self.assumeIsolated { $0.look() }
+      self.assumeIsolated { $0.expireLeases() }
     }
     timer = (id, due)
   }
 
-  private func look() {
+  private func expireLeases() {
     let now = ContinuousClock.now
     for settings in leases.takeExpired(now: now) {
       held[settings] = nil

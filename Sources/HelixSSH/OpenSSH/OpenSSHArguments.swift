@@ -137,12 +137,12 @@ struct InventoryArguments {
 }
 
 /// The variables that a program inherits.
-struct ProgramEnvironment: Hashable, Sendable {
+struct OpenSSHEnvironment: Hashable, Sendable {
   /// `NAME=value`.
   var lines: [String]
 
-  static var current: ProgramEnvironment {
-    ProgramEnvironment(lines: ChildProcess.currentEnvironment())
+  static var current: OpenSSHEnvironment {
+    OpenSSHEnvironment(lines: ChildProcess.currentEnvironment())
   }
 
   subscript(name: String) -> String? {

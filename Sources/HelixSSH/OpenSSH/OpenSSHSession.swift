@@ -21,7 +21,7 @@ actor OpenSSHSession {
   var slotQueue: [CheckedContinuation<Void, Never>] = []
 
   let settings: SSHSettings
-  let environment: ProgramEnvironment
+  let environment: OpenSSHEnvironment
   var master: ChildProcess?
   /// The master ends when this end of a pipe is closed, also when we are killed.
   var lifeline: Int32 = -1
@@ -41,7 +41,7 @@ actor OpenSSHSession {
   /// `onTouch` is called with the name of a key that waits to be touched.
   init(
     _ settings: SSHSettings, loop: EventLoop,
-    environment: ProgramEnvironment = .current,
+    environment: OpenSSHEnvironment = .current,
     onTouch: @escaping @Sendable (String) -> Void = { _ in }
   ) {
     self.settings = settings

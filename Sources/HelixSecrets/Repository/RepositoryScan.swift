@@ -41,16 +41,16 @@ package struct RepositoryScan: Sendable {
     of paths: [String], config: SOPSConfig?, workingFolder folder: String, isRepository: Bool
   ) {
     count = paths.count
-    let looks = Mutex<[Int: File]>([:])
+    let scanned = Mutex<[Int: File]>([:])
     let scanner = FileScanner(config: config, workingFolder: folder, seeksIdentities: isRepository)
     DispatchQueue.concurrentPerform(iterations: paths.count) { number in
-      guard let file = scanner.look(at: paths[number]) else { return }
-      looks.withLock { $0[number] = file }
+      guard let file = scanner.file(at: paths[number]) else { return }
+      scanned.withLock { $0[number] = file }
     }
     let staged = isRepository ? GitWorkingTree().stagedContents() : []
     files =
-      looks.withLock { $0.sorted { $0.key < $1.key }.map(\.value) }
-      + staged.compactMap { scanner.look(at: $0.bytes, of: $0.path) }
+      scanned.withLock { $0.sorted { $0.key < $1.key }.map(\.value) }
+      + staged.compactMap { scanner.file(at: $0.bytes, of: $0.path) }
   }
 
   /// The encrypted files.
@@ -72,15 +72,15 @@ private struct FileScanner: Sendable {
   /// Files that explain and hold nothing, which a pattern for a whole folder takes along.
   private static let plainNames: Set = [".gitignore", ".gitkeep", ".gitattributes", ".sops.yaml"]
 
-  func look(at path: String) -> RepositoryScan.File? {
+  func file(at path: String) -> RepositoryScan.File? {
     do throws(Diagnostic) {
-      return try contents(of: path).flatMap { look(at: $0, of: path) }
+      return try contents(of: path).flatMap { file(at: $0, of: path) }
     } catch {
       return RepositoryScan.File(path: path, decision: nil, content: .broken(.text(error)))
     }
   }
 
-  func look(at bytes: [UInt8], of path: String) -> RepositoryScan.File? {
+  func file(at bytes: [UInt8], of path: String) -> RepositoryScan.File? {
     let decision = decision(for: path)
     return content(of: bytes, path, decision?.rule).map {
       RepositoryScan.File(path: path, decision: decision, content: $0)

@@ -60,7 +60,7 @@ struct HostFixtureTests {
     }
     let plan = try planOf(resource, fixture.observation(of: resource))
     let obstacles = plan.changes.compactMap { change -> Diagnostic? in
-      if case .deferred(let why) = change.standing { why } else { nil }
+      if case .deferred(let why) = change.status { why } else { nil }
     }
     return obstacles.isEmpty ? .success(plan) : .failure(Diagnostics(obstacles))
   }

@@ -15,7 +15,7 @@ func words(of plan: Plan) -> String {
 
 private func words(of change: Change) -> String {
   var lines: [String] = []
-  switch change.standing {
+  switch change.status {
   case .planned:
     lines.append("  \(change.action.rawValue) \(change.address): \(change.reason)")
   case .deferred(let diagnostic):

@@ -46,7 +46,7 @@ struct PruningShellTests {
   @Test(
     "what became of an object is told by who manages it",
     arguments: ["sh", "bash", "busybox sh"])
-  func standing(shell: String) throws {
+  func status(shell: String) throws {
     let kubectl = try #require(kubectl)
     let fact = AppliedObjects.fact(wanted: ["configmap__a__b"])
     let data = #"{"configmap__a__b":"v1 ConfigMap a b","namespace____old":"v1 Namespace - old"}"#

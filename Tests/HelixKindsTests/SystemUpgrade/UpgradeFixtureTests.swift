@@ -31,7 +31,7 @@ struct UpgradeFixtureTests {
   @Test("a cluster in a given state gives the recorded plan", arguments: UpgradeCase.all)
   func recordedPlan(_ fixture: UpgradeCase) throws {
     let plan = try plan(fixture)
-    let quiet = plan.changes.allSatisfy { $0.action == .none && $0.standing == .planned }
+    let quiet = plan.changes.allSatisfy { $0.action == .none && $0.status == .planned }
     let told = Plan(
       changes: plan.changes.filter { $0.address.kind != "object" || $0.action != .none },
       graph: plan.graph, warnings: plan.warnings)

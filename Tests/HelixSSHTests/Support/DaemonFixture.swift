@@ -4,7 +4,7 @@ import TestSupport
 
 @testable import HelixSSH
 
-/// Keepers of this process, on a socket in a folder of their own.
+/// Connection daemons of this process, on a socket in a folder of their own.
 final class DaemonFixture: Sendable {
   let folder: ScratchFolder
   let place: DaemonSocket
