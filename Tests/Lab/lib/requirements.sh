@@ -3,7 +3,7 @@
 
 # Program, and the Debian package that brings it.
 readonly REQUIREMENTS=(
-  systemd-nspawn:systemd-container debootstrap:debootstrap ip:iproute2 nsenter:util-linux
+  systemd-nspawn:systemd-container mmdebstrap:mmdebstrap ip:iproute2 nsenter:util-linux
   unshare:util-linux setpriv:util-linux setsid:util-linux flock:util-linux
   ssh:openssh-client ssh-keygen:openssh-client python3:python3
   dpkg-deb:dpkg apt-get:apt zstd:zstd
