@@ -1,12 +1,13 @@
 import Foundation
 import HelixModel
 import HelixPlan
+import TestSupport
 import Testing
 
 @Suite("same input, same plan")
 struct SameBytesTests {
   /// Random resources on random hosts, each standing behind some that come before it.
-  private func stages(_ generator: inout Seeded) -> [[[StubResource]]] {
+  private func stages(_ generator: inout SeededGenerator) -> [[[StubResource]]] {
     var names: [String] = []
     func told() -> StubResource {
       let after = names.filter { _ in Int.random(in: 0..<6, using: &generator) == 0 }
@@ -25,7 +26,7 @@ struct SameBytesTests {
 
   @Test("planning twice gives the same bytes", arguments: 1...200)
   func twice(seed: Int) throws {
-    var generator = Seeded(seed)
+    var generator = SeededGenerator(seed: UInt64(seed))
     let stages = stages(&generator)
     let silent: [HostName: Diagnostic] =
       seed.isMultiple(of: 3) ? ["h2": Diagnostic("h2 is not reachable")] : [:]

@@ -1,5 +1,6 @@
 import HelixModel
 import HelixPlan
+import TestSupport
 import Testing
 
 @Suite("step graphs have no cycles")
@@ -14,7 +15,7 @@ struct StepGraphTests {
 
   @Test("every step comes after its dependencies, in any input order", arguments: 0..<200)
   func orderHolds(seed: Int) throws {
-    var random = Seeded(seed)
+    var random = SeededGenerator(seed: UInt64(seed))
     let count = Int.random(in: 1...30, using: &random)
     var steps = (0..<count).map { number in
       let earlier = (0..<number).filter { _ in Int.random(in: 0..<4, using: &random) == 0 }
@@ -57,21 +58,6 @@ struct StepGraphTests {
           + "waits for cluster/t#a"
       ]
     }
-  }
-}
-
-/// A small generator that gives the same numbers for the same seed (SplitMix64).
-struct Seeded: RandomNumberGenerator {
-  private var state: UInt64
-
-  init(_ seed: Int) { state = UInt64(truncatingIfNeeded: seed) }
-
-  mutating func next() -> UInt64 {
-    state &+= 0x9E37_79B9_7F4A_7C15
-    var mixed = state
-    mixed = (mixed ^ (mixed >> 30)) &* 0xBF58_476D_1CE4_E5B9
-    mixed = (mixed ^ (mixed >> 27)) &* 0x94D0_49BB_1331_11EB
-    return mixed ^ (mixed >> 31)
   }
 }
 

@@ -7,7 +7,7 @@ import Testing
 struct UnifiedDiffTests {
   @Test("random texts give a diff that patch applies", arguments: 0..<40)
   func patchApplies(seed: Int) throws {
-    var random = Seeded(seed)
+    var random = SeededGenerator(seed: UInt64(seed))
     let old = text(using: &random)
     let new = text(using: &random)
     let folder = FileManager.default.temporaryDirectory
@@ -44,7 +44,7 @@ struct UnifiedDiffTests {
         == "@@ -1 +1 @@\n-a\n+a\n\\ No newline at end of file")
   }
 
-  private func text(using random: inout Seeded) -> String {
+  private func text(using random: inout SeededGenerator) -> String {
     let lines = (0..<Int.random(in: 0...14, using: &random)).map { _ in
       String(Int.random(in: 0...5, using: &random))
     }
