@@ -41,7 +41,8 @@ extension OnRealMachines {
           become: true
           gather_facts: false
           order: shuffle
-          tasks: [{ reboot: { reboot_timeout: 120 } }]
+          # Whatever it says of itself.
+          tasks: [{ reboot: { reboot_timeout: 120 }, changed_when: false }]
         """, to: "playbooks/reboot.yaml")
       _ = try lab.inside("master-3", "systemctl stop k3s")
       let refused = try workingCopy.helix("plan", "--limit", "master-1", "playbooks/reboot.yaml")

@@ -62,9 +62,17 @@ STOPS = {
     "include_role",
     "include_tasks",
 }
-# Not /run/reboot-required, nor systemctl is-active k3s.
-STOPPING_WORDS = re.compile(
-    r"\b(reboot|shutdown|poweroff|halt)(?![\w.-])|\b(restart|stop) +k3s|k3s +(restart|stop)|k3s-killall"
+STOPPING_COMMAND = re.compile(
+    r"""
+    # Where a command stands, so not: echo reboot needed
+    (?: ^ | [;&|(] | -c\s+["'] | \b(?:then|else|do|sudo|nohup|exec|systemctl|systemd-run)\b[^;&|\n]*?\s )
+    \s* (?:/\S*/)? (?:reboot|shutdown|poweroff|halt) (?=$|[\s;&|)"'])
+    # A unit may come from a variable.
+    | \b(?:systemctl|service)\b (?=[^;&|\n]*[\s-](?:restart|stop|kill|disable)\b) [^;&|\n]* (?:k3s|{{)
+    | \b(?:pkill|killall)\b [^;&|\n]* k3s
+    | k3s-(?:killall|uninstall|agent-uninstall)
+    """,
+    re.MULTILINE | re.VERBOSE,
 )
 PACKAGES = {"apt", "dnf", "dnf5", "package", "yum", "zypper"}
 SERVICES = {"service", "systemd", "systemd_service", "sysvinit"}
@@ -94,12 +102,22 @@ def module_of(task: Any) -> str:
     return str(task.action).rpartition(".")[2]
 
 
+def command_of(task: Any) -> str:
+    """Return the command of a task as it is written."""
+    parts = (task.args.get(key, "") for key in ("_raw_params", "cmd", "command", "argv"))
+    return "\n".join(
+        " ".join(map(str, part)) if isinstance(part, list) else str(part) for part in parts
+    )
+
+
+def plainly_stops(task: Any) -> bool:
+    """Return whether a task reboots, or has a command that stops its host or k3s."""
+    return module_of(task) == "reboot" or bool(STOPPING_COMMAND.search(command_of(task)))
+
+
 def only_reads(task: Any) -> bool:
-    """Return whether a task says that it changes nothing, and may be believed."""
-    module = module_of(task)
-    # People write it to quiet ansible-lint, too.
-    stops = module == "reboot" or (module in STOPS and STOPPING_WORDS.search(str(task.args)))
-    return task.changed_when == [False] and not stops
+    """Return whether a task says that it changes nothing; people write so to quiet ansible-lint, too."""
+    return task.changed_when == [False] and not plainly_stops(task)
 
 
 def could_stop(task: Any) -> bool:
@@ -125,8 +143,10 @@ def stops_elsewhere(task: Any, servers: set[str], template: Callable[[Any], Any]
     if host and host not in servers:
         return False
     # Commands are delegated to servers all the time, above all kubectl.
-    commands = str(task.args) if module_of(task) in STOPS - {"reboot"} else "reboot"
-    return bool(re.search(r"\b(reboot|shutdown|poweroff|halt|systemctl|service k3s)\b", commands))
+    if module_of(task) not in STOPS or plainly_stops(task):
+        return True
+    words = r"\b(reboot|shutdown|poweroff|halt|systemctl|service k3s)\b"
+    return bool(re.search(words, command_of(task)))
 
 
 def print_event(kind: str, *fields: str) -> None:
@@ -449,7 +469,8 @@ class CallbackModule(CallbackBase):
             self.tell(result, "reads")
         elif not values.get("changed"):
             if self.is_check:
-                self.tell(result, "same")
+                # Only changed_when can say that a reboot changes nothing.
+                self.tell(result, "runs" if module_of(result._task) == "reboot" else "same")
         else:
             items = values.get("results") or [values]
             diffs = [

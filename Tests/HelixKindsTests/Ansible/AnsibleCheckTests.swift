@@ -87,20 +87,27 @@ struct AnsibleCheckTests {
     #expect(gates.map(\.host).sorted() == ["s1", "s2", "s3"])
   }
 
-  @Test("a command that says it changes nothing is believed, unless it names a stop")
+  @Test("a command that says it changes nothing is believed, unless it stops the host or k3s")
   func saysHarmless() throws {
-    func play(_ commands: String...) -> String {
-      "- hosts: master\n  gather_facts: false\n  tasks:\n"
-        + commands.map { "    - { shell: \($0), changed_when: false, check_mode: false }\n" }
-        .joined()
+    let reads = [
+      "test -f /run/reboot-required || echo reboot not needed", "last reboot",
+      "systemctl is-active k3s",
+    ]
+    let stops = [
+      "sync\\nshutdown -r now", "sudo /sbin/reboot", "systemctl restart --no-block {{ 'k3s' }}",
+      "systemctl disable --now k3s", "k3s-killall.sh", "pkill k3s",
+    ]
+    // The shell ends before the command, should the plan run it.
+    let tasks = (reads + stops).map {
+      #"    - { shell: "exit\n\#($0)", changed_when: false, check_mode: false }"# + "\n"
     }
-    let reading = try check(play("echo /run/reboot-required", "echo systemctl is-active k3s"))
-    #expect(reading.gates.isEmpty)
-    let mark = folder.path + "/ran"
-    for words in ["systemctl restart k3s", "/sbin/reboot"] {
-      #expect(try check(play("echo \(words) >\(mark)")).gates.count == 3, "\(words)")
-    }
-    #expect(!FileManager.default.fileExists(atPath: mark), "the plan ran it")
+    let play = "- hosts: master\n  gather_facts: false\n  tasks:\n"
+    let all = try check(play + tasks.joined())
+    #expect(
+      all.tasks.filter { $0.host == "s1" }.map(\.outcome)
+        == reads.map { _ in .ran } + stops.map { _ in .runs })
+    #expect(all.gates.count == 3)
+    #expect(try check(play + tasks[0]).gates.isEmpty)
   }
 
   @Test("a task that would stop servers from elsewhere is refused, kubectl on a server is not")
