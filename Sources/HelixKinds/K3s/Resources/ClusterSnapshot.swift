@@ -38,8 +38,7 @@ struct ClusterSnapshot: Resource {
     else { return .unchanged(reason: "no etcd answers, so none can be saved") }
     let warning = try DeprecatedAPIs.warning(
       cluster, from: from, to: round.target, &facts)
-    let hasBegun = clusterState.nodes.values.contains { $0.version == round.target }
-    let name = Self.name(for: round.target, hasBegun: hasBegun)
+    let name = Self.name(for: round.target, hasBegun: round.hasBegun)
     let step = SnapshotList.save(
       StepID(address, "save"), as: name, of: cluster, on: apiServer.host, keepsResult: true)
     return .change(
@@ -51,7 +50,7 @@ struct ClusterSnapshot: Resource {
 
   /// The name of a snapshot on the way to a release, nil for a channel's; k3s adds the node and the time.
   ///
-  /// Once a node has run the release, a snapshot is no way back from it, and must not look like one.
+  /// Once a server has run the release, a snapshot is no way back from it, and must not look like one.
   static func name(for release: K3sVersion?, hasBegun: Bool) -> String {
     "\(hasBegun ? "during" : "before")-\(release?.imageTag ?? "upgrade")"
   }

@@ -18,6 +18,8 @@ struct UpgradeRound: Sendable {
   let changes: [HostName: K3sVersion]
   /// Members that would upgrade to another release if a server answered, servers first.
   let staying: [HostName]
+  /// Whether a server has been started with the target, and so may have written to etcd.
+  private(set) var hasBegun = false
 
   static func read(
     _ cluster: K3sCluster, _ facts: inout FactReader
@@ -49,6 +51,7 @@ struct UpgradeRound: Sendable {
     }
     staying = members.staying(without: target)
     changes = members.changes(to: target)
+    hasBegun = members.hasServer(with: target)
   }
 }
 
@@ -64,6 +67,14 @@ private struct Members {
     clusterState.runningServers.compactMap {
       clusterState.nodes[$0.nodeName]?.version ?? installed($0)
     }.min()
+  }
+
+  /// The file counts as well, since a node reports its release a while after it has started.
+  func hasServer(with release: K3sVersion) -> Bool {
+    cluster.servers.contains { server in
+      clusterState.nodes[server.nodeName]?.version == release
+        || isMember(server, .server) && installed(server) == release
+    }
   }
 
   /// What nodes run: by the cluster's word, unless an older file lies on the host.
