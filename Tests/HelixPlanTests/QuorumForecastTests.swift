@@ -42,7 +42,7 @@ struct QuorumForecastTests {
       "m\(number)/restart", spends: .voter(host), brings: host, behind: behind, votes: votes)
   }
 
-  private func standings(_ plan: Plan) -> [String] {
+  private func statuses(_ plan: Plan) -> [String] {
     plan.changes.map { change in
       switch change.status {
       case .planned: "\(change.address): \(change.action.rawValue)"
@@ -67,7 +67,7 @@ struct QuorumForecastTests {
     ])
     let tally = "2 of 3 voters are healthy, not m3; "
     #expect(
-      standings(made) == [
+      statuses(made) == [
         "m1/restart: refused, \(tally)without m1, 1 would be left, but quorum is 2",
         "m1/file: deferred, it waits for m1/restart: restarting k3s on m1 would stop the cluster",
         "m2/file: create",
@@ -127,7 +127,7 @@ struct QuorumForecastTests {
     let made = try plan([[[file, restart(1, votes)], [.new("m1/other")]]])
     #expect(made.graph.steps.isEmpty)
     #expect(
-      standings(made).first
+      statuses(made).first
         == "m1/file: deferred, it needs m1/restart: restarting k3s on m1 would stop the cluster"
     )
     let well = Self.votes(3, down: [])

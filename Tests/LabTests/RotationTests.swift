@@ -55,8 +55,8 @@ extension OnRealMachines {
     }
 
     @Test(
-      "the CA, with a run and a server that die in between; then certificates"
-    )
+      "the CA, with a run and a server that die in between; then certificates",
+      .enabled(if: isLongRun))
     func authorities() throws {
       let (workingCopy, writer) = try cluster()
       let lab = workingCopy.lab
@@ -103,7 +103,7 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
       // With the kubeconfig of before all of it.
       try writer.expectNothingLost()
-      if isLongRun { try restore(workingCopy, to: first) }
+      try restore(workingCopy, to: first)
     }
 
     /// Brings the first CA back.

@@ -71,12 +71,15 @@ struct UpgradeSchemaTests {
   }
 
   @Test(
-    "every object passes its schema, whatever the controller's release",
+    "objects of the controller's releases pass their schemas",
     .enabled(if: Schemas.canValidate, Schemas.whyNot))
   func schemas() throws {
     let folder = try ScratchFolder()
     var arguments = [Schemas.folder.appending(path: "check.py").path]
-    for release in ControllerRelease.known {
+    let known = ControllerRelease.known
+    // The oldest and the newest have one form of the Plans' definition each.
+    let releases = isLongRun ? known : [known.first, known.last].compactMap(\.self)
+    for release in releases {
       try folder.write(Self.json(Self.objects(release)), to: release.tag)
       let definition = release.takesDurationText ? "v0.16.3" : "v0.15.3"
       arguments += [
@@ -86,7 +89,7 @@ struct UpgradeSchemaTests {
     }
     let ran = try run(try #require(Schemas.python), arguments)
     #expect(ran.status == 0, "\(ran.all)")
-    let count = try ControllerRelease.known.map { try Self.objects($0).count }.reduce(0, +)
+    let count = try releases.map { try Self.objects($0).count }.reduce(0, +)
     #expect(ran.output.split(separator: "\n").count { $0.hasPrefix("good ") } == count)
   }
 
