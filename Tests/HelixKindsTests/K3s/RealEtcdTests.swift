@@ -99,8 +99,8 @@ struct RealEtcdTests {
       \(others)
       list
       case $clients in "1 $4") kill -9 "${pids##* }"; gone=c ;; *) kill -9 "${pids%% *}"; gone=a ;; esac
-      # On a busy machine the others take a while to elect a leader.
-      for try in $(seq 300); do [ "$(list)" = 3 ] && break; sleep 0.2; done
+      until_so hears 1
+      until_so healthy
       {
         \(others)
       } >/dev/null
@@ -111,10 +111,9 @@ struct RealEtcdTests {
       (\(asking(EtcdMember.script))
       helix_etcd) | grep -x -e corrupt -e 'etcd .*'
       """)
-    // The two that live see each other; of the one that is asked etcd has no count, and it leaves by itself.
-    #expect(ran.output.contains("key\ndefragmented\n"), "\(ran.all)")
-    #expect(ran.output.contains("it answers: k3s still runs on its machine"), "\(ran.all)")
-    #expect(ran.output.hasSuffix("3\n2\netcd unhealthy\ncorrupt\n"), "\(ran.all)")
+    let refused = String(repeating: "it answers: k3s still runs on its machine\n", count: 3)
+    #expect(
+      ran.output == "key\ndefragmented\n\(refused)3\n2\netcd unhealthy\ncorrupt\n", "\(ran.all)")
   }
 
   /// What `--lost` restores a server from that is left alone.
@@ -189,8 +188,17 @@ struct RealEtcdTests {
                 grep -q '^etcd_server_is_leader 1' && echo "$number" && return
             done
           }
-          for _ in $(seq 200); do first=$(leader "$@"); [ -z "$first" ] || break; sleep 0.1; done
-          sleep 1
+          until_so() {
+            for _ in $(seq 1200); do "$@" && return; sleep 0.1; done
+            echo "never so: $*" && exit 1
+          }
+          ask() { curl -fsS --noproxy '*' -m 5 "http://127.0.0.1:$metrics/$1" 2>/dev/null; }
+          hears() { [ "$(ask metrics | grep -c '^etcd_network_active_peers.* [1-9]')" = "$1" ]; }
+          healthy() { ask health | grep -q '"true"'; }
+          all_serve() { for metrics in "$7" "$8" "$9"; do healthy && hears 2 || return; done; }
+          one_leads() { first=$(leader "$@") && [ -n "$first" ]; }
+          until_so all_serve "$@"
+          until_so one_leads "$@"
           metrics=${first#*:}
           case $first in 4:*) clients="1 $4" ;; 5:*) clients="1 $5" ;; 6:*) clients="1 $6" ;; esac
           \(script)
@@ -215,7 +223,7 @@ struct RealEtcdTests {
         curl -fsS --noproxy '*' -m 5 -d @- "http://127.0.0.1:$port/v3/kv/put" >/dev/null
     }
     port=$2
-    for _ in $(seq 100); do put /registry/health ok 2>/dev/null && break; sleep 0.1; done
+    for _ in $(seq 1200); do put /registry/health ok 2>/dev/null && break; sleep 0.1; done
     # A Node in protobuf, as far as its releases go, and a Plan that wants a newer one.
     put /registry/minions/master-1 ':\\\(octal(release))\(release)B\\\(octal(release))\(release)J\\005linux'
     put /registry/upgrade.cattle.io/plans/server-plan '{"spec":{"version":"v1.31.9+k3s1"}}'
@@ -257,12 +265,12 @@ struct RealEtcdTests {
       member a "$1" "$5" "$3" & one=$!
       member b "$2" "$6" "$4" & two=$!
       healthy() { curl -fsS --noproxy '*' -m 5 "http://127.0.0.1:$1/health" 2>&1 | grep -q '"true"'; }
-      for _ in $(seq 100); do healthy "$metrics1" && healthy "$metrics2" && break; sleep 0.1; done
+      for _ in $(seq 1200); do healthy "$metrics1" && healthy "$metrics2" && break; sleep 0.1; done
       \(word(1)); echo ---
       \(word(2)); echo ---
       \(metrics) >"$folder/together"
       kill "$two"; wait "$two"
-      for _ in $(seq 100); do healthy "$metrics1" || break; sleep 0.1; done
+      for _ in $(seq 1200); do healthy "$metrics1" || break; sleep 0.1; done
       \(word(1)); echo ---
       cat "$folder/together"; echo ---
       \(metrics)

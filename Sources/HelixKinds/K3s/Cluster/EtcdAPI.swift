@@ -32,7 +32,8 @@ enum EtcdAPI {
   /// Takes the member of a node out that the cluster does not have any more; never one that learns or answers.
   ///
   /// k3s calls a member after its node, with eight digits behind (pkg/etcd/etcd.go, `setName`). Whether one
-  /// answers tells etcd's own count of the peers that it is connected with.
+  /// answers tells etcd's own count of the peers that it is connected with. The member that is asked is not in that
+  /// count, and may have another node's name: it keeps its own when its server is renamed.
   static func removal(ofMember node: String) -> String {
     """
     # remove the member \(node) from etcd
@@ -44,7 +45,7 @@ enum EtcdAPI {
       sed -n 's/^"ID":"\\([0-9]*\\)","name":"\(node.replacing(".", with: #"\."#))-[0-9a-f]\\{8\\}".*/\\1 &/p' |
       sed 's/ .*"isLearner":true.*/-learner/; s/ .*//'); do
       case $member in *-learner) echo 'it is a learner, which k3s itself removes' >&2; exit 1 ;; esac
-      if printf '%s\\n' "$peers" |
+      if printf '%s\\n' "$members" | grep -q "\\"member_id\\":\\"$member\\"" || printf '%s\\n' "$peers" |
         grep -q "^etcd_network_active_peers{.*Remote=\\"$(printf %x "$member")\\".*} [1-9]"
       then
         echo 'it answers: k3s still runs on its machine' >&2
