@@ -122,20 +122,11 @@ extension OnRealMachines {
     func interrupted() throws {
       let running = try workingCopy.begin("exec", "worker-1", "--", "echo begun; sleep 977")
       defer { _ = try? lab.inside("worker-1", "pkill -f 'sleep 977'") }
-      #expect(try appears("sleep 977"), "the command never began")
+      let runs = { try lab.inside("worker-1", "pgrep -fx 'sleep 977'").status == 0 }
+      #expect(try waited(until: runs), "the command never began")
       kill(try helixUnder(running.pid), SIGINT)
       #expect(running.finish().status == 130)
-      #expect(try !appears("sleep 977", awaited: false), "it goes on")
-    }
-
-    /// Whether a process shows on worker-1 within some seconds, or is still there after them.
-    private func appears(_ command: String, awaited: Bool = true) throws -> Bool {
-      for _ in 0..<50 {
-        let isThere = try lab.inside("worker-1", "pgrep -fx '\(command)'").status == 0
-        if isThere == awaited { return awaited }
-        Thread.sleep(forTimeInterval: 0.2)
-      }
-      return !awaited
+      #expect(try waited { try !runs() }, "it goes on")
     }
 
     /// The process of helix-infra itself below the lab's wrappers.

@@ -24,9 +24,14 @@ extension OnRealMachines {
         return true
       }
       try #require(killed.status != 0, "it ended within \(moment) s: \(killed.all)")
-      // Nobody types faster; a server that is caught in its first second is refused, not guessed at.
-      Thread.sleep(forTimeInterval: 2)
-      let applied = try workingCopy.helix("apply", "--auto-approve")
+      var applied = try workingCopy.helix("apply", "--auto-approve")
+      // Between its CA and its first data a server is refused, not guessed at, and the advice is to wait.
+      _ = try waited {
+        guard applied.status == 4, applied.all.contains("k3s has just started") else { return true }
+        #expect(applied.all.contains("Nothing was applied."), "\(applied.all)")
+        applied = try workingCopy.helix("apply", "--auto-approve")
+        return false
+      }
       try #require(applied.status == 0, "killed after \(moment) s: \(applied.all)")
       try workingCopy.expectAllNodesReady()
       let identities = Set(

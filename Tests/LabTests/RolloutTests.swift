@@ -59,9 +59,11 @@ extension OnRealMachines {
       try workingCopy.apply(Self.playbook, killedAt: "master-2/os-update#reboot")
       // While the server boots it is silent, and a plan is refused.
       var last = try workingCopy.helix("apply", "--auto-approve", Self.playbook)
-      for _ in 0..<20 where last.status == 4 {
-        Thread.sleep(forTimeInterval: 2)
-        last = try workingCopy.helix("apply", "--auto-approve", Self.playbook)
+      _ = try waited {
+        if last.status == 4 {
+          last = try workingCopy.helix("apply", "--auto-approve", Self.playbook)
+        }
+        return last.status != 4
       }
       #expect(last.status == 0, "\(last.all)")
       #expect(try updates(on: "master-2") == 1)

@@ -47,11 +47,8 @@ extension OnRealMachines {
       #expect(people.output.contains("2 of 3 voters healthy, none can restart"), "\(people.all)")
       #expect(people.all.contains("master-3"), "\(people.all)")
       #expect(people.all.contains("fix: "), "\(people.all)")
-      var again = try workingCopy.helix("status")
-      for _ in 0..<30 where again.status != 0 {
-        Thread.sleep(forTimeInterval: 1)
-        again = try workingCopy.helix("status")
-      }
+      _ = try waited { try workingCopy.helix("status").status == 0 }
+      let again = try workingCopy.helix("status")
       #expect(again.status == 0, "\(again.all)")
     }
 
