@@ -87,7 +87,7 @@ struct ScriptTests {
     defer { try? FileManager.default.removeItem(at: folder) }
     try script.layOut(in: folder)
     let said = try script.runs.map { try say($0.arguments, in: folder) }
-    if ProcessInfo.processInfo.environment["HELIX_RECORD"] == "1" {
+    if isRecording {
       try script.recorded(said).write(to: script.path, atomically: true, encoding: .utf8)
       Issue.record("recorded; read the difference, then run without HELIX_RECORD")
     }

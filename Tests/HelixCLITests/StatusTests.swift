@@ -104,14 +104,3 @@ struct StatusTests {
     try #require(StatusCase.all.first { $0.testDescription == "healthy" }).report()
   }
 }
-
-/// Compares with a recording; `HELIX_RECORD=1` rewrites it and fails all the same.
-func expectRecorded(_ text: String, at file: URL) throws {
-  if ProcessInfo.processInfo.environment["HELIX_RECORD"] == "1" {
-    try text.write(to: file, atomically: true, encoding: .utf8)
-    Issue.record("recorded \(file.lastPathComponent)")
-    return
-  }
-  let recorded = (try? String(contentsOf: file, encoding: .utf8)) ?? ""
-  #expect(recorded == text, "\(file.path) differs")
-}

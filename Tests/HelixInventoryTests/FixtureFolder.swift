@@ -29,19 +29,8 @@ struct FixtureFolder: Sendable, CustomTestStringConvertible {
   /// Its files, seen as `inventory/…`.
   var reader: FolderReader { FolderReader(mounted: "inventory", on: url) }
 
-  /// Compares text with a file of the folder; `HELIX_RECORD=1` rewrites the file and fails.
-  func expect(
-    _ text: String, in file: String, sourceLocation: Testing.SourceLocation = #_sourceLocation
-  ) throws {
-    let path = url.appendingPathComponent(file)
-    if ProcessInfo.processInfo.environment["HELIX_RECORD"] == "1" {
-      try Data(text.utf8).write(to: path)
-      Issue.record("recorded \(name)/\(file)", sourceLocation: sourceLocation)
-      return
-    }
-    let expected = (try? String(contentsOf: path, encoding: .utf8)) ?? ""
-    #expect(text == expected, sourceLocation: sourceLocation)
-  }
+  /// The recording of its errors or warnings.
+  var expected: URL { url.appending(path: "expected.txt") }
 }
 
 /// Reads real files under a name of the test's choosing.

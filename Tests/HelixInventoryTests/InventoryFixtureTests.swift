@@ -1,5 +1,6 @@
 import Foundation
 import HelixModel
+import TestSupport
 import Testing
 
 @testable import HelixInventory
@@ -14,7 +15,7 @@ struct InventoryFixtureTests {
       _ = try InventoryReader.read(folder: "inventory", reader: folder.reader)
       Issue.record("nothing was refused")
     } catch {
-      try folder.expect(error.all.plainText, in: "expected.txt")
+      try expectRecorded(error.all.plainText, at: folder.expected)
     }
   }
 
@@ -22,7 +23,7 @@ struct InventoryFixtureTests {
   func odd(folder: FixtureFolder) throws {
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
     #expect(!inventory.warnings.isEmpty)
-    try folder.expect(inventory.warnings.plainText, in: "expected.txt")
+    try expectRecorded(inventory.warnings.plainText, at: folder.expected)
   }
 
   @Test(

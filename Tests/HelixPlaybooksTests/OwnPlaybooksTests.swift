@@ -13,7 +13,7 @@ struct OwnPlaybooksTests {
     let plays = try PlaybookReader(
       inventory: Self.inventory(), catalogue: .sample, sources: reader
     ).read(["playbooks/site.yaml"]).plays
-    try expectRecorded(dump(plays), "own/expected.txt")
+    try expectRecorded(dump(plays), at: fixtures.appending(path: "own/expected.txt"))
   }
 
   @Test("they fit the repository's own inventory")

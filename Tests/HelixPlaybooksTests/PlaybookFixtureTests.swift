@@ -2,6 +2,7 @@ import Foundation
 import HelixInventory
 import HelixModel
 import HelixPlaybooks
+import TestSupport
 import Testing
 import HelixYAML
 
@@ -11,7 +12,8 @@ struct PlaybookFixtureTests {
 
   @Test("a valid playbook produces these calls", arguments: try cases(in: "good"))
   func good(name: String) throws {
-    try expectRecorded(dump(try read("good/\(name)")), "good/\(name)/expected.txt")
+    try expectRecorded(
+      dump(try read("good/\(name)")), at: fixtures.appending(path: "good/\(name)/expected.txt"))
   }
 
   @Test("every error is reported at its location", arguments: try cases(in: "broken"))
@@ -19,18 +21,21 @@ struct PlaybookFixtureTests {
     let error = try #require(throws: Diagnostics.self) {
       try read("broken/\(name)", engine: "native")
     }
-    try expectRecorded(shown(error.all), "broken/\(name)/expected.txt")
+    try expectRecorded(
+      shown(error.all), at: fixtures.appending(path: "broken/\(name)/expected.txt"))
   }
 
   @Test("a play that is not all native is Ansible's, for the first reason in it")
   func ansible() throws {
-    try expectRecorded(dump(try read("ansible")), "ansible/expected.txt")
+    try expectRecorded(
+      dump(try read("ansible")), at: fixtures.appending(path: "ansible/expected.txt"))
   }
 
   @Test("what no engine can run is an error", arguments: ["beside-role", "typing-mistakes"])
   func neither(name: String) throws {
     let error = try #require(throws: Diagnostics.self) { try read("neither/\(name)") }
-    try expectRecorded(shown(error.all), "neither/\(name)/expected.txt")
+    try expectRecorded(
+      shown(error.all), at: fixtures.appending(path: "neither/\(name)/expected.txt"))
   }
 
   @Test("reading twice gives the same bytes")

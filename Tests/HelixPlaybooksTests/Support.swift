@@ -28,18 +28,6 @@ struct FolderReader: SourceReader {
   }
 }
 
-/// Compares with a recorded text; `HELIX_RECORD=1` records it anew and still fails.
-func expectRecorded(_ actual: String, _ path: String) throws {
-  let file = fixtures.appending(path: path)
-  if ProcessInfo.processInfo.environment["HELIX_RECORD"] == "1" {
-    try Data(actual.utf8).write(to: file)
-    Issue.record("recorded \(path)")
-    return
-  }
-  let expected = (try? String(contentsOf: file, encoding: .utf8)) ?? "nothing is recorded"
-  #expect(actual == expected, "\(path)")
-}
-
 /// Diagnostics as people read them, without the marked line.
 func shown(_ diagnostics: [Diagnostic]) -> String {
   diagnostics.map { diagnostic in

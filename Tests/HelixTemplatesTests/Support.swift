@@ -22,18 +22,6 @@ func cases(in folder: String, ending: String) throws -> [String] {
     .filter { $0.hasSuffix(ending) }.map { String($0.dropLast(ending.count)) }.sorted()
 }
 
-/// Compares with a recorded text; `HELIX_RECORD=1` records it anew and still fails.
-func expectRecorded(_ actual: String, _ path: String) throws {
-  let file = fixtures.appending(path: path)
-  if ProcessInfo.processInfo.environment["HELIX_RECORD"] == "1" {
-    try Data(actual.utf8).write(to: file)
-    Issue.record("recorded \(path)")
-    return
-  }
-  let expected = (try? read(path)) ?? "nothing is recorded"
-  #expect(actual == expected, "\(path)")
-}
-
 /// Diagnostics as people read them, without the marked line.
 func shown(_ diagnostics: [Diagnostic]) -> String {
   diagnostics.map { diagnostic in

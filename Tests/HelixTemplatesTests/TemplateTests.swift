@@ -22,14 +22,15 @@ struct TemplateTests {
       }
       answers += "\(line)\n  \(answer)\n"
     }
-    try expectRecorded(answers, "expressions.expected.txt")
+    try expectRecorded(answers, at: fixtures.appending(path: "expressions.expected.txt"))
   }
 
   @Test("texts are rendered", arguments: try cases(in: "texts", ending: ".j2"))
   func text(name: String) throws {
     let template = try Template(try read("texts/\(name).j2"), origin: .file("\(name).j2"))
     let result = try template.render(fixtureVariables()).value
-    try expectRecorded(PythonText.string(of: result), "texts/\(name).expected.txt")
+    try expectRecorded(
+      PythonText.string(of: result), at: fixtures.appending(path: "texts/\(name).expected.txt"))
   }
 
   @Test("errors are reported at their location", arguments: try cases(in: "broken", ending: ".j2"))
@@ -45,7 +46,7 @@ struct TemplateTests {
       problems = [error]
     }
     #expect(!problems.isEmpty)
-    try expectRecorded(shown(problems), "broken/\(name).expected.txt")
+    try expectRecorded(shown(problems), at: fixtures.appending(path: "broken/\(name).expected.txt"))
   }
 
   @Test("the table and the texts agree with Jinja2", .enabled(if: Oracle.isUsable, Oracle.reason))

@@ -65,21 +65,14 @@ struct HostFixtureTests {
     return obstacles.isEmpty ? .success(plan) : .failure(Diagnostics(obstacles))
   }
 
-  /// Compares with a recording; `HELIX_RECORD=1` rewrites it and fails all the same.
+  /// A case has a plan or a refusal, never both.
   private func expectRecording(
     _ text: String, _ name: String, not other: String, of fixture: HostCase
   ) throws {
     let file = fixture.folder.appending(path: name)
     let otherFile = fixture.folder.appending(path: other)
-    if ProcessInfo.processInfo.environment["HELIX_RECORD"] == "1" {
-      try Data(text.utf8).write(to: file)
-      try? FileManager.default.removeItem(at: otherFile)
-      Issue.record("recorded \(fixture.testDescription)/\(name)")
-      return
-    }
-    let recorded = (try? Data(contentsOf: file)) ?? Data()
-    let before = String(decoding: recorded, as: UTF8.self)
-    #expect(recorded == Data(text.utf8), "\(file.path):\n\(unifiedDiff(from: before, to: text))")
+    if isRecording { try? FileManager.default.removeItem(at: otherFile) }
+    try expectRecorded(text, at: file)
     #expect(!FileManager.default.fileExists(atPath: otherFile.path), "there is also \(other)")
   }
 }

@@ -15,7 +15,7 @@ struct ModuleTableTests {
     let start = try #require(text.range(of: header)).upperBound
     let end = try #require(text.range(of: "\n\n", range: start..<text.endIndex)).lowerBound
     let rows = Set(Catalogue.specs.modules).map(\.row).sorted().joined(separator: "\n")
-    if ProcessInfo.processInfo.environment["HELIX_RECORD"] == "1" {
+    if isRecording {
       try text.replacingCharacters(in: start..<end, with: rows)
         .write(to: page, atomically: true, encoding: .utf8)
     }

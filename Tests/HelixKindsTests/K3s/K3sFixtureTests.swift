@@ -1,6 +1,7 @@
 import Foundation
 import HelixModel
 import HelixPlan
+import TestSupport
 import Testing
 
 @testable import HelixKinds
@@ -38,16 +39,4 @@ struct K3sFixtureTests {
     encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
     return String(decoding: try encoder.encode(value), as: UTF8.self) + "\n"
   }
-}
-
-/// Compares with a recording; `HELIX_RECORD=1` rewrites it and fails all the same.
-func expectRecorded(_ text: String, at file: URL) throws {
-  if ProcessInfo.processInfo.environment["HELIX_RECORD"] == "1" {
-    try text.write(to: file, atomically: true, encoding: .utf8)
-    Issue.record("recorded \(file.lastPathComponent)")
-    return
-  }
-  let recorded = (try? String(contentsOf: file, encoding: .utf8)) ?? ""
-  let difference = unifiedDiff(from: recorded, to: text)
-  #expect(recorded == text, "\(file.path) differs:\n\(difference)")
 }

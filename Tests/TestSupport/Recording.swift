@@ -1,0 +1,18 @@
+package import Foundation
+package import Testing
+
+/// Whether tests write their recordings anew: `HELIX_RECORD=1`.
+package let isRecording = ProcessInfo.processInfo.environment["HELIX_RECORD"] == "1"
+
+/// Compares with a recording, byte for byte; `HELIX_RECORD=1` rewrites it and fails all the same.
+package func expectRecorded(
+  _ text: String, at file: URL, sourceLocation: SourceLocation = #_sourceLocation
+) throws {
+  if isRecording {
+    try Data(text.utf8).write(to: file)
+    Issue.record("recorded \(file.path)", sourceLocation: sourceLocation)
+  } else if (try? Data(contentsOf: file)) != Data(text.utf8) {
+    let compared = try run("/usr/bin/diff", ["-ua", file.path, "-"], input: text)
+    Issue.record("differs from its recording:\n\(compared.all)", sourceLocation: sourceLocation)
+  }
+}
