@@ -203,7 +203,7 @@ struct ReleaseArtifactStoreTests {
     let store = try store(server)
     let work = Task { try await store.file(of: k3s) }
     #expect(await eventually { server.requests.count == 2 })
-    try await Task.sleep(for: .milliseconds(500))
+    #expect(await eventually { !scratch.files(below: "cache/sha256").isEmpty })
     work.cancel()
     await #expect(throws: CancellationError.self) { try await work.value }
     #expect(scratch.files(below: "cache/sha256") == ["\(sha256(binary)).part"])

@@ -267,13 +267,9 @@ struct LiveDaemonFailureTests {
       try await server.echo("x", run)
       await run.closeAll()
     }
-    var left = try count()
-    for _ in 0..<100 where left > 2 {
-      try await Task.sleep(for: .milliseconds(20))
-      left = try count()
-    }
+    _ = try await eventually { try count() <= 2 }
     // The listener, and the daemon's end of the first run.
-    #expect(left == 2)
+    #expect(try count() == 2)
     await first.closeAll()
     try await house.connections.end()
   }

@@ -73,18 +73,12 @@ struct LiveQuestionTests {
     let server = try SSHServer()
     let provider = SSHShellProvider(local: server.local)
     let shell = try await provider.shell(to: server.host())
-    let mark = "34\(UInt16.random(in: 1000...9999))"
-    var slow = question("sleep \(mark)")
+    let nap = MarkedSleep()
+    var slow = question(nap.command)
     slow.timeout = .milliseconds(300)
     await #expect(throws: Diagnostic.self) { try await shell.run(slow) }
     #expect(try await shell.run(question("echo next")).output == "next\n")
-    for _ in 0..<50 {
-      let search = "grep -lsa '[s]leep.\(mark)' /proc/[0-9]*/cmdline"
-      if try await shell.run(question(search)).output.isEmpty { break }
-      try await Task.sleep(for: .milliseconds(100))
-    }
-    let left = try await shell.run(question("grep -lsa '[s]leep.\(mark)' /proc/[0-9]*/cmdline"))
-    #expect(left.output == "")
+    #expect(try await nap.isGone(shell))
     await provider.closeAll()
   }
 
@@ -98,9 +92,9 @@ struct LiveQuestionTests {
     _ = try await shell.run(Command("kill -9 \(process)", become: .never))
     // What is left of the shell answers until its end has come through.
     var again = process
-    for _ in 0..<100 where again == process {
+    _ = try await eventually {
       again = try await shell.run(question("echo $$")).output
-      if again == process { try await Task.sleep(for: .milliseconds(20)) }
+      return again != process
     }
     #expect(again != process && Int(again.trimmingCharacters(in: .newlines)) != nil)
     let file = server.folder.file("once")

@@ -1,4 +1,5 @@
 import HelixModel
+import TestSupport
 
 /// A `sleep` on a host, told from all others by its odd time.
 struct MarkedSleep {
@@ -20,11 +21,7 @@ struct MarkedSleep {
   private func find(
     _ pattern: String, _ shell: any Shell, _ isRight: (Bool) -> Bool
   ) async throws -> Bool {
-    for _ in 0..<100 {
-      let search = Command("grep -lsa '\(pattern)' /proc/[0-9]*/cmdline", become: .never)
-      if isRight(try await !shell.run(search).output.isEmpty) { return true }
-      try await Task.sleep(for: .milliseconds(100))
-    }
-    return false
+    let search = Command("grep -lsa '\(pattern)' /proc/[0-9]*/cmdline", become: .never)
+    return try await eventually { isRight(try await !shell.run(search).output.isEmpty) }
   }
 }
