@@ -47,8 +47,11 @@ extension OnRealMachines {
       #expect(people.output.contains("2 of 3 voters healthy, none can restart"), "\(people.all)")
       #expect(people.all.contains("master-3"), "\(people.all)")
       #expect(people.all.contains("fix: "), "\(people.all)")
-      _ = try waited { try workingCopy.helix("status").status == 0 }
-      let again = try workingCopy.helix("status")
+      var again = people
+      _ = try waited {
+        again = try workingCopy.helix("status")
+        return again.status == 0
+      }
       #expect(again.status == 0, "\(again.all)")
     }
 
