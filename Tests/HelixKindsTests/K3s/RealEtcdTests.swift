@@ -98,7 +98,7 @@ struct RealEtcdTests {
       helix_etcd_api maintenance/defragment '{}' 60 >/dev/null && echo defragmented
       \(others)
       list
-      case $clients in "1 $4") kill -9 "${pids##* }"; gone=c ;; *) kill -9 "${pids%% *}"; gone=a ;; esac
+      case $clients in "1 $4") kill -9 "${pids##* }" ;; *) kill -9 "${pids%% *}" ;; esac
       until_so hears 1
       until_so healthy
       {
