@@ -230,8 +230,12 @@ class ClusterTest(LabTest):
         reset = ["--cluster-reset", "--cluster-reset-restore-path", path]
         wrong = server.run(k3s, "server", *reset, "--token", "another")
         self.assertIn("bootstrap data already found and encrypted with different token", wrong.stderr)
-        self.assertEqual(server.run(k3s, "server", *reset).returncode, 0)
-        again = server.run(k3s, "server", *reset)
+        server.run("mv", "/var/lib/rancher/k3s/server/token", "/etc/rancher/k3s/token", check=True)
+        server.configure(token_file="/etc/rancher/k3s/token")
+        self.assertIn("please pass --token", server.run(k3s, "server", *reset).stderr)
+        token = {"K3S_TOKEN": "s3cret"}
+        self.assertEqual(server.run(k3s, "server", *reset, env=token).returncode, 0)
+        again = server.run(k3s, "server", *reset, env=token)
         self.assertIn("previously reset", again.stderr)
         server.start()
         self.lab.ready(server)

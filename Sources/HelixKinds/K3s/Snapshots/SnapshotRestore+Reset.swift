@@ -76,7 +76,9 @@ extension SnapshotRestore {
       \(own)
       rm -f \(K3sPaths.database)/reset-flag
       olds=$(ls -d \(K3sPaths.etcd)-old-* 2>/dev/null) || true
-      said=$(\(K3sPaths.binary) server --config "$config" "$@" --cluster-reset \\
+      # Without server/token, k3s restores only with --token or K3S_TOKEN; token-file does not count
+      # (k3s pkg/cli/server/server.go, 03485632e).
+      said=$(K3S_TOKEN=$(cat \(K3sPaths.token)) \(K3sPaths.binary) server --config "$config" "$@" --cluster-reset \\
         \(origin(source)) --cluster-reset-restore-path="$snapshot" 2>&1) || true
       printf '%s\\n' "$said" | tail -n 30
       case $said in

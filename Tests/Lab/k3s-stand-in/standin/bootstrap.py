@@ -304,6 +304,10 @@ def reset_cluster(settings, layout):
                              "flag and start k3s normally. If you need to perform another cluster reset, you must "
                              f"first manually delete the file at {layout.reset_flag}")
     path = settings["cluster-reset-restore-path"]
+    # k3s checks the value of the flag or K3S_TOKEN, not what token-file holds (pkg/cli/server/server.go, 03485632e).
+    if path and not settings["token"] and not os.path.exists(layout.token_file("token")):
+        raise BootstrapError(f"{layout.token_file('token')} does not exist, please pass --token to complete the "
+                             "restoration")
     own = (paths.read(layout.token_file("token")) or "").strip()
     password, node_password, _ = given_passwords(settings, jointoken.parse(own).password if own else "")
     if path and settings["etcd-s3"]:
