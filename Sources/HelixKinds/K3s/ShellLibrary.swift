@@ -1,39 +1,55 @@
 /// Shell functions that facts and waits share; POSIX sh, and each tool has a stand-in where it may be missing.
 enum ShellLibrary {
+  /// `helix_request SECONDS URL [TLS-DIRECTORY JSON]` prints the body of a successful response.
+  ///
+  /// With a directory, it posts the JSON with the client certificate in it. Otherwise it sends a GET and accepts any
+  /// server certificate. It never uses a proxy, and exits with 127 if the host has no program to send the request.
+  private static let request = #"""
+    helix_request() (
+      seconds=$1 url=$2 tls=${3-} json=${4-}
+      ca=$tls/server-ca.crt crt=$tls/client.crt key=$tls/client.key
+      if command -v curl >/dev/null; then
+        set -- -k
+        [ -z "$tls" ] || set -- --cacert "$ca" --cert "$crt" --key "$key" -d "$json"
+        curl -fsS --noproxy '*' -m "$seconds" "$@" "$url"
+      elif command -v wget >/dev/null; then
+        set -- --no-check-certificate
+        [ -z "$tls" ] || set -- --ca-certificate="$ca" --certificate="$crt" --private-key="$key" --post-data="$json"
+        wget -q -O - --no-proxy -T "$seconds" -t 1 "$@" "$url"
+      else
+        rest=${url#*://} method=GET
+        set -- openssl s_client -quiet -connect "${rest%%/*}"
+        [ -z "$tls" ] || { method=POST; set -- "$@" -CAfile "$ca" -cert "$crt" -key "$key"; }
+        [ "${url%%:*}" = https ] || set -- bash -c 'host=${0%:*}; host=${host#[}
+          exec 3<>"/dev/tcp/${host%]}/${0##*:}" && cat >&3 && cat <&3' "${rest%%/*}"
+        command -v "$1" >/dev/null || exit 127
+        printf '%s /%s HTTP/1.0\r\nContent-Length: %s\r\n\r\n%s' "$method" "${rest#*/}" "${#json}" "$json" |
+          timeout "$seconds" "$@" |
+          awk 'NR == 1 { ok = / 200/ } ok && body { print } /^\r?$/ { body = 1 } END { exit !ok }'
+      fi 2>/dev/null
+    )
+    """#
+
   /// `helix_http 127.0.0.1 PORT PATH` prints the body of a plain HTTP answer of this host.
   ///
   /// Where a cluster has IPv6 alone, k3s's own listeners, etcd's on 2381 among them, are on [::1] (k3s
   /// pkg/daemons/config, `Loopback`), so that is asked when nothing answers.
   static let http = """
-    helix_http() { helix_http_of "$@" || helix_http_of '[::1]' "$2" "$3"; }
-    helix_http_of() {
-      if command -v curl >/dev/null 2>&1; then
-        curl -fsS --noproxy '*' -m 5 "http://$1:$2$3"
-      elif command -v wget >/dev/null 2>&1; then
-        wget -q -O - -T 5 -t 1 "http://$1:$2$3"
-      else
-        timeout 5 bash -c 'host=${1#[}; exec 3<>"/dev/tcp/${host%]}/$2" || exit
-          printf "GET %s HTTP/1.0\\r\\n\\r\\n" "$3" >&3; cat <&3' helix "$1" "$2" "$3"
-      fi 2>/dev/null
-    }
+    \(request)
+    helix_http() { helix_request 5 "http://$1:$2$3" || helix_request 5 "http://[::1]:$2$3"; }
     """
 
   /// `helix_https URL` prints the body of an HTTPS answer, whatever its certificate; it ends with 127 where no
   /// program can ask.
   static let https = """
-    helix_https() {
-      if command -v curl >/dev/null 2>&1; then
-        curl -fksS --noproxy '*' -m 4 "$1"
-      elif command -v wget >/dev/null 2>&1; then
-        wget -q -O - --no-check-certificate --no-proxy -T 4 -t 1 "$1"
-      elif command -v openssl >/dev/null 2>&1; then
-        helix_host=${1#https://}
-        printf 'GET /%s HTTP/1.0\\r\\n\\r\\n' "${helix_host#*/}" |
-          timeout 4 openssl s_client -quiet -connect "${helix_host%%/*}" |
-          awk 'body { print } /^\\r?$/ { body = 1 }'
-      else
-        return 127
-      fi 2>/dev/null
+    \(request)
+    helix_https() { helix_request 4 "$1"; }
+    """
+
+  /// `helix_local_server` prints the URL of this host's own server, with the address and port that k3s listens on.
+  static let localServer = """
+    helix_local_server() {
+      sed -n 's/^ *server: *//p' \(K3sPaths.kubeconfig) 2>/dev/null | head -n 1 | grep . || echo https://127.0.0.1:6443
     }
     """
 
@@ -131,7 +147,7 @@ enum ShellLibrary {
     }
     helix_token_in_etcd() {
       helix_etcd_api kv/range '{"key":"L2Jvb3RzdHJhcC8=","range_end":"L2Jvb3RzdHJhcDA=","keys_only":true}' 3 |
-        tr '{' '\\n' | sed -n 's/.*"key":"\\([^"]*\\)".*/\\1/p' | head -n 1 | base64 -d | sed 's/.*\\///'
+        helix_fields key | head -n 1 | base64 -d | sed 's/.*\\///'
     }
     """
 }

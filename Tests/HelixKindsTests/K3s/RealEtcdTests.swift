@@ -96,6 +96,10 @@ struct RealEtcdTests {
       helix_etcd_api kv/put "{\\"key\\":\\"$key\\",\\"value\\":\\"eA==\\"}" >/dev/null
       [ "$(helix_token_in_etcd)" = "$(echo secret | helix_snapshot_key)" ] && echo key
       helix_etcd_api maintenance/defragment '{}' 60 >/dev/null && echo defragmented
+      for missing in curl 'curl wget'; do (
+        command() { case " $missing " in *" $2 "*) return 1 ;; esac; }
+        list
+      ); done
       \(others)
       list
       case $clients in "1 $4") kill -9 "${pids##* }" ;; *) kill -9 "${pids%% *}" ;; esac
@@ -113,7 +117,40 @@ struct RealEtcdTests {
       """)
     let refused = String(repeating: "it answers: k3s still runs on its machine\n", count: 3)
     #expect(
-      ran.output == "key\ndefragmented\n\(refused)3\n2\netcd unhealthy\ncorrupt\n", "\(ran.all)")
+      ran.output == "key\ndefragmented\n3\n3\n\(refused)3\n2\netcd unhealthy\ncorrupt\n",
+      "\(ran.all)")
+  }
+
+  @Test(
+    "defragmentation shrinks the database and clears the NOSPACE alarm",
+    .enabled(
+      if: program.map(FileManager.default.isExecutableFile) ?? false,
+      "etcd is not in $HELIX_ORACLES/etcd (Debian's etcd-server)"))
+  func defragmentation() throws {
+    let fixture = try #require(K3sCase.all.first { $0.name == "defragment" })
+    let step = try #require(try plan(fixture.cluster, fixture.observation()).graph.steps.last)
+    guard case .run(let script)? = step.instructions.first else { throw Diagnostic("no script") }
+    let ran = try three(
+      """
+      \(asking(EtcdAPI.shell))
+      size() { ask metrics | awk -v name="etcd_mvcc_db_total_size_in_$1" '$1 == name { printf "%.0f", $2 }'; }
+      is_small() { [ "$(size "$1")" -lt 1000000 ]; }
+      value=$(head -c 90000 /dev/zero | base64 -w0)
+      for _ in $(seq 20); do helix_etcd_api kv/put "{\\"key\\":\\"eA==\\",\\"value\\":\\"$value\\"}" >/dev/null; done
+      helix_etcd_api kv/compaction '{"revision":"21","physical":true}' >/dev/null
+      freed() { helix_etcd_api kv/put '{"key":"eQ=="}' >/dev/null && is_small use_in_bytes; }
+      until_so freed
+      is_small bytes || echo fragmented
+      own=$(helix_etcd_api maintenance/status '{}' | sed -n 's/.*"member_id":"\\([0-9]*\\)".*/\\1/p')
+      helix_etcd_api maintenance/alarm "{\\"action\\":\\"ACTIVATE\\",\\"memberID\\":\\"$own\\",\\"alarm\\":\\"NOSPACE\\"}" >/dev/null
+      healthy || echo full
+      (set -eu
+      \(asking(script))
+      )
+      echo "status $?"
+      is_small bytes && healthy && echo recovered
+      """)
+    #expect(ran.output == "fragmented\nfull\nstatus 0\nrecovered\n", "\(ran.all)")
   }
 
   /// What `--lost` restores a server from that is left alone.

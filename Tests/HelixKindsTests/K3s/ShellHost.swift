@@ -69,6 +69,40 @@ final class ShellHost: Sendable {
     }
   }
 
+  /// Runs instructions with `set -eu`, as the executor does, and stops at the first failure.
+  ///
+  /// The value of a secret is its name followed by `-value`.
+  func apply(_ instructions: [Instruction]) throws -> ProcessResult {
+    var result = try shell("true")
+    for instruction in instructions where result.status == 0 {
+      let script: String
+      switch instruction {
+      case .run(let text): script = text
+      case .launch(let launch): script = launch.script
+      case .wait(let wait): script = wait.script
+      case .write(let file):
+        try write(filled(file.content), to: String(file.path.dropFirst()))
+        continue
+      case .feed(let feed):
+        try write(filled(feed.input), to: "stdin")
+        script = "exec <\"$ROOT/stdin\"\n\(feed.script)"
+      default: throw Diagnostic("the instruction has no script")
+      }
+      result = try shell("set -eu\n\(inRoot(script))")
+    }
+    return result
+  }
+
+  private func filled(_ text: TemplateText) throws -> String {
+    try text.parts.map { part in
+      switch part {
+      case .literal(let literal): literal
+      case .secret(let name): "\(name.bare.rawValue)-value"
+      case .learned, .coded: throw Diagnostic("the text has a part that cannot be filled in")
+      }
+    }.joined()
+  }
+
   func ask<Value>(_ fact: Fact<Value>) throws -> Value { try askRaw(fact).0 }
 
   func askRaw<Value>(_ fact: Fact<Value>) throws -> (Value, String) {
@@ -82,7 +116,7 @@ final class ShellHost: Sendable {
   private func inRoot(_ script: String) -> String {
     [
       "/etc/rancher", "/usr/local/bin", "/var/lib/rancher", "/var/lib/apt",
-      "/var/lib/helix-infra", "/var/run/reboot", "/run/reboot", "/boot/",
+      "/var/lib/helix-infra", "/var/run/reboot", "/run/reboot", "/run/helix-", "/boot/",
     ].reduce(script) { text, path in
       path == "/run/reboot"
         // Below /var it has been moved already.

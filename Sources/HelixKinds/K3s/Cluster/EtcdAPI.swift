@@ -3,31 +3,47 @@ import HelixPlan
 
 /// What a server's own etcd is told through its JSON API, with k3s's own client certificate.
 enum EtcdAPI {
-  /// `helix_etcd_api PATH JSON [SECONDS]` prints the answer.
+  /// Shell functions that call etcd and read its responses.
   ///
-  /// The API is on port 2382, and in older releases on that of all clients (k3s pkg/etcd/etcd.go,
-  /// `listenClientHTTPURLs`).
-  static let shell = """
+  /// `helix_etcd_api PATH JSON [SECONDS]` prints the response. The API is on port 2382, and in older versions on the
+  /// client port (k3s pkg/etcd/etcd.go, `listenClientHTTPURLs`); in an IPv6 cluster it is on [::1].
+  ///
+  /// `helix_fields KEY…` reads JSON and prints one line for each object that has the first key: the values of the
+  /// keys, and `-` for a missing one. It drops all whitespace, because from etcd 3.6 the spacing differs from build to
+  /// build (protobuf-go internal/encoding/json/encode.go).
+  static let shell = #"""
+    \#(ShellLibrary.http)
     helix_etcd_api() {
-      helix_tls=\(K3sPaths.server)/tls/etcd
       for helix_port in 2382 2379; do
-        helix_url=https://127.0.0.1:$helix_port/v3/$1
-        if command -v curl >/dev/null 2>&1; then
-          curl -fsS --noproxy '*' -m "${3:-10}" --cacert "$helix_tls/server-ca.crt" --cert "$helix_tls/client.crt" \\
-            --key "$helix_tls/client.key" -d "$2" "$helix_url"
-        elif command -v wget >/dev/null 2>&1; then
-          wget -q -O - --no-proxy -T "${3:-10}" -t 1 --ca-certificate="$helix_tls/server-ca.crt" \\
-            --certificate="$helix_tls/client.crt" --private-key="$helix_tls/client.key" --post-data="$2" "$helix_url"
-        else
-          printf 'POST /v3/%s HTTP/1.0\\r\\nContent-Length: %s\\r\\n\\r\\n%s' "$1" "${#2}" "$2" |
-            timeout "${3:-10}" openssl s_client -quiet -connect "127.0.0.1:$helix_port" \\
-              -CAfile "$helix_tls/server-ca.crt" -cert "$helix_tls/client.crt" -key "$helix_tls/client.key" |
-            awk 'NR == 1 && !/ 200/ { exit 1 } body { print } /^\\r?$/ { body = 1 }'
-        fi 2>/dev/null && return
+        for helix_host in 127.0.0.1 '[::1]'; do
+          helix_request "${3:-10}" "https://$helix_host:$helix_port/v3/$1" \#(K3sPaths.server)/tls/etcd "$2" && return
+        done
       done
       return 1
     }
-    """
+    helix_fields() {
+      tr -d ' \t\r\n' | tr '{' '\n' | awk -v names="$*" '
+        function value(name,  text) {
+          if (!match($0, "\"" name "\":\"?[^\",}]+")) return "-"
+          text = substr($0, RSTART, RLENGTH); sub(/^"[^"]*":"?/, "", text)
+          return text
+        }
+        BEGIN { count = split(names, keys, " ") }
+        value(keys[1]) != "-" { for (i = 1; i <= count; i++) printf "%s%s", value(keys[i]), (i < count ? " " : "\n") }'
+    }
+    """#
+
+  /// `helix_members` sets `members` to lines of `ID NAME IS-LEARNER`, and `own` to the ID of the local member.
+  ///
+  /// It fails if etcd does not respond, or if the response does not list the local member.
+  static let members = #"""
+    helix_members() {
+      members=$(helix_etcd_api cluster/member/list '{}') || return
+      own=$(printf '%s' "$members" | helix_fields member_id)
+      members=$(printf '%s' "$members" | helix_fields ID name isLearner)
+      [ -n "$own" ] && printf '%s\n' "$members" | grep -q "^$own "
+    }
+    """#
 
   /// Takes the member of a node out that the cluster does not have any more; never one that learns or answers.
   ///
@@ -35,26 +51,31 @@ enum EtcdAPI {
   /// answers tells etcd's own count of the peers that it is connected with. The member that is asked is not in that
   /// count, and may have another node's name: it keeps its own when its server is renamed.
   static func removal(ofMember node: String) -> String {
-    """
-    # remove the member \(node) from etcd
-    \(ShellLibrary.http)
-    \(shell)
-    members=$(helix_etcd_api cluster/member/list '{}') || { echo 'etcd does not list its members' >&2; exit 1; }
+    #"""
+    # remove the member \#(node) from etcd
+    \#(shell)
+    \#(members)
+    list() { helix_members || { echo 'etcd did not list its members; see: journalctl -u k3s' >&2; exit 1; }; }
+    named() { printf '%s\n' "$members" | grep '^[0-9]* \#(node.replacing(".", with: #"\."#))-[0-9a-f]\{8\} '; }
+    list
     peers=$(helix_http 127.0.0.1 2381 /metrics) || { echo 'etcd does not tell whom it hears' >&2; exit 1; }
-    for member in $(printf '%s\\n' "$members" | tr '{' '\\n' |
-      sed -n 's/^"ID":"\\([0-9]*\\)","name":"\(node.replacing(".", with: #"\."#))-[0-9a-f]\\{8\\}".*/\\1 &/p' |
-      sed 's/ .*"isLearner":true.*/-learner/; s/ .*//'); do
-      case $member in *-learner) echo 'it is a learner, which k3s itself removes' >&2; exit 1 ;; esac
-      if printf '%s\\n' "$members" | grep -q "\\"member_id\\":\\"$member\\"" || printf '%s\\n' "$peers" |
-        grep -q "^etcd_network_active_peers{.*Remote=\\"$(printf %x "$member")\\".*} [1-9]"
+    if named | grep -q ' true$'; then echo 'it is a learner, which k3s itself removes' >&2; exit 1; fi
+    for member in $(named | cut -d ' ' -f 1); do
+      if [ "$member" = "$own" ] || printf '%s\n' "$peers" |
+        grep -q "^etcd_network_active_peers{.*Remote=\"$(printf %x "$member")\".*} [1-9]"
       then
         echo 'it answers: k3s still runs on its machine' >&2
         exit 1
       fi
-      helix_etcd_api cluster/member/remove "{\\"ID\\":\\"$member\\"}" >/dev/null ||
-        { echo 'etcd did not remove it' >&2; exit 1; }
+      # A request that times out can still take effect, so the list decides.
+      helix_etcd_api cluster/member/remove "{\"ID\":\"$member\"}" >/dev/null || true
     done
-    """
+    list
+    if named >/dev/null; then
+      echo '\#(node) is still a member of etcd; see: journalctl -u k3s' >&2
+      exit 1
+    fi
+    """#
   }
 }
 
@@ -69,20 +90,19 @@ enum EtcdLeadership {
   /// Has another voter lead, where this server does; a server that cannot is stopped all the same.
   static let handOver = """
     # let another server lead etcd
-    \(ShellLibrary.http)
     \(EtcdAPI.shell)
+    \(EtcdAPI.members)
     leads() { helix_http 127.0.0.1 2381 /metrics | grep -q '^etcd_server_is_leader 1'; }
     rm -f \(mark)
-    others=
     if leads; then
-      own=$(helix_etcd_api maintenance/status '{}' | sed -n 's/.*"member_id":"\\([0-9]*\\)".*/\\1/p')
-      for member in $(helix_etcd_api cluster/member/list '{}' | tr '{' '\\n' |
-        sed -n '/"isLearner":true/d; s/^"ID":"\\([0-9]*\\)".*/\\1/p'); do
-        [ "$member" != "$own" ] || continue
-        others=yes
-        helix_etcd_api maintenance/transfer-leadership "{\\"targetID\\":\\"$member\\"}" >/dev/null && break
-      done
-      [ -z "$others" ] || ! leads || : >\(mark)
+      if helix_members; then
+        for member in $(printf '%s\\n' "$members" | sed "/^$own /d; / true\\$/d; s/ .*//"); do
+          : >\(mark)
+          helix_etcd_api maintenance/transfer-leadership "{\\"targetID\\":\\"$member\\"}" >/dev/null || true
+          leads || { rm -f \(mark); break; }
+        done
+      else : >\(mark); fi
+      [ ! -e \(mark) ] || echo 'etcd did not transfer leadership; stopping this server causes an election' >&2
     fi
     """
 

@@ -39,9 +39,8 @@ enum EtcdMember: Sendable, Hashable {
   /// pull request 10001). Where etcd does not answer, older releases list the server alone, without an
   /// ID. What was removed from etcd while it ran leaves a tombstone, and rejoins by itself.
   static let script = """
-    \(ShellLibrary.http)
-    \(ShellLibrary.https)
     \(EtcdAPI.shell)
+    \(ShellLibrary.localServer)
     helix_etcd() {
       [ -d \(K3sPaths.etcdMember) ] || { echo etcd absent; return; }
       if helix_http 127.0.0.1 2381 /health | grep -q '"health": *"true"'; then echo etcd healthy
@@ -52,10 +51,8 @@ enum EtcdMember: Sendable, Hashable {
       helix_http 127.0.0.1 2381 /metrics | awk '$2 == 1 && /^etcd_server_is_(leader|learner) / {
         print /leader/ ? "leader" : "learner" }'
       [ -e \(K3sPaths.etcd)/tombstone ] || printf 'self %s\\n' "$(cat \(K3sPaths.etcd)/name 2>/dev/null)"
-      helix_url=$(sed -n 's/^ *server: *//p' \(K3sPaths.kubeconfig) 2>/dev/null | head -n 1)
-      helix_https "${helix_url:-https://127.0.0.1:6443}/db/info" | tr '{' '\\n' | awk '/^"ID":/ {
-        name = match($0, /"name":"[^"]+"/) ? substr($0, RSTART + 8, RLENGTH - 9) : "\(EtcdStatus.joining)"
-        print "member", name, /"isLearner":true/ ? "learner" : "voter" }'
+      helix_request 4 "$(helix_local_server)/db/info" | helix_fields ID name isLearner |
+        awk '{ print "member", ($2 == "-" ? "\(EtcdStatus.joining)" : $2), ($3 == "true" ? "learner" : "voter") }'
     }
     """
 

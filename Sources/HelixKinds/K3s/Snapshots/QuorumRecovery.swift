@@ -20,12 +20,14 @@ struct QuorumRecovery: Resource {
   }
 
   /// How far the data of a server goes: without a quorum its etcd still tells its metrics.
+  ///
+  /// mawk limits `%d` to 2^31 - 1, which a revision can exceed.
   private static let revision = Fact<Int?>(
     "k3s-etcd-revision",
     command: """
       \(ShellLibrary.http)
       helix_http 127.0.0.1 2381 /metrics |
-        awk '$1 == "etcd_debugging_mvcc_current_revision" { printf "revision %d\\n", $2 }'
+        awk '$1 == "etcd_debugging_mvcc_current_revision" { printf "revision %.0f\\n", $2 }'
       """,
     parse: { answer throws(Diagnostic) in
       FactLines(answer.output)["revision"].flatMap { Int($0) }
@@ -62,14 +64,14 @@ struct QuorumRecovery: Resource {
     change.fields = [FieldChange("etcd", before: "without quorum", after: "\(server.host) alone")]
     change.reason = "\(names) are lost for good, and etcd has no quorum without them"
     change.disruption =
-      "resets etcd to the data of \(server.host); what only \(names) had is lost"
+      "restarts etcd from the data of \(server.host); what only \(names) had is lost"
     return .change(change)
   }
 
   private func unknownRole(_ name: String) -> Diagnostic {
     Diagnostic(
       "no server answers, and it is unknown whether \(name) was one",
-      reason: "etcd is reset only when most of its servers are lost",
+      reason: "etcd is recovered from one server only when most of its servers are lost",
       remedy: "put \(name) back into the inventory until the cluster answers again")
   }
 
@@ -102,7 +104,8 @@ extension K3sCluster {
       }
       return Diagnostic(
         "a server that is said to be lost still answers at \(address)",
-        reason: "\(member.host) reaches it; with another server reset there would be two clusters",
+        reason:
+          "\(member.host) reaches it; with etcd recovered on another server there would be two clusters",
         remedy: "mend the network between the servers, or switch that machine off for good",
         at: member.place)
     }
