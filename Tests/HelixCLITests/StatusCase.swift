@@ -22,7 +22,7 @@ import Testing
 ///     plan system-upgrade agents v1.29.1-k3s2 HASH worker-1
 ///     done worker-2 agents=HASH
 ///     lock master-1 live 12 alice taken=89816 renewed=89997
-///     snapshot SAVED RPO
+///     snapshot SAVED RPO [TIME-OF-A-FAILED-UPLOAD]
 ///
 /// The word after a host is its profile: a folder of `hosts`, or `silent`. A file of the case
 /// itself, `facts/HOST/FACT.txt`, outweighs the profile's.
@@ -148,7 +148,8 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
 extension StatusCase {
   private func answer(_ fact: FactID, of host: CaseHost) throws -> FactAnswer {
     if fact == "k3s-copied-snapshot" {
-      return FactAnswer(status: 0, output: "saved \(snapshot?[0] ?? "")\n")
+      let failed = snapshot?.dropFirst(2).first.map { "failed \($0) Access Denied.\n" } ?? ""
+      return FactAnswer(status: 0, output: "saved \(snapshot?[0] ?? "")\n\(failed)")
     }
     let own = folder.appending(path: "facts/\(host.name)/\(fact).txt")
     let shared = Self.root.appending(path: "hosts/\(host.profile)/\(fact).txt")

@@ -14,6 +14,11 @@ extension OnRealMachines {
       workingCopy = try WorkingCopy(lab)
       moto = try Moto(lab)
       try workingCopy.copySnapshotsToS3()
+      try workingCopy.editClusterFile { text in
+        text = text.replacingOccurrences(
+          of: "  server-config:\n",
+          with: "  server-config:\n    etcd-snapshot-dir: /srv/snapshots\n")
+      }
       let made = try workingCopy.reach(
         "env",
         moto.environment.map { "\($0.key)=\($0.value)" } + ["aws", "s3", "mb", "s3://backups"])
@@ -92,7 +97,7 @@ extension OnRealMachines {
     private func refuseForeign() throws {
       _ = try lab.inside(
         "master-1",
-        "echo /bootstrap/0123456789ab >/var/lib/rancher/k3s/server/db/snapshots/foreign-1")
+        "echo /bootstrap/0123456789ab >/srv/snapshots/foreign-1")
       let refused = try workingCopy.helix("etcd", "restore", "--auto-approve", "foreign-1")
       #expect(refused.status == 4, "\(refused.all)")
       #expect(refused.errors.contains("does not open foreign-1"), "\(refused.all)")

@@ -26,8 +26,9 @@ package enum K3sRole: RoleKind {
     }
     let whole = servers.isEmpty || !isFirst || !cluster.upgradesOverSSH ? nil : cluster
     let marks = K3sLabelsAndTaints.fact(of: cluster)
+    let directories: [any Resource] = servers.compactMap { SnapshotDirectory(on: $0) }
     let nodes =
-      address(of: cluster, spec, servers)
+      directories + address(of: cluster, spec, servers)
       + (whole.map { [ClusterSnapshot(cluster: $0)] } ?? [])
       + cluster.aroundRotation(all.flatMap(parts))
     return all.map { K3sPreflight(node: $0) as any Resource } + cluster.aroundAll(nodes, of: call)

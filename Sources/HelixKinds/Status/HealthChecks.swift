@@ -126,22 +126,24 @@ extension HealthChecks {
   /// What a failover would lose.
   private var recoveryPoint: [Diagnostic] {
     guard report.status == .running else { return [] }
-    return reading.query.targets.compactMap { target in
-      let name = target.name.value
-      let remedy = "see whether k3s copies them there: helix-infra etcd list"
-      guard let age = report.snapshot?.age else {
-        // Where k3s is not told to copy them, nobody has switched the target on yet.
-        guard reading.cluster.serverSettings["etcd-s3"] != nil else { return nil }
+    return failedUploads
+      + reading.query.targets.compactMap { target in
+        let name = target.name.value
+        let remedy = "see whether k3s copies them there: helix-infra etcd list"
+        guard let age = report.snapshot?.age else {
+          // Where k3s is not told to copy them, nobody has switched the target on yet.
+          guard reading.cluster.serverSettings["etcd-s3"] != nil else { return nil }
+          return Diagnostic(
+            "there is no snapshot in S3 for \(name)",
+            reason: "a failover has nothing to start from",
+            remedy: remedy, at: .source(target.name.location), severity: .warning)
+        }
+        guard let limit = target.recoveryPoint, age > limit else { return nil }
         return Diagnostic(
-          "there is no snapshot in S3 for \(name)", reason: "a failover has nothing to start from",
-          remedy: remedy, at: .source(target.name.location), severity: .warning)
+          "the newest snapshot in S3 is older than the rpo of \(name)",
+          reason: "it is \(age / 60) minutes old, and \(limit / 60) are allowed", remedy: remedy,
+          at: .source(target.name.location), severity: .warning)
       }
-      guard let limit = target.recoveryPoint, age > limit else { return nil }
-      return Diagnostic(
-        "the newest snapshot in S3 is older than the rpo of \(name)",
-        reason: "it is \(age / 60) minutes old, and \(limit / 60) are allowed", remedy: remedy,
-        at: .source(target.name.location), severity: .warning)
-    }
   }
 
   private var endpoint: Diagnostic? {

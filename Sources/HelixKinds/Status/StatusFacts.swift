@@ -13,7 +13,7 @@ struct StatusFacts: Sendable {
     var metrics: EtcdMetrics?
     var clusterMessages: ClusterMessages?
     var lock: ServerLock?
-    var copiedSnapshot: Int?
+    var copiedSnapshot: CopiedSnapshot?
     var placeCheck: InstalledPlaceCheck?
   }
 
@@ -70,12 +70,12 @@ struct StatusFacts: Sendable {
       metrics: isServer ? take(EtcdMetrics.fact) ?? nil : nil,
       clusterMessages: isServer ? take(ClusterMessages.fact) : nil,
       lock: isServer ? take(LockQuery.fact) : nil,
-      copiedSnapshot: isServer && !query.targets.isEmpty ? take(CopiedSnapshot.fact) ?? nil : nil,
+      copiedSnapshot: isServer && query.readsUploads ? take(CopiedSnapshot.fact) : nil,
       placeCheck: isServer && query.readsPlace ? take(InstalledPlaceCheck.fact) : nil)
   }
 
   /// When the newest snapshot in S3 was saved, as far as a server knows.
-  var copiedSnapshot: Int? { hosts.values.compactMap(\.copiedSnapshot).max() }
+  var copiedSnapshot: Int? { hosts.values.compactMap { $0.copiedSnapshot?.saved }.max() }
 
   /// What all servers say together; a server whose answers make no sense spoils only its own.
   private mutating func surveyed(_ observation: Observation) -> ClusterState? {
@@ -133,6 +133,11 @@ package struct StatusQuery: Sendable {
     readsPlace = !targets.isEmpty && inventory.aws?.version ?? 1 >= 2 && inventory.target == nil
   }
 
+  /// Whether servers are asked for their uploads to S3.
+  var readsUploads: Bool {
+    !targets.isEmpty || cluster.servers.contains { cluster.copiesSnapshotsToS3(on: $0.host) }
+  }
+
   /// The requests to each host.
   package var requiredFacts: [HostName: [FactRequest]] {
     var requiredFacts: [HostName: [FactRequest]] = [:]
@@ -153,7 +158,7 @@ package struct StatusQuery: Sendable {
     [
       EtcdMetrics.fact.request, cluster.facts.served.request, NodeList.fact.request,
       ClusterMessages.fact.request, LockQuery.fact.request,
-    ] + (targets.isEmpty ? [] : [CopiedSnapshot.fact.request])
+    ] + (readsUploads ? [CopiedSnapshot.fact.request] : [])
       + (readsPlace ? [InstalledPlaceCheck.fact.request] : [])
   }
 
@@ -174,7 +179,9 @@ package struct StatusQuery: Sendable {
         minimum: pool.minimum, maximum: pool.maximum)
     }
     report.components = ComponentCauses(reading.clusterMessages?.components ?? []).report
-    report.snapshot = reading.copiedSnapshot.map { .init(saved: $0, age: max(0, now - $0)) }
+    if !targets.isEmpty {
+      report.snapshot = reading.copiedSnapshot.map { .init(saved: $0, age: max(0, now - $0)) }
+    }
     report.problems = HealthChecks(reading: reading, report: report).problems
     let hidden = Set(cluster.servers.filter { !shown.contains($0.host) }.map(\.nodeName))
     report.nodes.removeAll { hidden.contains($0.name) }

@@ -39,6 +39,7 @@ struct K3sShellTests {
     try host.write(
       "server: https://192.0.2.12:6443\nlog: /var/log/k3s.log\ndisable: [traefik]\n",
       to: "etc/rancher/k3s/config.yaml")
+    try host.write("secret\n", to: "etc/rancher/k3s/token")
     // k3s says what it was given, and that it is done.
     try host.program(
       "k3s",

@@ -72,11 +72,13 @@ struct LeavingAndRestoreTests {
     #expect(try host.read("\(data)/etcd/member/db") == "old")
   }
 
-  @Test("a server that joins the restored cluster sets its newer key of Secrets aside")
-  func newerKey() throws {
+  @Test(
+    "a server that joins the restored cluster sets aside the credentials that may be newer",
+    arguments: ["encryption-config.json", "passwd"])
+  func newerKey(file: String) throws {
     let server = "var/lib/rancher/k3s/server"
     try host.write("-----BEGIN CERTIFICATE-----", to: "\(server)/tls/server-ca.crt")
-    try host.write("key", to: "\(server)/cred/encryption-config.json")
+    try host.write("key", to: "\(server)/cred/\(file)")
     let hash = "sha256sum <\(K3sPaths.serverCA) | cut -c1-64"
     for case .feed(let feed) in try step("detach-master-1", of: "restore-a-snapshot").instructions {
       #expect(try host.run(.run(script: "\(hash) | {\n\(feed.script)\n}")).status == 0)

@@ -242,6 +242,9 @@ class ClusterTest(LabTest):
         self.assertEqual((self.map(server, "kept"), self.map(server, "lost")), ("yes", ""))
         pruned = server.run(k3s, "etcd-snapshot", "prune", "--name", "before", "--snapshot-retention", "0")
         self.assertEqual(pruned.returncode, 0, pruned.stderr)
+        server.configure(etcd_snapshot_dir="/var/lib/missing")
+        self.assertIn("two forms", server.run(k3s, "etcd-snapshot", "save", "--dir", "/var/lib").stderr)
+        self.assertIn("no such file", server.run(k3s, "etcd-snapshot", "save").stderr)
 
     def test_manifests_are_applied_at_start_and_on_change(self):
         server = self.lab.server("s1")

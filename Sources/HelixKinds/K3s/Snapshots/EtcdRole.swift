@@ -12,7 +12,7 @@ package enum EtcdRole: RoleKind {
       call.clusterSpec(in: inventory, for: role), inventory: inventory, managed: [])
     switch call.request {
     case .saveSnapshot(let name, let folder):
-      return [SnapshotSave(cluster: cluster, name: name, folder: folder)]
+      return [SnapshotSave(cluster: cluster, name: name, folder: folder, requiresUpload: true)]
     case .pruneSnapshots(let name, let keep):
       return cluster.servers.map {
         SnapshotPrune(cluster: cluster, host: $0.host, name: name, keep: keep)
@@ -48,6 +48,10 @@ struct SnapshotSave: Resource {
   var folder: String?
   /// Whether k3s is uninstalled after it: where nothing is left, nothing has to be saved.
   var isLast = false
+  /// Whether a failed upload to S3 is an error.
+  ///
+  /// A snapshot that only guards another operation is restored from the server's disk, so S3 must not block it.
+  var requiresUpload = false
 
   var address: ResourceAddress { ResourceAddress(.cluster, kind: "snapshot", name: name) }
   var requiredFacts: [FactQuery] { cluster.facts.clusterState }
@@ -75,6 +79,13 @@ struct SnapshotSave: Resource {
         step(
           "copy", "copy it to \(folder)", on: host, after: steps.map(\.id),
           [.download(FileDownload(script: newest, folder: folder))], timeout: 3600))
+    }
+    if requiresUpload, cluster.copiesSnapshotsToS3(on: host) {
+      let script = S3Snapshots.verifyUpload(of: SnapshotList.newest(name, of: cluster, on: host))
+      steps.append(
+        step(
+          "upload", "verify that k3s uploaded it to S3", on: host, after: steps.map(\.id),
+          [.run(script: script)]))
     }
     return .change(
       ResourceChange(

@@ -76,18 +76,33 @@ struct SnapshotList: Sendable, Hashable {
     """
   }
 
+  /// `helix_etcd_snapshot SECONDS VERB ARGUMENT…` runs `k3s etcd-snapshot` against this host's own server.
+  ///
+  /// From fe465cc83 (v1.29.4) the command is a client whose `--server` also comes from the config, where it names a
+  /// peer. 37830fe17 (v1.29.7) renamed the flag to `--etcd-server`, which defaults to port 6443 whatever the config
+  /// sets. Older versions have neither flag.
+  private static let program = #"""
+    \#(ShellLibrary.localServer)
+    helix_etcd_snapshot() {
+      helix_seconds=$1
+      shift
+      helix_flag=$(timeout 20 \#(K3sPaths.binary) etcd-snapshot "$1" --help 2>/dev/null |
+        awk '$1 == "--server" || $1 == "--etcd-server" { print $1; exit }')
+      [ -z "$helix_flag" ] || set -- "$@" "$helix_flag" "$(helix_local_server)"
+      timeout "$helix_seconds" \#(K3sPaths.binary) etcd-snapshot "$@"
+    }
+    """#
+
   /// `etcd-snapshot ls` asks S3 itself; the objects of the snapshots have the digits of their tokens
   /// (k3s pkg/etcd/snapshot/types.go).
   private static let inS3 = #"""
-    \#(ClusterAPI.shell)
-    helix_hash='{.metadata.annotations.etcd\.k3s\.cattle\.io/snapshot-token-hash}'
-    if helix_served && helix_files=$(timeout 60 \#(K3sPaths.binary) etcd-snapshot ls 2>/dev/null); then
-      helix_hashes=$(helix_kubectl get etcdsnapshotfiles.k3s.cattle.io \
-        -o jsonpath="{range .items[*]}.$helix_hash {.spec.location}
-    {end}" 2>/dev/null)
+    \#(S3Snapshots.shell)
+    \#(program)
+    if helix_served && helix_files=$(helix_etcd_snapshot 60 ls 2>/dev/null); then
+      helix_hashes=$(helix_s3_snapshots 2>/dev/null)
       printf '%s\n' "$helix_files" | while read -r helix_name helix_file helix_size helix_time; do
         case $helix_file in s3:*) ;; *) continue ;; esac
-        case $(printf '%s\n' "$helix_hashes" | awk -v file="$helix_file" '$2 == file { print $1; exit }') in
+        case $(printf '%s\n' "$helix_hashes" | awk -v file=".$helix_file" '$5 == file { print $3; exit }') in
         ".$helix_key") helix_token=matches ;;
         . | '') helix_token=unknown ;;
         *) helix_token=other ;;
@@ -99,17 +114,22 @@ struct SnapshotList: Sendable, Hashable {
     """#
 
   /// Saves a snapshot and fails where there is none: k3s notes a failed one, and ends well.
+  ///
+  /// The config's `etcd-snapshot-dir` becomes a flag of the command, which refuses to get its alias `--dir` as well
+  /// (k3s pkg/configfilearg/defaultparser.go, pkg/cli/cmds/etcd_snapshot.go).
   static func saving(_ name: String, of cluster: K3sCluster, on host: HostName) -> String {
-    """
-    begun=$(date +%s)
-    \(K3sPaths.binary) etcd-snapshot save --name \(shellQuoted(name)) \\
-      --dir \(shellQuoted(folder(of: cluster, on: host)))
-    newest=$(\(newest(name, of: cluster, on: host)))
-    if [ -z "$newest" ] || [ "$(stat -c %Y "$newest")" -lt "$begun" ]; then
-      echo 'k3s has saved no snapshot; see: journalctl -u k3s' >&2
-      exit 1
-    fi
-    """
+    let directory = folder(of: cluster, on: host)
+    return """
+      \(program)
+      \(SnapshotDirectory.creation(of: directory))
+      begun=$(date +%s)
+      helix_etcd_snapshot 600 save --name \(shellQuoted(name)) --etcd-snapshot-dir \(shellQuoted(directory))
+      newest=$(\(newest(name, of: cluster, on: host)))
+      if [ -z "$newest" ] || [ "$(stat -c %Y "$newest")" -lt "$begun" ]; then
+        echo 'k3s has saved no snapshot; see: journalctl -u k3s' >&2
+        exit 1
+      fi
+      """
   }
 
   static func save(
@@ -174,44 +194,5 @@ extension EtcdSnapshot {
       includesS3 = includesS3 || list?.includesS3 ?? false
     }
     return (all, includesS3)
-  }
-}
-
-/// The folder in S3 to which k3s copies snapshots, as its own settings name it.
-package struct SnapshotBucket: Sendable, Hashable {
-  package var name: String
-  package var folder: String
-  /// A host with its port, if it has one; nil for AWS itself.
-  package var endpoint: String?
-  package var region: String?
-  package var isInsecure: Bool
-  package var skipsVerification: Bool
-  /// Empty where k3s, too, finds them by itself.
-  package var accessKey: TemplateText
-  package var secretKey: TemplateText
-
-  /// Nil when k3s copies none.
-  package init?(_ spec: ClusterSpec, _ inventory: Inventory) throws(Diagnostics) {
-    let settings = try K3sCluster(spec, inventory: inventory, managed: []).serverSettings
-    let text = { (key: String) in settings["etcd-s3-\(key)"]?.texts.first }
-    guard settings["etcd-s3"]?.texts == ["true"], let name = text("bucket") else { return nil }
-    let key = { (key: String) in
-      TemplateText(
-        joining: (settings["etcd-s3-\(key)"]?.words ?? []).compactMap { word in
-          switch word {
-          case .text(let text): .literal(text)
-          case .secret(let name): .secret(name)
-          case .hidden: nil
-          }
-        })
-    }
-    self.name = name
-    folder = text("folder") ?? ""
-    endpoint = text("endpoint")
-    region = text("region")
-    isInsecure = text("insecure") == "true"
-    skipsVerification = text("skip-ssl-verify") == "true"
-    accessKey = key("access-key")
-    secretKey = key("secret-key")
   }
 }

@@ -6,7 +6,7 @@ extension SnapshotRestore {
       "\(host) cannot be reached, so nothing is restored",
       reason:
         "\(silence?.summary ?? "it is silent"); if it still runs, there would be two clusters",
-      remedy: "bring \(host) back, or make sure that it is off and take it out of the inventory",
+      remedy: "bring \(host) back; if its machine is off for good, add --lost \(host)",
       at: .host(host, address: nil))
   }
 

@@ -25,6 +25,7 @@ extension SnapshotRestore {
       done >"$unpacked.sum"
       cat "$unpacked.sum" >>"$snapshot" && rm "$unpacked.sum" || exit 1
       """ : ""
+    let directory = SnapshotList.folder(of: cluster, on: source.server.host)
     return """
       if [ "$(cat \(Self.mark) 2>/dev/null)" = \(content) ]
       then echo 'an earlier run has restored it'; exit 0; fi
@@ -57,11 +58,8 @@ extension SnapshotRestore {
       done
       set +f
       snapshot=\(shellQuoted(source.path ?? ""))
-      # Some releases look for a compressed one in the wrong folder (k3s issue 14526).
-      case $snapshot in /*.zip | /*.gz)
-        gzip -dc <"$snapshot" >"$unpacked" || exit 1
-        snapshot=$unpacked ;;
-      esac
+      directory=\(shellQuoted(directory))
+      \(source.isRemote ? SnapshotDirectory.creation(of: directory) : "")
       # Of the service's environment, what S3 may need; the rest contradicts the reset.
       for file in /etc/default/k3s /etc/sysconfig/k3s \(K3sPaths.environment(.server)); do
         [ -f "$file" ] || continue
@@ -74,29 +72,50 @@ extension SnapshotRestore {
         done <"$file"
       done
       \(own)
-      rm -f \(K3sPaths.database)/reset-flag
-      olds=$(ls -d \(K3sPaths.etcd)-old-* 2>/dev/null) || true
-      # Without server/token, k3s restores only with --token or K3S_TOKEN; token-file does not count
-      # (k3s pkg/cli/server/server.go, 03485632e).
-      said=$(K3S_TOKEN=$(cat \(K3sPaths.token)) \(K3sPaths.binary) server --config "$config" "$@" --cluster-reset \\
-        \(origin(source)) --cluster-reset-restore-path="$snapshot" 2>&1) || true
-      printf '%s\\n' "$said" | tail -n 30
-      case $said in
-      *'restart without --cluster-reset'*) printf '%s\\n' \(content) >\(Self.mark) ;;
-      *)
-        # Half of the new data is none: the next try begins with the old.
-        for old in \(K3sPaths.etcd)-old-*; do
-          case " $(echo $olds) " in *" $old "*) continue ;; esac
-          [ -d "$old" ] || continue
-          [ ! -e \(K3sPaths.etcd) ] || mv \(K3sPaths.etcd) "\(K3sPaths.etcd)-failed-$(date +%s)"
-          mv "$old" \(K3sPaths.etcd)
-        done
-        {
-          echo 'k3s has not restored the data: mend what it says, and run the same command again.'
-          echo 'The old data is kept on each server; docs/backup-and-restore.md has the way back to it.'
-        } >&2
-        exit 1 ;;
-      esac
+      \(Self.restoreFunction)
+      set -- "$@" --cluster-reset
+      restore "$snapshot" "$@" \(origin(source)) || {
+        # k3s has downloaded the archive, and looks for it at a wrong path (k3s issue 14526, from 4cc440f2c).
+        [ -f "$directory/$snapshot" ] && case $snapshot/$said in
+        *.zip/*'no such file or directory'*) restore "$directory/$snapshot" "$@" --etcd-s3=false ;;
+        *) false ;;
+        esac
+      } || {
+        echo 'k3s has not restored the data: mend what it says, and run the same command again.'
+        echo 'The old data is kept on each server; docs/backup-and-restore.md has the way back to it.'
+        exit 1
+      } >&2
+      printf '%s\\n' \(content) >\(Self.mark)
       """
   }
+
+  /// `restore SNAPSHOT FLAG…` runs the reset and sets `said` to its output; a failure puts the old data back.
+  ///
+  /// Without server/token, k3s restores only with `--token` or K3S_TOKEN; `token-file` does not count (k3s
+  /// pkg/cli/server/server.go, 03485632e).
+  private static let restoreFunction = """
+    restore() {
+      from=$1 said=
+      shift
+      # Some releases look for a compressed one in the wrong folder (k3s issue 14526).
+      case $from in /*.zip | /*.gz)
+        gzip -dc <"$from" >"$unpacked" || return
+        from=$unpacked ;;
+      esac
+      rm -f \(K3sPaths.database)/reset-flag
+      olds=$(ls -d \(K3sPaths.etcd)-old-* 2>/dev/null) || true
+      said=$(K3S_TOKEN=$(cat \(K3sPaths.token)) \(K3sPaths.binary) server --config "$config" "$@" \\
+        --cluster-reset-restore-path="$from" 2>&1) || true
+      printf '%s\\n' "$said" | tail -n 30
+      case $said in *'restart without --cluster-reset'*) return 0 ;; esac
+      # Half of the new data is none: the next try begins with the old.
+      for old in \(K3sPaths.etcd)-old-*; do
+        case " $(echo $olds) " in *" $old "*) continue ;; esac
+        [ -d "$old" ] || continue
+        [ ! -e \(K3sPaths.etcd) ] || mv \(K3sPaths.etcd) "\(K3sPaths.etcd)-failed-$(date +%s)" || exit
+        mv "$old" \(K3sPaths.etcd) || exit
+      done
+      return 1
+    }
+    """
 }

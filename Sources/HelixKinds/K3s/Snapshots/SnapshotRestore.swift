@@ -180,7 +180,9 @@ extension SnapshotRestore {
       "reset", "restore \(name) on \(host)", on: host, after: stops.map(\.id),
       [
         .write(
-          FileWrite(path: K3sPaths.token, content: "\(secret: cluster.token)\n", mode: "0600")),
+          FileWrite(
+            path: K3sPaths.token, content: "\(secret: cluster.token.coded(.trimmed))\n",
+            mode: "0600")),
         .launch(BackgroundScript("restore \(name)", script: reset(source), timeout: 3600)),
       ])
     steps.append(reset)
@@ -241,15 +243,7 @@ extension SnapshotRestore {
     StdinScript(
       "check that \(name) can be restored",
       script: """
-        \(ShellLibrary.tokenKey)
-        key=$(helix_snapshot_key)
-        # k3s compresses to a zip of one file, which gzip reads.
-        content() {
-          case \(shellQuoted(path)) in
-          *.zip | *.gz) gzip -dc <\(shellQuoted(path)) ;;
-          *) cat \(shellQuoted(path)) ;;
-          esac
-        }
+        \(SnapshotCheck.reading(path))
         own=$(\(K3sPaths.binary) --version | sed -n 's/^k3s version \\([^ ]*\\).*/\\1/p')
         newest=$(
           {
@@ -263,11 +257,8 @@ extension SnapshotRestore {
             "release first, or if it was only tried and rolled back, use --any-release" >&2
           exit 1
         fi
-        content | grep -acF "/bootstrap/$key" >/dev/null || {
-          echo \(shellQuoted("the snapshot was saved with another token than the secret \(cluster.token.rawValue)")) >&2
-          exit 1
-        }
-        """, input: "\(secret: cluster.token)\n")
+        \(SnapshotCheck.verifyToken(of: cluster))
+        """, input: "\(secret: cluster.token.coded(.trimmed))\n")
   }
 
   private func node(_ server: K3sCluster.Member) -> K3sNode {
@@ -359,12 +350,13 @@ extension SnapshotRestore {
   /// Other agents register again, since the snapshot may not know them.
   private func detach(_ host: HostName, _ role: K3sNodeRole, after: StepID) -> Step {
     let own = role == .server ? K3sPaths.serverCA : K3sPaths.agentCA
-    // A server's keys of Secrets may be newer than the snapshot's, and k3s would not start with them.
+    // k3s does not start with credentials that are newer than the snapshot's (pkg/cluster/bootstrap.go): the keys
+    // of Secrets, and passwd after a token rotation. It recreates missing files from the datastore.
     let stays =
       role == .agent
       ? "systemctl --no-block restart k3s-agent.service"
       : """
-      for file in \(K3sPaths.secretsKey) \(K3sPaths.secretsState); do
+      for file in \(K3sPaths.secretsKey) \(K3sPaths.secretsState) \(K3sPaths.server)/cred/passwd; do
         [ ! -f "$file" ] || mv "$file" "$file-$aside"
       done
       """

@@ -330,11 +330,11 @@ def fetch_snapshot(settings, layout, name):
     from standin import objectstore
     path = os.path.join(snapshot.folder(settings, layout), name)
     try:
+        snapshot.require_folder(snapshot.folder(settings, layout), layout)
         content = objectstore.Bucket(settings).get(name)
-    except objectstore.StoreError as problem:
+    except (FileNotFoundError, objectstore.StoreError) as problem:
         raise BootstrapError(f"starting kubernetes: preparing server: start managed database: failed to download "
                              f"snapshot from S3: {problem}") from None
-    os.makedirs(os.path.dirname(path), mode=0o700, exist_ok=True)
     paths.write(path, content)
     return path
 

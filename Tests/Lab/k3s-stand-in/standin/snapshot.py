@@ -23,6 +23,14 @@ def folder(settings, layout):
     return settings["etcd-snapshot-dir"] or layout.snapshots
 
 
+def require_folder(place, layout):
+    """Create the default directory; any other one must exist (k3s pkg/etcd/snapshot.go, snapshotDir)."""
+    if place == layout.snapshots:
+        os.makedirs(place, mode=0o700, exist_ok=True)
+    elif not os.path.isdir(place):
+        raise FileNotFoundError(f"failed to get etcd-snapshot-dir: stat {place}: no such file or directory")
+
+
 def save(server_settings, layout, datastore, objects, wanted):
     """Write a snapshot of our own member and declare it as an object; a lost majority does not prevent the file."""
     node = config.node_name(server_settings)
@@ -34,7 +42,6 @@ def save(server_settings, layout, datastore, objects, wanted):
     content += b"\n" + releases(objects)
     if wanted.get("compress") or server_settings["etcd-snapshot-compress"]:
         name, content = name + ".gz", gzip.compress(content)
-    os.makedirs(place, mode=0o700, exist_ok=True)
     path = os.path.join(place, name)
     paths.write(path, content)
     log.info(f"Saving etcd snapshot to {path}")
@@ -67,6 +74,7 @@ def upload(settings, objects, name, node, content, token):
         declare(objects, name, node, bucket.location(name), len(content), int(time.time()), token)
     except objectstore.StoreError as problem:
         log.error(f"Error received during snapshot upload to S3: {problem}")
+        declare(objects, name, node, bucket.location(name), 0, int(time.time()), error=str(problem))
 
 
 def reconcile(settings, objects):
@@ -81,8 +89,8 @@ def reconcile(settings, objects):
         log.error(f"Error retrieving S3 snapshots for reconciliation: {problem}")
 
 
-def declare(objects, name, node, location, size, saved, token=""):
-    """Make the ETCDSnapshotFile object of a snapshot."""
+def declare(objects, name, node, location, size, saved, token="", error=""):
+    """Make the ETCDSnapshotFile object of a snapshot, or of a failed upload (k3s pkg/etcd/snapshot/types.go)."""
     from standin import kinds
     from standin.apierror import ApiError
     place = "s3" if location.startswith("s3:") else "local"
@@ -92,7 +100,7 @@ def declare(objects, name, node, location, size, saved, token=""):
             "apiVersion": "k3s.cattle.io/v1", "kind": "ETCDSnapshotFile",
             "metadata": {"name": f"{place}-{name}", "annotations": notes},
             "spec": {"snapshotName": name, "nodeName": node, "location": location},
-            "status": {"readyToUse": True, "size": str(size),
+            "status": {"readyToUse": not error, "size": str(size), **({"error": {"message": error}} if error else {}),
                        "creationTime": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(saved))}})
     except ApiError as problem:
         log.warning(f"Failed to record snapshot {name}: {problem.message}")
@@ -172,9 +180,16 @@ def run(arguments):
     """save, ls, delete, prune."""
     words, options = parse(arguments)
     settings = known_settings()
+    # The keys of the config become flags, and urfave/cli refuses two names of one flag (k3s pkg/configfilearg).
+    if options["dir"] and (options["etcd-snapshot-dir"] or settings["etcd-snapshot-dir"]):
+        log.fatal("Cannot use two forms of the same flag: etcd-snapshot-dir dir")
     layout = paths.Layout(options["data-dir"] or settings["data-dir"])
     place = options["dir"] or options["etcd-snapshot-dir"] or folder(settings, layout)
     verb = words[0] if words else "save"
+    try:
+        require_folder(place, layout)
+    except FileNotFoundError as problem:
+        log.fatal(f"see server log for details: {problem}")
     if verb == "save":
         return command_save(layout, settings, options)
     if verb in ("ls", "list", "l"):

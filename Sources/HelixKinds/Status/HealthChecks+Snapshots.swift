@@ -1,0 +1,19 @@
+import HelixModel
+
+extension HealthChecks {
+  /// Reports the newest failed upload to S3, unless a later upload succeeded.
+  var failedUploads: [Diagnostic] {
+    let failures = reading.cluster.servers.compactMap {
+      reading.hosts[$0.host]?.copiedSnapshot?.failure
+    }
+    guard let newest = failures.max(by: { $0.time < $1.time }),
+      newest.time >= reading.copiedSnapshot ?? 0
+    else { return [] }
+    return [
+      Diagnostic(
+        "k3s failed to upload its newest snapshot to S3", reason: newest.message,
+        remedy: "check the bucket and the etcd-s3 settings, then run: helix-infra etcd save",
+        severity: .warning)
+    ]
+  }
+}
