@@ -45,7 +45,7 @@ struct K3sReferenceTests {
     arguments: [
       ("x86_64", "k3s", "sha256sum-amd64.txt"), ("aarch64", "k3s-arm64", "sha256sum-arm64.txt"),
       ("armv7l", "k3s-armhf", "sha256sum-arm.txt"),
-      ("s390x", "k3s-s390x", "sha256sum-s390x.txt"),
+      ("armv8l", "k3s-armhf", "sha256sum-arm.txt"),
     ])
   func known(machine: String, file: String, checksums: String) {
     #expect(
@@ -53,8 +53,16 @@ struct K3sReferenceTests {
         == ArtifactReference(release: "v1.29.1+k3s2", file: file, checksums: checksums))
   }
 
-  @Test("no release has one for other machines", arguments: ["", "riscv64", "i686", "ppc64le"])
+  @Test(
+    "no release has one for other machines",
+    arguments: ["", "riscv64", "i686", "ppc64le", "armv6l", "s390x"])
   func unknown(machine: String) {
     #expect(ArtifactReference.k3s(version, machine: machine) == nil)
+  }
+
+  @Test("versions from before December 2023 have an s390x binary")
+  func s390x() {
+    let old = K3sVersion(major: 1, minor: 28, patch: 4, build: 1)
+    #expect(ArtifactReference.k3s(old, machine: "s390x")?.file == "k3s-s390x")
   }
 }

@@ -20,14 +20,14 @@ extension ArtifactReference {
   /// File names and lists are those that k3s's own installer looks for (`setup_verify_arch` and
   /// `download_hash` of https://get.k3s.io): 32-bit ARM is `armhf` in one and `arm` in the other.
   package static func k3s(_ version: K3sVersion, machine: String) -> ArtifactReference? {
-    names(machine).map { of(version, $0.binary, $0.architecture) }
+    names(machine, version).map { of(version, $0.binary, $0.architecture) }
   }
 
   /// The archive of the images that k3s itself runs, and `more` that stand beside it.
   package static func images(
     _ version: K3sVersion, machine: String, more: [String]
   ) -> [ArtifactReference] {
-    guard let architecture = names(machine)?.architecture else { return [] }
+    guard let architecture = names(machine, version)?.architecture else { return [] }
     return (["k3s-airgap-images-\(architecture).tar.zst"] + more).map {
       of(version, $0, architecture)
     }
@@ -40,12 +40,17 @@ extension ArtifactReference {
       release: version.description, file: file, checksums: "sha256sum-\(architecture).txt")
   }
 
-  private static func names(_ machine: String) -> (binary: String, architecture: String)? {
+  private static func names(_ machine: String, _ version: K3sVersion) -> (
+    binary: String, architecture: String
+  )? {
     switch machine {
     case "x86_64": ("k3s", "amd64")
     case "aarch64": ("k3s-arm64", "arm64")
-    case "armv7l": ("k3s-armhf", "arm")
-    case "s390x": ("k3s-s390x", "s390x")
+    // Built with GOARM=7 (k3s scripts/build), so it does not run on armv6l.
+    case "armv7l", "armv8l": ("k3s-armhf", "arm")
+    // Not built since December 2023 (k3s commit 022cf6d51).
+    case "s390x" where version < K3sVersion(major: 1, minor: 28, patch: 5, build: 0):
+      ("k3s-s390x", "s390x")
     default: nil
     }
   }
