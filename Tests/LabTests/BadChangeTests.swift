@@ -64,9 +64,8 @@ extension OnRealMachines {
       let cluster = try workingCopy.clusterText()
       let before = try configs()
       try workingCopy.set("kubelet-arg: [max-podz=80]", of: "agent", in: cluster)
-      let refused = try workingCopy.helix("apply", "--auto-approve")
-      #expect(
-        refused.status == 4 && refused.all.contains("fix: write max-pods\n"), "\(refused.all)")
+      let warned = try workingCopy.helix("plan")
+      #expect(warned.status == 0 && warned.all.contains("did you mean max-pods?"), "\(warned.all)")
       try workingCopy.set("kubelet-arg: [max-pods=many]", of: "agent", in: cluster)
       try workingCopy.apply(killedAt: "worker-1/k3s-service#restart") {
         try configs()["worker-1"] != before["worker-1"]

@@ -97,12 +97,9 @@ struct JoinScript {
         waited=$((waited + 5))
         sleep 5
       done
-      # The address by which the cluster is reached, which may be that of a VPN.
-      address=$(getent ahosts \(shellQuoted(serverAddress)) | awk '{ print $1; exit }')
-      address=$(ip -o route get "$address" | sed -n 's/.* src \\([^ ]*\\).*/\\1/p')
+      \(setsNodeIP ? addressLookup : "")
       put 0600 \(K3sPaths.configFolder)/machine.yaml <<end
-      node-name: $name
-      node-ip: $address
+      node-name: $name\(setsNodeIP ? "\nnode-ip: $address" : "")
       kubelet-arg+:
         - provider-id=linode://$id
       end
@@ -113,6 +110,20 @@ struct JoinScript {
       say "$name is joining \(cluster.name)"
 
       """
+  }
+
+  /// k3s chooses the addresses itself with `flannel-iface` or dual-stack, as on hosts (`NodeSettings`).
+  private var setsNodeIP: Bool {
+    let families = (cluster.serverSettings["cluster-cidr"]?.items ?? []).map { $0.contains(":") }
+    return cluster.agentSettings["flannel-iface"] == nil && Set(families).count < 2
+  }
+
+  private var addressLookup: String {
+    """
+    # The address by which the cluster is reached, which may be that of a VPN.
+    address=$(getent ahosts \(shellQuoted(serverAddress)) | awk '{ print $1; exit }')
+    address=$(ip -o route get "$address" | sed -n 's/.* src \\([^ ]*\\).*/\\1/p')
+    """
   }
 
   private var installation: String {

@@ -72,7 +72,8 @@ struct PlainFingerprints: Fingerprinter {
     let told = text.parts.map { part in
       switch part {
       case .literal(let literal): literal
-      case .secret(let name): "fp-\(name.rawValue)"
+      case .secret(let name):
+        "fp-\((name.uncoded.flatMap { $0.coding == .trimmed ? $0.name : nil } ?? name).rawValue)"
       case .learned(let name): "learned-\(name.rawValue)"
       case .coded(let text, let coding): "fp-\(text.shown)|\(coding.rawValue)"
       }

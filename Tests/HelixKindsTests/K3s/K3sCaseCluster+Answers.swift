@@ -114,10 +114,11 @@ extension K3sCaseCluster {
       "version": runs ?? version, "ca": Self.ca, "registries": registriesFingerprint,
       "service": role.service, "role": role.rawValue,
       "served": served, "nodes": nodeRows, "marks": markRows, "endpoint": endpoint ?? "",
-      "server": hosts.first(where: \.isServer)?.address ?? "",
+      "server": hosts.first(where: \.isServer)?.inventoryAddress ?? "",
+      "addresses": host.map { [$0.address] + $0.otherAddresses }?.joined(separator: " ") ?? "",
     ]
     let text = values.reduce(text) { $0.replacingOccurrences(of: "{\($1.key)}", with: $1.value) }
-    return text.contains("{unit}") ? withUnit(text, role) : text
+    return text.contains("{unit}") || text.contains("{killall}") ? withUnit(text, role) : text
   }
 
   private func withUnit(_ text: String, _ role: K3sNodeRole) -> String {
@@ -142,7 +143,8 @@ extension K3sCaseCluster {
 
   private var served: String {
     let own = hosts.filter(\.isServer).map { host in
-      "\(host.address):6443 \(living.contains { $0.name == host.name } ? Self.ca : "nothing")"
+      let isLiving = living.contains { $0.name == host.name }
+      return "\(host.inventoryAddress):6443 \(isLiving ? Self.ca : "nothing")"
     }
     let front = endpoint.map { "\($0):6443 \(living.isEmpty ? "nothing" : Self.ca)" }
     return (own + [front].compactMap(\.self)).joined(separator: "\n")
@@ -184,11 +186,12 @@ extension K3sCaseCluster {
         words.first { $0.hasPrefix(key) }.map { String($0.dropFirst(key.count)) }
       }
       let cordon = value("for=")
+      let address = value("ip=") ?? hosts.first { $0.name.rawValue == name }?.address ?? ""
       return [
         "node", name, machine ?? Self.machineID(HostName(name)), release ?? runs ?? version, ready,
         voter, words.contains("cordoned") || cordon != nil ? "true" : "", cordon ?? "",
         value("pool=") ?? "", value("provider=") ?? "", value("turn=") ?? "",
-        words.contains("owed") ? "owed" : "", value("keys=") ?? "",
+        words.contains("owed") ? "owed" : "", value("keys=") ?? "", address,
       ].joined(separator: "\t")
     }.joined(separator: "\n")
   }

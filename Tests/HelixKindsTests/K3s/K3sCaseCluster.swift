@@ -49,13 +49,17 @@ import HelixPlan
 /// A case with a `manifests.json` beside it declares its list of objects; words of `phase`: its name, how
 /// many of the next objects are in it, and `once`.
 /// The word after a host is its profile: a folder of k3s-hosts, or `silent`. `runs` is the release
-/// that members have, where it is not the declared one.
+/// that members have, where it is not the declared one. After the profile, `at=ADDRESS` is the inventory's
+/// address where it is not the host's first one, and `also=ADDRESS` is a second address of the host.
 struct K3sCaseCluster: Sendable {
   struct CaseHost: Sendable {
     var name: HostName
     var isServer: Bool
     var profile: String
+    /// The address of the default route, which k3s uses without `node-ip`.
     var address: String
+    var inventoryAddress: String
+    var otherAddresses: [String]
   }
 
   var version = "v1.29.1+k3s2"
@@ -179,10 +183,14 @@ struct K3sCaseCluster: Sendable {
 
   private mutating func add(_ words: [String], isServer: Bool) {
     let number = hosts.count { $0.isServer == isServer } + 1
+    let address = "192.0.2.\((isServer ? 10 : 20) + number)"
+    let values = { (key: String) in
+      words.filter { $0.hasPrefix(key) }.map { String($0.dropFirst(key.count)) }
+    }
     hosts.append(
       CaseHost(
-        name: HostName(words[0]), isServer: isServer, profile: words[1],
-        address: "192.0.2.\((isServer ? 10 : 20) + number)"))
+        name: HostName(words[0]), isServer: isServer, profile: words[1], address: address,
+        inventoryAddress: values("at=").first ?? address, otherAddresses: values("also=")))
   }
 
   private func pool(_ words: [String]) -> LinodeSpec.Pool {
@@ -237,7 +245,7 @@ struct K3sCaseCluster: Sendable {
   var inventory: Inventory {
     let hosts = hosts.map { host in
       Host(
-        name: host.name, connection: Connection(address: host.address), groups: [],
+        name: host.name, connection: Connection(address: host.inventoryAddress), groups: [],
         variables: variables(of: host.name), location: here)
     }
     let linode = LinodeSpec(

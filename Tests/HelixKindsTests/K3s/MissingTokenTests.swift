@@ -9,7 +9,7 @@ struct MissingTokenTests {
   private struct NoSecrets: Fingerprinter {
     let key = SecretValue("key")
     func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? {
-      throw Diagnostic("no secret named \"k3s-token\"", remedy: "make it: openssl rand")
+      throw Diagnostic("no secret named \"k3s-token\"", remedy: "store its value")
     }
     func digest(of bytes: [UInt8]) -> String { PlainFingerprints().digest(of: bytes) }
     func isMissing(_ name: SecretName) -> Bool { true }
@@ -25,5 +25,25 @@ struct MissingTokenTests {
       fingerprints: NoSecrets())
     let refusal = try #require(plan.refusals.first { $0.summary.contains("k3s-token") })
     #expect(refusal.remedy?.contains(remedy) == true, "\(refusal)")
+  }
+
+  @Test(
+    "no new token is suggested while a cluster may exist",
+    arguments: [
+      ("server master-1 silent\nagent worker-1 agent", RoleRequest?.none),
+      ("server master-1 fresh\nserver master-2 silent", nil),
+      ("server master-1 fresh", .restoreCluster(snapshot: "snapshot", folder: "helix")),
+    ])
+  func clusterMayExist(hosts: String, request: RoleRequest?) throws {
+    var cluster = try K3sCaseCluster(hosts)
+    cluster.request = request
+    let plan = try Planner.plan(
+      cluster.desired(hosts: cluster.hosts.map(\.name)),
+      observation: cluster.observation { _, _ in nil }, fingerprints: NoSecrets())
+    let refusals = plan.refusals.filter { $0.summary.contains("k3s-token") }
+    #expect(!refusals.isEmpty)
+    #expect(
+      refusals.allSatisfy { $0.remedy?.hasPrefix("give the secret the value in") == true },
+      "\(refusals)")
   }
 }

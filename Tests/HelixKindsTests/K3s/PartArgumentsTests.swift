@@ -36,10 +36,10 @@ struct PartArgumentsTests {
     let arguments = try arguments("config kubelet-arg [\(argument)]")
     let found = try host.ask(#require(arguments.unknown))
     #expect(found == expected)
-    let refusal = arguments.refusal(found)
-    #expect((refusal == nil) == expected.isEmpty)
+    let warning = arguments.warning(found)
+    #expect((warning == nil) == expected.isEmpty)
     if let near = expected.values.first, !near.isEmpty {
-      #expect(refusal?.remedy == "write \(near)")
+      #expect(warning?.remedy == "did you mean \(near)?")
     }
     // A host without k3s has nothing to ask.
     #expect(try ShellHost().ask(#require(arguments.unknown)).isEmpty)

@@ -99,6 +99,11 @@ struct K3sCluster: Sendable {
       .overlaid(by: hostSettings[host] ?? K3sSettings())
   }
 
+  /// The secret that agents join with, if it is not the cluster's token.
+  var agentToken: SecretName? {
+    if case .secret(let name) = serverSettings["agent-token"]?.words.first { name } else { nil }
+  }
+
   /// Without a network plugin of its own, k3s leaves nodes not ready until one is installed.
   var bringsNetwork: Bool { serverSettings["flannel-backend"]?.texts != ["none"] }
 
@@ -193,6 +198,8 @@ enum K3sPaths {
   static let server = "\(data)/server"
   /// The token a server lives with, in the full form, whatever form it was given.
   static let serverToken = "\(server)/token"
+  /// A link to the server's token, unless agents have their own (k3s pkg/server/server.go, `printTokens`).
+  static let agentToken = "\(server)/agent-token"
   static let serverCA = "\(server)/tls/server-ca.crt"
   /// With which keys a server encrypts Secrets.
   static let secretsKey = "\(server)/cred/encryption-config.json"

@@ -24,7 +24,7 @@ enum ConfigRules {
     "data-dir": "k3s is expected in \(K3sPaths.data)",
     "d": "k3s is expected in \(K3sPaths.data)",
     "datastore-endpoint": "servers are joined through their embedded etcd",
-    "cluster-reset": "a reset is a one-time action, not a desired state",
+    "cluster-reset": "k3s server --cluster-reset is a one-time action, not a desired state",
     "cluster-reset-restore-path": "a restore is a one-time action, not a desired state",
     "disable-etcd": "every server is a member of etcd",
     "disable-apiserver": "every server is queried through its own API",
@@ -83,10 +83,14 @@ struct ImmutableKeys {
   /// The cluster's node of this name, if it has one.
   private let known: LiveNode?
 
-  init(_ node: K3sNode, _ machine: MachineFacts, known: LiveNode?) {
+  /// The fingerprint of the agent token in effect, wherever it is configured.
+  private let agentPassword: String?
+
+  init(_ node: K3sNode, _ machine: MachineFacts, _ context: NodeContext) {
     self.node = node
     self.machine = machine
-    self.known = known
+    known = context.clusterState.nodes[node.name]
+    agentPassword = context.state.agentPassword
   }
 
   /// Why the change must not be made; nil when it may.
@@ -101,6 +105,12 @@ struct ImmutableKeys {
       let before = has[frozen.key] ?? .text(frozen.standard)
       let after = wanted[frozen.key] ?? .text(frozen.standard)
       guard try differ(before, after, fingerprints), mattersAlone(frozen) else { continue }
+      if frozen.key == "agent-token", let agentPassword,
+        try !differ(
+          K3sConfigValue(words: [.hidden(agentPassword)], isList: false), after, fingerprints)
+      {
+        continue
+      }
       changes.append(("\(frozen.key) from \(word(before)) to \(word(after))", frozen.remedy))
     }
     if node.cluster.servers.count > 1, servesLoadBalancers(has) != servesLoadBalancers(wanted) {
@@ -116,18 +126,20 @@ struct ImmutableKeys {
       at: node.location)
   }
 
-  /// A first `node-ip` only says what is so; another one is no member of etcd.
+  /// etcd knows a member by the first address of `node-ip`, or by the one that k3s chose without it
+  /// (k3s pkg/cli/server/server.go, `PrivateIP`).
   private func readdressed(
     from has: K3sSettings, to wanted: K3sSettings
   ) -> Diagnostic? {
-    guard let before = has["node-ip"]?.plain, let after = wanted["node-ip"]?.plain,
-      before != after
+    let chosen = known?.etcd == nil ? nil : known?.addresses.first
+    guard let before = has["node-ip"]?.items.first ?? chosen,
+      let after = wanted["node-ip"]?.items.first, before != after
     else { return nil }
     return Diagnostic(
       "\(node.host) is in etcd as \(before), and would become \(after)",
       reason: "etcd rejects a member that comes back with another address",
-      remedy: "set ansible_host to \(before); to change it, take the server out of the cluster and"
-        + " let it rejoin", at: node.place)
+      remedy: "keep \(before) on the host and as its node-ip; to change it, take the server out of"
+        + " the cluster and let it rejoin", at: node.place)
   }
 
   /// A single server has nobody to agree with, but what is baked in stays baked in.

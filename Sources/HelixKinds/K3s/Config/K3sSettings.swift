@@ -41,6 +41,11 @@ struct K3sConfigValue: Sendable, Hashable {
   var texts: [String] {
     words.compactMap { if case .text(let text) = $0 { text } else { nil } }
   }
+
+  /// The items of a list of addresses, which k3s also splits at commas.
+  var items: [String] {
+    texts.flatMap { $0.split(separator: ",") }.map { String($0).trimmingBlanks }
+  }
 }
 
 /// The settings of k3s's config file by key.
@@ -134,38 +139,5 @@ enum K3sConfigReader {
     case .integer, .number, .null: .text(node.written ?? "")
     case .sensitive, .list, .mapping: nil
     }
-  }
-}
-
-extension K3sNode {
-  /// The settings the node should have, as it takes part in the cluster.
-  ///
-  /// `addresses` are the host's own; empty when they could not be told.
-  func settings(_ entry: NodeMembership, addresses: [String]) -> K3sSettings {
-    var settings = cluster.settings(of: host, role)
-    settings["token-file"] = .text(K3sPaths.token)
-    settings["node-name"] = .text(name)
-    if settings["node-ip"] == nil, let address = ownAddress(among: addresses) {
-      settings["node-ip"] = .text(address)
-    }
-    if role == .server, let endpoint = cluster.endpoint {
-      var names = settings["tls-san"]?.texts ?? []
-      if !names.contains(endpoint) { names.append(endpoint) }
-      settings["tls-san"] = .list(names)
-    }
-    switch entry.joinConfig {
-    case .begins: settings["cluster-init"] = .text("true")
-    case .joins(let url): settings["server"] = .text(url)
-    case .alone: break
-    }
-    return settings
-  }
-
-  /// The inventory's address, when it is an IP address that the host itself has: behind address
-  /// translation it is not.
-  private func ownAddress(among addresses: [String]) -> String? {
-    let address = member.address
-    guard isIPAddress(address), !address.hasPrefix("127."), address != "::1" else { return nil }
-    return addresses.isEmpty || addresses.contains(address) ? address : nil
   }
 }

@@ -19,6 +19,14 @@ struct PartArguments {
     return Set(words.map { Self.halves($0).name }).filter(Self.isName).sorted()
   }
 
+  /// The API server builds these names at run time (k8s.io/apiserver pkg/server/options/audit.go).
+  private static func isGenerated(_ name: String) -> Bool {
+    ["log", "webhook"].contains { backend in
+      name == "audit-\(backend)-mode" || name.hasPrefix("audit-\(backend)-batch-")
+        || name.hasPrefix("audit-\(backend)-truncate-")
+    }
+  }
+
   private static func halves(_ word: String) -> (name: String, value: String) {
     let word = word.drop { $0 == "-" }
     let halves = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
@@ -40,8 +48,10 @@ struct PartArguments {
 extension PartArguments {
   /// Names that are not in the program that k3s has unpacked on the host, with the nearest one that is.
   ///
-  /// What k3s runs with already is not looked up: the program is large.
+  /// What k3s runs with already is not looked up: the program is large. Some flags are registered
+  /// with underscores, and accepted with hyphens (k8s.io/component-base/cli/flag, `WordSepNormalizeFunc`).
   var unknown: Fact<[String: String]>? {
+    let names = names.filter { !Self.isGenerated($0) }
     guard !names.isEmpty else { return nil }
     return Fact<[String: String]>(
       "k3s-arguments",
@@ -63,7 +73,7 @@ extension PartArguments {
         }
         [ ! -f "$helix_program" ] || for helix_name in \(names.joined(separator: " ")); do
           grep -q -- "[^a-z-]\\(--\\)*$helix_name+*=" \(K3sPaths.config) 2>/dev/null ||
-            grep -qaF -- "$helix_name" "$helix_program" ||
+            grep -qaF -e "$helix_name" -e "$(echo "$helix_name" | tr - _)" "$helix_program" ||
             echo "unknown $helix_name $(helix_near "$helix_name")"
         done
         echo end
@@ -78,17 +88,20 @@ extension PartArguments {
       }, summary: { $0.isEmpty ? "known" : "unknown: \($0.keys.sorted().joined(separator: ", "))" })
   }
 
-  /// Why settings that name an unknown argument do not travel.
-  func refusal(_ unknown: [String: String]) -> Diagnostic? {
+  /// The warning for names that were not found.
+  ///
+  /// It is not a refusal, because a flag's name need not appear in the binary.
+  func warning(_ unknown: [String: String]) -> Diagnostic? {
     guard !unknown.isEmpty else { return nil }
     let names = unknown.keys.sorted()
     let near = names.compactMap { unknown[$0] }.filter { !$0.isEmpty }
     return Diagnostic(
-      "k3s on \(node.host) has no argument \(names.joined(separator: " and no "))",
-      reason: "a part of k3s ends when it gets an argument that it does not know, and k3s with it",
+      "k3s on \(node.host) may not support \(names.joined(separator: " and "))",
+      reason: "the name was not found in its binary; k3s exits on an unknown component flag, and"
+        + " the change is then rolled back",
       remedy: near.isEmpty
-        ? "correct it in config, server-config, agent-config or the host's k3s_config"
-        : "write \(near.joined(separator: " and "))", at: node.location)
+        ? "check the spelling in config, server-config, agent-config or the host's k3s_config"
+        : "did you mean \(near.joined(separator: " and "))?", at: node.location, severity: .warning)
   }
 }
 

@@ -12,6 +12,7 @@ struct K3sHostState: Sendable, Hashable {
 
     var isActive: Bool { activity == "active" }
     var isStarting: Bool { activity == "activating" || activity == "reloading" }
+    var isRunning: Bool { isActive || isStarting }
   }
 
   var units: [K3sNodeRole: Unit]
@@ -43,6 +44,9 @@ struct K3sHostState: Sendable, Hashable {
   var takenBack: TakenBack?
   /// The site that took the cluster over, where a failover has stopped k3s here.
   var movedTo: String?
+  var settings = HostSettings()
+  /// The keyed fingerprint of the password that a server requires of agents, if it has one for them.
+  var agentPassword: String?
 
   /// Whether etcd says on its local listener that it is healthy; nil where there is none.
   var etcdIsHealthy: Bool? { datastore == .etcd ? votes.etcd == .healthy : nil }
@@ -64,10 +68,12 @@ extension K3sHostState {
     \(ShellLibrary.caHash)
     \(ShellLibrary.token)
     \(ShellLibrary.tokenKey)
+    \(HostSettings.script)
     helix_start= helix_serves=
     helix_units=$(systemctl show -p Id -p ActiveState -p UnitFileState -p MainPID -p InvocationID \\
       k3s.service k3s-agent.service 2>/dev/null)
     for helix_unit in k3s k3s-agent; do
+      helix_settings "$helix_unit"
       helix_activity= helix_enabled= helix_pid= helix_run= helix_id=
       # systemctl writes the properties in an order of its own, a blank line between two units.
       while IFS= read -r helix_line; do
@@ -98,7 +104,7 @@ extension K3sHostState {
       # The start of the process in seconds since 1970: boot time plus its ticks since then.
       helix_start=$({ cat "/proc/$helix_pid/stat"; cat /proc/stat; } 2>/dev/null |
         awk -v ticks="$(getconf CLK_TCK)" 'NR == 1 { sub(/^.*\\) /, ""); start = $20 / ticks; next }
-          $1 == "btime" { printf "%d", $2 + start + 0.5; exit }')
+          $1 == "btime" { printf "%.0f", $2 + start; exit }')
     done
     [ -z "$helix_start" ] || { helix_now=$(date +%s); echo "started $helix_start"; }
     for helix_file in \(K3sPaths.binary) \(K3sPaths.config) \(K3sPaths.token) \\
@@ -131,6 +137,8 @@ extension K3sHostState {
     if [ -n "$helix_found" ]; then
       printf 'token-proved\ntoken-password %s\n' "$(printf '%s' "$helix_found" | helix_fingerprint)"
     elif [ -s \(K3sPaths.serverToken) ]; then helix_token \(K3sPaths.serverToken); fi
+    [ -L \(K3sPaths.agentToken) ] || [ ! -s \(K3sPaths.agentToken) ] ||
+      helix_token \(K3sPaths.agentToken) | sed -n 's/^token-password/agent-password/p'
     [ ! -s \(K3sPaths.nodePassword) ] || echo node-password
     if [ -n "$helix_serves" ] && [ -x \(K3sPaths.binary) ]; then
       \(K3sQuorum.upgradeJobs)
@@ -169,7 +177,8 @@ extension K3sHostState {
       passwordIsRejected: lines.has("password-rejected"),
       started: lines["started"].flatMap { Int($0) },
       newerFiles: lines.all("newer"), isOnTrial: lines.has("on-trial"),
-      takenBack: lines["taken-back"].flatMap(TakenBack.init), movedTo: lines["moved"])
+      takenBack: lines["taken-back"].flatMap(TakenBack.init), movedTo: lines["moved"],
+      settings: HostSettings(lines), agentPassword: lines["agent-password"])
   }
 
   private var summary: String {

@@ -26,6 +26,8 @@ struct LiveNode: Sendable, Hashable {
   var owesAfterAll = false
   /// Of a server, how far the rotation of the key of Secrets is there, and a hash of its keys: `rotate-2c26b4…`.
   var secretsKeys: String?
+  /// Its InternalIP addresses.
+  var addresses: [String] = []
 }
 
 /// What a server's API says of the cluster's nodes; nil when it does not answer.
@@ -52,7 +54,8 @@ struct NodeList: Sendable, Hashable {
     + #"{.metadata.labels.helix\.infra/pool}{"\t"}{.spec.providerID}{"\t"}"#
     + #"{.metadata.annotations.\#(TurnMark.node.path)}{"\t"}"#
     + #"{.metadata.annotations.\#(TurnMark.all.path)}{"\t"}"#
-    + #"{.metadata.annotations.k3s\.io/encryption-config-hash}{"\n"}{end}"#
+    + #"{.metadata.annotations.k3s\.io/encryption-config-hash}{"\t"}"#
+    + #"{.status.addresses[?(@.type=="InternalIP")].address}{"\n"}{end}"#
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> NodeList? {
@@ -70,7 +73,8 @@ struct NodeList: Sendable, Hashable {
         etcd: EtcdMember(cell: cells[5]),
         isCordoned: cells.count > 6 && cells[6] == "true", cordonedFor: text(cells, 7),
         pool: text(cells, 8), providerID: text(cells, 9), turn: text(cells, 10),
-        owesAfterAll: text(cells, 11) != nil, secretsKeys: text(cells, 12))
+        owesAfterAll: text(cells, 11) != nil, secretsKeys: text(cells, 12),
+        addresses: words(of: text(cells, 13) ?? ""))
     }
     switch ending {
     case "answered": return NodeList(nodes: nodes)

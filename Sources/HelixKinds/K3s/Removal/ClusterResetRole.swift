@@ -61,6 +61,10 @@ struct Uninstallation: Resource {
       return .unchanged(reason: "k3s is not installed")
     }
     let clusterState = try ClusterState.read(cluster, &facts)
+    let member = cluster.members(role).first { $0.host == host }
+    if let layout = member.flatMap({ clusterState.unsupportedLayout(for: $0, role, state) }) {
+      return .refused(layout)
+    }
     if case .unclear(let why) = clusterState.status { return .refused(why) }
     if let foreign = clusterState.foreignCluster(of: host, state) { return .refused(foreign) }
     let data = role == .server ? "the cluster's data, its snapshots" : "k3s"

@@ -51,6 +51,9 @@ struct NodeRemoval: Resource {
     _ state: K3sHostState?, _ silence: Diagnostic?, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
+    if let layout = clusterState.unsupportedLayout(forRemovalOf: leaving, state) {
+      return .refused(layout)
+    }
     if case .unclear(let why) = clusterState.status { return .refused(why) }
     guard let server = clusterState.runningServers.first(where: { !with.contains($0.nodeName) })
     else { return isLost ? .deferred(K3sCluster.recoversFirst(name)) : .refused(noServerStays) }

@@ -2,21 +2,23 @@ import HelixModel
 import HelixPlan
 
 /// k3s's config file, compared by what it says rather than by how it is written.
-struct K3sConfig: K3sResource {
+struct K3sConfig: CorrectableResource {
   static let kind = "k3s-config"
   let node: K3sNode
 
   var after: [ResourceAddress] { node.prerequisites }
 
+  var mayNeedCorrections: Bool { true }
+
   var ownFacts: [FactQuery] {
-    [
-      FactQuery(InstalledConfig.fact, on: node.host),
-      FactQuery(InstalledUnit.fact(node.role), on: node.host),
-      FactQuery(MachineFacts.fact, on: node.host),
-    ] + (PartArguments(node).unknown.map { [FactQuery($0, on: node.host)] } ?? [])
+    let arguments = PartArguments(node).unknown.map { FactQuery($0, on: node.host) }
+    let certificate = CertificateName(node).map { FactQuery($0.isValid, on: node.host) }
+    return NodeSettings.facts(of: node) + [arguments, certificate].compactMap(\.self)
   }
 
-  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  func outcome(
+    _ corrections: Corrections, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome {
     let installed = try facts.read(InstalledConfig.fact, on: node.host)
     let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
     let machine = try facts.read(MachineFacts.fact, on: node.host)
@@ -25,15 +27,13 @@ struct K3sConfig: K3sResource {
     var unknown: [String: String] = [:]
     if let fact = arguments.unknown { unknown = try facts.read(fact, on: node.host) }
     return try node.judge(&facts) { [unknown] (facts, context) throws(Diagnostic) in
-      let wanted = self.node.settings(context.membership, addresses: machine.addresses)
+      let settings = try NodeSettings(self.node, context.membership.joinConfig, &facts)
+      let wanted = settings.settings(corrections)
       let has = installed.text.map { K3sConfigReader.read($0) } ?? K3sSettings()
       if context.membership.isMember {
         guard let has else { return .refused(self.unreadable()) }
-        let inForce = has.overlaid(by: unit.flags)
-        let frozen = try ImmutableKeys(
-          self.node, machine, known: context.clusterState.nodes[self.node.name]
-        ).changed(
-          from: inForce, to: wanted, fingerprints)
+        let frozen = try ImmutableKeys(self.node, machine, context)
+          .changed(from: has.overlaid(by: unit.flags), to: wanted, fingerprints)
         if let refusal = frozen ?? arguments.needsStages(from: has) { return .refused(refusal) }
       }
       let comparison = K3sConfigComparison(
@@ -44,14 +44,19 @@ struct K3sConfig: K3sResource {
         } ?? false
       let mayBeginAgain = agrees && comparison.mayBeginAgain(has, wanted)
       let fields = self.fields(installed, wanted, differs: !agrees || mayBeginAgain)
-      guard !fields.isEmpty else { return .unchanged(reason: "already up to date") }
-      // The program that is there knows nothing of another release's arguments.
-      if context.release == nil, let refusal = arguments.refusal(unknown) {
-        return .refused(refusal)
+      var missingName: Diagnostic?
+      if corrections == .postponed {
+        missingName = try CertificateName(self.node)?.warning(settings, &facts)
+      }
+      guard !fields.isEmpty else {
+        return .unchanged(reason: "already up to date", warning: missingName)
       }
       let need = try self.need(has, wanted, agrees: agrees, comparison)
       var change = self.change(installed, wanted, fields, need)
-      if context.membership.isMember, let has { change.warnings = arguments.warnings(from: has) }
+      // The installed binary does not have the flags of another version.
+      let unknownFlags = context.release == nil ? arguments.warning(unknown) : nil
+      change.warnings = [missingName, unknownFlags].compactMap(\.self)
+      if context.membership.isMember, let has { change.warnings += arguments.warnings(from: has) }
       return self.inTurn(change, context)
     }
   }

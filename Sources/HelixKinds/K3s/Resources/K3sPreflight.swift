@@ -17,6 +17,9 @@ struct K3sPreflight: K3sResource {
     let machine = try facts.read(MachineFacts.fact, on: node.host)
     let state = try facts.read(K3sHostState.fact, on: node.host)
     let clusterState = try ClusterState.read(node.cluster, &facts)
+    if let layout = clusterState.unsupportedLayout(for: node.member, node.role, state) {
+      return .refused(layout)
+    }
     if case .unclear(let diagnostic) = clusterState.status { return .refused(diagnostic) }
     let isMember = clusterState.isMember(node.role, state)
     let problems = [
@@ -49,7 +52,7 @@ extension K3sPreflight {
     if ArtifactReference.k3s(node.cluster.version.value, machine: machine.machine) == nil {
       return refusal(
         "no k3s release runs on \(node.host)", "it is a \(machine.machine) machine",
-        "k3s is released for x86_64, aarch64, armv7l and s390x")
+        "use a host with x86_64, aarch64, or 32-bit ARM from ARMv7 on")
     }
     if !machine.hasSystemd {
       return refusal(

@@ -133,6 +133,9 @@ extension K3sNode {
   ) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
     let state = try facts.read(K3sHostState.fact, on: host)
+    if let layout = clusterState.unsupportedLayout(for: member, role, state) {
+      return .refused(layout)
+    }
     if clusterState.hasLostQuorum {
       return .deferred(K3sCluster.recoversFirst(name))
     }

@@ -24,14 +24,14 @@ struct K3sService: K3sResource {
 
   var ownFacts: [FactQuery] {
     parts.flatMap(\.ownFacts) + [FactQuery(CertificateExpiries.renewed, on: node.host)]
-      + (firstServer.map { [FactQuery(MachineFacts.fact, on: $0)] } ?? []) + node.rotationFacts
+      + (firstServer.map(NodeSettings.facts) ?? []) + node.rotationFacts
   }
 
   /// The server that begins the cluster, for the one that joins it first.
-  private var firstServer: HostName? {
+  private var firstServer: K3sNode? {
     let servers = node.cluster.managedServers
     guard servers.count > 1, servers[1].host == node.host else { return nil }
-    return servers[0].host
+    return node.cluster.node(servers[0], .server, at: node.location)
   }
 
   func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
@@ -40,8 +40,7 @@ struct K3sService: K3sResource {
 
   func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let changes = try changes(&facts)
-    let changing =
-      changes.map(\.reason) + (try renewal(&facts)) + [try node.rotation(&facts)].compactMap(\.self)
+    let changing = changes.map(\.reason) + (try maintenance(&facts))
     return try node.judge(&facts) { (facts, context) throws(Diagnostic) in
       guard let need = RestartDecision(self.node, context, changing: changing) else {
         return .unchanged(reason: "running, and part of the cluster")
@@ -50,12 +49,23 @@ struct K3sService: K3sResource {
       if need.isRestart, let why = context.clusterState.jobAtWork(on: self.node) {
         return .deferred(why)
       }
-      var first: MachineFacts?
+      var steps = ServiceSteps(
+        service: self, need: need, context: context, files: changes.flatMap(\.files))
       if context.membership.joinPoint?.identity == .learned, let server = self.firstServer {
-        first = try facts.read(MachineFacts.fact, on: server)
+        let url = self.node.cluster.url(self.node.member)
+        steps.firstConfig = try NodeSettings(server, .joins(url: url), &facts).settings(.written)
       }
-      return .change(self.change(need, context, first, changes.flatMap(\.files)))
+      let token = K3sToken(node: self.node)
+      if token.mayNeedCorrections {
+        steps.oldTokenSuffices = try !token.outcome(.postponed, &facts).needsRestart
+      }
+      return .change(self.change(steps))
     }
+  }
+
+  /// The reasons for a restart that changes none of the parts.
+  func maintenance(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
+    try renewal(&facts) + [node.rotation(&facts)].compactMap(\.self)
   }
 
   /// What this plan changes of the parts; asking them keeps both of one mind.
@@ -112,11 +122,9 @@ struct K3sService: K3sResource {
       severity: .warning)
   }
 
-  private func change(
-    _ need: RestartDecision, _ context: NodeContext, _ first: MachineFacts?, _ files: [NextFile]
-  ) -> ResourceChange {
-    var steps = ServiceSteps(
-      service: self, need: need, context: context, first: first, files: files)
+  private func change(_ steps: ServiceSteps) -> ResourceChange {
+    var steps = steps
+    let (need, context, files) = (steps.need, steps.context, steps.files)
     var change = ResourceChange(
       need.action, fields: [need.field], reason: need.reason,
       disruption: need.isRestart ? context.clusterState.restartDescription(node) : nil,

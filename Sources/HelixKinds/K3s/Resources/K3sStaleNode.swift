@@ -28,6 +28,12 @@ struct K3sStaleNode: K3sResource {
       if stale.isHeard, !stale.machineID.isEmpty, stale.machineID != machine.machineID {
         return .refused(self.nameIsTaken(stale))
       }
+      let unit = context.state.unit(self.node.role)
+      let isThisHost = stale.machineID.isEmpty || stale.machineID == machine.machineID
+      // A k3s that lost its data and cannot rejoin stays "activating", and sends no heartbeat.
+      if isThisHost, unit.isActive || unit.isStarting && stale.isHeard {
+        return .refused(self.runsWithoutData)
+      }
       guard let apiServer = context.clusterState.apiServer(for: self.node) else {
         return .deferred(Diagnostic("no server answers for \(self.node.cluster.name)"))
       }
@@ -105,6 +111,16 @@ struct K3sStaleNode: K3sResource {
           on: apiServer.host, [.run(script: EtcdAPI.removal(ofMember: node.name))], spends: .removal
         )
       ])
+  }
+
+  private var runsWithoutData: Diagnostic {
+    let data = node.role == .server ? K3sPaths.database : K3sPaths.nodePassword
+    return Diagnostic(
+      "k3s runs on \(node.host) as the node \(node.name), but its data was not found",
+      reason: "\(data) or the cluster's CA is missing there, and rejoining would delete the Node"
+        + " of a running host",
+      remedy: "if the data is in another directory, mount it at the default path; if it is lost,"
+        + " run systemctl stop \(node.role.service) there and apply again", at: node.place)
   }
 
   private func nameIsTaken(_ stale: LiveNode) -> Diagnostic {

@@ -2,7 +2,7 @@ import HelixModel
 import HelixPlan
 
 /// The token file: the short form where a cluster begins, the form that pins the cluster's CA for all who join.
-struct K3sToken: K3sResource {
+struct K3sToken: CorrectableResource {
   static let kind = "k3s-token"
   let node: K3sNode
 
@@ -11,25 +11,52 @@ struct K3sToken: K3sResource {
   }
   var ownFacts: [FactQuery] { [FactQuery(TokenFile.fact, on: node.host)] }
   private var changesToken: Bool { node.cluster.request == .rotateToken }
+  var mayNeedCorrections: Bool { agentToken != nil }
 
-  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let password = try password(&facts)
+  /// An agent authenticates as `node`, whose only password is `agent-token` if that is set (k3s
+  /// pkg/agent/run.go; pkg/daemons/control/deps/deps.go, `getNodePass`).
+  private var agentToken: SecretName? { node.role == .agent ? node.cluster.agentToken : nil }
+
+  /// A user and password in a token.
+  private struct Credentials {
+    let user: String
+    let secret: SecretName
+    let fingerprint: String?
+  }
+
+  func outcome(
+    _ corrections: Corrections, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    let server = try credentials("server", node.cluster.token, &facts)
+    var own = server
+    if let agentToken { own = try credentials("node", agentToken, &facts) }
     let installed = try facts.read(TokenFile.fact, on: node.host)
     let isNewCA = try AuthorityRotation.begins(node.cluster, &facts)
-    return try node.judge(&facts) { (facts, context) throws(Diagnostic) in
+    // A member that was given the servers' token authenticates with its client certificate.
+    let keepsPassword =
+      corrections == .postponed && mayNeedCorrections && installed?.isAgentToken == false
+    return try node.judge(&facts) { [own] (facts, context) throws(Diagnostic) in
       if !self.changesToken,
-        let other = context.clusterState.holder(ofAnotherTokenThan: password)
+        let other = context.clusterState.holder(ofAnotherTokenThan: server.fingerprint)
       {
         return .refused(self.anotherToken(other))
       }
       if !self.changesToken, context.state.tokenIsProved, self.node.role == .server,
-        let installed, installed.password != password
+        let installed, installed.password != server.fingerprint
       {
         return .refused(self.isHalfChanged)
       }
-      let fields = self.fields(installed, password, context, isNewCA: isNewCA)
-      guard !fields.isEmpty else { return .unchanged(reason: "the token is the same") }
-      var change = self.change(fields, installed == nil, context, isNewCA: isNewCA)
+      if let obstacle = self.agentCannotJoin(with: own, context) { return .refused(obstacle) }
+      let content = self.content(own, context, isNewCA: isNewCA)
+      let fields =
+        installed.map { self.fields($0, keepsPassword ? nil : own, context, isNewCA: isNewCA) }
+        ?? [FieldChange("token", after: content.shown.trimmingBlanks)]
+      guard !fields.isEmpty else {
+        return .unchanged(
+          reason: keepsPassword
+            ? "it gets the agent token at its next restart" : "the token is the same")
+      }
+      var change = self.change(fields, content, context, isNew: installed == nil)
       guard self.changesToken, self.node.role == .server else {
         return self.inTurn(change, context)
       }
@@ -39,28 +66,37 @@ struct K3sToken: K3sResource {
     }
   }
 
-  private func password(_ facts: inout FactReader) throws(Diagnostic) -> String? {
+  private func credentials(
+    _ user: String, _ name: SecretName, _ facts: inout FactReader
+  ) throws(Diagnostic) -> Credentials {
     do throws(Diagnostic) {
-      return try facts.fingerprints.fingerprint(of: "\(secret: node.cluster.token)")
+      let secret = try facts.fingerprints.trimmed(name)
+      let fingerprint = try facts.fingerprints.fingerprint(of: "\(secret: secret)")
+      return Credentials(user: user, secret: secret, fingerprint: fingerprint)
     } catch {
-      guard facts.fingerprints.isMissing(node.cluster.token),
-        let holder = try ClusterState.read(node.cluster, &facts).serversWithData.first
-      else { throw error }
-      throw missing(error, holder)
+      guard facts.fingerprints.isMissing(name) else { throw error }
+      let clusterState = try ClusterState.read(node.cluster, &facts)
+      guard clusterState.isNew, node.cluster.request == nil, !node.cluster.startsFromSnapshot else {
+        throw missing(error, user: user, clusterState.serversWithData.first)
+      }
+      var new = error
+      new.remedy =
+        "for a new cluster, generate it: (umask 077; mkdir -p secrets; openssl rand -hex 32 >"
+        + " \(shellQuoted("secrets/\(name.rawValue)"))), or with SOPS: helix-infra secrets generate"
+        + " \(shellQuoted(name.rawValue)); to restore a snapshot, use the token of the cluster that saved it"
+      throw new
     }
   }
 
+  /// The differences of the file; without credentials, its password is not compared.
   private func fields(
-    _ installed: TokenFile?, _ password: String?, _ context: NodeContext, isNewCA: Bool
+    _ installed: TokenFile, _ wanted: Credentials?, _ context: NodeContext, isNewCA: Bool
   ) -> [FieldChange] {
-    guard let installed else {
-      return [FieldChange("token", after: content(context, isNewCA).shown.trimmingBlanks)]
-    }
     var fields: [FieldChange] = []
-    if installed.password != password {
+    if let wanted, installed.password != wanted.fingerprint {
       fields.append(
         FieldChange(
-          "token", before: "‹another value›", after: "‹secret \(node.cluster.token.rawValue)›"))
+          "token", before: "‹another value›", after: "‹secret \(wanted.secret.bare.rawValue)›"))
     }
     let wantedHash = isNewCA ? "known after apply" : caHash(context)
     if !accepts(installed.caHash, context) || isNewCA && installed.caHash != nil {
@@ -93,23 +129,25 @@ struct K3sToken: K3sResource {
     }
   }
 
-  private func content(_ context: NodeContext, _ isNewCA: Bool) -> TemplateText {
-    let secret = node.cluster.token
+  private func content(
+    _ credentials: Credentials, _ context: NodeContext, isNewCA: Bool
+  ) -> TemplateText {
+    let (user, secret) = ("::\(credentials.user):", credentials.secret)
     switch isNewCA ? JoinPoint.Identity.learned : context.membership.joinPoint?.identity {
-    case .learned: return "K10\(learned: JoinPoint.Identity.name)::server:\(secret: secret)\n"
-    case .known(let hash): return "K10\(hash)::server:\(secret: secret)\n"
+    case .learned: return "K10\(learned: JoinPoint.Identity.name)\(user)\(secret: secret)\n"
+    case .known(let hash): return "K10\(hash)\(user)\(secret: secret)\n"
     case nil:
       guard let ca = context.clusterState.ca else { return "\(secret: secret)\n" }
-      return "K10\(ca)::server:\(secret: secret)\n"
+      return "K10\(ca)\(user)\(secret: secret)\n"
     }
   }
 
   private func change(
-    _ fields: [FieldChange], _ isNew: Bool, _ context: NodeContext, isNewCA: Bool
+    _ fields: [FieldChange], _ content: TemplateText, _ context: NodeContext, isNew: Bool
   ) -> ResourceChange {
     let point = context.membership.joinPoint
     let after = point?.identity == .learned ? point.map { [ClusterState.service($0.server)] } : nil
-    let write = FileWrite(path: K3sPaths.token, content: content(context, isNewCA), mode: "0600")
+    let write = FileWrite(path: K3sPaths.token, content: content, mode: "0600")
     let title = "write the token on \(node.host)"
     let isSame = fields.allSatisfy { $0.name == "mode" }
     return ResourceChange(
@@ -126,17 +164,44 @@ struct K3sToken: K3sResource {
 
 extension K3sToken {
   /// Where there is a cluster, its token is there as well, and a new one would be another.
-  private func missing(_ why: Diagnostic, _ holder: K3sCluster.Member) -> Diagnostic {
-    Diagnostic(
-      why.summary,
-      reason: [why.reason, "\(node.cluster.name) has its token already"].compactMap(\.self)
-        .joined(separator: "; "),
-      remedy: "\(valueOfCluster) on \(holder.host)", at: holder.place
-    )
+  private func missing(_ why: Diagnostic, user: String, _ holder: K3sCluster.Member?) -> Diagnostic
+  {
+    let exists =
+      holder == nil
+      ? "a newly generated value would not open an existing \(node.cluster.name) or its snapshots"
+      : "\(node.cluster.name) has its token already"
+    let server = holder?.host.rawValue ?? "a server, or restore the secret from your backup"
+    return Diagnostic(
+      why.summary, reason: [why.reason, exists].compactMap(\.self).joined(separator: "; "),
+      remedy: "\(valueOfCluster(user: user)) on \(server)", at: holder?.place)
   }
 
-  private var valueOfCluster: String {
-    "give the secret the value in \(K3sPaths.serverToken) after \"::server:\""
+  private func valueOfCluster(user: String) -> String {
+    let file = user == "server" ? K3sPaths.serverToken : K3sPaths.agentToken
+    return "give the secret the value in \(file) after \"::\(user):\""
+  }
+
+  /// The refusal for a new agent that the servers would reject.
+  private func agentCannotJoin(with own: Credentials, _ context: NodeContext) -> Diagnostic? {
+    guard node.role == .agent, !context.membership.isMember else { return nil }
+    if let agentToken {
+      guard own.secret != agentToken else { return nil }
+      return Diagnostic(
+        "the secret \"\(agentToken.rawValue)\" begins or ends with whitespace",
+        reason: "servers keep the whitespace of agent-token, but agents trim their token file",
+        remedy: "remove the whitespace from the secret", at: node.location)
+    }
+    let holder = context.clusterState.serversWithData.first { server in
+      let state = context.clusterState.states[server.host]
+      return state?.agentPassword != nil && state?.agentPassword != state?.tokenPassword
+    }
+    return holder.map { holder in
+      Diagnostic(
+        "\(holder.host) requires an agent token that cluster.yaml does not name",
+        reason: "new agents cannot join with the cluster's token",
+        remedy: "add agent-token: { secret: agent-token } to k3s.server-config, and "
+          + valueOfCluster(user: "node"), at: holder.place)
+    }
   }
 
   /// Only that command writes all files before it restarts anybody.
@@ -152,7 +217,8 @@ extension K3sToken {
       "\(node.cluster.name) uses another token than the secret \"\(node.cluster.token.rawValue)\"",
       reason:
         "\(holder.host) holds it; the token also encrypts the cluster's own keys, so a new one in a file locks servers out",
-      remedy: "\(valueOfCluster); or give the cluster the new one: helix-infra token rotate",
+      remedy: valueOfCluster(user: "server")
+        + "; or give the cluster the new one: helix-infra token rotate",
       at: holder.place)
   }
 }
@@ -169,37 +235,12 @@ extension ClusterState {
   }
 }
 
-/// The token file that the config points to; its value stays on the host.
-struct TokenFile: Sendable, Hashable {
-  var mode: String
-  /// The hash of the full form; nil in the short form.
-  var caHash: String?
-  /// The keyed fingerprint of the password part.
-  var password: String
-
-  static let fact = Fact<TokenFile?>(
-    "k3s-token",
-    command: """
-      \(ShellLibrary.token)
-      if [ -f \(K3sPaths.token) ]; then
-        stat -c 'mode %a %U' \(K3sPaths.token)
-        helix_token \(K3sPaths.token)
-      else echo absent; fi
-      """,
-    parse: parse, summary: { $0.map(\.summary) ?? "absent" })
-
-  @Sendable
-  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> TokenFile? {
-    let lines = FactLines(answer.output)
-    guard !lines.has("absent") else { return nil }
-    guard let mode = lines["mode"], let password = lines["token-password"] else {
-      throw Diagnostic(
-        "\(K3sPaths.token) cannot be read", reason: "no fingerprint could be made of it")
-    }
-    return TokenFile(mode: mode, caHash: lines["token-ca"], password: password)
-  }
-
-  private var summary: String {
-    "\(caHash.map { "full form of \(short($0))" } ?? "short form"), \(short(password)), \(mode)"
+extension Fingerprinter {
+  /// The name of a secret's value without surrounding whitespace, which k3s removes from a token file
+  /// (pkg/util/file.go, `ReadFile`); the same name if the value has none.
+  func trimmed(_ name: SecretName) throws(Diagnostic) -> SecretName {
+    let trimmed = name.coded(.trimmed)
+    let whole = try fingerprint(of: "\(secret: name)")
+    return try fingerprint(of: "\(secret: trimmed)") == whole ? name : trimmed
   }
 }

@@ -10,21 +10,16 @@ struct K3sUnit: K3sResource {
 
   private var fact: Fact<InstalledUnit> { InstalledUnit.fact(node.role) }
 
-  var ownFacts: [FactQuery] {
-    [
-      FactQuery(fact, on: node.host), FactQuery(InstalledConfig.fact, on: node.host),
-      FactQuery(MachineFacts.fact, on: node.host),
-    ]
-  }
+  var ownFacts: [FactQuery] { NodeSettings.facts(of: node) }
 
   func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let installed = try facts.read(fact, on: node.host)
-    let machine = try facts.read(MachineFacts.fact, on: node.host)
     let digest = { [fingerprints = facts.fingerprints] (text: String) in
       fingerprints.digest(of: text)
     }
-    return try node.judge(&facts) { (_, context) throws(Diagnostic) in
-      let wanted = self.node.settings(context.membership, addresses: machine.addresses)
+    return try node.judge(&facts) { (facts, context) throws(Diagnostic) in
+      let wanted = try NodeSettings(self.node, context.membership.joinConfig, &facts)
+        .settings(.written)
       if let lost = self.lostFlags(installed, wanted) { return .refused(lost) }
       let pieces = self.pieces(installed, digest)
       guard !pieces.isEmpty else {
@@ -123,16 +118,22 @@ extension K3sUnit {
   /// Flags of another tool's unit that the config does not say: taking over would drop them.
   private func lostFlags(_ installed: InstalledUnit, _ wanted: K3sSettings) -> Diagnostic? {
     guard !installed.does(node.role) else { return nil }
-    let owned = Set(ConfigRules.managedKeys.keys)
+    // These paths are the default ones, or the host would have been refused for its layout.
+    let owned = Set(ConfigRules.managedKeys.keys).union(["data-dir", "config"])
     let lost = installed.flags.values.filter { key, value in
-      !owned.contains(key) && wanted[key]?.plain != value.plain
+      if key == "tls-san" { return !Set(value.items).isSubset(of: wanted[key]?.items ?? []) }
+      return !owned.contains(key) && wanted[key]?.plain != value.plain
     }
     guard !lost.isEmpty else { return nil }
     let told = lost.sorted { $0.key < $1.key }.map { key, value in "\(key): \(value.plain)" }
+    let unsupported = lost.keys.filter { K3sFlags.refused[$0] != nil }.sorted()
     return Diagnostic(
       "the unit on \(node.host) sets \(told.joined(separator: ", ")), which cluster.yaml does not",
       reason: "helix-infra keeps all settings in \(K3sPaths.config), so these would be lost",
-      remedy: "put them into k3s.\(node.role.rawValue)-config, or take them out of the unit",
+      remedy: unsupported.isEmpty
+        ? "put them into k3s.\(node.role.rawValue)-config, or take them out of the unit"
+        : "remove \(unsupported.joined(separator: ", ")) from the unit: cluster.yaml does not"
+          + " support such settings",
       at: node.location)
   }
 }

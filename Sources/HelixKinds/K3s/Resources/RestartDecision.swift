@@ -28,22 +28,14 @@ struct RestartDecision {
   init?(_ node: K3sNode, _ context: NodeContext, changing: [String]) {
     let unit = context.state.unit(node.role)
     if unit.isActive || unit.isStarting {
-      // Without registries in cluster.yaml the file is somebody else's, and so is its restart.
-      let newer = context.state.newerFiles
-        .filter { $0 != K3sPaths.registries || node.cluster.registries != nil }
-        .map { "\($0) is newer than the process" }
-      var reasons = changing + newer
-      let isOnTrial = context.state.isOnTrial
-      if isOnTrial, reasons.isEmpty, !context.clusterState.isWell(node, context.state) {
-        reasons = ["a run was interrupted that has changed it, and it is unhealthy"]
-      }
+      let reasons = Self.reasons(node, context.state, context.clusterState, changing: changing)
       if !reasons.isEmpty {
         self.init(
           .restart, reasons.joined(separator: "; "),
           FieldChange("process", before: "running", after: "restarted"))
       } else if let lack = Self.lack(unit, node, context) {
         self.init(.wait, lack, FieldChange("node", before: "not ready", after: "ready"))
-      } else if isOnTrial {
+      } else if context.state.isOnTrial {
         self.init(
           .wait, "a run was interrupted before it was seen healthy with its new files",
           FieldChange("files", before: "on trial", after: "proven"))
@@ -55,6 +47,21 @@ struct RestartDecision {
       self.init(
         context.membership.isMember ? .resume : .start, Self.whyStart(unit, node, context), field)
     }
+  }
+
+  /// The reasons to restart a running k3s.
+  static func reasons(
+    _ node: K3sNode, _ state: K3sHostState, _ clusterState: ClusterState, changing: [String]
+  ) -> [String] {
+    // Without registries in cluster.yaml the file is somebody else's, and so is its restart.
+    let newer = state.newerFiles
+      .filter { $0 != K3sPaths.registries || node.cluster.registries != nil }
+      .map { "\($0) is newer than the process" }
+    let reasons = changing + newer
+    guard state.isOnTrial, reasons.isEmpty, !clusterState.isWell(node, state) else {
+      return reasons
+    }
+    return ["a run was interrupted that has changed it, and it is unhealthy"]
   }
 
   private static func whyStart(

@@ -6,10 +6,12 @@ struct ServiceSteps {
   let service: K3sService
   let need: RestartDecision
   let context: NodeContext
-  /// The machine of the server that begins the cluster, when this one is the first to join it.
-  let first: MachineFacts?
   /// What k3s is restarted with.
   let files: [NextFile]
+  /// The config of the server that begins the cluster, once this one has joined as its first peer.
+  var firstConfig: K3sSettings?
+  /// Whether the node could keep running with its old token file, which is only corrected.
+  var oldTokenSuffices = false
   /// Seconds for which a restarted node must stay healthy.
   var watch = 0
 
@@ -52,7 +54,7 @@ struct ServiceSteps {
 
   /// Whether an agent could not start with its old token any more: another CA or token is in force.
   private var tokenIsUseless: Bool {
-    role == .agent && files.contains { $0.path == K3sPaths.token }
+    role == .agent && !oldTokenSuffices && files.contains { $0.path == K3sPaths.token }
   }
 
   static func startOrder(_ unit: String) -> String {
@@ -103,14 +105,10 @@ extension ServiceSteps {
   /// Once it has a peer, the server that began the cluster must never begin one again, were its
   /// data lost.
   private var joinConfigStep: Step? {
-    guard let first, let server = node.cluster.managedServers.first else { return nil }
-    var beginner = node
-    beginner.member = server
-    let tied = beginner.settings(
-      .member(.joins(url: node.cluster.url(node.member))), addresses: first.addresses)
+    guard let firstConfig, let server = node.cluster.managedServers.first else { return nil }
     return service.step(
       "tie", "let \(server.host) rejoin the cluster through \(node.host)", on: server.host,
-      after: [StepID(service.address, verb)], K3sConfig.quietly(tied, on: .server))
+      after: [StepID(service.address, verb)], K3sConfig.quietly(firstConfig, on: .server))
   }
 
   private var cost: QuorumCost? {

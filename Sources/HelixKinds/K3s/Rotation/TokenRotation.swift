@@ -21,7 +21,8 @@ struct TokenRotation: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
-    let new = try facts.fingerprints.fingerprint(of: "\(secret: cluster.token)")
+    let token: TemplateText = "\(secret: try facts.fingerprints.trimmed(cluster.token))"
+    let new = try facts.fingerprints.fingerprint(of: token)
     guard clusterState.holder(ofAnotherTokenThan: new) != nil else {
       return .unchanged(reason: "the cluster has the token of the secret \(cluster.token.rawValue)")
     }
@@ -30,17 +31,16 @@ struct TokenRotation: Resource {
       condition: ", with the old token in the secret")
     if let why = try checks.obstacle(&facts) { return .refused(why) }
     // Whoever did not get the new one could not start any more.
-    for token in cluster.serverTokens {
-      switch try token.compare(&facts) {
+    for file in cluster.serverTokens {
+      switch try file.compare(&facts) {
       case .change, .unchanged: continue
       case .deferred(let why), .refused(let why): return .refused(checks.duringUpgrade(why.summary))
       }
     }
-    return .change(change(on: cluster.servers[0].host))
+    return .change(change(to: token, on: cluster.servers[0].host))
   }
 
-  private func change(on server: HostName) -> ResourceChange {
-    let token: TemplateText = "\(secret: cluster.token)"
+  private func change(to token: TemplateText, on server: HostName) -> ResourceChange {
     let keep = cluster.servers.map { member in
       step(
         "keep-\(member.nodeName)",

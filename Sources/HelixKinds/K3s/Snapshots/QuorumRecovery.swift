@@ -43,6 +43,7 @@ struct QuorumRecovery: Resource {
       }
       return .unchanged(reason: "etcd can have its quorum without them")
     }
+    if let layout = clusterState.unsupportedLayout { return .refused(layout) }
     if let alive = try cluster.livingLostServer(&facts) { return .refused(alive) }
     if let silent = clusterState.silent.keys.min() {
       return .refused(restore.unreachable(silent, clusterState.silent[silent]))

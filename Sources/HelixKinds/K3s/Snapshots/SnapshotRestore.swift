@@ -56,6 +56,7 @@ struct SnapshotRestore: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
+    if let layout = clusterState.unsupportedLayout { return .refused(layout) }
     if let silent = clusterState.silent.keys.min() {
       return .refused(unreachable(silent, clusterState.silent[silent]))
     }

@@ -211,7 +211,7 @@ extension ClusterStateReader {
     Diagnostic(
       "\(cluster.name) is two clusters of etcd: \(apart.joined(separator: " and ")) do not know each other",
       reason:
-        "each has a majority of its own, as after a cluster-reset with the other servers running",
+        "each has a majority of its own, as after k3s server --cluster-reset with the other servers running",
       remedy: "choose the one to keep, and stop k3s on the servers of the other; then move"
         + " \(K3sPaths.database) to another place there and apply again, so that they rejoin")
   }

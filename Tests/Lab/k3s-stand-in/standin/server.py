@@ -4,7 +4,6 @@ import errno
 import ipaddress
 import os
 import signal
-import socket
 import ssl
 import threading
 import time
@@ -121,7 +120,7 @@ class ServerProcess:
         service = ipaddress.ip_network(self.settings["service-cidr"][0])[1]
         hosts = ["kubernetes", "kubernetes.default", "kubernetes.default.svc",
                  f"kubernetes.default.svc.{self.settings['cluster-domain']}", "localhost", "127.0.0.1",
-                 str(service), self.address, self.node_name, socket.gethostname(),
+                 str(service), self.address, self.node_name,
                  *self.settings["node-external-ip"], *self.settings["tls-san"]]
         if self.settings["advertise-address"]:
             hosts.append(self.settings["advertise-address"])

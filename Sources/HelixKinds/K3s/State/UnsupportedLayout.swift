@@ -1,0 +1,62 @@
+import HelixModel
+
+extension HostSettings {
+  /// The settings with which a node's data is not where helix-infra looks for it, or a server lacks a component.
+  ///
+  /// Such a node would be mistaken for an empty host.
+  func unsupported(_ role: K3sNodeRole) -> [(key: String, setting: Setting)] {
+    let ofServers = ["datastore-endpoint", "disable-etcd", "disable-apiserver", "disable-agent"]
+    let keys = ["config", "data-dir", "rootless"] + (role == .server ? ofServers : [])
+    return keys.compactMap { key in self[role, key].map { (key: key, setting: $0) } }
+  }
+}
+
+extension K3sHostState {
+  /// The refusal for a host with a layout that helix-infra does not support.
+  func unsupportedLayout(of member: K3sCluster.Member, _ role: K3sNodeRole) -> Diagnostic? {
+    guard let (key, setting) = settings.unsupported(role).first else { return nil }
+    let reload = "systemctl daemon-reload && systemctl restart \(role.service)"
+    let remedy =
+      switch key {
+      case "data-dir":
+        "bind-mount the directory at the default path, and add the mount to /etc/fstab: mkdir -p"
+          + " \(K3sPaths.data) && mount --bind \(shellQuoted(setting.value)) \(K3sPaths.data)"
+      case "config":
+        "move \(setting.value) to \(K3sPaths.config), remove the setting from \(setting.origin),"
+          + " and run: \(reload)"
+      case "datastore-endpoint", "rootless":
+        "keep managing this cluster with your current tool, or move its workloads to a new cluster"
+          + " on other hosts; do not remove the setting, because k3s would start without its data"
+      // docs.k3s.io/installation/server-roles, "Adding Roles To Existing Servers".
+      default: "make it a full server: remove \(key) from \(setting.origin), and run: \(reload)"
+      }
+    return Diagnostic(
+      "\(member.host) sets \(key) in \(setting.origin), which is not supported",
+      reason: ConfigRules.unsupportedKeys[key] ?? "settings are expected in \(K3sPaths.config)",
+      remedy: remedy, at: member.place)
+  }
+}
+
+extension ClusterState {
+  /// The refusal for the first server with an unsupported layout, whose data and etcd vote are unknown.
+  var unsupportedLayout: Diagnostic? {
+    cluster.servers.lazy.compactMap { states[$0.host]?.unsupportedLayout(of: $0, .server) }.first
+  }
+
+  /// The refusal for a node that has an unsupported layout itself, or whose cluster has such a server.
+  func unsupportedLayout(
+    for member: K3sCluster.Member, _ role: K3sNodeRole, _ state: K3sHostState
+  ) -> Diagnostic? {
+    state.unsupportedLayout(of: member, role) ?? unsupportedLayout
+  }
+
+  /// The refusal for the removal of a node; an agent can leave whatever the servers' layout is.
+  func unsupportedLayout(forRemovalOf leaving: LeavingNode, _ state: K3sHostState?) -> Diagnostic? {
+    guard let node = leaving.declared else {
+      let isInEtcd = nodes[leaving.name]?.etcd != nil || orphans.contains(leaving.name)
+      return isInEtcd ? unsupportedLayout : nil
+    }
+    return node.role == .server
+      ? unsupportedLayout : state?.unsupportedLayout(of: node.member, .agent)
+  }
+}
