@@ -80,6 +80,8 @@ extension PlanBuilder {
   private mutating func add(_ item: [ResourceComparison], behind barrier: StepID?) {
     obstacles = obstacles(in: item)
     let item = item.inTurns { obstacles[$0.address] != nil && $0.change?.doubt == nil }
+    // The rollout order passes a host's doubt on to the hosts after it.
+    if isUnattended { obstacles = obstacles(in: item) }
     var laid: [Change?] = item.map { _ in nil }
     for place in Turns(of: item).order { laid[place] = lay(item[place], behind: barrier) }
     changes += laid.compactMap(\.self)
@@ -141,6 +143,9 @@ extension PlanBuilder {
     {
       let blockage = Blockage(blame: next, diagnostic: obstacle)
       block(&change, .deferred(deferred("it needs", blockage)), blockage)
+    } else if let blockage = blockage(among: wanted.steps.flatMap(\.after).map(\.address)) {
+      // A step may wait for one step of another change, which is then not in the plan.
+      block(&change, .deferred(deferred("it waits for", blockage)), blockage)
     } else {
       take(wanted, of: resource, into: &change, behind: barrier)
     }
