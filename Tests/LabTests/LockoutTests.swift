@@ -76,6 +76,23 @@ extension OnRealMachines {
       #expect(again.status == 0, "\(again.all)")
     }
 
+    @Test(
+      "a hosts.deny that denies everyone reaches one host, which rolls it back",
+      .enabled(if: isLongRun))
+    func hostsDeny() throws {
+      try workingCopy.write(
+        """
+        - hosts: worker
+          tasks:
+            - copy: { dest: /etc/hosts.deny, content: "ALL: ALL\\n" }
+
+        """, to: Self.playbook)
+      let applied = try workingCopy.helix("apply", "--auto-approve", Self.playbook)
+      #expect(applied.all.contains("nobody could log in to worker-1 any more"), "\(applied.all)")
+      let denied = try workingCopy.helix("exec", "worker", "--", "! grep -s ^ALL /etc/hosts.deny")
+      #expect(denied.status == 0, "\(denied.all)")
+    }
+
     @Test("a host that reboots before anybody could log in takes the change back all the same")
     func reboots() throws {
       try play("/etc/ssh/sshd_config.d/lab.conf", "ListenAddress 127.0.0.1", "ssh")

@@ -78,9 +78,40 @@ enum ConnectionGuard {
     var change = change
     change.turn = turn
     if !change.steps.isEmpty {
+      if takesEffectAtOnce(path) { change.steps[0] = guarding(change.steps[0], writing: path) }
       change.steps[0].instructions.insert(contentsOf: keeping(path), at: 0)
     }
     return .change(change)
+  }
+
+  /// Whether a file is read for each connection: by TCP wrappers (hosts_access(5)), or by an sshd that a
+  /// socket unit starts.
+  private static func takesEffectAtOnce(_ path: String) -> Bool {
+    ["/etc/hosts.allow", "/etc/hosts.deny", "/etc/ssh/sshd_config"].contains(path)
+      || path.hasPrefix("/etc/ssh/sshd_config.d/") && path.hasSuffix(".conf")
+  }
+
+  /// Puts the rollback timer around a step that changes a file.
+  ///
+  /// It has its own copy of the file, because a later restart of a service rolls back to those of `keeping`.
+  private static func guarding(_ step: Step, writing path: String) -> Step {
+    guard let host = step.host else { return step }
+    let copy = "\(folder)/written"
+    let needsSystemd = "[ -d /run/systemd/system ] || exit 0\n"
+    let start = """
+      # start the rollback timer for \(path)
+      \(needsSystemd)umask 077
+      rm -rf \(copy)
+      mkdir -p \(copy)
+      [ ! -e \(shellQuoted(path)) ] || cp -a -- \(shellQuoted(path)) \(copy)/content
+      \(startingTimer(rollback: [restoring(path, from: copy)]))
+      """
+    let confirmation = confirming(
+      on: host, first: needsSystemd,
+      cleanup: "cd \(folder) && rm -rf written runs script taken-back")
+    return Step(
+      step.id, title: "\(step.title), and log in again", on: host, after: step.after,
+      [.run(script: start)] + step.instructions + confirmation, timeout: step.timeout)
   }
 
   /// A script that can cut the host off, with what takes it back: files from before, and commands after them.
@@ -88,23 +119,8 @@ enum ConnectionGuard {
     _ script: String, on host: HostName, title: String, files: [String], wayBack: String
   ) -> [Instruction] {
     let restoring = files.filter { covers(file: $0) }.map { path in
-      """
-      if [ -d \(folder)/files/\(shortDigest(path)) ]; then
-        rm -f \(shellQuoted(path))
-        [ ! -e \(folder)/files/\(shortDigest(path))/content ] ||
-          cp -a \(folder)/files/\(shortDigest(path))/content \(shellQuoted(path))
-      fi
-      """
+      Self.restoring(path, from: "\(folder)/files/\(shortDigest(path))")
     }
-    let back = """
-      #!/bin/sh
-      # Takes back what has cut this host off; \(NodeScripts.mark)
-      if [ "$(cat \(LockQuery.fence)* 2>/dev/null)" = "$(cat \(folder)/runs)" ]; then
-        : >\(folder)/taken-back
-      \((restoring + [wayBack]).joined(separator: "\n"))
-      fi
-      \(ending)
-      """
     return [
       .launch(
         BackgroundScript(
@@ -112,16 +128,7 @@ enum ConnectionGuard {
           script: """
             umask 077
             mkdir -p \(folder)
-            rm -f \(folder)/taken-back
-            cat \(LockQuery.fence)* >\(folder)/runs 2>/dev/null || :
-            printf '%s\\n' \(shellQuoted(back)) >\(folder)/script
-            printf '%s\\n' '[Service]' 'Type=oneshot' 'ExecStart=/bin/sh \(folder)/script' \\
-              >/etc/systemd/system/\(unit).service
-            printf '%s\\n' '[Timer]' 'OnActiveSec=\(patience)' 'AccuracySec=1' \\
-              '[Install]' 'WantedBy=timers.target' >/etc/systemd/system/\(unit).timer
-            systemctl daemon-reload
-            systemctl enable --quiet \(unit).timer
-            systemctl restart \(unit).timer
+            \(startingTimer(rollback: restoring + [wayBack]))
             printf '%s\\n' 'umask 022' \(shellQuoted(script)) >\(folder)/change
             if ! sh -eu \(folder)/change; then
               sh \(folder)/script
@@ -133,7 +140,49 @@ enum ConnectionGuard {
             BackgroundScript.takenBack: Diagnostic(
               "could not \(title) on \(host), which took the change back",
               remedy: "resolve the reported error, then run apply again")
-          ])),
+          ]))
+    ] + confirming(on: host, cleanup: "rm -rf \(folder)")
+  }
+
+  private static func restoring(_ path: String, from copy: String) -> String {
+    """
+    if [ -d \(copy) ]; then
+      rm -f \(shellQuoted(path))
+      [ ! -e \(copy)/content ] ||
+        cp -a \(copy)/content \(shellQuoted(path))
+    fi
+    """
+  }
+
+  private static func startingTimer(rollback: [String]) -> String {
+    let back = """
+      #!/bin/sh
+      # Takes back what has cut this host off; \(NodeScripts.mark)
+      if [ "$(cat \(LockQuery.fence)* 2>/dev/null)" = "$(cat \(folder)/runs)" ]; then
+        : >\(folder)/taken-back
+      \(rollback.joined(separator: "\n"))
+      fi
+      \(ending)
+      """
+    return """
+      rm -f \(folder)/taken-back
+      cat \(LockQuery.fence)* >\(folder)/runs 2>/dev/null || :
+      printf '%s\\n' \(shellQuoted(back)) >\(folder)/script
+      printf '%s\\n' '[Service]' 'Type=oneshot' 'ExecStart=/bin/sh \(folder)/script' \\
+        >/etc/systemd/system/\(unit).service
+      printf '%s\\n' '[Timer]' 'OnActiveSec=\(patience)' 'AccuracySec=1' \\
+        '[Install]' 'WantedBy=timers.target' >/etc/systemd/system/\(unit).timer
+      systemctl daemon-reload
+      systemctl enable --quiet \(unit).timer
+      systemctl restart \(unit).timer
+      """
+  }
+
+  /// Logs in over a new connection and stops the timer; fails if the timer has rolled the change back.
+  private static func confirming(
+    on host: HostName, first: String = "", cleanup: String
+  ) -> [Instruction] {
+    [
       .wait(
         Wait(
           "\(host) takes a new connection", script: "true", timeout: patience + 210,
@@ -142,15 +191,15 @@ enum ConnectionGuard {
         BackgroundScript(
           "keep the change, since \(host) takes new connections",
           script: """
-            systemctl stop \(unit).timer 2>/dev/null || :
+            \(first)systemctl stop \(unit).timer 2>/dev/null || :
             # Of a way back that has begun the end counts.
             while systemctl show -p ActiveState \(unit).service | grep -q activating; do sleep 1; done
             if [ -e \(folder)/taken-back ]; then
-              rm -rf \(folder)
+              \(cleanup)
               exit \(BackgroundScript.takenBack)
             fi
             \(ending)
-            rm -rf \(folder)
+            \(cleanup)
             """, timeout: 120,
           failures: [
             BackgroundScript.takenBack: Diagnostic(
