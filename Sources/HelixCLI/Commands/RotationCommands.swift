@@ -55,15 +55,31 @@ struct SecretsEncryptRotateKeysCommand: AsyncParsableCommand {
     var request = RoleRequest.rotateSecretsKey(isNew: true)
     var runner = ApplyRunner(
       "secrets-encrypt rotate-keys", K3sRole.role, request, options)
-    // Three stages, and perhaps a repair ahead of each; who has approved the first has approved them all.
-    for _ in 1...7 {
-      let (plan, digest) = try await runner.run()
-      guard !plan.pending.isEmpty else { return }
-      runner.digest = digest
-      request = request.next(after: plan)
-      runner.asks = request
-      runner.options.autoApprove = true
+    try await Console(options.common).reportingErrors { _ in
+      try await Self.repeatUntilFinished {
+        let (plan, digest) = try await runner.run()
+        runner.digest = digest
+        request = request.next(after: plan)
+        runner.asks = request
+        // Approving the first round approves them all.
+        runner.options.autoApprove = true
+        return plan.pending.isEmpty
+      }
     }
+  }
+
+  /// Runs rounds until one returns true: three stages, perhaps a repair before each, and a final check.
+  static func repeatUntilFinished(_ round: () async throws -> Bool) async throws {
+    for _ in 1...7 {
+      if try await round() { return }
+    }
+    throw Failure(
+      .partlyApplied,
+      Diagnostic(
+        "the rotation of the encryption key has not finished",
+        reason: "the servers still needed changes in the last of 7 rounds",
+        remedy: "check the servers with helix-infra status, then run: helix-infra secrets-encrypt"
+          + " rotate-keys"))
   }
 }
 

@@ -1,0 +1,24 @@
+import Testing
+
+@testable import HelixCLI
+
+@Suite("rounds of secrets-encrypt rotate-keys")
+struct RotationRoundsTests {
+  @Test("ends with the first round that has nothing to change", arguments: [1, 4, 7])
+  func finishes(_ last: Int) async throws {
+    var rounds = 0
+    try await SecretsEncryptRotateKeysCommand.repeatUntilFinished {
+      rounds += 1
+      return rounds == last
+    }
+    #expect(rounds == last)
+  }
+
+  @Test("exits as partly applied when the last round still has changes")
+  func unfinished() async {
+    let failure = await #expect(throws: Failure.self) {
+      try await SecretsEncryptRotateKeysCommand.repeatUntilFinished { false }
+    }
+    #expect(failure?.status == .partlyApplied)
+  }
+}
