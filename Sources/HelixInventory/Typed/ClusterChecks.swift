@@ -3,7 +3,9 @@ internal import HelixModel
 /// Checks of cluster.yaml that its schema cannot express.
 struct ClusterChecks {
   /// The minor releases whose flags, limits and upgrades are known.
-  private static let knownMinors = 28...K3sFlags.lastMinor
+  ///
+  /// The health check of a server needs the node condition `EtcdIsVoter` (k3s commit c5cd7b3d6).
+  private static let oldestKnown = (minor: 28, patch: 4)
 
   private let top: Fields
   private let k3s: Fields
@@ -70,11 +72,13 @@ struct ClusterChecks {
           at: tag.location))
       return
     }
-    guard version.major != 1 || !Self.knownMinors.contains(version.minor) else { return }
+    let oldest = Self.oldestKnown
+    let isTooOld = (version.minor, version.patch) < (oldest.minor, oldest.patch)
+    guard version.major != 1 || isTooOld || version.minor > K3sFlags.lastMinor else { return }
     warnings.append(
       Diagnostic(
         "\(tag.value) is not a release that this version of helix-infra knows",
-        reason: "it knows v1.\(Self.knownMinors.lowerBound) to v1.\(Self.knownMinors.upperBound)",
+        reason: "it knows v1.\(oldest.minor).\(oldest.patch) to v1.\(K3sFlags.lastMinor)",
         remedy: "try it on a test cluster first", at: tag.location, severity: .warning))
   }
 

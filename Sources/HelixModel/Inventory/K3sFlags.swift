@@ -105,9 +105,10 @@ package enum K3sFlags {
   /// The last minor release whose flags were read; a later one may know more.
   package static let lastMinor = 37
 
-  /// The packaged components that `disable` accepts.
+  /// The packaged components that `disable` accepts; `gateway-api-crd` came with v1.37.0 (k3s issue 14564).
   package static let components = [
-    "coredns", "local-storage", "metrics-server", "runtimes", "servicelb", "traefik",
+    "coredns", "gateway-api-crd", "local-storage", "metrics-server", "runtimes", "servicelb",
+    "traefik",
   ]
 
   package static let flannelBackends = ["host-gw", "none", "vxlan", "wireguard-native"]
@@ -124,7 +125,7 @@ package enum K3sFlags {
       "remove it; the first server of a new cluster gets it automatically"
     )
     table["cluster-reset"] = (
-      "in a file, it would reset the cluster at every start", "remove it"
+      "in a file, it would remove all other etcd members at every start", "remove it"
     )
     table["cluster-reset-restore-path"] = table["cluster-reset"]
     table["node-name"] = (

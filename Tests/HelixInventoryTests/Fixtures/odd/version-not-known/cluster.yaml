@@ -7,3 +7,4 @@ k3s:
   token: { secret: k3s-token }
   server-config:
     tls-san: [10.0.0.10]
+    disable: [gateway-api-crd]

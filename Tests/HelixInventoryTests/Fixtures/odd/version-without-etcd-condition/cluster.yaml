@@ -1,0 +1,9 @@
+cluster: home
+k3s:
+  version: v1.28.3+k3s1
+  servers: master
+  agents: worker
+  endpoint: 10.0.0.10
+  token: { secret: k3s-token }
+  server-config:
+    tls-san: [10.0.0.10]
