@@ -88,7 +88,9 @@ enum JoinDiagnosis {
       fatal: true),
     known(
       "401 Unauthorized", "not authorized", cause: "the server does not accept the token",
-      remedy: "compare k3s.token with the token of the cluster, and apply again"),
+      remedy:
+        "compare k3s.token with the token of the cluster, and apply again; if the servers have"
+        + " agent-token, an agent needs that token instead"),
   ]
 
   /// What `k3s token generate` prints is a token for joining, and no server begins with it.
@@ -109,8 +111,9 @@ enum JoinDiagnosis {
       remedy: "move the files that the line names to another place, and start k3s: it writes them"
         + " anew; the cluster's data is good, so uninstall nothing",
       fatal: true),
+    // The words before these differ between versions (k3s commit cc1c20fdc).
     known(
-      "this server is a not a member of the etcd cluster",
+      "not a member of the etcd cluster. Found",
       cause: "etcd does not know this server by the address that it has now",
       remedy: "give it back the address that the line names after \"Found\"; its data is good, so"
         + " uninstall nothing. If that address is gone: k3s server --cluster-reset keeps the data of the"
@@ -233,7 +236,8 @@ enum JoinDiagnosis {
     // A member that hears no leader asks the others for their votes, with MsgPreVote.
     known(
       "etcdserver: no leader", "sent MsgPreVote request to", cause: "etcd has no majority",
-      remedy: "start the other servers; reset the cluster only as a last resort"),
+      remedy: "start the other servers; if most are gone for good, helix-infra status prints the"
+        + " apply --lost command that recovers etcd, and what it loses"),
     known(
       "prober detected unhealthy status", cause: "another member of etcd does not answer",
       remedy: "see that k3s runs on the server that the line names, and that 2380/tcp is open"),
@@ -259,6 +263,11 @@ enum JoinDiagnosis {
     known(
       "i/o timeout", cause: "a server it needs does not answer",
       remedy: "see that 6443/tcp and 2379-2380/tcp are open between the nodes"),
+    // k3s pkg/clientaccess/token.go, `getCACerts`. It also wraps the errors above, and is not fatal.
+    known(
+      "CA cert validation failed",
+      cause: "the server's certificate does not include the join address",
+      remedy: "add the address in the line to tls-san in k3s.server-config, then apply again"),
     known(
       "cni plugin not initialized", cause: "no network plugin is installed",
       remedy: "install one, or take flannel-backend: none out of server-config"),

@@ -259,7 +259,7 @@ struct RecordingTests {
       "journalctl",
       """
       cat <<'END'
-      level=info msg="Failed to test data store connection: this server is a not a member of the etcd cluster"
+      level=info msg="Failed to test data store connection: this server is a not a member of the etcd cluster. Found []"
       level=info msg="k3s is up and running"
       level=error msg="Sending HTTP/1.1 401 response to 10.0.0.21:40112: not authorized"
       END
@@ -289,5 +289,16 @@ struct RecordingTests {
     for sign in JoinDiagnosis.afterRestart.knownErrors + UpgradeDiagnosis.diagnosis.knownErrors {
       #expect(!sign.remedy.contains("uninstall.sh"), "\(sign.pattern)")
     }
+  }
+
+  @Test(
+    "advice names the setting or command that helps",
+    arguments: [
+      ("CA cert validation failed", "tls-san"), ("not authorized", "agent-token"),
+      ("etcdserver: no leader", "--lost"),
+    ])
+  func remedies(_ line: String, _ word: String) throws {
+    let remedy = try #require(JoinDiagnosis.diagnosis.newestSign(in: [line])).sign.remedy
+    #expect(remedy.contains(word) && !remedy.contains("reset"))
   }
 }

@@ -60,6 +60,8 @@ struct StatusFactsTests {
     try root.write(pem(StatusPages.year) + pem(StatusPages.decades), to: "\(tls)/client-admin.crt")
     try root.write(pem(StatusPages.decades), to: "\(tls)/server-ca.crt")
     try root.write(pem(StatusPages.ended), to: "\(tls)/client-cloud-controller.crt")
+    try root.write(pem(StatusPages.ended), to: "\(tls)/client-kube-proxy.crt")
+    try root.write(pem(StatusPages.ended), to: "\(tls)/client-k3s-controller.crt")
     try root.write(pem(StatusPages.year), to: "\(tls)/client-k3s-cloud-controller.crt")
     try root.write("subject=x\r\n" + pem(StatusPages.ended.folded), to: "\(tls)/etcd/client.crt")
     try root.write("nothing of the sort\n", to: "var/lib/rancher/k3s/agent/serving-kubelet.crt")

@@ -94,6 +94,10 @@ struct CertificateExpiries: Sendable, Hashable {
 
   /// Files under names that k3s has given up are renewed by nobody, and nobody reads them.
   private mutating func dropLeftovers() {
+    // Unused from v1.29.13 on, and deleted only since k3s commit db778faaf. Older versions copy them to
+    // agent/, which is checked.
+    let unused = ["server/tls/client-kube-proxy.crt", "server/tls/client-k3s-controller.crt"]
+    ends.removeAll { unused.contains($0.file) }
     let names = [
       "server/tls/client-cloud-controller.crt": "server/tls/client-k3s-cloud-controller.crt"
     ]
