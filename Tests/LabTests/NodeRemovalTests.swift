@@ -60,6 +60,7 @@ extension OnRealMachines {
       try workingCopy.expectAllNodesReady()
 
       for server in ["master-4", "master-2"] { try lab.lab("kill", server) }
+      try expectAdviceToRecover(from: ["master-2", "master-4"])
       try apply(losing: ["master-4", "master-2"], status: 3)
       try apply(losing: ["master-4", "master-2"])
       let nodes = try workingCopy.nodes(from: "master-3")
@@ -79,6 +80,21 @@ extension OnRealMachines {
           host, "ls -d /var/lib/rancher/k3s /usr/local/bin/k3s 2>/dev/null; echo asked")
         #expect(left.output == "asked\n", "\(host): \(left.output)")
       }
+    }
+
+    /// The advice is the same when the servers were removed from the inventory, and apply does not wait.
+    private func expectAdviceToRecover(from servers: [String]) throws {
+      let command = "helix-infra apply" + servers.map { " --lost \($0)" }.joined()
+      let hosts = workingCopy.folder.appendingPathComponent("inventory/hosts.yaml")
+      let inventory = try String(contentsOf: hosts, encoding: .utf8)
+      let lines = inventory.components(separatedBy: "\n")
+      let rest = lines.filter { line in !servers.contains { line.contains("\($0):") } }
+      try Data(rest.joined(separator: "\n").utf8).write(to: hosts)
+      try #require(try waited { try workingCopy.helix("status").all.contains(command) })
+      #expect(try workingCopy.helix("drift").all.contains(command))
+      let refused = try workingCopy.helix("apply", "--auto-approve")
+      #expect(refused.status == 4 && refused.all.contains(command), "\(refused.all)")
+      try Data(inventory.utf8).write(to: hosts)
     }
 
     private func apply(losing nodes: [String], status: Int32 = 0) throws {

@@ -148,7 +148,7 @@ struct CommandContext {
     guard project.isAboutCluster, let cluster = project.inventory.cluster else { return nil }
     return ClusterLock(
       cluster: cluster.name.value, servers: cluster.k3s.servers, agents: cluster.k3s.agents,
-      others: project.hosts, shells: connections.shells, run: run)
+      others: project.hosts, lost: project.request.lost ?? [], shells: connections.shells, run: run)
   }
 
   /// Carries a plan out, behind the fence that came with the cluster's lock.

@@ -1,4 +1,5 @@
 package import HelixModel
+import HelixPlan
 
 /// The problems of a cluster (errors: it is not healthy; or warnings), and how to fix them.
 struct HealthChecks {
@@ -33,10 +34,12 @@ extension HealthChecks {
         "there is no cluster yet", reason: "no server holds or serves one",
         remedy: "helix-infra plan, then helix-infra apply")
     case .stopped:
-      Diagnostic(
-        "no server answers for the cluster",
-        reason: "it is on their disks, and no API answers with a majority of etcd behind it",
-        remedy: "start k3s where it does not run, as helix-infra apply does; else see its journal")
+      reading.clusterState?.quorumLoss
+        ?? Diagnostic(
+          "no server answers for the cluster",
+          reason: "it is on their disks, and no API answers with a majority of etcd behind it",
+          remedy: "start k3s where it does not run, as helix-infra apply does; else see its journal"
+        )
     case .unseen where reading.cluster.servers.allSatisfy { reading.silent[$0.host] != nil }: nil
     case .unseen:
       Diagnostic(
@@ -75,16 +78,23 @@ extension HealthChecks {
         remedy: quorum.remedy)
     }
     let counted = "\(etcd.well) of \(etcd.voters) voters \(etcd.well == 1 ? "is" : "are") healthy"
+    let unreachable = reading.cluster.servers.filter { reading.silent[$0.host] != nil }
+      .map(\.nodeName)
     if etcd.spare < 0 {
+      // `status` has reported it, with the recovery.
+      guard reading.clusterState?.quorumLoss == nil else { return nil }
+      let isMajorityUnreachable = unreachable.count * 2 >= etcd.voters
       return Diagnostic(
         "etcd has no majority: \(counted)", reason: "nothing can be written without one",
-        remedy: "start the servers that are down; reset the cluster only as a last resort")
+        remedy: "start the servers that are down"
+          + (isMajorityUnreachable ? "; \(LostServers.recovery(from: unreachable))" : ""))
     }
     if etcd.voters >= 3, etcd.spare == 0 {
       return Diagnostic(
         "no voter can restart without losing quorum: \(counted)",
         reason: "one less, and etcd loses its majority",
-        remedy: "bring the others back before anything else is done to a server")
+        remedy: "bring the others back before anything else is done to a server"
+          + (unreachable.isEmpty ? "" : "; \(LostServers.removal(of: unreachable))"))
     }
     guard etcd.voters == 2, reading.cluster.servers.count == 2 else { return nil }
     return Diagnostic(

@@ -48,6 +48,8 @@ package struct EtcdStatus: Hashable, Sendable {
   package var member: String?
   /// Whether each member of etcd votes, by name, as its etcd lists them; nil when it does not.
   package var members: [String: Bool]?
+  /// The voting members that its etcd knows while it has no leader; empty otherwise.
+  package var peers: Set<String> = []
   /// Whether its API answers as ready.
   package var isReady: Bool
   /// The nodes that its API lists as voters, and whether each is ready; nil when it does not answer.
@@ -71,7 +73,7 @@ package struct EtcdStatus: Hashable, Sendable {
 
 extension EtcdStatus {
   /// Reads `etcd healthy|unhealthy|absent`, `corrupt`, `learner`, `leader`, `self MEMBER`, `member MEMBER voter|learner`,
-  /// `ready`, `voters`, `voter NODE True|Unhealthy|…`, `upgrading NODE` and the closing `whole`; nil when the
+  /// `peer MEMBER`, `ready`, `voters`, `voter NODE True|Unhealthy|…`, `upgrading NODE` and the closing `whole`; nil when the
   /// answer broke off.
   package init?(_ output: String) {
     var word = EtcdStatus(etcd: .absent, isLearner: false, isReady: false, voters: nil)
@@ -87,6 +89,7 @@ extension EtcdStatus {
       case "member" where cells.count == 3:
         word.members = word.members ?? [:]
         word.members?[String(cells[1])] = cells[2] == "voter"
+      case "peer" where cells.count == 2: word.peers.insert(String(cells[1]))
       case "ready": word.isReady = true
       case "voters": word.voters = word.voters ?? [:]
       case "voter" where cells.count >= 2:

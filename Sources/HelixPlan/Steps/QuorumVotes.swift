@@ -96,9 +96,7 @@ extension QuorumTracker {
       }
       guard !lists.isEmpty else { return nil }
       return lists.joined().reduce(into: [:]) { members, member in
-        // k3s calls a member after its node, with eight digits behind (pkg/etcd/etcd.go, `setName`).
-        let end = member.key.utf8.lastIndex(of: UInt8(ascii: "-")) ?? member.key.endIndex
-        let node = nodes[member.key] ?? String(member.key[..<end])
+        let node = nodes[member.key] ?? EtcdStatus.nodeName(ofMember: member.key)
         members[node] = members[node] == true || member.value
       }
     }
@@ -133,6 +131,11 @@ extension QuorumTracker {
 }
 
 extension EtcdStatus {
+  /// Removes the suffix that k3s adds to a node's name (k3s pkg/etcd/etcd.go, `setName`).
+  package static func nodeName(ofMember member: String) -> String {
+    String(member[..<(member.utf8.lastIndex(of: UInt8(ascii: "-")) ?? member.endIndex)])
+  }
+
   /// Whether its etcd lists another server's as a member; nil when it cannot be told.
   fileprivate func knows(_ other: EtcdStatus) -> Bool? {
     guard let members, let member = other.member else { return nil }

@@ -15,6 +15,8 @@ package struct ClusterLock: Sendable {
   }
 
   let service: LockService
+  /// The hosts that the run was given with `--lost`.
+  private let lost: [String]
 
   /// How often numbers are chosen anew because another run was quicker.
   private static let attempts = 5
@@ -23,12 +25,13 @@ package struct ClusterLock: Sendable {
   /// run may do something, of which `agents` belong to the cluster.
   package init(
     cluster: String, servers: [HostName], agents: [HostName], others: [HostName],
-    shells: HostShells, run: RunIdentity, clock: any RunClock = SystemClock()
+    lost: [String] = [], shells: HostShells, run: RunIdentity, clock: any RunClock = SystemClock()
   ) {
     let first = Set(servers)
     service = LockService(
       cluster: cluster, servers: servers, others: others.filter { !first.contains($0) },
       members: first.union(agents), shells: shells, run: run, clock: clock)
+    self.lost = lost
   }
 
   /// Takes the lock, which is then renewed until it is given back.
@@ -53,7 +56,9 @@ package struct ClusterLock: Sendable {
   private func attempt() async throws -> HeldLock? {
     let lockState = try await service.readState()
     let present = service.servers.filter { lockState.locks[$0] != nil }
-    guard present.count >= service.majority else { throw service.unreachable(lockState) }
+    guard present.count >= service.majority else {
+      throw service.unreachable(lockState, lost: lost)
+    }
     let living = present.compactMap { server in
       lockState.locks[server].flatMap { $0.state == .live ? $0.holder : nil }
     }

@@ -18,9 +18,13 @@ extension LockService {
   }
 
   /// Too few servers answer.
-  func unreachable(_ lockState: LockState) -> ClusterLock.AcquireError {
+  func unreachable(_ lockState: LockState, lost: [String] = []) -> ClusterLock.AcquireError {
     let silent = servers.filter { lockState.locks[$0] == nil }
     let verb = silent.count == 1 ? "does not answer" : "do not answer"
+    let otherwise =
+      silent.count < servers.count
+      ? LostServers.recovery(from: lost + silent.map(\.rawValue))
+      : "if all are gone for good, restore a snapshot on new machines: docs/backup-and-restore.md"
     return .unreachable(
       [
         Diagnostic(
@@ -29,7 +33,7 @@ extension LockService {
             the lock is held on a majority: \(majority) of \(servers.count), and \
             \(listed(silent)) \(verb)
             """,
-          remedy: "make them reachable, or remove those that are gone for good from the inventory")
+          remedy: "make them reachable; \(otherwise)")
       ] + silent.compactMap { lockState.connectionErrors[$0] })
   }
 

@@ -240,6 +240,9 @@ struct ClusterLockTests {
     #expect(
       refused?.diagnostic?.reason
         == "the lock is held on a majority: 2 of 3, and master-1, master-2 do not answer")
+    #expect(
+      refused?.diagnostic?.remedy?.hasSuffix("helix-infra apply --lost master-1 --lost master-2")
+        == true)
     #expect(servers.holders() == [nil, nil, nil])
   }
 

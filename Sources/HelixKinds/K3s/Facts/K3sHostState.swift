@@ -146,6 +146,7 @@ extension K3sHostState {
         echo api-not-ready
     fi
     helix_etcd
+    \(EtcdPeers.script)
     """
 
   @Sendable

@@ -172,7 +172,7 @@ extension ClusterState {
     }
   }
 
-  /// Why a server that does not run must not be started: etcd took it out, or was reset elsewhere, and its
+  /// Why a server that does not run must not be started: etcd took it out, or was restored elsewhere, and its
   /// data would make a second cluster.
   private func strayData(of node: K3sNode, _ state: K3sHostState) -> Diagnostic? {
     let unit = state.unit(.server)
@@ -184,7 +184,7 @@ extension ClusterState {
     return Diagnostic(
       "the data of etcd on \(node.host) does not belong to the running cluster",
       reason:
-        "etcd on \(runningServers[0].host) does not list \(member), so it was removed, or the cluster was reset"
+        "etcd on \(runningServers[0].host) does not list \(member), so it was removed, or the cluster was restored"
         + " since; started with that data it could be a second cluster",
       remedy:
         "move \(K3sPaths.database) on \(node.host) to another place and apply again: it rejoins",
@@ -293,8 +293,9 @@ extension ClusterState {
 // MARK: - Whether a node may be changed
 
 extension ClusterState {
-  /// Why no server may be changed now; agents go on, because they hold no data of the cluster.
+  /// Why a node may not be changed now; with quorum, an unreachable server blocks only servers.
   func objection(to role: K3sNodeRole) -> Diagnostic? {
+    if let quorumLoss { return quorumLoss }
     guard role == .server, !silent.isEmpty else { return nil }
     let hosts = silent.keys.sorted()
     let names = hosts.map(\.rawValue).joined(separator: ", ")
@@ -302,9 +303,8 @@ extension ClusterState {
       "no server is changed while \(names) cannot be reached",
       reason: hosts.compactMap { silent[$0]?.summary }.joined(separator: "; ")
         + "; an unreachable server may hold the cluster's data or the vote that keeps its quorum",
-      remedy:
-        "bring \(names) back, or take \(hosts.count == 1 ? "it" : "them") out of the inventory"
-        + " for good",
+      remedy: "bring \(names) back; "
+        + LostServers.removal(of: cluster.lost.names.union(hosts.map(\.rawValue)).sorted()),
       at: hosts.first.map { .host($0, address: address(of: $0)) })
   }
 

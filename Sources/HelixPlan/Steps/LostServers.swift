@@ -1,0 +1,24 @@
+import HelixModel
+
+/// The advice for servers that may never return.
+package enum LostServers {
+  /// The remedy while the other servers have quorum.
+  package static func removal(of servers: [String]) -> String {
+    "\(condition(servers)), remove \(servers.count == 1 ? "it" : "them") from the cluster: "
+      + command(servers)
+  }
+
+  /// The remedy when etcd has no quorum without the servers.
+  package static func recovery(from servers: [String]) -> String {
+    "\(condition(servers)), recover etcd from a remaining server, which loses the writes that it"
+      + " has not received: \(command(servers))"
+  }
+
+  private static func condition(_ servers: [String]) -> String {
+    "if \(servers.joined(separator: ", ")) \(servers.count == 1 ? "is" : "are") gone for good"
+  }
+
+  private static func command(_ servers: [String]) -> String {
+    "helix-infra apply" + servers.map { " --lost \(shellQuoted($0))" }.joined()
+  }
+}
