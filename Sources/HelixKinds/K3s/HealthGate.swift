@@ -138,7 +138,7 @@ extension HealthGate {
   private func ask(through flags: String = "") -> String {
     let version = release == nil ? "" : " version={.status.nodeInfo.kubeletVersion}"
     return """
-      set -- $(timeout 15 \(K3sPaths.binary) kubectl\(flags) get node \(shellQuoted(node.name)) \\
+      set -- $(timeout 15 \(ClusterAPI.kubectl)\(flags) get node \(shellQuoted(node.name)) \\
         -o jsonpath=\(shellQuoted(Self.conditions + version)))
       """
   }

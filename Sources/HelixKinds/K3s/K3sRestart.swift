@@ -247,12 +247,20 @@ extension K3sRestart {
     """
 
   /// What took long before may take three times as long.
-  private var limit: String {
+  ///
+  /// The last start is no measure for a unit that does not wait for k3s to be ready (systemd.service(5),
+  /// `Type=`), or when k3s has new archives to import first (k3s pkg/agent/containerd, `PreloadImages`).
+  var limit: String {
     """
     limit=$(systemctl show -p ActiveEnterTimestampMonotonic -p ExecMainStartTimestampMonotonic \(unit) |
       awk -F= '/^Active/ { end = $2 } /^Exec/ { start = $2 }
         END { took = (end - start) / 1000000; if (took < 0) took = 0; limit = 90 + 3 * took
           printf "%d", limit < \(Self.longest) ? limit : \(Self.longest) }')
+    case $(systemctl show -p Type \(unit)) in Type=exec | Type=simple) limit=\(Self.longest) ;; esac
+    started=$(TZ=UTC systemctl show -p ExecMainStartTimestamp \(unit) | cut -d= -f2)
+    if [ -n "$started" ] && find \(K3sPaths.images)/ -type f -newerct "$started" 2>/dev/null | grep -q .; then
+      limit=\(Self.longest)
+    fi
     """
   }
 

@@ -61,6 +61,35 @@ struct K3sRestartTests {
     }
   }
 
+  @Test(
+    "the time limit follows the last start only where that start is a fair measure",
+    arguments: [
+      ("notify", "", "120"), ("exec", "", "600"), ("simple", "", "600"),
+      ("notify", "2001-01-01", "600"), ("notify", "2101-01-01", "120"),
+    ])
+  func timeLimit(_ type: String, _ startOfHostWithImages: String, _ seconds: String) throws {
+    try host.program(
+      "systemctl",
+      """
+      case "$*" in
+      *Monotonic*) printf '%s\\n' ExecMainStartTimestampMonotonic=5000000 ActiveEnterTimestampMonotonic=15000000 ;;
+      *Type*) echo Type=\(type) ;;
+      *ExecMainStartTimestamp*) echo 'ExecMainStartTimestamp=\(startOfHostWithImages) 00:00:00 UTC' ;;
+      esac
+      """)
+    if !startOfHostWithImages.isEmpty {
+      try host.write("", to: "var/lib/rancher/k3s/agent/images/app.tar")
+    }
+    let cluster = try K3sCaseCluster("server master-1 server\nagent worker-1 agent")
+    let k3s = try K3sCluster(
+      try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
+    let restart = K3sRestart(
+      node: k3s.node(k3s.agents[0], .agent, at: cluster.here), release: nil, files: [],
+      canGoBack: true, watch: 0)
+    let ran = try host.run(.run(script: "set -eu\n\(restart.limit)\necho $limit"))
+    #expect(ran.output == "\(seconds)\n", "\(ran.all)")
+  }
+
   @Test("new files that are good stay, and nothing is left of the old ones")
   func good() throws {
     let ran = try host.run(

@@ -54,6 +54,25 @@ struct UpgradeScriptTests {
     }
   }
 
+  @Test("k3s-upgrade does not mistake the polls on a node for a second k3s")
+  func pollsAreNotK3s() throws {
+    try host.program("k3s", "true")
+    try host.program("timeout", "true")
+    _ = try host.run(.run(script: "ln -s k3s /usr/local/bin/kubectl"))
+    let cluster = try K3sCaseCluster("server server-1 server")
+    let k3s = try K3sCluster(
+      try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
+    let gate = HealthGate(node: k3s.node(k3s.servers[0], .server, at: cluster.here))
+    let plan = try scripts(.server)
+    for wait in [plan.runsRelease("server-1", within: 1), plan.isDone("server-1"), gate.takesPart] {
+      _ = try host.run(.wait(wait))
+    }
+    let commandLines = try host.calls
+    #expect(commandLines.count > 3)
+    // The pattern of k3s-io/k3s-upgrade, scripts/upgrade.sh, `get_k3s_process_info`.
+    #expect(commandLines.filter { $0.firstMatch(of: /k3s .*(server|agent)/) != nil } == [])
+  }
+
   private func held(_ calls: [String]) -> [String] {
     calls.filter { $0.hasSuffix("=disabled") }.compactMap { call in
       call.split(separator: " ").dropFirst(2).first.map(String.init)
