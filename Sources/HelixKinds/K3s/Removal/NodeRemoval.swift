@@ -324,7 +324,7 @@ extension NodeRemoval {
       systemctl disable --quiet --now \(role.service).service
     fi
     # Containers outlive k3s, and the cluster starts others in their place.
-    [ ! -x \(K3sPaths.killScript) ] || \(K3sPaths.killScript) >/dev/null 2>&1 || true
+    \(NodeScripts.killing)
     rm -f \(K3sPaths.noRestart)
     """
   }

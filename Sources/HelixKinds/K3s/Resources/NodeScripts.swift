@@ -65,21 +65,25 @@ enum NodeScripts {
       esac
     done
 
-    # Innermost mounts first.
-    awk '{ print $2 }' /proc/self/mounts | sort -r | while read -r place; do
+    # Innermost mounts first; another one may be below, so nothing is deleted recursively.
+    awk '{ print $2 }' /proc/self/mounts | sort -r | sed 's/\\\\/&0/g' | while read -r place; do
       case $place in
       /run/k3s/* | /var/lib/kubelet/pods/* | /var/lib/kubelet/plugins/* | /run/netns/cni-*)
-        umount "$place" && rm -rf --one-file-system "$place" ;;
+        place=$(printf %b "$place")
+        umount "$place" && { rmdir "$place" || rm -f "$place"; } 2>/dev/null ;;
       esac
     done
 
+    # k3s bundles ip and iptables for hosts that have none.
+    for bin in \(K3sPaths.data)/data/*/bin; do PATH=$PATH:$bin:$bin/aux; done
     if command -v ip >/dev/null 2>&1; then
       for name in $(ls /run/netns 2>/dev/null | grep '^cni-'); do ip netns delete "$name"; done
       for link in cni0 flannel.1 flannel-v6.1 flannel-wg flannel-wg-v6 kube-ipvs0; do
         ip link delete "$link" 2>/dev/null
       done
     fi
-    rm -rf /var/lib/cni/
+    \(mountsBelow)
+    [ -n "$(mounts_below \(cni))" ] || rm -rf \(cni)
 
     for tables in iptables ip6tables; do
       command -v "$tables-save" >/dev/null 2>&1 || continue
@@ -97,16 +101,53 @@ enum NodeScripts {
       "run \(K3sPaths.uninstallScript(role)) there, which deletes \(data) on it: save them first"
   }
 
+  /// Stops k3s and its containers where a kill script is installed.
+  ///
+  /// The installed script may be an older one or the official one, which delete the contents of a volume
+  /// that is mounted twice at one path.
+  static let killing = """
+    [ ! -x \(K3sPaths.killScript) ] || sh -s >/dev/null 2>&1 <<'HELIX_KILL' || true
+    \(kill)
+    HELIX_KILL
+    """
+
+  /// The directories that an uninstall script deletes.
+  private static let directories =
+    "/etc/rancher/k3s /etc/rancher/node /run/k3s /run/flannel \(K3sPaths.data) /var/lib/kubelet"
+  /// The directory that a kill script deletes.
+  private static let cni = "/var/lib/cni/"
+
+  /// `mounts_below DIRECTORY…` prints the mount points that `rm -r` would enter.
+  ///
+  /// A directory that is itself a mount does not count: that is a disk for k3s, or the kubelet's own bind
+  /// mount. `rm --one-file-system` is no substitute, since it enters a bind mount of the same file system.
+  private static let mountsBelow = """
+    mounts_below() {
+      for top; do
+        parent=$(readlink -f "${top%/*}") || continue
+        top=$parent/${top##*/}
+        top=${top%/}/ awk '{ gsub(/\\\\040/, " ", $2) } index($2, ENVIRON["top"]) == 1 { print $2 }' /proc/self/mounts
+      done
+    }
+    """
+
+  private static let stillMounted = 78
+
+  /// Exits before anything is deleted if that would include the contents of a mount.
+  private static let refusingMounts = """
+    \(mountsBelow)
+    mounted=$(mounts_below \(directories) \(cni))
+    if [ -n "$mounted" ]; then
+      printf '%s\\n' 'unmount these first, or their contents would be deleted:' "$mounted" >&2
+      exit \(stillMounted)
+    fi
+    """
+
   /// Runs the script that is there: the official installer's removes more than ours.
   static func uninstallation(_ role: K3sNodeRole) -> Instruction {
     let script = """
-      [ ! -x \(K3sPaths.killScript) ] || \(K3sPaths.killScript) >/dev/null 2>&1 || true
-      if mounted=$(awk '$2 ~ "^/var/lib/kubelet/" { print $2 }' /proc/self/mounts) && [ -n "$mounted" ]
-      then
-        echo 'volumes are still mounted, and their content would be deleted; unmount them first:' >&2
-        printf '%s\\n' "$mounted" >&2
-        exit 1
-      fi
+      \(killing)
+      \(refusingMounts)
       if [ -x \(K3sPaths.uninstallScript(role)) ]; then \(K3sPaths.uninstallScript(role))
       else
       sh -s <<'HELIX_UNINSTALL'
@@ -118,7 +159,13 @@ enum NodeScripts {
       \(PlaceCheckFiles.removal)
       \(SharedAddress.removal)
       """
-    return .launch(BackgroundScript("uninstall k3s", script: script, timeout: 600))
+    let refusal = Diagnostic(
+      "k3s was stopped but not uninstalled",
+      reason: "the contents of a mount below its directories would be deleted",
+      remedy: "unmount the listed paths on the host, then run the same command again")
+    return .launch(
+      BackgroundScript(
+        "uninstall k3s", script: script, timeout: 600, failures: [stillMounted: refusal]))
   }
 
   /// Takes k3s off a host, its data included.
@@ -130,6 +177,7 @@ enum NodeScripts {
       [ "$(id -u)" -eq 0 ] || exec sudo "$0" "$@"
 
       [ ! -x \(K3sPaths.killScript) ] || \(K3sPaths.killScript)
+      \(refusingMounts)
       systemctl disable \(role.service).service 2>/dev/null
       rm -f \(K3sPaths.unit(role)) \(K3sPaths.environment(role))
       systemctl daemon-reload
@@ -144,8 +192,7 @@ enum NodeScripts {
         link=/usr/local/bin/$name
         case $(readlink "$link") in k3s | \(K3sPaths.binary)) rm -f "$link" ;; esac
       done
-      rm -rf /etc/rancher/k3s /etc/rancher/node /run/k3s /run/flannel \\
-        \(K3sPaths.data) /var/lib/kubelet
+      rm -rf \(directories)
       rm -f \(K3sPaths.binary) \(K3sPaths.previousBinary) \(K3sPaths.killScript)
       rm -f \(K3sPaths.uninstallScript(role))
 
