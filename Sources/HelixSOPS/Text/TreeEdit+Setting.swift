@@ -55,7 +55,7 @@ extension TreeEdit {
       throw source.refusal(
         "nothing can be set at this path", because: "the value there has a custom tag")
     }
-    if isScalar { try putBlock(value, inScalar: index) } else { putBlock(value, inBlock: index) }
+    if isScalar { putBlock(value, inScalar: index) } else { putBlock(value, inBlock: index) }
   }
 
   /// A document without anything gets its first key.
@@ -71,12 +71,12 @@ extension TreeEdit {
   }
 
   /// In place of a scalar: below a key on lines of its own, behind a dash on the same line.
-  private mutating func putBlock(_ value: SOPSTree, inScalar index: Int) throws(Diagnostic) {
+  private mutating func putBlock(_ value: SOPSTree, inScalar index: Int) {
     let node = tree.nodes[index]
     let isBlock = node.style == .literal || node.style == .folded
     guard value.isContainer else {
-      try replace(node: index, with: .text([]))
-      return
+      let empty = JSONWriter(unit: nil, lineBreak: layout.lineBreak).text(value, level: 0)
+      return replace(node: index, from: node.start, inline: empty)
     }
     let parent = parents[index]
     let start = layout.lineStart(node.start)

@@ -153,19 +153,13 @@ struct TreeEdit {
     node index: Int, with value: SOPSValue, style: TextNode.Style? = nil
   ) throws(Diagnostic) {
     let node = tree.nodes[index]
-    let extras = tree.extras[index]
     var place = position(of: index)
     place.style = style ?? place.style
     let spelled = YAMLScalarEncoder.encode(value, at: place)
     let start = dropTag(index, for: value)
     let isBlock = node.style == .literal || node.style == .folded
     switch spelled {
-    case .inline(let text):
-      let head = isBlock ? headerEnd(node.start) : node.end
-      splices.replace(start..<head, with: blankBefore(start, node) + text)
-      if isBlock, let extras, node.end > extras.contentStart {
-        splices.replace(layout.beforeBreak(extras.contentStart)..<node.end, with: [])
-      }
+    case .inline(let text): replace(node: index, from: start, inline: text)
     case .block(let header, let lines):
       let head = isBlock ? headerEnd(node.start) : node.end
       splices.replace(start..<head, with: blankBefore(start, node) + header)
@@ -174,6 +168,17 @@ struct TreeEdit {
       let content = lines.flatMap { layout.lineBreak + ($0.isEmpty ? [] : indent + $0) }
       let lineEnd = layout.lineEnd(head)
       splices.replace(lineEnd..<max(lineEnd, isBlock ? node.end : 0), with: content)
+    }
+  }
+
+  /// Replaces a scalar, including the lines of a block scalar, with text on one line.
+  mutating func replace(node index: Int, from start: Int, inline text: [UInt8]) {
+    let node = tree.nodes[index]
+    let isBlock = node.style == .literal || node.style == .folded
+    let head = isBlock ? headerEnd(node.start) : node.end
+    splices.replace(start..<head, with: blankBefore(start, node) + text)
+    if isBlock, let extras = tree.extras[index], node.end > extras.contentStart {
+      splices.replace(layout.beforeBreak(extras.contentStart)..<node.end, with: [])
     }
   }
 

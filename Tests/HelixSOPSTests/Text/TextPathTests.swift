@@ -57,7 +57,9 @@ struct TextPathTests {
       ("a:\n  - x\nb: 2\n", "[1, 2]", "a:\n  - 1\n  - 2\nb: 2\n"),
       ("a: {x: 1}\nb: 2\n", "{\"y\": \"z\"}", "a: {\"y\": \"z\"}\nb: 2\n"),
       ("a: |\n  x\n  y\nb: 2\n", "[1]", "a: \n    - 1\nb: 2\n"),
-      ("a: x\nb: 2\n", "{}", "a: \"\"\nb: 2\n"),
+      ("a: x\nb: 2\n", "{}", "a: {}\nb: 2\n"),
+      ("a: # c\nb: 2\n", "[]", "a: [] # c\nb: 2\n"),
+      ("a: |\n  x\n  y\nb: 2\n", "{}", "a: {}\nb: 2\n"),
     ])
   func replacing(before: String, value: String, after: String) throws {
     #expect(try set(before, [.key("a")], value) == after)
