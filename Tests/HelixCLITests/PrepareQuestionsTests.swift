@@ -1,3 +1,4 @@
+import HelixModel
 import HelixPlan
 import TestSupport
 import Testing
@@ -15,9 +16,22 @@ struct PrepareQuestionsTests {
       vault: .configured())
     #expect(project.hosts.count == 7)
     for host in project.hosts {
-      let tasks = project.desired.resources.count { $0.address.host == host }
-      #expect(tasks > 10)
-      #expect(project.desired.requiredFacts[host]?.count == tasks)
+      #expect(project.desired.requiredFacts[host]?.map(\.id.rawValue).sorted() == Self.queries)
     }
   }
+
+  private static let queries = [
+    "file:/etc/motd", "file:/etc/systemd/journald.conf.d/50-k3s.conf",
+    "followed-attributes:/etc/systemd/journald.conf.d", "hostname", "kernel-module:br_netfilter",
+    "kernel-module:overlay", "package:jq nfs-common open-iscsi", "swap",
+    "sysctl:fs.inotify.max_user_instances in /etc/sysctl.d/90-k3s.conf",
+    "sysctl:fs.inotify.max_user_watches in /etc/sysctl.d/90-k3s.conf",
+    "sysctl:kernel.panic in /etc/sysctl.d/90-k3s.conf",
+    "sysctl:kernel.panic_on_oops in /etc/sysctl.d/90-k3s.conf",
+    "sysctl:net.bridge.bridge-nf-call-iptables in /etc/sysctl.d/90-k3s.conf",
+    "sysctl:net.ipv4.ip_forward in /etc/sysctl.d/90-k3s.conf",
+    "sysctl:vm.overcommit_memory in /etc/sysctl.d/90-k3s.conf",
+    "sysctl:vm.panic_on_oom in /etc/sysctl.d/90-k3s.conf", "timezone:Etc/UTC",
+    "unit:apt-daily-upgrade.timer",
+  ]
 }

@@ -71,5 +71,7 @@ struct SelectionTests {
     #expect(try !ValueSelection(.unencryptedCommentRegex("mark")).selects(item))
     #expect(try !ValueSelection(.encryptedCommentRegex("mark")).selects(item))
     #expect(try ValueSelection(.encryptedRegex("^$")).selects(item) == false)
+    #expect(try ValueSelection(.unencryptedCommentRegex("other")).selects(item))
+    #expect(try ValueSelection(.standard).selects(item))
   }
 }

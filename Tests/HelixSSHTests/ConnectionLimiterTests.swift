@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import HelixSSH
@@ -36,9 +37,9 @@ struct ConnectionLimiterTests {
   func otherAddress() async {
     let limiter = ConnectionLimiter(limit: 1)
     let first = await limiter.enter("a")
-    _ = await limiter.enter("b")
+    #expect(await admits("b", limiter))
     await limiter.leave(first)
-    _ = await limiter.enter("a")
+    #expect(await admits("a", limiter))
   }
 
   @Test("that never finish do not block later ones")
@@ -46,6 +47,16 @@ struct ConnectionLimiterTests {
     let limiter = ConnectionLimiter(limit: 10, total: 2, handshakeTimeout: .milliseconds(50))
     _ = await limiter.enter("silent-1")
     _ = await limiter.enter("silent-2")
-    _ = await limiter.enter("good")
+    #expect(await admits("good", limiter))
+  }
+
+  /// `enter` cannot be cancelled, so it runs in a task that the test does not await.
+  private func admits(_ address: String, _ limiter: ConnectionLimiter) async -> Bool {
+    let hasEntered = Lock(false)
+    Task {
+      _ = await limiter.enter(address)
+      hasEntered.withLock { $0 = true }
+    }
+    return await eventually { hasEntered.withLock { $0 } }
   }
 }

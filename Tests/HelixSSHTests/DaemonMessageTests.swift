@@ -1,4 +1,5 @@
 import HelixModel
+import TestSupport
 import Testing
 
 @testable import HelixSSH
@@ -206,22 +207,26 @@ struct LeasesTests {
 
 @Suite("the limit on concurrent requests of a run")
 struct RequestLimiterTests {
-  @Test("requests above the limit wait in order, and can be cancelled")
-  func turns() async throws {
-    let requestLimiter = RequestLimiter()
-    try await requestLimiter.take(RequestLimiter.limit)
-    let hasGone = Lock(false)
-    let givesUp = Task { try await requestLimiter.take(1) }
-    let waits = Task {
-      try await requestLimiter.take(2)
-      hasGone.withLock { $0 = true }
+  @Test("requests above the limit wait in order, and can be cancelled", .timeLimit(.minutes(5)))
+  func order() async throws {
+    let limiter = RequestLimiter()
+    let limit = RequestLimiter.limit
+    try await limiter.take(limit)
+    var requests: [Task<Void, any Error>] = []
+    defer { for request in requests { request.cancel() } }
+    for weight in [1, limit, 2] {
+      requests.append(Task { try await limiter.take(weight) })
+      try #require(await eventually { limiter.waitingWeights.last == weight })
     }
-    givesUp.cancel()
-    await #expect(throws: CancellationError.self) { try await givesUp.value }
-    #expect(!hasGone.withLock { $0 })
-    requestLimiter.giveBack(RequestLimiter.limit)
-    try await waits.value
-    requestLimiter.giveBack(2)
-    try await requestLimiter.take(RequestLimiter.limit)
+    requests[0].cancel()
+    await #expect(throws: CancellationError.self) { try await requests[0].value }
+    // The last request would fit now, but an earlier one is waiting.
+    limiter.giveBack(2)
+    try #require(limiter.waitingWeights == [limit, 2])
+    limiter.giveBack(limit - 2)
+    try #require(limiter.waitingWeights == [2])
+    try await requests[1].value
+    limiter.giveBack(limit)
+    try await requests[2].value
   }
 }

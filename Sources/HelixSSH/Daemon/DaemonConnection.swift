@@ -202,6 +202,9 @@ final class RequestLimiter: Sendable {
     }
   }
 
+  /// The weights of the queued requests, oldest first.
+  var waitingWeights: [Int] { state.withLock { $0.waiting.map(\.weight) } }
+
   /// Waits until there is room; what was taken must be given back.
   func take(_ weight: Int) async throws {
     let turn = Promise<Void>()

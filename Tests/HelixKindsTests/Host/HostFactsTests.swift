@@ -60,10 +60,10 @@ struct HostFactsTests {
   }
 
   @Test(
-    "this machine answers, in any shell that there is", arguments: ["sh", "bash", "busybox sh"])
+    "this machine answers in every supported shell", arguments: ["sh", "bash", "busybox sh"])
   func thisMachine(shell: String) throws {
     let words = shell.split(separator: " ").map(String.init)
-    guard isInstalled(words[0]) else { return }
+    try #require(isInstalled(words[0]), "\(words[0]) is not installed")
     var answers: [FactID: FactAnswer] = [:]
     for request in HostFacts.requests {
       answers[request.id] = try answer(request.command, of: words)

@@ -333,7 +333,10 @@ struct ClusterObjectShellTests {
   @Test("a chart waits for the Job that installs it")
   func chart() throws {
     let kubectl = try #require(kubectl)
-    guard case .wait(let wait) = try instructions("helm.cattle.io/v1 HelmChart")[0] else { return }
+    guard case .wait(let wait) = try instructions("helm.cattle.io/v1 HelmChart")[0] else {
+      Issue.record("the first instruction is not a wait")
+      return
+    }
     _ = try kubectl.perform(wait.script, stopping: false)
     #expect(try kubectl.input(of: "states").contains(#""name":"helm-install-web""#))
   }

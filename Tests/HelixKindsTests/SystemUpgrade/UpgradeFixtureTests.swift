@@ -53,10 +53,8 @@ struct UpgradeFixtureTests {
   @Test("a cluster in a given state has the recorded status", arguments: UpgradeCase.all)
   func recordedStatus(_ fixture: UpgradeCase) throws {
     let file = fixture.folder.appending(path: "status.txt")
-    guard FileManager.default.fileExists(atPath: file.path) else { return }
     guard case .answered(let status) = try fixture.status() else {
-      Issue.record("nobody answered")
-      return
+      return try expectRecorded("no server answered\n", at: file)
     }
     let rows = status.nodes.map { row in
       [

@@ -153,8 +153,17 @@ struct RoundTripTests {
     arguments: SOPSFormat.allCases, 0..<20)
   func edit(format: SOPSFormat, seed: Int) throws {
     let key = try TestKey(seed: 1)
-    let plain = GeneratedText.make(format, seed: UInt64(seed))
-    guard let first = try? key.encrypt(plain, format) else { return }
+    // Every generated document gets a value that is encrypted and a value that is edited.
+    let generated = GeneratedText.make(format, seed: UInt64(seed))
+    let plain =
+      switch format {
+      case .yaml: "edited: 7\n" + generated
+      case .json: "{\n  \"edited\": 7," + generated.dropFirst()
+      case .dotenv: "edited=one\n" + generated
+      case .ini: "[edited]\na = one\n" + generated
+      case .binary: "1\r\n" + generated
+      }
+    let first = try key.encrypt(plain, format)
     let document = try key.open(first, format)
     var random = CountingGenerator(seed: 99)
     #expect(
@@ -165,7 +174,7 @@ struct RoundTripTests {
       ("1\r\n", "2\r\n"),
     ]
     let edited = words.reduce(plain) { $0.replacing($1.0, with: $1.1) }
-    guard edited != plain else { return }
+    try #require(edited != plain)
     let second = try #require(
       try document.reencrypted(Array(edited.utf8), tools: .test, random: &random))
     let after = try key.open(second, format)
@@ -177,6 +186,7 @@ struct RoundTripTests {
       #expect(
         plainOfIV.updateValue(plain, forKey: cipher.iv) ?? plain == plain, "an IV was used twice")
     }
+    #expect(plainOfIV.count >= 2)
     for (old, new) in zip(document.leaves, after.leaves) where old.value.isSame(as: new.value) {
       #expect(old.ciphertext == new.ciphertext)
     }
