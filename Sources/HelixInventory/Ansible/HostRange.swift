@@ -91,7 +91,8 @@ enum HostRange {
     guard !isPadded || first.count == last.count else {
       throw malformed(inner, "ends with leading zeros must be equally long", at: place)
     }
-    guard (end - start) / step < maxNames else {
+    let length = end.subtractingReportingOverflow(start)
+    guard !length.overflow, length.partialValue / step < maxNames else {
       throw malformed(inner, "it expands to more than \(maxNames) names", at: place)
     }
     return stride(from: start, through: end, by: step).map { number in
