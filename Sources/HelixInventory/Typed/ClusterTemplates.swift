@@ -73,8 +73,10 @@ struct ClusterTemplates {
       return mapping(node) { $0.rendered($1.value, of: $1.key, on: nodes) }
     case .text(let text) where TemplatedNode.mayBeTemplate(text):
       do throws(Diagnostic) {
-        rendered.value = try value(of: node, key, on: nodes) ?? node.value
-        if rendered.text == nil { rendered.written = rendered.value.templateText }
+        rendered = try result(of: node, key, on: nodes) ?? node
+        if rendered.text == nil, rendered.written == nil {
+          rendered.written = rendered.value.templateText
+        }
       } catch {
         problems.append(error)
       }
@@ -84,9 +86,9 @@ struct ClusterTemplates {
   }
 
   /// What a template gives on all nodes; nil without any.
-  private func value(
+  private func result(
     of node: YAMLNode, _ key: String, on nodes: [Host]
-  ) throws(Diagnostic) -> Value? {
+  ) throws(Diagnostic) -> YAMLNode? {
     var first: (host: Host, value: Value)?
     for host in nodes {
       let value = try renderer.render(node, in: HostScope(host, names)).value
@@ -104,7 +106,9 @@ struct ClusterTemplates {
           : "write it into the variable k3s_config of hosts or groups",
         at: node.location)
     }
-    return first?.value
+    guard let first else { return nil }
+    return YAMLNode(first.value, at: node.location).withOctalDigits(
+      from: try? renderer.render(node, in: OctalScope(HostScope(first.host, names))))
   }
 
   private mutating func refused(_ node: YAMLNode) -> YAMLNode {

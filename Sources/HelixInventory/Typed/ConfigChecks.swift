@@ -155,11 +155,25 @@ struct ConfigChecks {
       for word in Self.words(entry.value) {
         checkWord(word, of: key, among: K3sFlags.flannelBackends, at: entry.value.location)
       }
+    case "write-kubeconfig-mode": checkMode(entry.value)
     case "node-taint": for one in texts { checkTaint(one) }
     case "node-label": for one in texts { checkLabel(one) }
     case _ where key.hasSuffix("-arg"): for one in texts { checkArgument(one, of: key) }
     default: break
     }
+  }
+
+  /// Refuses the decimal value of a common mode, which JSON, `| int` or Ansible make of an octal one.
+  private mutating func checkMode(_ node: YAMLNode) {
+    let common = [0o400, 0o440, 0o444, 0o600, 0o640, 0o644, 0o660, 0o664, 0o666]
+    let text = node.scalarText ?? node.value.templateText
+    guard let mode = common.first(where: { String($0) == text }) else { return }
+    let octal = "0" + String(mode, radix: 8)
+    problems.append(
+      Diagnostic(
+        "the mode \(text) is the decimal value of \(octal)",
+        reason: "k3s reads it as octal, which can let other users read the admin kubeconfig",
+        remedy: "write \"\(octal)\"", at: node.location))
   }
 
   /// k3s takes any word for `disable`, and takes away the manifest of that name

@@ -1,0 +1,60 @@
+internal import HelixModel
+internal import HelixTemplates
+
+/// A scope in which octal integers are the text that the user wrote: `0640`, not 416.
+///
+/// A template loses how a number was written, but k3s reads a mode as octal digits
+/// (`strconv.ParseInt(…, 8, 0)` in its pkg/server/server.go).
+struct OctalScope: VariableScope {
+  private let base: any VariableScope
+
+  init(_ base: any VariableScope) { self.base = base }
+
+  var identity: String { base.identity }
+  var memberNames: [String] { base.memberNames }
+  var undecryptedFile: String? { base.undecryptedFile }
+
+  func member(_ name: String) -> Member? {
+    switch base.member(name) {
+    case .written(let node)?: .written(Self.withOctalText(node))
+    case .scope(let inner)?: .scope(OctalScope(inner))
+    case let other: other
+    }
+  }
+
+  private static func withOctalText(_ node: YAMLNode) -> YAMLNode {
+    var result = node
+    switch node.value {
+    // Below 8, the decimal digits mean the same.
+    case .integer(let number) where number > 7:
+      guard let written = node.written, written.hasPrefix("0"), Int(written, radix: 8) == number
+      else { break }
+      result = YAMLNode(.text(written), at: node.location)
+    case .list(let elements): result.value = .list(elements.map(withOctalText))
+    case .mapping(let mapping):
+      result.value = .mapping(mapping.mapValues { withOctalText($0.value) })
+    default: break
+    }
+    return result
+  }
+}
+
+extension YAMLNode {
+  /// Takes octal digits from the same template as rendered in an `OctalScope`.
+  ///
+  /// Types, and therefore the results of arithmetic, stay those of the normal rendering.
+  func withOctalDigits(from other: YAMLNode?) -> YAMLNode {
+    var result = self
+    switch (value, other?.value) {
+    case (.text, .text(let text)?): result.value = .text(text)
+    case (.integer(let number), .text(let text)?) where Int(text, radix: 8) == number:
+      result.written = text
+    case (.list(let own), .list(let others)?) where own.count == others.count:
+      result.value = .list(zip(own, others).map { $0.withOctalDigits(from: $1) })
+    case (.mapping(let own), .mapping(let others)?):
+      result.value = .mapping(own.mapValues { $0.value.withOctalDigits(from: others[$0.key]) })
+    default: break
+    }
+    return result
+  }
+}
