@@ -1,5 +1,6 @@
 internal import Foundation
 package import HelixModel
+internal import HelixSystem
 
 /// Provides release files from a mirror or a folder, verified against the release's checksums.
 ///
@@ -26,7 +27,7 @@ package struct ReleaseArtifactStore: ArtifactStore {
     self.origin =
       switch origin {
       case .mirror(let address): .mirror(try ReleaseMirror(address))
-      case .folder(let path): .folder((path as NSString).expandingTildeInPath)
+      case .folder(let path): .folder((HomeDirectory.expand(path) as NSString).expandingTildeInPath)
       }
     self.cache = ArtifactCache(folder: cache)
     self.idleTimeout = idleTimeout
@@ -42,7 +43,7 @@ package struct ReleaseArtifactStore: ArtifactStore {
 
   private static func home(_ environment: [String: String]) -> String {
     let named = environment["HOME"] ?? ""
-    return named.isEmpty ? NSHomeDirectory() : named
+    return named.isEmpty ? HomeDirectory.path : named
   }
 
   package func checksum(of artifact: ArtifactReference) async throws -> String {

@@ -72,9 +72,11 @@ struct InventorySource {
   let folder: String
   /// The name of a file in the folder; nil leaves the choice to the reader.
   let hostsFile: String?
+  private let home: String?
 
   /// - Throws: a `Diagnostic` when something has that name and cannot be read.
   init(_ path: String, reader: any SourceReader) throws(Diagnostic) {
+    home = reader.environment("HOME")
     var path = path
     while path.count > 1, path.hasSuffix("/") { path.removeLast() }
     if try reader.names(in: path) == nil, try reader.text(of: path) != nil {
@@ -91,6 +93,9 @@ struct InventorySource {
   /// Such paths begin in the folder above the inventory. Where the inventory is the working folder
   /// itself, that is where the project is, and they begin there.
   func resolved(_ path: Located<String>) -> Located<String> {
+    if let home, path.value.hasPrefix("~/") {
+      return Located(home + path.value.dropFirst(), at: path.location)
+    }
     let above = folder == "." ? "." : Self.folder(above: folder)
     guard above != ".", path.value.first != "/", path.value.first != "~" else { return path }
     return Located(above == "/" ? "/\(path.value)" : "\(above)/\(path.value)", at: path.location)

@@ -43,6 +43,8 @@ package struct ProcessLauncher {
   ///
   /// - Returns: The process.
   package func run() throws(SystemError) -> Int32 {
+    // An ignored SIGCHLD is inherited, and makes the kernel discard exit statuses: wait(2), NOTES.
+    signal(SIGCHLD, SIG_DFL)
     var actions = fileActions()
     defer { posix_spawn_file_actions_destroy(&actions) }
     var attributes = attributes()

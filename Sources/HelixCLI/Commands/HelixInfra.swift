@@ -2,6 +2,7 @@ package import ArgumentParser
 import Foundation
 import HelixModel
 import HelixSSH
+import HelixSystem
 
 /// The root of the command tree; `helix-infra` itself only calls `runProcess()`.
 package struct HelixInfra: AsyncParsableCommand {
@@ -53,6 +54,7 @@ package struct HelixInfra: AsyncParsableCommand {
   /// It ends without what C libraries have registered for the end: OpenSSL, behind libssh2, frees then what
   /// a connection that is still open may be using.
   package static func runProcess() async -> Never {
+    HomeDirectory.export()
     var status = ExitCode.success
     do {
       var command = try await asyncParseAsRoot()

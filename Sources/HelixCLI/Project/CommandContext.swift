@@ -7,6 +7,7 @@ package import HelixModel
 import HelixPlan
 import HelixRun
 import HelixSecrets
+import HelixSystem
 
 /// The outside world of one command: hosts, secrets, artifacts.
 struct CommandContext {
@@ -160,7 +161,7 @@ struct CommandContext {
     let context = RunContext(
       shells: connections.shells, secrets: secrets, artifacts: artifacts, linode: linode,
       kubeconfigs: KubeconfigMerger(),
-      diagnoses: Catalogue.diagnoses, home: NSHomeDirectory(),
+      diagnoses: Catalogue.diagnoses, home: HomeDirectory.path,
       run: run, fence: fence, permit: permit, ask: ask)
     // A restart writes no secret, and what a host says when it fails may hold one all the same.
     let confidential = project.confidential

@@ -26,7 +26,7 @@ struct VaultSource: CustomStringConvertible {
 
   private var path: String {
     let home = source.hasPrefix("$HOME/") ? "~" + source.dropFirst(5) : source
-    return (home as NSString).expandingTildeInPath
+    return (HomeDirectory.expand(home) as NSString).expandingTildeInPath
   }
 
   private var isFolder: Bool {
