@@ -75,7 +75,8 @@ struct CombinedSecretStoreTests {
     let nowhere = #expect(throws: Diagnostic.self) {
       try store([file]).value(of: SecretName("none"))
     }
-    #expect(nowhere?.remedy?.hasPrefix("make it: helix-infra secrets generate none") == true)
+    #expect(nowhere?.remedy?.hasSuffix("helix-infra secrets edit \(file)") == true)
+    #expect(nowhere?.remedy?.contains("generate") == false)
     let broken = "\(scratch.path)/broken.sops.yaml"
     try NewFile.write(Array("sops: [\n".utf8), to: broken)
     // Nobody knows whether the broken file has it: no other place may then speak for it.

@@ -39,7 +39,7 @@ struct FolderSecretStoreTests {
     #expect(try store.value(of: SecretName("token")).reveal() == Array(canary.utf8))
   }
 
-  @Test("an unknown name gets the nearest one and the command that makes it")
+  @Test("an unknown name gets the nearest one and the command that stores a value")
   func unknown() throws {
     try scratch.write(canary, to: "secrets/k3s-token")
     let problem = try refusal(of: "k3s-tokn")
@@ -47,16 +47,23 @@ struct FolderSecretStoreTests {
     let remedy = try #require(problem.remedy)
     #expect(remedy.contains("did you mean \"k3s-token\"?"))
     let folder = "\(scratch.path)/secrets"
-    #expect(remedy.hasSuffix("(umask 077; openssl rand -hex 32 > \(folder)/k3s-tokn)"))
+    #expect(remedy.hasSuffix("(umask 077; cat > \(folder)/k3s-tokn)"))
+  }
+
+  @Test(
+    "a missing or empty secret is to be recovered, not generated", arguments: ["none", "empty"])
+  func neverGenerated(name: String) throws {
+    try scratch.write("", to: "secrets/empty")
+    let remedy = try #require(try refusal(of: name).remedy)
+    #expect(remedy.contains("recover") && !remedy.contains("openssl"), "\(remedy)")
   }
 
   @Test("the command of the remedy makes a secret that is then accepted")
   func recipeWorks() throws {
     let store = FolderSecretStore(folder: "\(scratch.path)/new folder")
     let problem = try refusal(of: "k3s-token", in: store)
-    let recipe = try #require(problem.remedy).replacing("make it: ", with: "")
-    // openssl is not on every machine; what matters is the mode that the line leaves behind.
-    let line = recipe.replacing("openssl rand -hex 32", with: "echo \(canary)")
+    let remedy = try #require(problem.remedy)
+    let line = "echo \(canary) | " + remedy[try #require(remedy.range(of: "(umask")).lowerBound...]
     _ = try output(of: "/bin/sh", ["-c", line])
     #expect(try store.value(of: SecretName("k3s-token")).reveal() == Array(canary.utf8))
     #expect(try scratch.mode(of: "new folder") == 0o700)

@@ -84,16 +84,22 @@ extension FolderSecretStore {
   private func unknown(_ name: SecretName) -> Diagnostic {
     let path = "\(folder)/\(name.rawValue)"
     let nearest = nearestName(to: name.rawValue, among: ((try? names()) ?? []).map(\.rawValue))
-    let guess = nearest.map { "did you mean \"\($0)\"? or make it: " } ?? "make it: "
+    let guess = nearest.map { "did you mean \"\($0)\"? otherwise, " } ?? ""
     return Diagnostic(
       "no secret named \"\(name.rawValue)\"", reason: "there is no file \(path)",
       remedy: guess + recipe(for: path))
   }
 
-  /// A command line that makes a value and never lets anyone else see it.
+  /// Advice for a secret without a value.
+  ///
+  /// It never suggests generating one: a store cannot know whether a cluster already depends on the secret.
+  static let recoveryAdvice =
+    "if a cluster or account already uses this secret, recover its value; store the value with: "
+
+  /// The advice, with a command that reads the value from standard input into a private file.
   private func recipe(for path: String) -> String {
     let create = access(folder, F_OK) == 0 ? "" : "mkdir -p \(shellQuoted(folder)); "
-    return "(umask 077; \(create)openssl rand -hex 32 > \(shellQuoted(path)))"
+    return Self.recoveryAdvice + "(umask 077; \(create)cat > \(shellQuoted(path)))"
   }
 
   private func wrongName(_ name: SecretName) -> Diagnostic {
