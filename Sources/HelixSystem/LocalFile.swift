@@ -148,6 +148,15 @@ package enum LocalFile {
     return true
   }
 
+  /// Makes git ignore everything in a directory, unless it already has a `.gitignore`.
+  package static func ignoreInGit(_ folder: String) throws(SystemError) {
+    do {
+      try create("\(folder)/.gitignore", Array("*\n".utf8))
+    } catch {
+      guard error.code == EEXIST else { throw error }
+    }
+  }
+
   /// The names of everything in a folder, unsorted; none when it cannot be read.
   package static func names(in folder: String) -> [String] {
     guard let stream = opendir(folder) else { return [] }

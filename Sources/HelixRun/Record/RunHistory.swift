@@ -117,6 +117,16 @@ package enum StateFolder {
   /// Under the working folder.
   package static let path = ".helix-infra"
 
+  /// Creates the state directory, and makes git ignore it.
+  static func prepare(_ path: String) throws(Diagnostic) {
+    try make(path)
+    do {
+      try LocalFile.ignoreInGit(path)
+    } catch {
+      throw error.diagnostic("cannot write \(path)/.gitignore")
+    }
+  }
+
   /// Makes a folder that only its owner may read, with the folders above it.
   static func make(_ path: String) throws(Diagnostic) {
     do {

@@ -32,7 +32,7 @@ package enum RunLock {
     clock: any RunClock = SystemClock(),
     _ work: () async throws -> Value
   ) async throws -> Value {
-    try StateFolder.make(folder)
+    try StateFolder.prepare(folder)
     let path = "\(folder)/\(file)" + (cluster.map { "-\($0)" } ?? "")
     do {
       let value = try await FileLock.holding(path) { file in

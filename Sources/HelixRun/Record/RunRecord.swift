@@ -38,6 +38,7 @@ package actor RunRecord: EventSink {
   ) throws(Diagnostic) {
     let runs = "\(folder)/runs"
     try StateFolder.make(runs)
+    try StateFolder.prepare(folder)
     let path = "\(runs)/\(UTCTime(milliseconds: clock.wallTime).compact)-\(getpid()).jsonl"
     let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else {

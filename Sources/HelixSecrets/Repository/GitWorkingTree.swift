@@ -35,13 +35,15 @@ package struct GitWorkingTree: Sendable {
     return paths.sorted()
   }
 
-  /// What is staged and not what lies in the working tree, by path; a commit would take it.
+  /// The index's version of files that were changed after staging, or deleted only from the working tree.
   package func stagedContents() -> [(path: String, bytes: [UInt8])] {
     guard isRepository,
       let staged = Self.git("diff", "--cached", "--name-only", "--relative", "-z"),
-      let changed = Self.git("diff", "--name-only", "--relative", "-z")
+      let changed = Self.git("diff", "--name-only", "--relative", "-z"),
+      let deleted = Self.git("ls-files", "--deleted", "-z")
     else { return [] }
     let both = Set(staged.split(separator: "\0")).intersection(changed.split(separator: "\0"))
+      .union(deleted.split(separator: "\0"))
     return both.sorted().compactMap { path in
       guard let ran = Self.run(["cat-file", "blob", ":./\(path)"]), ran.status == 0 else {
         return nil

@@ -23,6 +23,8 @@ package enum RepositoryCheck {
   static func findings(_ file: RepositoryScan.File) -> [Diagnostic] {
     switch file.content {
     case .identities(let lines): lines.map { keyFile(file.path, $0) }
+    case .secret: [secretFile(file.path)]
+    case .fingerprintKey: [fingerprintKey(file.path)]
     case .broken(let problem): problem.diagnostics
     case .plain(let places): places.first.map { [plain(file, $0, places.count)] } ?? []
     case .sealed(let document): findings(file, document)
@@ -49,6 +51,28 @@ package enum RepositoryCheck {
       remedy: "git rm --cached \(shellQuoted(path)), ignore it; if it was ever pushed, make a new"
         + " one and rotate",
       at: SourceLocation(file: path, line: line, column: 1))
+  }
+
+  private static func secretFile(_ path: String) -> Diagnostic {
+    Diagnostic(
+      "git would commit this plaintext secret", reason: "every clone would contain its value",
+      remedy: "\(untracking(path)); if it was ever pushed, rotate the secret",
+      at: SourceLocation(file: path))
+  }
+
+  private static func fingerprintKey(_ path: String) -> Diagnostic {
+    Diagnostic(
+      "git would commit this fingerprint key",
+      reason: "with the key and a saved plan, anyone can test guesses of a secret",
+      remedy:
+        "\(untracking(path)); if it was ever pushed, delete it, which invalidates saved plans",
+      at: SourceLocation(file: path))
+  }
+
+  /// Commands that keep the file on disk, whether or not git already has it.
+  private static func untracking(_ path: String) -> String {
+    let word = shellQuoted(path)
+    return "(echo \(word) >> .gitignore; git rm --cached --force --ignore-unmatch \(word))"
   }
 
   private static func plain(

@@ -24,6 +24,9 @@ package struct RepositoryScan: Sendable {
     case plain([ValueLocation])
     /// These lines of it hold an age identity.
     case identities(lines: [Int])
+    /// It is a plaintext file of the secrets directory.
+    case secret
+    case fingerprintKey
   }
 
   package let files: [File]
@@ -37,12 +40,16 @@ package struct RepositoryScan: Sendable {
   ///   - config: The rules.
   ///   - folder: The working folder.
   ///   - isRepository: Whether git would commit the files, so that an identity among them is told.
+  ///   - unencrypted: The files to report if git would commit them.
   package init(
-    of paths: [String], config: SOPSConfig?, workingFolder folder: String, isRepository: Bool
+    of paths: [String], config: SOPSConfig?, workingFolder folder: String, isRepository: Bool,
+    unencrypted: UnencryptedFiles? = nil
   ) {
     count = paths.count
     let scanned = Mutex<[Int: File]>([:])
-    let scanner = FileScanner(config: config, workingFolder: folder, seeksIdentities: isRepository)
+    let scanner = FileScanner(
+      config: config, workingFolder: folder, seeksIdentities: isRepository,
+      unencrypted: isRepository ? unencrypted : nil)
     DispatchQueue.concurrentPerform(iterations: paths.count) { number in
       guard let file = scanner.file(at: paths[number]) else { return }
       scanned.withLock { $0[number] = file }
@@ -66,6 +73,7 @@ private struct FileScanner: Sendable {
   let config: SOPSConfig?
   let workingFolder: String
   let seeksIdentities: Bool
+  let unencrypted: UnencryptedFiles?
 
   /// A larger file is looked at only when a rule says that it is secret.
   private static let largest = 16 * 1024 * 1024
@@ -121,6 +129,7 @@ private struct FileScanner: Sendable {
   ) -> RepositoryScan.Content? {
     let identities = seeksIdentities ? linesOfIdentities(in: bytes) : []
     guard identities.isEmpty else { return .identities(lines: identities) }
+    if unencrypted?.isFingerprintKey(path) == true { return .fingerprintKey }
     let format = SOPSFormat(path: path)
     if holds(bytes, "ENC[AES256_GCM,data:") {
       do throws(SOPSProblem) {
@@ -129,11 +138,13 @@ private struct FileScanner: Sendable {
         guard case .notEncrypted = error else { return .broken(error) }
       }
     }
-    guard let rule, isSecret(path, by: rule) else { return nil }
+    let secret: RepositoryScan.Content? = unencrypted?.isSecret(path, bytes) == true ? .secret : nil
+    guard let rule, isSecret(path, by: rule) else { return secret }
     do throws(Diagnostic) {
       let places = try SOPSText.parse(withoutExpressions(bytes), format: format, file: path)
         .valuesToEncrypt(by: rule.selectionRule)
-      return places.isEmpty ? nil : .plain(places)
+      // A rule that selects keys finds none in a bare value.
+      return places.isEmpty ? (format == .binary ? secret : nil) : .plain(places)
     } catch {
       // SOPS encrypts no list, as a playbook is: who names keys means other files.
       if rule.selectionRule.namesSecrets, error.reason == SOPSText.noMap { return nil }

@@ -47,6 +47,9 @@ let hexDigits = Array("0123456789abcdef".utf8)
 
 /// The file with the key for fingerprints of secrets, created on first use.
 package struct FingerprintKeyFile: Sendable {
+  private static let defaultFolder = ".helix-infra"
+  static let defaultPath = "\(defaultFolder)/fingerprint-key"
+
   package let path: String
 
   package init(path: String) {
@@ -56,7 +59,7 @@ package struct FingerprintKeyFile: Sendable {
   /// The file of the working folder, or the one that `HELIX_FINGERPRINT_KEY_FILE` names.
   package init(environment: [String: String]) {
     let named = environment["HELIX_FINGERPRINT_KEY_FILE"] ?? ""
-    path = named.isEmpty ? ".helix-infra/fingerprint-key" : named
+    path = named.isEmpty ? Self.defaultPath : named
   }
 
   /// The key: 64 hex digits.
@@ -64,6 +67,8 @@ package struct FingerprintKeyFile: Sendable {
   /// - Throws: a `Diagnostic` when the file is there but not safe or not a key; it is never
   ///   replaced, because every fingerprint would change with it.
   package func key() throws(Diagnostic) -> SecretValue {
+    // A read-only checkout must still plan; `secrets check` reports a key that is not ignored.
+    defer { if path == Self.defaultPath { try? LocalFile.ignoreInGit(Self.defaultFolder) } }
     if let key = try stored() { return key }
     try create()
     guard let key = try stored() else { throw cannotKeep("it vanished", code: ENOENT) }

@@ -9,16 +9,17 @@ struct CheckCommand: AsyncParsableCommand {
     commandName: "check", abstract: "Find secrets that must not be committed.",
     discussion: """
       For pre-commit hooks and CI; needs no key. Fails on plaintext where a rule in .sops.yaml \
-      requires encryption, on age identities that git would commit, on files whose recipients or \
-      encrypted values differ from their rule, and on values added to an encrypted file without \
-      SOPS. List false positives, such as test keys, in .gitleaksignore: \
-      PATH:age-secret-key:LINE, and PATH:sops:LINE for all others.
+      requires encryption, on plaintext secrets, age identities and the fingerprint key if git \
+      would commit them, on files whose recipients or encrypted values differ from their rule, \
+      and on values added to an encrypted file without SOPS. List false positives, such as test \
+      keys, in .gitleaksignore: PATH:age-secret-key:LINE, and PATH:sops:LINE for all others.
       """)
 
   @Argument(
     help: "The files. Default: every file here that git would commit.", completion: .file())
   var files: [String] = []
 
+  @OptionGroup var plain: SecretsOptions
   @OptionGroup var inventory: InventoryFolderOptions
   @OptionGroup var common: CommonOptions
 
@@ -27,7 +28,7 @@ struct CheckCommand: AsyncParsableCommand {
       let search = try context.config()
       console.report(search.warnings)
       for path in files { _ = try AtomicFile.given(path) }
-      let scan = context.scan(files, config: search.config)
+      let scan = context.scan(files, config: search.config, secretsFolder: plain.secrets)
       let ignored = ".gitleaksignore"
       let findings = RepositoryCheck.findings(
         scan,

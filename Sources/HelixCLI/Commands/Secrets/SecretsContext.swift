@@ -33,7 +33,7 @@ struct SecretsContext {
     self.vaultedValues = vaultedValues
     environment = ProcessInfo.processInfo.environment
     sources = IdentitySources(
-      environment: environment, home: NSHomeDirectory(), configuredFile: spec?.identity?.value,
+      environment: environment, home: HomeDirectory.path, configuredFile: spec?.identity?.value,
       keys: Self.keys, run: Self.run)
     findings = sources.findings()
     let pgp = GPGProgram(environment: environment)
@@ -79,11 +79,15 @@ extension SecretsContext {
   }
 
   /// A look at some files, or at all that git would commit.
-  func scan(_ files: [String] = [], config: SOPSConfig?) -> RepositoryScan {
+  func scan(_ files: [String] = [], config: SOPSConfig?, secretsFolder: String = "secrets")
+    -> RepositoryScan
+  {
     let git = GitWorkingTree()
     return RepositoryScan(
       of: files.isEmpty ? git.files() : files, config: config, workingFolder: workingFolder,
-      isRepository: git.isRepository)
+      isRepository: git.isRepository,
+      unencrypted: UnencryptedFiles(
+        secretsFolder: secretsFolder, fingerprintKey: FingerprintKeyFile(environment: environment)))
   }
 
   /// What the identities for the cluster were shown to open.

@@ -1,0 +1,35 @@
+internal import Foundation
+internal import HelixModel
+
+/// Recognizes the files that helix-infra reads without decrypting them, and that must not be committed.
+package struct UnencryptedFiles: Sendable {
+  private let secretsFolder: String
+  private let keyFile: String
+
+  package init(secretsFolder: String, fingerprintKey: FingerprintKeyFile) {
+    self.secretsFolder = Self.absolute(secretsFolder)
+    keyFile = Self.absolute(fingerprintKey.path)
+  }
+
+  /// Whether a file is the configured fingerprint key, or the default one of any directory.
+  func isFingerprintKey(_ path: String) -> Bool {
+    let path = Self.absolute(path)
+    return path == keyFile || path.hasSuffix("/\(FingerprintKeyFile.defaultPath)")
+  }
+
+  /// Whether `FolderSecretStore` could read a secret from a file.
+  ///
+  /// A secret is one line, which excludes the manifests and encrypted files that share the directory.
+  func isSecret(_ path: String, _ bytes: [UInt8]) -> Bool {
+    let path = Self.absolute(path) as NSString
+    let name = path.lastPathComponent
+    guard path.deletingLastPathComponent == secretsFolder, !name.hasPrefix("."),
+      ![".md", ".j2", ".pub"].contains(where: { name.hasSuffix($0) })
+    else { return false }
+    return bytes.split(separator: 0x0A).count { line in line.contains { $0 > 0x20 } } == 1
+  }
+
+  private static func absolute(_ path: String) -> String {
+    URL(fileURLWithPath: path).standardizedFileURL.path
+  }
+}
