@@ -150,6 +150,25 @@ extension OnRealMachines {
       let context = try run(
         "/usr/bin/env", ["kubectl", "--kubeconfig", path.path, "config", "current-context"])
       #expect(context.output == "helix\n")
+      try mergeIntoAnotherHome()
+    }
+
+    /// Merges into a file below `$HOME` in which another cluster has the same name.
+    private func mergeIntoAnotherHome() throws {
+      let home = try ScratchFolder()
+      let other = "kind: Config\nusers: [{ name: helix, user: { token: the-only-copy } }]\n"
+      try home.write(other, to: "lab-kubeconfig")
+      try workingCopy.editClusterFile { text in
+        text = text.replacingOccurrences(
+          of: "kubeconfig: .helix-infra/kubeconfig",
+          with: "kubeconfig: { path: ~/lab-kubeconfig, merge: true }")
+      }
+      for arguments in [["apply", "--auto-approve"], ["plan", "--detailed-exitcode"]] {
+        let ran = try workingCopy.reach("env", ["HOME=\(home.path)", helixInfra] + arguments)
+        #expect(ran.status == 0, "\(ran.all)")
+      }
+      let backups = home.files(below: "").filter { $0.hasPrefix("lab-kubeconfig.backup-") }
+      #expect(backups.map(home.text) == [other])
     }
   }
 }

@@ -53,8 +53,11 @@ struct ClusterKubeconfig: Resource {
     if clusterState.isStopped, local?.mode == "600" {
       return .unchanged(reason: "no server runs that it could be compared with")
     }
-    return .change(
-      change(local, rewrite, source, isRenewed ? "its certificates are made anew" : nil))
+    var change = change(local, rewrite, source, isRenewed ? "its certificates are made anew" : nil)
+    if let local, try replacesAnotherCluster(local, rewrite, source, &facts) {
+      addBackup(to: &change, of: local)
+    }
+    return .change(change)
   }
 
   /// Where the file is taken from: a server that lives, or the one that begins the cluster.
@@ -75,11 +78,59 @@ struct ClusterKubeconfig: Resource {
     for server in clusterState.runningServers {
       let served = try facts.read(KubeconfigContent.served(rewrite), on: server.host)
       guard let served, !served.values.isEmpty else { continue }
-      if spec.merge ? served.values.isSubset(of: local.values) : served.values == local.values {
+      if merges(into: local)
+        ? served.values.isSubset(of: local.values) : served.values == local.values
+      {
         return true
       }
     }
     return false
+  }
+
+  /// Merging also preserves a namespace that the user set in a file with this cluster alone.
+  private func merges(into local: KubeconfigContent?) -> Bool {
+    spec.merge || local?.hasNamespace == true
+  }
+
+  /// Whether the file has entries of this cluster's name with neither its address nor its CA.
+  ///
+  /// A rebuilt cluster keeps its address, and a cluster that failed over keeps its CA.
+  private func replacesAnotherCluster(
+    _ local: KubeconfigContent, _ rewrite: KubeconfigRewrite, _ source: HostName,
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> Bool {
+    guard local.namesOurs, local.entryServer != rewrite.server else { return false }
+    guard let ca = local.entryCA else { return true }
+    return try facts.read(KubeconfigContent.served(rewrite), on: source)?.values.contains(ca)
+      != true
+  }
+
+  private func addBackup(to change: inout ResourceChange, of local: KubeconfigContent) {
+    let path = spec.path.value
+    let backup = step(
+      "backup", "back up \(path)", on: .controller,
+      [
+        .run(
+          script: """
+            # back up \(path)
+            \(KubeconfigContent.locating(path))
+            helix_copy=$helix_path.backup-$(date -u +%Y%m%dT%H%M%SZ)
+            (umask 077; set -C; cat <"$helix_path" >"$helix_copy")
+            printf '\(Command.notePrefix)copied to %s\\n' "$helix_copy"
+            """)
+      ])
+    for index in change.steps.indices { change.steps[index].after.append(backup.id) }
+    change.steps.insert(backup, at: 0)
+    change.reason = "\(path) has another cluster named \(cluster.name)"
+    change.fields[0].before = "another cluster" + (local.entryServer.map { " at \($0)" } ?? "")
+    change.warnings.append(
+      Diagnostic(
+        "the entries named \"\(cluster.name)\" in \(path) will be replaced",
+        reason: "they have neither the CA nor the address of this cluster; the file is first copied"
+          + " to \(path).backup-TIME",
+        remedy: "to keep using them, rename that cluster, user and context in the file, or choose"
+          + " another kubeconfig path",
+        at: spec.path.location, severity: .warning))
   }
 
   private func change(
@@ -87,7 +138,7 @@ struct ClusterKubeconfig: Resource {
   ) -> ResourceChange {
     let fetch = Fetch(
       script: rewrite.script, localPath: spec.path.value,
-      disposal: spec.merge ? .mergeKubeconfig : .replace)
+      disposal: merges(into: local) ? .mergeKubeconfig : .replace)
     let waits = cluster.managed.contains(source) ? [ClusterState.service(source)] : []
     return ResourceChange(
       local == nil ? .create : .update,
@@ -120,12 +171,15 @@ struct KubeconfigRewrite: Sendable, Hashable {
   var name: String
 
   /// Prints the rewritten file.
+  ///
+  /// Its entries are called `default`, or what `write-kubeconfig-name` sets (k3s 469d009fb,
+  /// pkg/clientaccess/kubeconfig.go).
   var script: String {
     let quoted = Self.escaped(yamlText(name))
     let expressions =
       [#"s|^\( *server:\) .*|\1 \#(Self.escaped(server))|"#]
       + ["name", "cluster", "user", "current-context"].map { key in
-        #"s|^\([ -]*\#(key):\) default$|\1 \#(quoted)|"#
+        #"s|^\([ -]*\#(key):\) [^{].*|\1 \#(quoted)|"#
       }
     return "sed "
       + expressions.map { "-e " + shellQuoted($0) }.joined(separator: " \\\n  ")
@@ -135,80 +189,5 @@ struct KubeconfigRewrite: Sendable, Hashable {
   /// For the right side of sed's `s|…|…|`.
   private static func escaped(_ text: String) -> String {
     text.map { #"\|&"#.contains($0) ? "\\\($0)" : "\($0)" }.joined()
-  }
-}
-
-/// What a kubeconfig holds, as fingerprints of the values that make it work.
-struct KubeconfigContent: Sendable, Hashable {
-  /// Keyed fingerprints of addresses, CA, certificate and key.
-  var values: Set<String>
-  var mode: String
-  /// How many clusters the file names, and whether one bears the name of ours.
-  var clusters: Int
-  var namesOurs: Bool
-
-  /// What the rewritten kubeconfig of a server holds; nil when there is none yet.
-  static func served(_ rewrite: KubeconfigRewrite) -> Fact<KubeconfigContent?> {
-    Fact<KubeconfigContent?>(
-      "k3s-kubeconfig",
-      command: """
-        \(fingerprints)
-        if [ -f \(K3sPaths.kubeconfig) ]; then
-          { \(rewrite.script)
-          } | helix_kubeconfig
-          echo end
-        else echo absent; fi
-        """,
-      parse: parse, summary: summary)
-  }
-
-  /// What the local file holds; nil when there is none.
-  static func kept(at path: String, name: String) -> Fact<KubeconfigContent?> {
-    Fact<KubeconfigContent?>(
-      "kubeconfig:\(path)",
-      command: """
-        \(fingerprints)
-        helix_path=\(shellQuoted(path))
-        case $helix_path in '~/'*) helix_path=$HOME/${helix_path#'~/'} ;; esac
-        if [ -f "$helix_path" ]; then
-          printf 'mode %s\\n' "$(stat -c %a "$helix_path" 2>/dev/null || stat -f %Lp "$helix_path")"
-          printf 'clusters %s\\n' "$(grep -c '^ *server:' "$helix_path")"
-          ! tr -d "\\"'" <"$helix_path" | grep -qxF -e \(shellQuoted("  name: \(name)")) \\
-            -e \(shellQuoted("- name: \(name)")) || echo ours
-          helix_kubeconfig <"$helix_path"
-          echo end
-        else echo absent; fi
-        """,
-      parse: parse, summary: summary)
-  }
-
-  private static let fingerprints = """
-    helix_kubeconfig() {
-      sed -n -e 's/^ *server: *//p' -e 's/^ *certificate-authority-data: *//p' \\
-        -e 's/^ *client-certificate-data: *//p' -e 's/^ *client-key-data: *//p' |
-        tr -d "\\"'" |
-        while IFS= read -r helix_value; do
-          printf 'value %s\\n' "$(printf '%s' "$helix_value" | helix_fingerprint)"
-        done
-    }
-    """
-
-  @Sendable
-  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> KubeconfigContent? {
-    let lines = FactLines(answer.output)
-    if lines.has("absent") { return nil }
-    guard lines.has("end") else {
-      throw Diagnostic("the kubeconfig cannot be read", reason: "incomplete answer")
-    }
-    return KubeconfigContent(
-      values: Set(lines.all("value")), mode: lines["mode"] ?? "",
-      clusters: lines.number("clusters") ?? 0, namesOurs: lines.has("ours"))
-  }
-
-  @Sendable
-  private static func summary(_ content: KubeconfigContent?) -> String {
-    guard let content else { return "absent" }
-    let values = content.values.sorted().map(short).joined(separator: " ")
-    return content.mode.isEmpty ? values : "\(values) (\(content.mode))"
   }
 }

@@ -5,7 +5,8 @@ import HelixYAML
 package struct KubeconfigMerger: KubeconfigMerging {
   package init() {}
 
-  /// Entries of the incoming file replace those of the same name; all others stay.
+  /// Entries of the incoming file replace those of the same name; all others stay, and so does the
+  /// namespace of a replaced context.
   ///
   /// - Throws: a `Diagnostic` when either text is no kubeconfig; neither is quoted, since both hold
   ///   private keys.
@@ -16,7 +17,7 @@ package struct KubeconfigMerger: KubeconfigMerging {
     guard let existing, existing.contains(where: { !$0.isWhitespace }) else { return incoming }
     var merged = try config(existing, called: "the existing kubeconfig")
     for list in ["clusters", "contexts", "users"] {
-      let added = new[list]?.list ?? []
+      let added = (new[list]?.list ?? []).map { keepingNamespace($0, of: merged[list]?.list ?? []) }
       let names = Set(added.compactMap { $0.mapping?["name"]?.scalarText })
       let kept = (merged[list]?.list ?? []).filter { entry in
         entry.mapping?["name"]?.scalarText.map { !names.contains($0) } ?? true
@@ -29,6 +30,16 @@ package struct KubeconfigMerger: KubeconfigMerging {
       merged.set(context)
     }
     return ManifestText.write(merged)
+  }
+
+  private func keepingNamespace(_ added: YAMLNode, of existing: [YAMLNode]) -> YAMLNode {
+    let name = added.mapping?["name"]?.scalarText
+    let old = existing.first { $0.mapping?["name"]?.scalarText == name }
+    guard let namespace = old?.mapping?["context"]?.mapping?.entry("namespace") else {
+      return added
+    }
+    let kept = Mapping([entry("context", .mapping(Mapping([namespace])))])
+    return added.overlaid(by: YAMLNode(.mapping(kept), at: added.location))
   }
 
   private func entry(_ key: String, _ value: Value) -> Mapping.Entry {
