@@ -1,14 +1,12 @@
-/// The last lines of a program's output as a person may see them: no escapes, no control
-/// characters, no overlong lines, no blank lines at the end.
-package func plainLines(_ text: String, last count: Int = 20, width: Int = 400) -> [String] {
+/// Splits a program's output into lines without escapes, control characters or trailing blank lines.
+///
+/// It never truncates, because part of a secret cannot be redacted: see `RedactedOutput` in HelixRun.
+package func plainLines(_ text: String) -> [String] {
   var lines = withoutEscapes(text)
     .split(separator: "\n", omittingEmptySubsequences: false)
-    .map { line in
-      let trimmed = line.dropLast(while: \.isWhitespace)
-      return trimmed.count > width ? "\(trimmed.prefix(width))…" : String(trimmed)
-    }
+    .map { String($0.dropLast(while: \.isWhitespace)) }
   while lines.last?.isEmpty == true { lines.removeLast() }
-  return Array(lines.suffix(count))
+  return lines
 }
 
 /// Removes terminal escape sequences and control characters; a carriage return ends a line, as a

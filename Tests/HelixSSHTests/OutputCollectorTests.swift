@@ -39,4 +39,10 @@ struct OutputCollectorTests {
     #expect(flood.noiseLines.count == 5)
     #expect(collect(["\u{1B}[31mred"]).noiseLines == ["\u{FFFD}[31mred"])
   }
+
+  @Test("a line of login noise is reported whole or not at all, because it may contain a secret")
+  func longNoise() {
+    let line = String(repeating: "x", count: 390) + "s3cr3t-s3cr3t-s3cr3t"
+    #expect(collect(["\(line)\nshort\n"]).noiseLines == ["(a line of 410 bytes)", "short"])
+  }
 }

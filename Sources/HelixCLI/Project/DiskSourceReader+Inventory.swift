@@ -36,7 +36,7 @@ extension DiskSourceReader {
     to words: [String], _ call: String, _ files: [String]
   ) throws(Diagnostic) -> InventoryAnswer {
     let ran = try run(words, call)
-    let lines = plainLines(String(decoding: ran.errors, as: UTF8.self), last: 200, width: 1000)
+    let lines = plainLines(String(decoding: ran.errors, as: UTF8.self))
     guard ran.status == 0 else {
       let culprit = files.first { file in lines.contains { $0.contains("/\(file)") } }
       throw Diagnostic(

@@ -88,7 +88,7 @@ struct PhaseGate: Resource {
             script: """
               \(ClusterAPI.shell)
               helix_answer=$(helix_kubectl get --raw \(shellQuoted(path)) 2>&1) || helix_failed=1
-              printf '%s\\n' "$helix_answer" | tail -c 300
+              printf '%s\\n' "$helix_answer" | tail -n 5
               [ -z "${helix_failed:-}" ] || exit 1
               case $helix_answer in *\(shellQuoted(text))*) ;; *) exit 1 ;; esac
               """, timeout: phase.timeout, interval: 2))

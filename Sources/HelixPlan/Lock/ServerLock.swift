@@ -72,7 +72,7 @@ package struct ServerLock: Hashable, Sendable {
     var values: [String: String] = [:]
     var verdict: Verdict?
     var state: State?
-    for line in plainLines(output, last: .max) {
+    for line in plainLines(output) {
       let words = line.split(separator: " ", maxSplits: 1).map(String.init)
       guard let key = words.first else { continue }
       let value = words.count > 1 ? words[1] : ""

@@ -63,7 +63,7 @@ extension InstructionRunner {
         fence + HostScripts.check, [install.path, install.mode, install.sha256], input: .nothing,
         become: become, timeout: remaining),
       orFail: "could not check \(install.path)")
-    return plainLines(output.output, last: 1) == [install.sha256]
+    return plainLines(output.output).last == install.sha256
   }
 }
 
@@ -74,7 +74,7 @@ extension InstructionRunner {
   /// Copies a file of the host, piece by piece; nothing is left of one that breaks off.
   func download(_ download: FileDownload) async throws {
     let found = try await ask(download.script)
-    guard let path = plainLines(found, last: 1).first(where: { !$0.isEmpty }) else {
+    guard let path = plainLines(found).last else {
       throw Diagnostic("\(host) has no file to copy", reason: "its path was not found")
     }
     let size = try await ask("stat -c %s \(shellQuoted(path))")
@@ -82,10 +82,8 @@ extension InstructionRunner {
     let name = path.split(separator: "/").last.map(String.init) ?? "file"
     let (target, draft) = ("\(folder)/\(name)", LocalFile.sibling(of: "\(folder)/\(name)", "new"))
     do {
-      if try LocalFile.createFolder(folder) {
-        // What is copied may hold secrets, and the folder may be in a repository.
-        try LocalFile.create("\(folder)/.gitignore", Array("*\n".utf8))
-      }
+      // What is copied may hold secrets, and the folder may be in a repository.
+      if try LocalFile.createFolder(folder) { try LocalFile.ignoreInGit(folder) }
       try LocalFile.create(draft, [])
       var offset = 0
       while true {
@@ -94,7 +92,7 @@ extension InstructionRunner {
         offset += piece.count
         if piece.count < Self.pieceSize { break }
       }
-      guard offset == plainLines(size, last: 1).first.flatMap({ Int($0) }) else {
+      guard offset == plainLines(size).last.flatMap({ Int($0) }) else {
         throw cutShort(path, at: offset)
       }
       try LocalFile.publish(draft, as: target, mode: 0o600)

@@ -11,8 +11,8 @@ struct InstructionRunner: Sendable {
   let host: HostName
   /// When the step's time is up, by the run's clock.
   let deadline: Duration
-  /// Takes secrets out of what a host printed.
-  var redact: @Sendable (String) async -> String = { $0 }
+  /// Returns the redactor for progress notes; `StepRunner` redacts thrown diagnostics.
+  var redactor: @Sendable () async -> Redactor = { Redactor(values: []) }
 
   /// How much of the step's time is left.
   var remaining: Duration { deadline - context.clock.now }
@@ -40,7 +40,7 @@ struct InstructionRunner: Sendable {
   }
 
   func execute(_ command: Command) async throws -> CommandOutput {
-    try await context.shells.shell(to: host).run(command)
+    try await context.shells.shell(to: host).run(command).withoutPartialLines
   }
 
   /// Runs a command that has to succeed; of its output a failure shows only the errors.
@@ -89,7 +89,7 @@ extension InstructionRunner {
       if let question = Question(note: text) {
         try question.answer(await context.ask(question))
       } else {
-        await note(await redact(text))
+        await note(await redactor().redacted(text))
       }
     }
   }
@@ -136,7 +136,7 @@ extension InstructionRunner {
     let output = try await execute(
       .script(ShellScript(script, .stopsOnFailure), .query, become: become, timeout: remaining),
       orFail: "could not learn \(name.rawValue)")
-    let lines = plainLines(output.output, last: .max, width: .max).filter { !$0.isEmpty }
+    let lines = plainLines(output.output).filter { !$0.isEmpty }
     guard lines.count == 1, let value = lines.first?.drop(while: \.isWhitespace) else {
       throw Diagnostic(
         "could not learn \(name.rawValue)",
@@ -150,7 +150,7 @@ extension InstructionRunner {
     let output = try await execute(
       .script(
         ShellScript(fetch.script, .stopsOnFailure), .query, become: become, timeout: remaining))
-    guard output.status == 0, !output.output.isEmpty else {
+    guard output.status == 0, !output.output.isEmpty, !output.isTruncated else {
       throw failure("could not fetch \(fetch.localPath)", output, shownLines: output.errors)
     }
     let file = OperatorFile(fetch.localPath, home: context.home)
@@ -233,14 +233,18 @@ extension Instruction {
 /// a mark when there are more.
 private func firstLine(of script: String) -> String {
   if let comment = comment(of: script) { return comment }
-  let lines = plainLines(script, last: .max, width: 160).filter { !$0.isEmpty }
+  let lines = titleLines(of: script)
   guard let first = lines.first else { return "an empty script" }
   return lines.count > 1 ? "\(first) …" : first
 }
 
 private func comment(of script: String) -> String? {
-  let first = plainLines(script, last: .max, width: 160).first { !$0.isEmpty }
-  return first.flatMap { $0.hasPrefix("# ") ? String($0.dropFirst(2)) : nil }
+  titleLines(of: script).first.flatMap { $0.hasPrefix("# ") ? String($0.dropFirst(2)) : nil }
+}
+
+/// The lines of a script, shortened for titles; scripts contain no secret values.
+private func titleLines(of script: String) -> [String] {
+  plainLines(script).filter { !$0.isEmpty }.map { $0.count > 160 ? "\($0.prefix(160))…" : $0 }
 }
 
 /// What an exit status means, and how to fix it.

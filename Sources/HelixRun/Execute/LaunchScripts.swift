@@ -122,7 +122,9 @@ extension LaunchScripts {
     helix_tell() {
     echo "\(Self.mark) $state ${status:--} $age $owner $who"
     [ -d "$step" ] || return 0
-    (cat "$step/output.before" "$step/output" 2>/dev/null || :) | tail -c 8192 | tail -n 20
+    # The first line is dropped: it is either the empty one or one that was cut, perhaps inside a secret.
+    (echo; cat "$step/output.before" "$step/output" 2>/dev/null || :) |
+    tail -c 65536 | tail -n +2 | tail -n 20
     }
     """
   }
@@ -238,7 +240,7 @@ struct LaunchState: Hashable {
 
   /// Reads what one of the scripts printed; nil when it makes no sense.
   init?(_ output: String) {
-    let lines = plainLines(output, last: .max)
+    let lines = plainLines(output)
     guard
       let first = lines.firstIndex(where: { $0.hasPrefix("\(LaunchScripts.mark) ") }),
       case let words = lines[first].split(separator: " ", maxSplits: 5).map(String.init),
@@ -249,6 +251,8 @@ struct LaunchState: Hashable {
     age = Int(words[3]) ?? 0
     runID = words.count > 4 ? words[4] : ""
     who = words.count > 5 ? words[5] : "somebody"
-    self.lines = Array(lines[(first + 1)...])
+    // Unless the script exited by itself, its last line may stop in the middle of a secret.
+    let hasExited = phase == .finished && status != 124 && status != 137
+    self.lines = Array((hasExited ? lines : plainLines(output.completeLines)).dropFirst(first + 1))
   }
 }

@@ -117,9 +117,9 @@ extension InstructionRunner {
       }
       guard state.phase == .running || state.phase == .starting else { return state }
       asked += 1
-      if let line = state.lines.last(where: { !$0.isEmpty }), line != reported {
+      if let line = state.lines.last, line != reported {
         reported = line
-        await note(await redact(line))
+        await note(await redactor().redacted(lines: state.lines).lastLines.last ?? "")
       }
     }
     throw Diagnostic(

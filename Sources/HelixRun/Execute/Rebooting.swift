@@ -104,7 +104,7 @@ extension InstructionRunner {
 
   private func ordered(_ output: CommandOutput) throws -> String? {
     let words =
-      plainLines(output.output, last: .max).last { $0.hasPrefix(RebootScripts.mark) }?
+      plainLines(output.output).last { $0.hasPrefix(RebootScripts.mark) }?
       .split(separator: " ").map(String.init) ?? []
     guard output.status == 0, words.count == 3 else {
       throw failure(
@@ -119,7 +119,7 @@ extension InstructionRunner {
       ShellScript(RebootScripts.ask, .stopsOnFailure), .query, become: become, timeout: limit)
     // A question is asked again on a new connection, which may take longer than the question.
     return try await withTimeout(limit * 2, clock: context.clock) {
-      plainLines(try await execute(command).output, last: 1).first ?? ""
+      plainLines(try await execute(command).output).last ?? ""
     }
   }
 }

@@ -22,6 +22,12 @@ struct Redactor: Sendable {
     entries.reduce(text) { $0.replacing($1.text, with: $1.replacement) }
   }
 
+  /// Redacts complete lines of output together, so that a secret of several lines is found whole.
+  func redacted(lines: [String]) -> RedactedOutput {
+    RedactedOutput(text: redacted(lines.joined(separator: "\n")))
+  }
+
+  /// Redacts a diagnostic, then truncates its evidence; call it once, with all known secrets.
   func redacted(_ diagnostic: Diagnostic) -> Diagnostic {
     var clean = diagnostic
     clean.summary = redacted(diagnostic.summary)
@@ -31,7 +37,7 @@ struct Redactor: Sendable {
       clean.place = .host(name, address: nil)
     }
     clean.evidence?.command = redacted(diagnostic.evidence?.command ?? "")
-    clean.evidence?.lastLines = diagnostic.evidence?.lastLines.map(redacted) ?? []
+    clean.evidence?.lastLines = redacted(lines: diagnostic.evidence?.lastLines ?? []).lastLines
     return clean
   }
 
@@ -40,6 +46,12 @@ struct Redactor: Sendable {
     let text = String(decoding: bytes, as: UTF8.self)
     let lines = text.split(whereSeparator: \.isNewline).map(String.init)
     var forms = Set(base64Forms(of: bytes))
+    // `plainLines` replaces tabs and trims lines; report.py collapses white space.
+    forms.insert(plainLines(text).joined(separator: "\n"))
+    for text in [text] + lines {
+      forms.formUnion(plainLines(text))
+      forms.insert(text.split(whereSeparator: \.isWhitespace).joined(separator: " "))
+    }
     for text in [text] + lines {
       forms.insert(text)
       forms.formUnion(base64Forms(of: Array(text.utf8)))
@@ -49,7 +61,9 @@ struct Redactor: Sendable {
         forms.insert(String(quoted.dropFirst().dropLast()))
       }
     }
-    return forms.filter { $0.utf8.count >= shortest }
+    // A final line break stays in the output, or two lines would be joined.
+    return Set(forms.map { String($0.dropLast(while: \.isNewline)) })
+      .filter { $0.utf8.count >= shortest }
   }
 
   /// With and without what may stand in a path, blanks as `%20` and as `+`, digits in either case.
@@ -86,6 +100,40 @@ struct Redactor: Sendable {
     }
     return forms + forms.map { $0.replacing("+", with: "-").replacing("/", with: "_") }
   }
+}
+
+/// Output without secrets.
+///
+/// Only `Redactor` can create it, and only it can truncate output: a secret that was cut first would no
+/// longer match its value. Until then, output is passed on in complete lines.
+struct RedactedOutput {
+  private static let lineLimit = 20
+  private static let widthLimit = 400
+
+  private let text: String
+
+  fileprivate init(text: String) { self.text = text }
+
+  /// The end of the output, with long lines truncated.
+  var lastLines: [String] {
+    guard !text.isEmpty else { return [] }
+    return text.split(separator: "\n", omittingEmptySubsequences: false).suffix(Self.lineLimit)
+      .map { $0.count > Self.widthLimit ? "\($0.prefix(Self.widthLimit))…" : String($0) }
+  }
+}
+
+extension CommandOutput {
+  /// The output without lines that the connection's byte limit may have cut inside a secret.
+  var withoutPartialLines: CommandOutput {
+    guard isTruncated else { return self }
+    return CommandOutput(
+      status: status, output: output.completeLines, errors: errors.completeLines, isTruncated: true)
+  }
+}
+
+extension String {
+  /// The text up to its last line break.
+  var completeLines: String { String(dropLast { $0 != "\n" && $0 != "\r" }) }
 }
 
 extension Unicode.Scalar {

@@ -46,7 +46,7 @@ struct StepRunner: Sendable {
     let runner = InstructionRunner(
       context: context, learned: learned, events: events, step: step, instruction: instruction,
       host: host, deadline: deadline,
-      redact: { await redactor().redacted($0) })
+      redactor: { await redactor() })
     guard runner.remaining > .zero else { throw TimeLimitReached() }
     try await withTimeout(runner.remaining + Self.lastWords, clock: context.clock) {
       try await runner.perform()

@@ -140,9 +140,8 @@ struct WaitPolicy {
 
   /// Notes what a look for the cause printed.
   mutating func diagnosed(_ output: String, by diagnosis: TimeoutDiagnosis) {
-    let lines = plainLines(output, last: .max)
-    evidence = Array(lines.suffix(20))
-    let found = diagnosis.newestSign(in: lines)
+    evidence = plainLines(output)
+    let found = diagnosis.newestSign(in: evidence)
     isHopeless = found?.sign.isFatal == true && found?.sign == finding?.sign
     finding = found
   }

@@ -57,14 +57,16 @@ package struct HostShells: Sendable {
       name, address: hosts[name].flatMap { $0.secretAddress == nil ? $0.connection.address : nil })
   }
 
-  /// Why a host had no answer, placed at the host.
-  func connectionError(of name: HostName, _ error: any Error) -> Diagnostic {
+  /// Why a host had no answer, placed at the host; redacts the host's own secrets and `secrets`.
+  func connectionError(
+    of name: HostName, _ error: any Error, secrets: [(name: String, value: SecretValue)] = []
+  ) -> Diagnostic {
     var diagnostic =
       error as? Diagnostic ?? (error as? Diagnostics)?.all.first
       ?? Diagnostic("\(name) could not be queried", reason: "\(error)")
     diagnostic.place = diagnostic.place ?? place(of: name)
-    let secrets = [hosts[name]?.secretAddress, hosts[name]?.secretUser].compactMap(\.self)
-    return secrets.isEmpty ? diagnostic : Redactor(values: secrets).redacted(diagnostic)
+    let own = [hosts[name]?.secretAddress, hosts[name]?.secretUser].compactMap(\.self)
+    return Redactor(values: own + secrets).redacted(diagnostic)
   }
 
   /// Whether a host's commands run on the machine that helix-infra runs on.

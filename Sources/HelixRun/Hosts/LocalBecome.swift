@@ -74,7 +74,7 @@ struct LocalBecome {
   }
 
   func refusal(_ output: CommandOutput, on host: HostName) -> Diagnostic {
-    let said = plainLines(output.errors, last: 1).first
+    let said = plainLines(output.errors).last
     return Diagnostic(
       "\(method.rawValue) does not let you run commands as \(user) on this machine", reason: said,
       remedy: method == .doas

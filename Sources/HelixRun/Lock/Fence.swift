@@ -65,7 +65,7 @@ package struct Fence: Hashable, Sendable {
   /// What a refusal means; nil when a command failed for a reason of its own.
   func refusal(_ output: CommandOutput, by host: HostName) -> Diagnostic? {
     guard output.status == Self.refused,
-      let line = plainLines(output.errors, last: .max).last(where: { $0.hasPrefix(Self.mark) })
+      let line = plainLines(output.errors).last(where: { $0.hasPrefix(Self.mark) })
     else { return nil }
     let words = line.split(separator: " ", maxSplits: 2).map(String.init)
     guard words.count > 1, let seen = Int(words[1]) else { return nil }

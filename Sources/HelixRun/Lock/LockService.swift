@@ -45,7 +45,7 @@ struct LockService: Sendable {
       diagnostic.place = shells.place(of: host)
       diagnostic.evidence = Diagnostic.Evidence(
         command: "the script of the lock in \(HostPaths.state)", status: output.status,
-        lastLines: plainLines(output.errors))
+        lastLines: plainLines(output.withoutPartialLines.errors))
       throw diagnostic
     }
   }

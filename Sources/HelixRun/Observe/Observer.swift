@@ -58,8 +58,7 @@ extension Observer {
       return .answered(answers)
     } catch {
       try Task.checkCancellation()
-      let diagnostic = Redactor(values: [("fingerprint key", key)])
-        .redacted(shells.connectionError(of: host, error))
+      let diagnostic = shells.connectionError(of: host, error, secrets: [("fingerprint key", key)])
       await events.report(.hostSilent(.init(host: host, diagnostic: diagnostic)))
       return .unreachable(diagnostic)
     }
@@ -84,7 +83,7 @@ extension Observer {
 
   /// What the shell itself complained about says more than that its answers break off.
   private func explained(_ diagnostic: Diagnostic, by output: CommandOutput) -> Diagnostic {
-    let complaints = plainLines(output.errors)
+    let complaints = plainLines(output.withoutPartialLines.errors)
     var explained = diagnostic
     explained.evidence = Diagnostic.Evidence(
       command: "sh -s, the facts on its standard input", status: output.status,

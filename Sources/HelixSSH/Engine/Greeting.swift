@@ -77,10 +77,13 @@ struct Greeting {
   }
 }
 
+/// The number of bytes that `printable` keeps.
+let printableLimit = 400
+
 /// Untrusted bytes as one line without terminal control sequences.
 func printable(_ bytes: some Collection<UInt8>) -> String {
   var text = ""
-  for scalar in String(decoding: bytes.prefix(400), as: UTF8.self).unicodeScalars {
+  for scalar in String(decoding: bytes.prefix(printableLimit), as: UTF8.self).unicodeScalars {
     switch scalar.properties.generalCategory {
     case .control, .format, .surrogate, .privateUse, .unassigned, .lineSeparator,
       .paragraphSeparator:

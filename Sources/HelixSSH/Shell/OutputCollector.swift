@@ -98,8 +98,15 @@ struct OutputCollector {
 
   /// The last lines of what came before the marker, or in its place.
   var noiseLines: [String] {
-    noise.split { $0 == UInt8(ascii: "\n") }.suffix(5).map { printable($0) }
+    noise.split { $0 == UInt8(ascii: "\n") }.suffix(5).map { printableLine($0) }
   }
+}
+
+/// A line of remote output for a diagnostic.
+///
+/// A long line is omitted instead of truncated, because part of a secret cannot be redacted later.
+func printableLine(_ bytes: some Collection<UInt8>) -> String {
+  bytes.count > printableLimit ? "(a line of \(bytes.count) bytes)" : printable(bytes)
 }
 
 extension [UInt8] {

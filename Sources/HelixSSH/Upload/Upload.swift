@@ -122,7 +122,7 @@ extension Upload {
   }
 
   private func unwritten(_ output: CommandOutput) -> SSHError {
-    let lines = output.errors.split(separator: "\n").suffix(5).map { printable($0.utf8) }
+    let lines = output.errors.split(separator: "\n").suffix(5).map { printableLine($0.utf8) }
     return .upload(
       .unwritten(
         destination: transfer.destination, status: output.status,

@@ -181,11 +181,10 @@ struct PlainLinesTests {
     #expect(plainLines(text) == ["red xy", "", "10%", "20%", " z"])
   }
 
-  @Test("only the last lines, and none too long")
-  func bounded() {
-    let text = (1...50).map(String.init).joined(separator: "\n")
-    #expect(plainLines(text) == (31...50).map(String.init))
-    #expect(plainLines("abcdef", width: 3) == ["abc…"])
+  @Test("nothing is truncated")
+  func complete() {
+    let lines = (1...50).map { String(repeating: "x", count: 10 * $0) }
+    #expect(plainLines(lines.joined(separator: "\n")) == lines)
     #expect(plainLines("").isEmpty)
   }
 }

@@ -1,0 +1,152 @@
+import HelixModel
+import HelixPlan
+import Testing
+
+@testable import HelixRun
+
+@Suite("output is redacted before it is truncated")
+struct TruncatedSecretTests {
+  private static let secret = "c4n4ry-0123456789-abcdefghij-t41l"
+  /// A line in which the secret crosses the width limit.
+  private static let line = String(repeating: "x", count: 380) + secret + "\n"
+  private static let redacted = String(repeating: "x", count: 380) + "‹secret token›"
+
+  /// Applies one step with a secret that the run knows; returns everything that the run reported.
+  private func apply(
+    _ instruction: Instruction, on shell: any Shell, secret: String = secret,
+    clock: any RunClock = ManualClock()
+  ) async throws -> (lines: [String]?, everything: String) {
+    let diagnosis = TimeoutDiagnosis(name: "journal", script: "diagnose-it", knownErrors: [])
+    let run = TestRun(
+      shells: [shell], secrets: FixedSecrets(values: ["token": secret]),
+      diagnoses: ["journal": diagnosis], clock: clock)
+    let executor = Executor(
+      context: run.context, parallelism: 1, confidential: [SecretName("token")], events: run.log)
+    let graph = try StepGraph([step("only", instructions: [instruction])])
+    let summary = await executor.run(Plan(changes: [], graph: graph))
+    return (failure(summary, "only")?.evidence?.lastLines, "\(summary) \(run.log.events)")
+  }
+
+  private func shell(_ outputs: CommandOutput...) -> ScriptedShell {
+    ScriptedShell("web-1", [("sh", inTurn(outputs))])
+  }
+
+  @Test(
+    "a secret that crosses the width limit",
+    arguments: [
+      Instruction.run(script: "it"), .write(FileWrite(path: "/f", content: "x")),
+      .learn(LearnedName("it"), script: "it"), .reboot(Reboot()),
+      .wait(Wait("it is", script: "it", timeout: 0, interval: 1)),
+      .wait(Wait("it is", script: "it", timeout: 0, interval: 1, diagnosis: "journal")),
+    ])
+  func width(instruction: Instruction) async throws {
+    let output = CommandOutput(status: 1, output: Self.line, errors: Self.line)
+    let (lines, everything) = try await apply(instruction, on: shell(output))
+    #expect(lines?.last == Self.redacted)
+    #expect(!everything.contains("c4n4ry"))
+  }
+
+  @Test("a secret that is longer than the width limit")
+  func long() async throws {
+    let token = String(repeating: "eyJhbGciOi", count: 90)
+    let output = CommandOutput(status: 1, errors: "invalid token \(token)\n")
+    let (lines, _) = try await apply(.run(script: "it"), on: shell(output), secret: token)
+    #expect(lines == ["invalid token ‹secret token›"])
+  }
+
+  @Test("output is still limited to the last 20 lines of 400 characters")
+  func limits() async throws {
+    let text = (1...50).map { "\($0)\n" }.joined() + String(repeating: "x", count: 401)
+    let output = CommandOutput(status: 1, errors: text)
+    let (lines, _) = try await apply(.run(script: "it"), on: shell(output))
+    #expect(lines == (32...50).map(String.init) + [String(repeating: "x", count: 400) + "…"])
+  }
+
+  @Test("a secret of several lines that begins before the last 20 lines")
+  func severalLines() async throws {
+    let key = "c4n4ry-first\nc4n4ry-second\nAQ=="
+    let output = CommandOutput(status: 1, errors: key + String(repeating: "\nmore", count: 18))
+    let (lines, _) = try await apply(.run(script: "it"), on: shell(output), secret: key + "\n")
+    #expect(lines == ["‹secret token›"] + Array(repeating: "more", count: 18))
+  }
+
+  @Test(
+    "a secret whose white space changes in the output",
+    arguments: [
+      ("c4n4ry\tt41l", "c4n4ry\tt41l"), ("c4n4ry-t41l ", "c4n4ry-t41l "),
+      ("c4n4ry  t41l", "c4n4ry t41l"), ("key:\n    c4n4ry-t41l", "c4n4ry-t41l"),
+    ])
+  func whiteSpace(secret: String, printed: String) async throws {
+    let output = CommandOutput(status: 1, errors: "got \(printed)\n")
+    let (lines, _) = try await apply(.run(script: "it"), on: shell(output), secret: secret)
+    #expect(lines == ["got ‹secret token›"])
+  }
+
+  @Test("a secret that crosses the byte limit of a connection")
+  func byteLimit() async throws {
+    let output = CommandOutput(status: 1, output: "first\ntoken c4n4ry-01", isTruncated: true)
+    let (lines, _) = try await apply(.run(script: "it"), on: shell(output))
+    #expect(lines == ["first"])
+  }
+
+  @Test("a truncated file is not fetched")
+  func truncatedFetch() async throws {
+    let scratch = try ScratchFolder()
+    let output = CommandOutput(status: 0, output: "first\nsec", isTruncated: true)
+    _ = try await apply(.fetch(Fetch(script: "it", localPath: scratch("f"))), on: shell(output))
+    #expect(try scratch.text(of: "f") == nil)
+  }
+
+  @Test("a fetched file keeps its secrets, long lines and control characters")
+  func exactFetch() async throws {
+    let scratch = try ScratchFolder()
+    let output = CommandOutput(status: 0, output: Self.line + "\t\u{1B}[0m \r\nend")
+    _ = try await apply(.fetch(Fetch(script: "it", localPath: scratch("f"))), on: shell(output))
+    #expect(try scratch.text(of: "f") == output.output)
+  }
+
+  @Test("a background step whose last line is long, or only partly written")
+  func progress() async throws {
+    let running = "helix-step running - 1 run-1 alice\n"
+    let outputs = shell(
+      CommandOutput(status: 0, output: running),
+      CommandOutput(status: 0, output: running + "token c4n4ry-01"),
+      CommandOutput(status: 0, output: running + Self.line),
+      CommandOutput(status: 0, output: "helix-step finished 1 1 run-1 alice\n" + Self.line))
+    let (lines, everything) = try await apply(
+      .launch(BackgroundScript("it", script: "it", timeout: 60)), on: outputs)
+    #expect(lines == [Self.redacted])
+    #expect(!everything.contains("c4n4ry"))
+  }
+
+  @Test(
+    "a background step whose output is cut on the host", .enabled(if: LocalHost.isRoot),
+    arguments: [8192, 65536])
+  func hostLimit(bytes: Int) async throws {
+    let scratch = try ScratchFolder()
+    let script = """
+      echo \(Self.secret)
+      head -c \(bytes - 22) /dev/zero | tr '\\0' x
+      printf '\\nend\\n'
+      exit 1
+      """
+    let (lines, _) = try await apply(
+      .launch(BackgroundScript("it", script: script, timeout: 60)),
+      on: try FakeHost("web-1", in: scratch), clock: SystemClock())
+    #expect(lines?.last == "end")
+    #expect(lines?.contains { $0.contains("t41l") } == false)
+  }
+
+  @Test("the fingerprint key in the error of a fact script")
+  func facts() async throws {
+    let observer = Observer(
+      shells: HostShells(
+        hosts: [host("web-1")],
+        remote: ScriptedProvider([shell(CommandOutput(status: 2, errors: Self.line))])),
+      key: SecretValue(Self.secret), clock: ManualClock(), events: EventLog())
+    let observation = try await observer.observe(["web-1": []])
+    let failure = try #require(observation.unreachableReason(of: "web-1"))
+    #expect(failure.evidence?.lastLines.count == 1)
+    #expect(!"\(failure)".contains("c4n4ry"))
+  }
+}
