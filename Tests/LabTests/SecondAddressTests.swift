@@ -1,0 +1,69 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  @Suite("servers that are reached at a second address")
+  struct SecondAddressTests {
+    @Test(
+      "form a cluster with an agent token, and are not restarted for a missing certificate name",
+      .enabled(if: isLongRun))
+    func cluster() throws {
+      let lab = try Lab.take()
+      let workingCopy = try WorkingCopy(lab)
+      try workingCopy.inventory(servers: 2, agents: 1)
+      lab.cluster = ""
+      try lab.install(workingCopy.hosts)
+      let inside = { (host: String, command: String) in
+        let ran = try lab.inside(host, command)
+        try #require(ran.status == 0, "\(ran.all)")
+      }
+      for number in 1...2 {
+        try inside("master-\(number)", "ip address add 10.77.0.11\(number)/24 dev eth0")
+        let key = try lab.inside(
+          "master-\(number)", "cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub")
+        try workingCopy.write(
+          "ansible_host: 10.77.0.11\(number)\nhost_key: \(key.output)",
+          to: "inventory/host_vars/master-\(number).yaml")
+      }
+      try workingCopy.writeSecret("k3s-token", "\(Lab.token) ")
+      try workingCopy.writeSecret("agent-token", "agent-token-of-the-lab")
+      try workingCopy.set(
+        "flannel-iface: eth0\n    agent-token: { secret: agent-token }", of: "server",
+        in: workingCopy.clusterText())
+      try workingCopy.apply()
+      try workingCopy.expectAllNodesReady()
+      try workingCopy.expectNothingToDo()
+
+      try inside(
+        "master-2", "sed -i /10.77.0.112/d /etc/rancher/k3s/config.yaml && systemctl restart k3s")
+      var warned = try workingCopy.helix("plan", "--detailed-exitcode")
+      _ = try waited {
+        warned = try workingCopy.helix("plan", "--detailed-exitcode")
+        return warned.status == 0
+      }
+      #expect(
+        warned.status == 0 && warned.all.contains("master-2 does not include 10.77.0.112"),
+        "\(warned.all)")
+
+      let text = try workingCopy.clusterText()
+      try workingCopy.set("node-ip: 10.77.0.112", of: "server", in: text)
+      let moved = try workingCopy.helix("plan")
+      #expect(moved.status == 4 && moved.all.contains("would become 10.77.0.112"), "\(moved.all)")
+      try workingCopy.editClusterFile { $0 = text }
+
+      try inside("worker-1", "echo K3S_DATA_DIR=/srv/k3s >/etc/default/k3s-agent")
+      try inside(
+        "master-1",
+        """
+        mkdir -p /etc/systemd/system/k3s.service.d && cd /etc/systemd/system/k3s.service.d &&
+          printf '[Service]\\nExecStart=\\nExecStart=/usr/local/bin/k3s server --disable-etcd\\n' >a.conf &&
+          systemctl daemon-reload
+        """)
+      let refused = try workingCopy.helix("plan")
+      #expect(refused.status == 4, "\(refused.all)")
+      #expect(refused.all.contains("sets disable-etcd in k3s.service"), "\(refused.all)")
+      #expect(refused.all.contains("sets data-dir in /etc/default/k3s-agent"), "\(refused.all)")
+    }
+  }
+}
