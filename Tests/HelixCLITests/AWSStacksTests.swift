@@ -52,6 +52,22 @@ struct AWSStacksTests {
       helixInfra, arguments, in: folder, environment: Moto.environment(home: folder.path, moto))
   }
 
+  @Test("refuses another API port than the one that a target's firewall opens")
+  func apiPort() throws {
+    #expect(try helix("failover", "template", "pilot-light").output.contains("ToPort: 6443"))
+    try write(
+      """
+      cluster: home
+      k3s:
+        version: v1.29.1+k3s2
+        servers: all
+        token: { secret: k3s-token }
+        server-config: { https-listen-port: 7443 }
+      """, "inventory/cluster.yaml")
+    let refused = try helix("failover", "template", "pilot-light")
+    #expect(refused.status == 64 && refused.errors.contains("port 6443"), "\(refused.all)")
+  }
+
   // MARK: - With moto
 
   @Test(

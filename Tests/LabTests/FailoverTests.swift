@@ -124,6 +124,75 @@ extension OnRealMachines {
       try failover("status")
     }
 
+    private static let recordKey = "s3://backups/helix-infra/helix/record.json"
+
+    /// Uploads a record as docs/failover.md shows it.
+    private func uploadRecord(place: String, generation: Int) throws {
+      try workingCopy.write(
+        """
+        {
+          "cluster" : "helix",
+          "number" : \(generation),
+          "place" : "\(place)",
+          "stage" : "serving",
+          "version" : 1
+        }
+        """, to: "record.json")
+      _ = try aws(
+        "s3", "cp", workingCopy.folder.appending(path: "record.json").path, Self.recordKey)
+    }
+
+    /// Lets a server read the record, and returns the state of k3s afterwards.
+    private func stateAfterCheck(_ host: String) throws -> String {
+      try lab.inside(host, "systemctl start helix-place; systemctl is-active k3s").output
+    }
+
+    /// Only the server knows that there has been a record.
+    private func deleteAndRepairRecord() throws {
+      try uploadRecord(place: "home", generation: Int(Date().timeIntervalSince1970))
+      #expect(try stateAfterCheck("master-1") == "active\n")
+      _ = try aws("s3", "rm", Self.recordKey)
+      #expect(try stateAfterCheck("master-1") == "active\n")
+      let applied = try begin(helixInfra, ["apply", "--auto-approve"]).finish()
+      #expect(applied.status == 4 && applied.errors.contains("is missing"), "\(applied.all)")
+      try failover("back", "pilot-light", "--place", "home", "--auto-approve")
+    }
+
+    /// A planned move to machines that do not accept the operator's key leaves home running.
+    private func moveWithoutLogin() throws {
+      let file = workingCopy.folder.appending(path: "inventory/aws.yaml")
+      let declared = try String(contentsOf: file, encoding: .utf8)
+      let other = try String(
+        contentsOf: lab.folder.appending(path: "hostkeys/master-1/ssh_host_ed25519_key.pub"),
+        encoding: .utf8
+      ).trimmingCharacters(in: .newlines)
+      try workingCopy.write(
+        declared.replacing(/authorized-keys: .*/, with: "authorized-keys: [\"\(other)\"]"),
+        to: "inventory/aws.yaml")
+      let moved = try failover("apply", "--planned", "--auto-approve", "pilot-light", status: 4)
+      #expect(moved.errors.contains("nothing was stopped"), "\(moved.all)")
+      #expect(try stateAfterCheck("master-1") == "active\n")
+      try failover("back", "--auto-approve", "pilot-light")
+      try workingCopy.write(declared, to: "inventory/aws.yaml")
+    }
+
+    /// k3s stores no token hash with snapshots of old versions, and copies can lose it.
+    private func removeTokenHashes() throws {
+      _ = try aws(
+        "s3", "cp", "--recursive", "--metadata-directive", "REPLACE", "--metadata", "copied=yes",
+        "s3://backups/home/", "s3://backups/home/")
+    }
+
+    private func emptyHostKeyTags() throws {
+      let machines = try aws(
+        "ec2", "describe-instances", "--filters", "Name=instance-state-name,Values=running",
+        "--query", "Reservations[].Instances[].InstanceId", "--output", "text")
+      for id in machines.split(whereSeparator: \.isWhitespace) {
+        _ = try aws(
+          "ec2", "create-tags", "--resources", "\(id)", "--tags", "Key=helix-host-key,Value=")
+      }
+    }
+
     @Test("a cluster moves to AWS when its site burns down, and comes home")
     func moved() throws {
       try declareTarget()
@@ -135,15 +204,22 @@ extension OnRealMachines {
 
       let healthy = try failover("apply", "--auto-approve", "pilot-light", status: 4)
       #expect(healthy.errors.contains("runs at home"), "\(healthy.all)")
-      if isLongRun { try drill() }
+      try deleteAndRepairRecord()
+      if isLongRun {
+        try moveWithoutLogin()
+        try drill()
+      }
       let status = try workingCopy.helix("status")
       #expect(status.output.contains("the newest in S3 is"), "\(status.all)")
 
       for host in workingCopy.hosts { try lab.lab("kill", host) }
-      try failover("apply", "--auto-approve", "pilot-light")
+      try removeTokenHashes()
+      let moved = try failover("apply", "--auto-approve", "pilot-light")
+      #expect(moved.output.contains("  check on-demand-master-1-"), "\(moved.all)")
       #expect(try notes(on: "worker-3") == ["before"])
       #expect(try record == "10.77.0.24")
-      // Again does no harm.
+      // Again does no harm, and recovers machines whose host key tag is empty.
+      try emptyHostKeyTags()
       try failover("apply", "--auto-approve", "pilot-light")
       _ = try kubectl("worker-3", "create configmap during --from-literal=a=b")
 
@@ -155,11 +231,16 @@ extension OnRealMachines {
       let applied = try begin(helixInfra, ["apply", "--auto-approve"]).finish()
       #expect(
         applied.status == 4 && applied.errors.contains("lives at pilot-light"), "\(applied.all)")
+      // An outdated record neither stops the target nor starts home.
+      try uploadRecord(place: "home", generation: 1000)
+      #expect(try stateAfterCheck("worker-3") == "active\n")
+      _ = try lab.inside("master-1", "systemctl start k3s")
+      #expect(try stateAfterCheck("master-1") == "inactive\n")
       // k3s at home is of an older release than the data by now.
       _ = try lab.inside(
         "master-1",
         "sed -i '/--version/s/version v1[.][0-9]*/version v1.20/' /usr/local/bin/k3s")
-      try failover("back", "--auto-approve", "pilot-light")
+      try failover("back", "--auto-approve", "pilot-light", "--place", "pilot-light")
       #expect(try notes(on: "master-1") == ["before", "during"])
       #expect(try record == "203.0.113.7")
       let running = try aws(
@@ -169,15 +250,8 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
 
       // A home that its operator does not reach reads where the cluster is, and leaves.
-      let key = "s3://backups/helix-infra/helix/record.json"
-      let file = workingCopy.folder.appending(path: "record.json")
-      _ = try aws("s3", "cp", key, file.path)
-      let moved = try String(contentsOf: file, encoding: .utf8)
-        .replacingOccurrences(of: "\"place\" : \"home\"", with: "\"place\" : \"pilot-light\"")
-      try workingCopy.write(moved, to: "record.json")
-      _ = try aws("s3", "cp", file.path, key)
-      let left = try lab.inside("master-1", "systemctl start helix-place; systemctl is-active k3s")
-      #expect(left.output == "inactive\n", "\(left.all)")
+      try uploadRecord(place: "pilot-light", generation: Int(Date().timeIntervalSince1970) + 60)
+      #expect(try stateAfterCheck("master-1") == "inactive\n")
     }
   }
 }

@@ -177,6 +177,8 @@ struct ApplyRunner {
           ? "Apply this plan?" : "Apply this plan? \(lost) must never start again.",
         typing: name ?? (lost.isEmpty ? "yes" : lost),
         otherwise: "apply a saved plan with --auto-approve")
+      // A failover may have begun while the question was open.
+      try await session.refuseElsewhere()
     }
     return (plan, applied)
   }

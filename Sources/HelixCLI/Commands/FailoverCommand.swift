@@ -18,7 +18,12 @@ struct FailoverCommand: AsyncParsableCommand {
 struct FailoverStatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status",
-    abstract: "Show whether the targets are ready; exits with 1 when one is not.")
+    abstract: "Show whether the targets are ready; exits with 1 when one is not.",
+    discussion: """
+      Checks the cluster record, the AWS credentials, the stack, the cluster's secrets, the token \
+      of the newest snapshot, an SSH key in authorized-keys, and the source of k3s. It starts no \
+      machine, and lists what only a drill can prove.
+      """)
 
   @Argument(help: "A target of aws.yaml (default: all).")
   var name: String?
@@ -38,15 +43,21 @@ struct FailoverStatusCommand: AsyncParsableCommand {
       var record: ClusterRecord?
       if let file = try ClusterRecordFile(home.inventory, home.secrets) {
         try file.refuseOlderCLI()
-        record = try await file.read()?.record
+        let survey = try await SiteSurvey(home, file)
+        switch survey.record {
+        case .success(let found): record = found
+        case .failure(let fault): problems.append(file.diagnostic(fault))
+        }
       } else if let target = targets.first(where: { $0.target.platform == .ec2 }),
         home.inventory.aws?.version == 1
       {
         problems.append(Failover.noVersion(target))
       }
       if let record { console.answer(text.place(record)) }
+      let shared = problems
       for target in targets {
-        let status = try await TargetStatus.read(target, at: home, record, now: now)
+        var status = try await TargetStatus.read(target, at: home, record, now: now)
+        if target.target.platform == .ec2 { status.problems += shared }
         console.answer(text.status(status))
         problems += status.problems.filter { !problems.contains($0) }
       }
@@ -61,7 +72,10 @@ struct FailoverChoices: ParsableArguments {
   @Option(help: "Restore this snapshot, by its name; what was written after it is lost.")
   var snapshot: String?
 
-  @Option(help: "Where the cluster lives, home or a target: asked for once if it cannot be told.")
+  @Option(
+    help:
+      "Repair a missing, outdated or undecodable cluster record: the site with the current data, home or a target."
+  )
   var place: String?
 
   @Flag(help: "With --auto-approve: go on in the place of a run that may still be at work.")

@@ -12,8 +12,20 @@ struct ClusterRecordFile: ClusterRecordStore {
   let bucket: SnapshotBucket
   let secrets: any SecretStore
   let cluster: String
+  /// The failover targets that can be the active site.
+  let targets: [String]
+  /// False for a store that rejects every conditional write.
+  var sendsConditions = true
 
-  private var key: String { ClusterRecordPlace.key(cluster) }
+  /// What the bucket holds under the record's key.
+  enum Content {
+    case missing
+    case record(StoredRecord)
+    case undecodable(reason: String, version: String)
+    case newerFormat(Int)
+  }
+
+  var key: String { ClusterRecordPlace.key(cluster) }
 
   /// - Throws: a `Diagnostic` when this `aws` cannot write on a condition; S3 is not asked.
   func refuseOlderCLI() throws {
@@ -25,26 +37,49 @@ struct ClusterRecordFile: ClusterRecordStore {
       remedy: "install a release of December 2024 or later")
   }
 
-  func read() async throws -> StoredRecord? {
-    // Written to standard output, the object stands before what S3 says of it.
-    let answer = try await ask(["get-object", "--key", key, "/dev/stdout"])
+  /// - Throws: a `Diagnostic` only when the record cannot be reached.
+  func fetch() async throws -> Content {
+    let file = try SecretFile([])
+    defer { withExtendedLifetime(file) {} }
+    let answer = try await ask(["get-object", "--key", key, file.path])
     if answer.status != 0 {
-      guard !answer.errors.contains("(NoSuchKey)") else { return nil }
+      guard !answer.errors.contains("(NoSuchKey)") else { return .missing }
       throw unreachable(answer.errors)
     }
-    let parts = try JSONReader.readAll(answer.output)
-    guard parts.count == 2, let version = parts[1].mapping?["ETag"]?.text else {
-      throw unreachable("the answer of aws cannot be read")
-    }
+    guard let version = try JSONReader.read(answer.output).mapping?["ETag"]?.text,
+      let body = FileManager.default.contents(atPath: file.path)
+    else { throw unreachable("the answer of aws cannot be read") }
+    return Self.decode(body, version: version)
+  }
+
+  /// Decodes the format first, because a newer one may have any other fields.
+  private static func decode(_ body: Data, version: String) -> Content {
+    struct Format: Decodable { let version: Int }
     do {
-      let record = try JSONDecoder().decode(
-        ClusterRecord.self, from: Data(JSONText.write(parts[0]).utf8))
-      guard record.version <= ClusterRecord.currentVersion else { throw newer(record.version) }
-      return StoredRecord(record, version: version)
-    } catch let error as DecodingError {
-      throw Diagnostic(
-        "the record of where \(cluster) lives cannot be read", reason: "\(error)",
-        remedy: "see s3://\(bucket.name)/\(key), and its earlier versions")
+      let format = try JSONDecoder().decode(Format.self, from: body).version
+      guard format <= ClusterRecord.currentVersion else { return .newerFormat(format) }
+      let record = try JSONDecoder().decode(ClusterRecord.self, from: body)
+      return .record(StoredRecord(record, version: version))
+    } catch {
+      return .undecodable(reason: "\(error)", version: version)
+    }
+  }
+
+  func read() async throws -> StoredRecord? {
+    switch try await fetch() {
+    case .missing: nil
+    case .record(let stored): stored
+    case .undecodable(let reason, _): throw diagnostic(.undecodable(reason: reason))
+    case .newerFormat(let format): throw newer(format)
+    }
+  }
+
+  func currentVersion() async throws -> String? {
+    switch try await fetch() {
+    case .missing: nil
+    case .record(let stored): stored.version
+    case .undecodable(_, let version): version
+    case .newerFormat(let format): throw newer(format)
     }
   }
 
@@ -55,30 +90,86 @@ struct ClusterRecordFile: ClusterRecordStore {
     let file = try SecretFile(Array(try encoder.encode(record)))
     defer { withExtendedLifetime(file) {} }
     let condition = version.map { ["--if-match", $0] } ?? ["--if-none-match", "*"]
-    let answer = try await ask(["put-object", "--key", key, "--body", file.path] + condition)
+    let answer = try await ask(
+      ["put-object", "--key", key, "--body", file.path] + (sendsConditions ? condition : []))
     if answer.status == 0 {
+      // The record has changed, whether or not its marker can be written.
+      _ = try? await ask(["put-object", "--key", "\(generationPrefix)\(record.number)"])
       return try JSONReader.read(answer.output).mapping?["ETag"]?.text
     }
-    // 409 is the answer to the second of two writes at once.
-    let refusals = ["(PreconditionFailed)", "(ConditionalRequestConflict)", "(NoSuchKey)"]
+    let refusals = Self.failedConditions + ["(NoSuchKey)"]
     guard refusals.contains(where: answer.errors.contains) else { throw unreachable(answer.errors) }
     return nil
   }
 
+  /// Each generation leaves an empty object here, which outlasts the deletion or rollback of the record.
+  private var generationPrefix: String { "\(ClusterRecordPlace.folder(cluster))/generations/" }
+
+  /// Returns the highest generation that the bucket has had; nil if it shows no trace of a record.
+  ///
+  /// Call it before `fetch()`, so that a concurrent write cannot make the record look outdated.
+  func highestGeneration() async throws -> Int? {
+    let folder = "\(ClusterRecordPlace.folder(cluster))/"
+    let answer = try await ask(["list-objects-v2", "--prefix", folder, "--query", "Contents[].Key"])
+    // Credentials that may only read the record are enough for a plan.
+    if answer.errors.contains("(AccessDenied)") { return nil }
+    guard answer.status == 0 else { throw unreachable(answer.errors) }
+    let keys = try JSONReader.readAll(answer.output).flatMap { $0.list ?? [] }.compactMap(\.text)
+    return keys.compactMap { key in
+      if key.hasPrefix(generationPrefix) { return Int(key.dropFirst(generationPrefix.count)) }
+      // Snapshots are copied here only under a record, also by versions that write no markers.
+      return snapshotTime(in: key) == nil || key.dropFirst(folder.count).contains("/") ? nil : 0
+    }.max()
+  }
+
   /// The CLI takes half a second, in which steps of a run go on.
-  private func ask(
-    _ arguments: [String]
-  ) async throws -> (status: Int, output: String, errors: String) {
-    try await onOwnThread { try bucket.ask(arguments, secrets) }
+  func ask(_ arguments: [String]) async throws -> (status: Int, output: String, errors: String) {
+    do {
+      return try await onOwnThread { try bucket.ask(arguments, secrets) }
+    } catch let why as Diagnostic where why.severity == .warning {
+      throw unreachable(why.reason ?? why.summary)
+    }
   }
 
-  private func unreachable(_ reason: String) -> Diagnostic {
-    Diagnostic(
+  func unreachable(_ reason: String) -> Diagnostic {
+    let credentials =
+      bucket.hasKeys
+      ? "the keys etcd-s3-access-key and etcd-s3-secret-key of cluster.yaml" : "its credentials"
+    return Diagnostic(
       "the record of where \(cluster) lives cannot be reached", reason: reason,
-      remedy: "see that the aws CLI may read and write s3://\(bucket.name)/\(key)")
+      remedy: "check that the aws CLI is installed, and that \(credentials) can read and write"
+        + " s3://\(bucket.name)/\(key)")
   }
 
-  private func newer(_ version: Int) -> Diagnostic {
+  /// Describes a fault, with one repair command for each site; only the operator knows the right one.
+  func diagnostic(_ fault: RecordFault) -> Diagnostic {
+    let address = "s3://\(bucket.name)/\(key)"
+    let (summary, reason) =
+      switch fault {
+      case .missing:
+        (
+          "is missing",
+          "\(address) does not exist, but it has existed, or a failover target is in use"
+        )
+      case .undecodable(let reason): ("cannot be decoded", "\(address): \(reason)")
+      case .outdated(let generation, let seen):
+        ("is outdated", "\(address) has generation \(generation), but there has been \(seen)")
+      case .unexplainedMachines(let targets):
+        (
+          "does not explain the machines of \(targets.joined(separator: " and "))",
+          "\(address) names no failover or drill there, so it may be outdated"
+        )
+      }
+    let commands =
+      ["for home: helix-infra failover back \(targets[0]) --place home"]
+      + targets.map { "for \($0): helix-infra failover apply \($0) --place \($0)" }
+    return Diagnostic(
+      "the cluster record of \(cluster) \(summary)", reason: reason,
+      remedy: "find out which site has the current data, and repair the record; "
+        + commands.joined(separator: "; "))
+  }
+
+  func newer(_ version: Int) -> Diagnostic {
     Diagnostic(
       "the record of where \(cluster) lives has version \(version)",
       reason: "this helix-infra reads version \(ClusterRecord.currentVersion)",
@@ -89,101 +180,10 @@ struct ClusterRecordFile: ClusterRecordStore {
 extension ClusterRecordFile {
   /// Nil where no failover can have moved the cluster.
   init?(_ inventory: Inventory, _ secrets: any SecretStore) throws(Diagnostics) {
-    guard let aws = inventory.aws, aws.version >= 2, let spec = inventory.cluster,
-      aws.targets.contains(where: { $0.platform == .ec2 }),
+    let targets = (inventory.aws?.targets ?? []).filter { $0.platform == .ec2 }.map(\.name.value)
+    guard let aws = inventory.aws, aws.version >= 2, let spec = inventory.cluster, !targets.isEmpty,
       let bucket = try SnapshotBucket(spec, inventory)
     else { return nil }
-    self.init(bucket: bucket, secrets: secrets, cluster: spec.name.value)
-  }
-}
-
-extension Inventory {
-  /// The place whose hosts it has.
-  var place: String { target ?? ClusterRecord.home }
-}
-
-extension ClusterRecord {
-  /// What to know before something is applied at a place.
-  ///
-  /// - Throws: a `Failure` when the cluster is not there.
-  func warnings(at here: String, of cluster: String) throws -> [Diagnostic] {
-    guard place == here, stage == .serving else {
-      let way = stage == .moving ? "is on its way from \(place)" : "lives at \(place)"
-      throw Failure(
-        .refused,
-        Diagnostic(
-          "\(cluster) \(way) and not \(here == Self.home ? "on these hosts" : "at \(here)")",
-          reason: "started here, old data would act beside it",
-          remedy: nextCommand.map { "go on with: \($0)" }
-            ?? (place == Self.home
-              ? "leave out --inventory"
-              : "work with it there: -i inventory/hosts-\(place).yaml; to bring it home: helix-infra"
-                + " failover back \(place)")))
-    }
-    guard let destination, destination != here else { return [] }
-    guard let run, !run.isGone else {
-      return [
-        Diagnostic(
-          "a failover to \(destination) has begun and not ended",
-          remedy: "go on with it: \(nextCommand ?? ""); or end it: \(endCommand)",
-          severity: .warning)
-      ]
-    }
-    throw Failure(
-      .locked,
-      Diagnostic(
-        "\(run.who) is moving \(cluster) to \(destination)", reason: "since \(run.started)",
-        remedy: "wait until that has ended: helix-infra failover status"))
-  }
-}
-
-extension ClusterRecord {
-  /// The first record of a cluster: where releases without one have left it, as tags and machines of its
-  /// failover targets and the hosts at home tell.
-  ///
-  /// - Throws: a `Diagnostic` when these contradict each other, and nobody has said where it lives.
-  init(
-    cluster: String, _ targets: [String: TargetMachines], homeServes: Bool, folder: String,
-    place: String?
-  ) throws(Diagnostic) {
-    self.init(cluster: cluster)
-    if let place {
-      guard place == Self.home || targets[place] != nil else {
-        throw Diagnostic(
-          "no place is called \(place)",
-          remedy: "name home, or a target: \(targets.keys.sorted().joined(separator: ", "))")
-      }
-      self.place = place
-      return
-    }
-    var found: Set<String> = homeServes ? [Self.home] : []
-    for (target, machines) in targets.sorted(by: { $0.key < $1.key }) {
-      switch machines.stage {
-      case .moving(let name):
-        // At home it goes on from this snapshot only when it does not run there.
-        guard !homeServes else { continue }
-        let former = name.hasPrefix("back-") ? target : Self.home
-        found.insert(former)
-        stage = .moving
-        destination = former == target ? Self.home : target
-        self.target = target
-        snapshot = Snapshot(
-          name: name, folder: folder, saved: snapshotTime(in: name) ?? 0, from: former)
-      case .drill: drill = target
-      case .starting:
-        destination = target
-        self.target = target
-      case .serving: found.insert(target)
-      // Somebody may have moved it there by hand.
-      case .returned, .idle, nil: if machines.exist { found.insert(target) }
-      }
-    }
-    guard found.count <= 1 else {
-      throw Diagnostic(
-        "it cannot be told where \(cluster) lives",
-        reason: "it seems to be at \(found.sorted().joined(separator: " and at "))",
-        remedy: "look at both, and say it once: --place \(found.sorted()[0])")
-    }
-    self.place = found.first ?? Self.home
+    self.init(bucket: bucket, secrets: secrets, cluster: spec.name.value, targets: targets)
   }
 }

@@ -54,11 +54,40 @@ final class FailoverPlaces: ClusterPlaces {
   private func startMachines(
     of place: String, for purpose: TargetHostsFile.Purpose
   ) async throws {
+    let wereStopped = try await home.machines(of: place).stopped > 0
     try await apply(
       "start the machines of \(place)", AWSFailoverRole.role, .startTarget(name: place), at: home)
-    try await apply(
-      "name the machines of \(place)", AWSFailoverRole.role, .nameMachines(target: place), at: home)
-    try await home.hostsFile(of: place).write(home.machines(of: place).all, for: purpose)
+    var machines = try await home.machines(of: place).all
+    if !machines.allSatisfy(\.isSetUp) {
+      try await apply(
+        "wait for the host keys of \(place)", AWSFailoverRole.role, .awaitHostKeys(target: place),
+        at: home)
+      try await apply(
+        "name the machines of \(place)", AWSFailoverRole.role, .nameMachines(target: place),
+        at: home)
+      machines = try await home.machines(of: place).all
+    }
+    try home.hostsFile(of: place).write(machines, for: purpose)
+    // A new machine has started sshd when it prints its keys. One that was stopped is still booting.
+    try await logIn(to: place, within: wereStopped ? .seconds(300) : .zero)
+  }
+
+  /// Proves that this machine can log in to every server of a site.
+  private func logIn(to place: String, within limit: Duration = .zero) async throws {
+    let deadline = ContinuousClock.now + limit
+    var failures = try await site(place).survey().status.unreachableServers
+    while !failures.isEmpty, ContinuousClock.now < deadline {
+      try await Task.sleep(for: .seconds(5))
+      failures = try await site(place).survey().status.unreachableServers
+    }
+    guard !failures.isEmpty else { return }
+    let advice = Diagnostic(
+      "cannot log in to the servers of \(place), so nothing was stopped",
+      reason: "they accept SSH only from allow in aws.yaml, with the authorized-keys that it had"
+        + " when they were created",
+      remedy: "add this network to allow, or load one of those keys with ssh-add; then run the"
+        + " same command again")
+    throw Failure(.refused, failures + (place == ClusterRecord.home ? [] : [advice]))
   }
 
   // MARK: - Steps of a move
@@ -67,12 +96,25 @@ final class FailoverPlaces: ClusterPlaces {
     guard place == ClusterRecord.home else {
       return try await startMachines(of: place, for: .failover)
     }
-    let silent = try await home.status().nodes.filter { $0.role == .server }
-      .compactMap(\.unreachable)
-    guard silent.isEmpty else { throw Failure(.refused, silent) }
+    try await logIn(to: place)
     let present = await held.record.place
     // Servers that could not read the record may run what they had.
     if present != ClusterRecord.home { try await stop(ClusterRecord.home, movedTo: present) }
+  }
+
+  func install(at place: String) async throws {
+    try await apply("install k3s at \(place)", EtcdRole.role, .prepareRestore, at: site(place))
+  }
+
+  func verify(_ snapshot: ClusterRecord.Snapshot, at place: String) async throws {
+    switch try snapshots.token(of: snapshot) {
+    case .matches: return
+    case .other: throw Failure(.refused, snapshots.wrongToken(for: snapshot))
+    case .unknown:
+      try await apply(
+        "check \(snapshot.name)", EtcdRole.role,
+        .checkSnapshot(name: snapshot.name, folder: snapshot.folder), at: site(place))
+    }
   }
 
   func saveLastSnapshot(at place: String) async throws -> ClusterRecord.Snapshot {
@@ -99,7 +141,8 @@ final class FailoverPlaces: ClusterPlaces {
   func stop(_ place: String, movedTo destination: String) async throws {
     if place == ClusterRecord.home {
       try await apply(
-        "stop k3s at home", ClusterPlaceRole.role, .stopCluster(movedTo: destination), at: home,
+        "stop k3s at home", ClusterPlaceRole.role,
+        .stopCluster(movedTo: destination, generation: held.record.number), at: home,
         isWhole: false)
     } else {
       try await apply(
@@ -115,7 +158,8 @@ final class FailoverPlaces: ClusterPlaces {
 
   func start(_ place: String) async throws {
     try await apply(
-      "let k3s run at \(place)", ClusterPlaceRole.role, .stopCluster(movedTo: nil), at: site(place),
+      "let k3s run at \(place)", ClusterPlaceRole.role,
+      .stopCluster(movedTo: nil, generation: held.record.number), at: site(place),
       isWhole: false)
     try await apply("start k3s", EtcdRole.role, .startRestored, at: site(place))
   }
@@ -147,6 +191,7 @@ final class FailoverPlaces: ClusterPlaces {
     try await endMachines(exceptOf: ClusterRecord.home)
     phases = []
     try await startMachines(of: place, for: .quietDrill)
+    try await verify(snapshot, at: place)
     try await restore(snapshot, at: place)
     try await apply("start k3s", EtcdRole.role, .startRestored, at: site(place))
     try await apply(

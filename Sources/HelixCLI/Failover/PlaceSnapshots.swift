@@ -47,6 +47,23 @@ struct PlaceSnapshots {
     }
   }
 
+  /// Whether the current token opens a snapshot, according to its metadata.
+  ///
+  /// - Throws: a `Diagnostic` when the snapshot does not exist.
+  func token(of snapshot: ClusterRecord.Snapshot) throws -> EtcdSnapshot.Token {
+    var own = bucket
+    own.folder = snapshot.folder
+    return try own.match(of: cluster.k3s.token.value, with: snapshot.name, secrets)
+  }
+
+  func wrongToken(for snapshot: ClusterRecord.Snapshot) -> Diagnostic {
+    Diagnostic(
+      "the secret \"\(cluster.k3s.token.value.rawValue)\" does not open the snapshot \(snapshot.name)",
+      reason: "k3s saved it with another token",
+      remedy: "recover the cluster's token into the secret; after a token rotation, save a new"
+        + " snapshot: helix-infra etcd save")
+  }
+
   /// The newest of each place, whoever opens them.
   func newestOfEach(_ places: [String]) throws -> [ClusterRecord.Snapshot] {
     try places.compactMap { place in

@@ -12,10 +12,16 @@ struct Site {
   let inventory: Inventory
   let options: ApplyOptions
 
-  init(_ path: String, _ options: ApplyOptions) throws(Diagnostics) {
+  /// - Parameters:
+  ///   - path: The inventory's folder or hosts file.
+  ///   - options: The command's options.
+  ///   - text: The content of that hosts file, which is then not read from disk.
+  init(_ path: String, _ options: ApplyOptions, text: String? = nil) throws(Diagnostics) {
     self.path = path
     self.options = options
-    inventory = try Project.inventory(path, vault: options.project.vault.vault())
+    let reader = try DiskSourceReader(
+      vault: options.project.vault.vault(), unsaved: text.map { [path: $0] } ?? [:])
+    inventory = try Project.inventory(path, reader: reader)
   }
 
   private var nodes: [HostName] {
@@ -31,12 +37,21 @@ struct Site {
       .observe(requests)
   }
 
-  /// How the cluster is; hosts that do not answer count as down.
-  func status() async throws -> StatusReport {
+  /// Returns the status of the cluster, and the highest generation of its record that a server has seen.
+  ///
+  /// Hosts that do not answer count as down.
+  func survey() async throws -> (status: StatusReport, generation: Int?) {
     guard let cluster = inventory.cluster else { throw Diagnostics([]) }
     let query = try StatusQuery(cluster, inventory: inventory, shown: nodes)
-    return query.report(
-      try await observe(query.requiredFacts), now: Int(Date().timeIntervalSince1970))
+    var requests = query.requiredFacts
+    for server in cluster.k3s.servers {
+      requests[server] = (requests[server, default: []] + [SeenGeneration.request]).uniqued()
+    }
+    let observation = try await observe(requests)
+    return (
+      query.report(observation, now: Int(Date().timeIntervalSince1970)),
+      SeenGeneration.highest(in: observation)
+    )
   }
 
   /// What the aws CLI answers.
@@ -47,6 +62,12 @@ struct Site {
   /// The hosts file of a failover target, beside this inventory.
   func hostsFile(of target: String) -> TargetHostsFile {
     TargetHostsFile(target, beside: path, inventory)
+  }
+
+  /// Returns a target's site with these machines, without writing its hosts file.
+  func site(of target: String, with machines: [TargetMachine]) throws -> Site {
+    let file = hostsFile(of: target)
+    return try Site(file.path, options, text: file.text(machines, for: .failover))
   }
 
   func machines(of target: String) async throws -> TargetMachines {
@@ -60,59 +81,15 @@ extension StatusReport {
     status == .new ? .gone : mayServe ? .running : .silent
   }
 
+  /// The reasons why servers could not be reached.
+  var unreachableServers: [Diagnostic] {
+    nodes.filter { $0.role == .server }.compactMap(\.unreachable)
+  }
+
   /// Whether the cluster serves: where servers contradict each other, one that is active may.
   var mayServe: Bool {
     status == .running
       || status == .unclear
         && nodes.contains { $0.role == .server && $0.service?.state == "active" }
-  }
-}
-
-/// Whether a failover target is ready, and what would fail on the worst day.
-struct TargetStatus {
-  let target: FailoverTarget
-  /// CloudFormation's stack in words.
-  var stack = "unknown"
-  /// Those that run.
-  var machines = 0
-  /// What a failover would begin with.
-  var snapshot: ClusterRecord.Snapshot?
-  var problems: [Diagnostic] = []
-
-  static func read(
-    _ target: FailoverTarget, at home: Site, _ record: ClusterRecord?, now: Int
-  ) async throws -> TargetStatus {
-    var status = TargetStatus(target: target)
-    let observation = try await home.askAWS(target.stateRequests)
-    do {
-      let state = try target.state(observation)
-      status.stack = state.description
-      if let problem = state.problem { status.problems.append(problem) }
-      guard target.target.platform == .ec2 else { return status }
-      status.problems += try target.obstacles(home.inventory, observation)
-      status.machines = try target.machines(observation).all.count
-      let place = record?.place ?? ClusterRecord.home
-      status.snapshot = try PlaceSnapshots(home).newest(of: place) ?? record?.snapshot
-      if status.snapshot == nil {
-        status.problems.append(
-          Diagnostic(
-            "there is no snapshot to start from", remedy: "save one: helix-infra etcd save",
-            at: .source(target.target.name.location)))
-      }
-    } catch var problem as Diagnostic {
-      problem.severity = .error
-      status.problems.append(problem)
-    }
-    if let snapshot = status.snapshot, let limit = target.target.recoveryPoint,
-      now - snapshot.saved > limit
-    {
-      status.problems.append(
-        Diagnostic(
-          "the newest snapshot for \(target.target.name.value) is \(span(now - snapshot.saved)) old",
-          reason: "aws.yaml allows \(span(limit))",
-          remedy: "save one with: helix-infra etcd save; or let k3s save more often:"
-            + " etcd-snapshot-schedule-cron", at: .source(target.target.name.location)))
-    }
-    return status
   }
 }

@@ -33,7 +33,7 @@ struct TargetHostsFile {
   ///   its nodes.
   func write(_ machines: [TargetMachine], for purpose: Purpose) throws {
     guard let cluster = inventory.cluster, !machines.isEmpty else { return }
-    try OwnerOnlyFile.write(Data(text(machines, cluster, purpose).utf8), to: path)
+    try OwnerOnlyFile.write(Data(text(machines, for: purpose).utf8), to: path)
     let read = try Project.inventory(path, vault: .configured { $0.isLocked = true })
     let servers = machines.count { $0.role == .server }
     guard read.cluster?.k3s.servers.count == servers,
@@ -50,11 +50,11 @@ struct TargetHostsFile {
 
   func remove() { try? FileManager.default.removeItem(atPath: path) }
 
-  private func text(
-    _ machines: [TargetMachine], _ cluster: ClusterSpec, _ purpose: Purpose
-  ) -> String {
+  /// - Throws: a `Diagnostic` when the host key of a machine is not known.
+  func text(_ machines: [TargetMachine], for purpose: Purpose) throws -> String {
+    guard let cluster = inventory.cluster else { throw Diagnostics([]) }
     let named = machines.map { (name: $0.node ?? $0.id, machine: $0) }
-    let hosts = named.map { name, machine in
+    let hosts = try named.map { name, machine in
       // The site's own way to its hosts leads elsewhere.
       """
           \(yamlText(name)):
@@ -63,7 +63,7 @@ struct TargetHostsFile {
             ansible_user: admin
             ansible_become: true
             ansible_ssh_common_args: ""
-            host_key: \(yamlText(machine.hostKey ?? ""))
+            host_key: \(yamlText(try machine.requiredHostKey()))
 
       """
     }

@@ -80,18 +80,13 @@ struct CommandContext {
 
   /// Refuses what would start the cluster at a second place; what is worth knowing is returned.
   ///
-  /// The place itself must go on working where S3 cannot be reached.
-  private func refuseElsewhere() async throws -> [Diagnostic] {
+  /// - Parameter seen: The highest generation of the cluster record that a server has seen.
+  @discardableResult
+  func refuseElsewhere(seen: Int? = nil) async throws -> [Diagnostic] {
     guard !movesCluster, project.isAboutCluster,
       let file = try ClusterRecordFile(project.inventory, secrets)
     else { return [] }
-    do {
-      let record = try await file.read()?.record
-      return try record?.warnings(at: project.inventory.place, of: file.cluster) ?? []
-    } catch var why as Diagnostic {
-      why.severity = .warning
-      return [why]
-    }
+    return try await file.checkActiveSite(project.inventory.place, seen: seen)
   }
 
   /// The plan of the project as things are now, and what hosts remember of earlier ones; the answers are
@@ -99,8 +94,8 @@ struct CommandContext {
   func plan(
     keepingAnswersAt path: String? = nil, isUnattended: Bool = false
   ) async throws -> (plan: Plan, applied: AppliedState) {
-    let warnings = try await refuseElsewhere()
     let observation = try await observe()
+    let warnings = try await refuseElsewhere(seen: SeenGeneration.highest(in: observation))
     if let path { try OwnerOnlyFile.write(try JSONEncoder().encode(observation), to: path) }
     var plan = try Planner.plan(
       project.desired, observation: observation, fingerprints: fingerprints,

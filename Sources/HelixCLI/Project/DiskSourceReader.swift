@@ -9,8 +9,15 @@ internal import Synchronization
 final class DiskSourceReader: SourceReader {
   private let read = Mutex<[String: String]>([:])
   let vault: AnsibleVault?
-  /// - Parameter vault: What decrypts; nil where nothing can be encrypted.
-  init(vault: AnsibleVault? = nil) { self.vault = vault }
+  private let unsaved: [String: String]
+
+  /// - Parameters:
+  ///   - vault: What decrypts; nil where nothing can be encrypted.
+  ///   - unsaved: Texts by path, which are read instead of those files.
+  init(vault: AnsibleVault? = nil, unsaved: [String: String] = [:]) {
+    self.vault = vault
+    self.unsaved = unsaved
+  }
 
   /// Every file read so far, with its SHA-256.
   var sources: [String: String] { read.withLock { $0 } }
@@ -68,6 +75,7 @@ final class DiskSourceReader: SourceReader {
   }
 
   func text(of path: String) throws(Diagnostic) -> String? {
+    if let text = unsaved[path] { return text }
     if path.hasPrefix("\(InventoryAnswer.program) "), let answer = Self.answer(from: path) {
       return answer.text
     }

@@ -31,7 +31,12 @@ package struct Project {
   static func inventory(
     _ folder: String, extraVariables: [String] = [], vault: AnsibleVault
   ) throws(Diagnostics) -> Inventory {
-    let reader = DiskSourceReader(vault: vault)
+    try inventory(folder, extraVariables: extraVariables, reader: DiskSourceReader(vault: vault))
+  }
+
+  static func inventory(
+    _ folder: String, extraVariables: [String] = [], reader: DiskSourceReader
+  ) throws(Diagnostics) -> Inventory {
     let extraVariables = try ExtraVariables.read(extraVariables, reader: reader)
     let inventory = try InventoryReader.read(
       folder: folder, reader: reader, extraVariables: extraVariables)

@@ -36,16 +36,29 @@ struct FailoverText {
     if case .ownData = origin {} else { steps.append("the snapshot is restored at \(destination)") }
     if !spec.checks.isEmpty { steps.append("\(counted(spec.checks.count, "check")) must succeed") }
     steps.append(users(of: spec, isHome: isHome))
-    if place != ClusterRecord.home, place != destination || isHome {
-      steps.append("the machines of \(place) are deleted, with the volumes on their disks")
+    for other in situation.targetsWithMachines where other != destination {
+      steps.append("the machines of \(other) are deleted, with the volumes on their disks")
     }
     return steps.compactMap(\.self).enumerated().map { "  \($0 + 1). \($1)\n" }.joined()
+  }
+
+  /// What a repair of the record will do, before it is approved.
+  func outline(of repair: RecordRepair, _ file: ClusterRecordFile) -> String {
+    let site = repair.replacement.record.place
+    return """
+      Repair, because \(file.diagnostic(repair.fault).summary):
+        1. a new record names \(site) as the active site
+        2. k3s stops at every other site\
+      \(repair.sitesToStop.isEmpty ? "" : "; it runs at \(repair.sitesToStop.joined(separator: " and "))")
+        3. no data is overwritten or deleted
+
+      """
   }
 
   private func lost(
     _ snapshot: ClusterRecord.Snapshot, _ situation: FailoverSituation
   ) -> String {
-    let all = situation.others + [situation.newest].compactMap(\.self)
+    let all = (situation.others + [situation.newest].compactMap(\.self)).uniqued()
     let younger = all.filter { $0.saved > snapshot.saved }
     let others = younger.map {
       "; \($0.from) has a younger one, \($0.name), \(span(age(of: $0))) old"
@@ -113,6 +126,15 @@ struct FailoverText {
     return lines.map { "\($0)\n" }.joined()
   }
 
+  /// What `failover status` cannot check, since it starts no machine and writes nothing.
+  private static let unproven = [
+    ("unproven", "only a drill proves that:"),
+    ("", "- AWS starts the machines (permissions, quota, capacity)"),
+    ("", "- allow in aws.yaml admits this network, and the SSH login succeeds"),
+    ("", "- the bucket enforces conditional writes"),
+    ("", "- k3s restores the snapshot there, and the checks pass"),
+  ]
+
   /// One target with its stack, machines and snapshot.
   func status(_ status: TargetStatus) -> String {
     let spec = status.target.target
@@ -123,6 +145,7 @@ struct FailoverText {
       let limit = spec.recoveryPoint.map { ", at most \(span($0)) allowed" } ?? ""
       lines.append(("snapshot", "\(snapshot.name), \(span(age(of: snapshot))) old\(limit)"))
     }
+    if spec.platform == .ec2 { lines += Self.unproven }
     let isReady = status.problems.allSatisfy { $0.severity != .error }
     let word =
       isReady ? style.paint("ready", .green) : style.paint("not ready", .red)

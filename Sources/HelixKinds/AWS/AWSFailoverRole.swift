@@ -16,6 +16,8 @@ package enum AWSFailoverRole: RoleKind {
       let stack = try stack(of: target.target, cluster, spec)
       let groups = groups(of: target, spec, after: [stack.address]) { .run($0) }
       return [stack] + groups
+    case .awaitHostKeys(let name):
+      return [ConsoleHostKeys(target: try FailoverTarget(name, in: inventory))]
     case .nameMachines(let name):
       return [MachineNames(target: try FailoverTarget(name, in: inventory))]
     case .pauseTarget(let name):
@@ -131,6 +133,20 @@ package struct FailoverTarget: Sendable {
 
   /// CloudFormation's template in YAML.
   package var templateText: String { template.template.text }
+
+  /// The architecture of its machines, as `uname -m` prints it.
+  package var architecture: String { template.isARM ? "aarch64" : "x86_64" }
+
+  /// A server as the target would start it, with a documentation address (RFC 5737).
+  package var exampleServer: TargetMachine {
+    // EC2's public DNS names have another form in its first region.
+    let region = target.region.value
+    let domain = region == "us-east-1" ? "compute-1" : "\(region).compute"
+    return TargetMachine(
+      role: .server, id: "\(target.name.value)-server-1",
+      publicName: "ec2-192-0-2-1.\(domain).amazonaws.com", publicAddress: "192.0.2.1",
+      hostKey: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA")
+  }
 
   /// - Throws: a `Diagnostic` when its platform cannot take over the state of the cluster.
   package func refuseOthersThanEC2() throws(Diagnostics) {

@@ -1,4 +1,4 @@
-import HelixModel
+package import HelixModel
 import HelixPlan
 
 /// What releases before the cluster's record knew of a failover: a tag of the group of a target's servers.
@@ -49,6 +49,8 @@ package struct TargetMachine: Sendable, Hashable {
   package var node: String?
   /// `ssh-ed25519 AAAA…`; nil until the machine has printed it on its console.
   package var hostKey: String?
+  /// Whether its tags hold both its node's name and its host key.
+  package var isSetUp = false
 }
 
 /// The running machines of a target, in the order in which they were started.
@@ -79,7 +81,7 @@ package struct TargetMachines: Sendable, Hashable {
     \(AWSCommand.shell(region: template.target.region.value))
     \(selecting(template))
     for id in $(aws ec2 describe-instances "$@" --output text --query \\
-      "Reservations[].Instances[] | [?!(Tags[?Key=='\(keyTag)'])].InstanceId"); do
+      "\(withoutKey)"); do
       case $(aws ec2 get-console-output --instance-id "$id" --latest 2>/dev/null ||
         aws ec2 get-console-output --instance-id "$id" 2>/dev/null) in
       *'END SSH HOST KEY KEYS'*) ;;
@@ -99,7 +101,20 @@ package struct TargetMachines: Sendable, Hashable {
   }
 
   private static let nodeTag = "helix-node"
-  private static let keyTag = "helix-host-key"
+  fileprivate static let keyTag = "helix-host-key"
+  /// The query for the IDs of machines whose host key tag is absent or empty.
+  private static let withoutKey =
+    "Reservations[].Instances[] | [?!(Tags[?Key=='\(keyTag)' && Value!=''])].InstanceId"
+
+  /// Succeeds when every machine is listed with its host key tag: EC2's API is eventually consistent
+  /// (botocore's description of DescribeInstances).
+  static func haveTags(_ template: TargetTemplate) -> String {
+    """
+    \(AWSCommand.shell(region: template.target.region.value))
+    \(selecting(template))
+    untagged=$(aws ec2 describe-instances "$@" --output text --query "\(withoutKey)") && [ -z "$untagged" ]
+    """
+  }
 
   /// Only machines of the Nitro kind have newer output than the first, and no output is kept for long
   /// (GetConsoleOutput), so the host key is noted in a tag.
@@ -114,7 +129,7 @@ package struct TargetMachines: Sendable, Hashable {
     helix_aws ec2 describe-instances "$@" --query 'Reservations[].Instances[].{
       id: InstanceId, started: LaunchTime, name: PublicDnsName, address: PublicIpAddress, tags: Tags}' || exit
     new=$(helix_aws ec2 describe-instances "$@" --output text --query \\
-      "Reservations[].Instances[] | [?!(Tags[?Key=='\(keyTag)'])].InstanceId") || { printf '%s\\n' "$new"; exit 1; }
+      "\(withoutKey)") || { printf '%s\\n' "$new"; exit 1; }
     for id in $new; do
       for latest in --latest ''; do
         console=$(aws ec2 get-console-output --instance-id "$id" $latest \\
@@ -133,20 +148,21 @@ package struct TargetMachines: Sendable, Hashable {
     let answers = try AWSCommand.answers(answer, count: 3)
     let consoles = answers.dropFirst(3).compactMap(\.mapping)
     var machines: [(started: String, machine: TargetMachine)] = []
-    for node in answers[2].list ?? [] {
-      let tags = AWSTags(node)
-      guard let id = node.mapping?["id"]?.text,
+    for instance in answers[2].list ?? [] {
+      let tags = AWSTags(instance)
+      guard let id = instance.mapping?["id"]?.text,
         let role = TargetMachine.Role.allCases.first(where: {
           tags["aws:autoscaling:groupName"] == template.group("\($0)s")
         })
       else { continue }
-      let text = { (key: String) in node.mapping?[key]?.text ?? "" }
+      let text = { (key: String) in instance.mapping?[key]?.text ?? "" }
       guard !text("name").isEmpty else { throw nameless(id) }
       let printed = consoles.last { $0["id"]?.text == id && hostKey(on: $0) != nil }
+      let node = try checked(tags, nodeTag, of: id, isNodeName)
+      let key = try checked(tags, keyTag, of: id, isHostKey)
       let machine = TargetMachine(
-        role: role, id: id, publicName: text("name"), publicAddress: text("address"),
-        node: try checked(tags, nodeTag, of: id, isNodeName),
-        hostKey: try checked(tags, keyTag, of: id, isHostKey) ?? printed.flatMap(hostKey))
+        role: role, id: id, publicName: text("name"), publicAddress: text("address"), node: node,
+        hostKey: key ?? printed.flatMap(hostKey), isSetUp: node != nil && key != nil)
       machines.append((text("started"), machine))
     }
     return TargetMachines(
@@ -196,14 +212,17 @@ package struct TargetMachines: Sendable, Hashable {
 
   /// Names the nodes of new machines, and keeps their names and host keys where everybody finds them;
   /// nil when there are none.
-  mutating func naming(_ target: String, region: String) -> String? {
+  ///
+  /// - Throws: a `Diagnostic` when the host key of one is not known.
+  mutating func naming(_ target: String, region: String) throws(Diagnostic) -> String? {
     var calls: [String] = []
-    for place in all.indices where all[place].node == nil {
+    for place in all.indices where !all[place].isSetUp {
       let role = all[place].role.rawValue
       let taken = Set(all.compactMap(\.node))
-      let name = (1...).lazy.map { "\(target)-\(role)-\($0)" }.first { !taken.contains($0) } ?? role
+      let free = (1...).lazy.map { "\(target)-\(role)-\($0)" }.first { !taken.contains($0) }
+      let name = all[place].node ?? free ?? role
       all[place].node = name
-      let tags = [(Self.nodeTag, name), (Self.keyTag, all[place].hostKey ?? "")].map {
+      let tags = [(Self.nodeTag, name), (Self.keyTag, try all[place].requiredHostKey())].map {
         "{\"Key\": \(quoted($0)), \"Value\": \(quoted($1))}"
       }
       calls.append(
@@ -215,34 +234,14 @@ package struct TargetMachines: Sendable, Hashable {
   }
 }
 
-/// Names for the nodes of a target's machines, kept in tags together with their SSH host keys.
-struct MachineNames: Resource {
-  let target: FailoverTarget
-
-  private var name: String { target.target.name.value }
-  var address: ResourceAddress { ResourceAddress(.provider("aws"), kind: "names", name: name) }
-  var requiredFacts: [FactQuery] { [FactQuery(target.machinesFact, on: .aws)] }
-
-  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    var machines = try facts.read(target.machinesFact, on: .aws)
-    let known = Set(machines.all.compactMap(\.node))
-    guard let naming = machines.naming(name, region: target.target.region.value) else {
-      return .unchanged(reason: "every machine has its name")
-    }
-    let names = machines.all.compactMap(\.node).filter { !known.contains($0) }
-    return .change(
-      ResourceChange(
-        .create, fields: names.map { FieldChange("node", after: $0) }, reason: "machines are new",
-        steps: [
-          step(
-            "tag", "name the machines of \(name)", on: .aws,
-            [
-              .wait(
-                Wait(
-                  "the machines of \(name) have printed their SSH host keys",
-                  script: TargetMachines.haveKeys(target.template), timeout: 900, interval: 5)),
-              .run(script: naming),
-            ])
-        ]))
+extension TargetMachine {
+  /// Returns the host key, without which no login is attempted.
+  package func requiredHostKey() throws(Diagnostic) -> String {
+    if let hostKey { return hostKey }
+    throw Diagnostic(
+      "the SSH host key of the machine \(id) is not known",
+      reason: "neither its tag \(TargetMachines.keyTag) nor its console output has the key",
+      remedy: "if the machine is still booting, run the command again; otherwise set the tag to the"
+        + " key in its /etc/ssh/ssh_host_ed25519_key.pub, without the comment")
   }
 }

@@ -125,10 +125,13 @@ extension TargetTemplate {
 // MARK: - EC2
 
 extension TargetTemplate {
-  private var machines: [StackTemplate.Resource] {
-    // Of AWS's instance families, those with a g after the number have ARM processors.
+  /// Of AWS's instance families, those with a g after the number have ARM processors.
+  var isARM: Bool {
     let family = target.instanceType.value.prefix { $0 != "." }
-    let isARM = family == "a1" || family.drop { !$0.isNumber }.contains("g")
+    return family == "a1" || family.drop { !$0.isNumber }.contains("g")
+  }
+
+  private var machines: [StackTemplate.Resource] {
     let machine = isARM ? "arm64" : "amd64"
     return role("MachineRole", service: "ec2.amazonaws.com", policies: snapshotPolicy) + [
       .init(

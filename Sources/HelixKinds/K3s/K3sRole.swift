@@ -53,8 +53,7 @@ package enum K3sRole: RoleKind {
   ) throws(Diagnostics) -> [any Resource] {
     guard let aws = inventory.aws, aws.version >= 2,
       aws.targets.contains(where: { $0.platform == .ec2 }),
-      let bucket = try SnapshotBucket(spec, inventory), !bucket.accessKey.parts.isEmpty,
-      !bucket.secretKey.parts.isEmpty
+      let bucket = try SnapshotBucket(spec, inventory), bucket.hasKeys
     else { return [] }
     return servers.map {
       PlaceCheck(

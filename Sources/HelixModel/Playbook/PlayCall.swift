@@ -175,16 +175,22 @@ package enum RoleRequest: Hashable, Sendable, Codable {
   case rotateAuthorities
   /// Gives a pool of a cloud so many machines.
   case scalePool(name: String, size: Int)
+  /// Installs k3s on the server that a snapshot will be restored on, without starting it.
+  case prepareRestore
+  /// Downloads a snapshot of the cluster's bucket on that server, and checks that the token opens it.
+  case checkSnapshot(name: String, folder: String)
   /// Puts a snapshot of the cluster's bucket in the place of all data, installs k3s for it, and starts
   /// nothing.
   case restoreCluster(snapshot: String, folder: String)
   case startRestored
   /// Stops k3s on every host that is reached, as the cluster goes on elsewhere; nil lets it run again.
-  case stopCluster(movedTo: String?)
+  /// Servers store the generation of the cluster record that decided it.
+  case stopCluster(movedTo: String?, generation: Int?)
   /// Keeps a copy of the cluster from acting on the original; the others are `namespace/name`.
   case quietCopy(others: [String])
   /// Gives a failover target its machines, and names them.
   case startTarget(name: String)
+  case awaitHostKeys(target: String)
   case nameMachines(target: String)
   /// Stops the machines, which keep their disks.
   case pauseTarget(name: String)
@@ -197,10 +203,11 @@ package enum RoleRequest: Hashable, Sendable, Codable {
   /// Whether hosts are not as the files have them afterwards.
   package var leavesHostsDifferent: Bool {
     switch self {
-    case .restoreSnapshot, .restoreCluster, .startRestored, .stopCluster: true
+    case .restoreSnapshot, .prepareRestore, .restoreCluster, .startRestored, .stopCluster: true
     case .removeNodes, .removeLostNodes, .resetCluster, .saveSnapshot, .pruneSnapshots, .defragment,
       .rotateToken, .rotateSecretsKey, .rotateCertificates, .rotateAuthorities, .scalePool,
-      .quietCopy, .startTarget, .nameMachines, .pauseTarget, .stopTarget,
+      .checkSnapshot, .quietCopy, .startTarget, .awaitHostKeys, .nameMachines, .pauseTarget,
+      .stopTarget,
       .checkTarget, .sendUsers:
       false
     }

@@ -2,8 +2,12 @@
 ///
 /// Each can be done again, also when it was cut short.
 package protocol ClusterPlaces {
-  /// Makes the machines of a place ready.
+  /// Makes the machines of a place ready, and logs in to its servers.
   func prepare(_ place: String) async throws
+  /// Installs k3s on the server that restores a snapshot, without starting it.
+  func install(at place: String) async throws
+  /// Throws unless the current token opens the snapshot.
+  func verify(_ snapshot: ClusterRecord.Snapshot, at place: String) async throws
   func saveLastSnapshot(at place: String) async throws -> ClusterRecord.Snapshot
   /// Copies a snapshot to where no k3s deletes it.
   func keep(_ snapshot: ClusterRecord.Snapshot) async throws -> ClusterRecord.Snapshot
@@ -54,8 +58,12 @@ package struct ClusterMove<Places: ClusterPlaces> {
       let earlier = former.former == destination ? nil : former.former
       try await arrive(at: destination, from: earlier)
     case .lastSnapshot:
+      // Before the snapshot, because later writes are lost.
+      try await places.install(at: destination)
       try await move(to: destination, places.saveLastSnapshot(at: former.place))
-    case .snapshot(let snapshot): try await move(to: destination, snapshot)
+    case .snapshot(let snapshot):
+      try await places.install(at: destination)
+      try await move(to: destination, snapshot)
     }
     try await places.start(destination)
     if await held.record.former != nil { try await held.change { $0.former = nil } }
@@ -91,6 +99,8 @@ package struct ClusterMove<Places: ClusterPlaces> {
   ) async throws {
     let former = await held.record.place
     let kept = try await places.keep(snapshot)
+    // The last check: servers that read the next change stop k3s.
+    try await places.verify(kept, at: destination)
     try await held.change {
       $0.stage = .moving
       $0.snapshot = kept
@@ -98,6 +108,13 @@ package struct ClusterMove<Places: ClusterPlaces> {
     if former != destination { try await places.stop(former, movedTo: destination) }
     try await places.restore(kept, at: destination)
     try await arrive(at: destination, from: former == destination ? nil : former)
+  }
+
+  /// Stops sites that run although the repaired record names another one, and releases the record.
+  package func fence(_ sites: [String]) async throws {
+    let active = await held.record.place
+    for site in sites { try await places.stop(site, movedTo: active) }
+    try await held.change { $0.run = nil }
   }
 
   /// Tries a move beside the running cluster, and ends the machines again, also when it fails.

@@ -33,7 +33,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
 
   package var version = Self.currentVersion
   package var cluster: String
-  /// Rises with every change.
+  /// The generation, which increases with every change.
   package var number = 0
   package var place = Self.home
   package var stage = Stage.serving

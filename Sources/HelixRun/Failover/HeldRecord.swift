@@ -5,6 +5,8 @@ package import HelixPlan
 package protocol ClusterRecordStore: Sendable {
   /// The record with a mark of its version; nil when there is none.
   func read() async throws -> StoredRecord?
+  /// The mark of the stored version, even if its content cannot be decoded; nil when there is none.
+  func currentVersion() async throws -> String?
   /// - Returns: the new version's mark; nil when the record is not of the version `over` any more.
   func write(_ record: ClusterRecord, over version: String?) async throws -> String?
 }
@@ -28,14 +30,11 @@ package actor HeldRecord {
   package private(set) var record: ClusterRecord
   private var version: String?
   private let store: any ClusterRecordStore
-  private let clock: any RunClock
-  /// When the record was last known to be this run's.
-  private var proven: Duration
   /// What S3 is being asked, for all steps that want to begin meanwhile.
-  private var question: (asked: Duration, answer: Task<StoredRecord?, any Error>)?
+  private var question: Task<StoredRecord?, any Error>?
 
-  /// How long the run trusts an answer; whoever takes over waits longer before it does anything.
-  private static let validity: Duration = .seconds(10)
+  /// The wait after a takeover. Earlier versions begin steps for up to 10 s after reading the record.
+  private static let takeoverDelay: Duration = .seconds(20)
 
   /// Takes the record as the operator has seen it.
   ///
@@ -47,14 +46,16 @@ package actor HeldRecord {
     record = stored.record
     version = stored.version
     self.store = store
-    self.clock = clock
-    proven = clock.now
     let former = stored.record.run
+    let now = Int(clock.wallTime / 1000)
     try await change {
+      // Servers ignore a generation below one that they have seen. If the record was lost or rolled back,
+      // only the time is known to exceed what unreachable servers have seen.
+      $0.number = max($0.number, now)
       $0.run = run
       edit(&$0)
     }
-    if let former, !former.isGone { try await clock.sleep(for: Self.validity * 2) }
+    if let former, !former.isGone { try await clock.sleep(for: Self.takeoverDelay) }
   }
 
   /// - Throws: a `Diagnostic` when another run has the record by now.
@@ -62,8 +63,9 @@ package actor HeldRecord {
     var next = record
     edit(&next)
     next.number += 1
-    let asked = clock.now
-    if let written = try await store.write(next, over: version) {
+    // Not every S3-compatible store enforces the condition of a write.
+    let isCurrent = try await store.currentVersion() == version
+    if isCurrent, let written = try await store.write(next, over: version) {
       version = written
     } else {
       // The answer to a write that came through may have been lost, and the write been repeated.
@@ -72,18 +74,15 @@ package actor HeldRecord {
       version = found.version
     }
     record = next
-    proven = asked
   }
 
-  /// Lets a step begin only while the record is this run's.
+  /// Reads the record again, and lets a step begin only if it is still this run's.
   package func check() async throws {
-    guard clock.now - proven >= Self.validity else { return }
-    let question = question ?? (clock.now, Task { [store] in try await store.read() })
+    let question = question ?? Task { [store] in try await store.read() }
     self.question = question
     defer { self.question = nil }
-    let found = try await question.answer.value
+    let found = try await question.value
     guard found?.record == record else { throw Self.lost(to: found?.record) }
-    proven = question.asked
   }
 
   /// Gives the record back, whatever the run has come to; the next one goes on there.

@@ -77,6 +77,21 @@ struct TextToAWSTests {
     #expect(found.all.map(\.hostKey) == ["ssh-ed25519 AAAA", "ssh-ed25519 BBBB"])
   }
 
+  @Test("never writes an empty host key tag, and replaces one without renaming the node")
+  func emptyHostKey() throws {
+    var found = try machines(
+      tags: #"{"Key": "helix-node", "Value": "pilot-server-7"}, "#
+        + #"{"Key": "helix-host-key", "Value": ""}"#)
+    #expect(found.all.map(\.isSetUp) == [false, false])
+    var booting = found
+    let why = try #require(throws: Diagnostic.self) { try booting.naming("pilot", region: "r") }
+    #expect(why.summary == "the SSH host key of the machine i-0a is not known")
+    found.all[0].hostKey = "ssh-ed25519 AAAA"
+    let script = try found.naming("pilot", region: "r")
+    let call = try #require(script?.split(separator: "\n").first { $0.contains("i-0a") })
+    #expect(call.contains("pilot-server-7") && call.contains("ssh-ed25519 AAAA"))
+  }
+
   @Test(
     "a tag that holds more than its value adds no machine, and is named",
     arguments: [
@@ -116,7 +131,7 @@ struct TextToAWSTests {
           TargetMachine(
             role: .server, id: text, publicName: "", publicAddress: "", hostKey: text)
         ])
-      let script = machines.naming(text, region: text)
+      let script = try machines.naming(text, region: text)
       let naming = try #require(script)
       let calls = [
         (

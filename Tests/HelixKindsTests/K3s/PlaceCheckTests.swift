@@ -1,4 +1,6 @@
 import Foundation
+import HelixModel
+import HelixPlan
 import TestSupport
 import Testing
 
@@ -13,12 +15,14 @@ struct PlaceCheckTests {
 
   /// Runs the script on files of the test.
   private func check(
-    _ place: String, stage: String = "serving", status: String = "200", _ argument: String = ""
+    _ place: String, stage: String = "serving", generation: Int = 5, status: String = "200",
+    _ argument: String = ""
   ) throws -> ProcessResult {
     let record = """
       {
         "cluster" : "home",
         "destination" : "frankfurt",
+        "number" : \(generation),
         "place" : "\(place)",
         "run" : {
           "command" : "failover",
@@ -32,15 +36,20 @@ struct PlaceCheckTests {
     _ = try folder.program(
       "#!/bin/sh\necho \"$*\" >>\(folder.path)/said\n[ \"$2\" != get ] || echo master-1\n", "k3s")
     _ = try folder.program("#!/bin/sh\n", "sleep")
-    var script = PlaceCheckFiles.text(at: "home")
+    return try run("set -- \(argument)\n\(PlaceCheckFiles.text(at: "home"))")
+  }
+
+  private func run(_ original: String) throws -> ProcessResult {
+    var script = original
     for (path, name) in [
-      (PlaceCheckFiles.answer, "answer"), (K3sPaths.moved, "moved"), (K3sPaths.binary, "k3s"),
+      (PlaceCheckFiles.generation, "generation"), (PlaceCheckFiles.answer, "answer"),
+      (HostPaths.state, "state"), (K3sPaths.moved, "moved"), (K3sPaths.binary, "k3s"),
       (K3sPaths.killScript, "none"),
     ] {
       script = script.replacing(path, with: folder.file(name))
     }
     return try TestSupport.run(
-      script: "set -- \(argument)\n\(script)",
+      script: script,
       environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
   }
 
@@ -50,9 +59,10 @@ struct PlaceCheckTests {
 
   @Test("k3s starts where the cluster lives, and where nothing is known of that")
   func starts() throws {
+    #expect(try check("", status: "404").status == 0)
+    #expect(text("answer") == "here\n")
     #expect(try check("home").status == 0)
     #expect(text("answer") == "here\n")
-    #expect(try check("", status: "404").status == 0)
     for status in ["000", "403", "500"] {
       #expect(try check("frankfurt", status: status).status == 0)
       #expect(text("answer")?.hasPrefix("unknown ") == true)
@@ -82,6 +92,41 @@ struct PlaceCheckTests {
     #expect(text("said") == nil)
     #expect(try check("home").status == 0)
     #expect(text("moved") == nil)
+  }
+
+  @Test("a missing, older or incomplete record does not start a server that has moved")
+  func neverStarts() throws {
+    #expect(try check("frankfurt", generation: 1_798_000_000).status == 1)
+    #expect(try check("", status: "404").status == 1)
+    #expect(try check("home", generation: 1000).status == 1)
+    #expect(try check("home", stage: "", generation: 1_798_000_001).status == 1)
+    #expect(text("moved") == "frankfurt\n")
+    #expect(try check("home", generation: 1_798_000_001).status == 0)
+    #expect(text("moved") == nil)
+  }
+
+  @Test("a missing, older or incomplete record does not stop a running server, and is reported")
+  func neverStops() throws {
+    #expect(try check("home", generation: 8, "leave").status == 0)
+    #expect(try check("frankfurt", generation: 7, "leave").status == 0)
+    #expect(text("answer")?.contains("has generation 7, and this server has seen 8") == true)
+    #expect(try check("", status: "404", "leave").status == 0)
+    #expect(text("answer")?.hasPrefix("unknown the cluster record is missing") == true)
+    #expect(try check("home", stage: "", generation: 9, "leave").status == 0)
+    #expect(text("answer")?.hasPrefix("unknown the cluster record cannot be decoded") == true)
+    #expect(text("moved") == nil && text("said") == nil)
+    let fact = InstalledPlaceCheck.fact
+    let answer = FactAnswer(status: 0, output: try run(fact.request.command).output)
+    #expect(try fact.parse(answer).generation == 8)
+  }
+
+  @Test("keeps the mark of a server that was stopped before it read any record")
+  func stoppedOverSSH() throws {
+    try folder.write("frankfurt\n", to: "moved")
+    #expect(try check("", status: "404").status == 1)
+    _ = try run("\(PlaceCheckFiles.generationShell)\nremember 6\nremember 2")
+    #expect(try check("home", generation: 5).status == 1)
+    #expect(text("moved") == "frankfurt\n")
   }
 
   @Test("a running one takes the pods off all nodes before it stops, and lets them come again")

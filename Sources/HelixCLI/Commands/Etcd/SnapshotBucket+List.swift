@@ -16,20 +16,36 @@ extension SnapshotBucket {
 
   /// The newest snapshot that a token opens.
   ///
-  /// Of one without k3s's note on its token that is seen when it is restored.
+  /// Of one without k3s's note on its token that is seen when it is downloaded.
   func newest(
     openedBy token: SecretName, _ secrets: any SecretStore
   ) throws -> EtcdSnapshot? {
-    let digest = try Self.digest(secrets.value(of: token))
+    // A missing token is an error, also where there is no snapshot.
+    _ = try secrets.value(of: token)
     for var snapshot in try list(secrets).sorted(by: { $0.saved > $1.saved }) {
-      let key = String(snapshot.location.dropFirst("s3://\(name)/".count))
-      let notes = try JSONReader.read(answer(["head-object", "--key", key], secrets))
-      let note = notes.mapping?["Metadata"]?.mapping?["k3s-token-hash"]?.scalarText
-      guard note == nil || note == digest else { continue }
-      snapshot.token = note == nil ? .unknown : .matches
-      return snapshot
+      snapshot.token = try match(of: token, with: snapshot.name, secrets)
+      if snapshot.token != .other { return snapshot }
     }
     return nil
+  }
+
+  /// Compares a token with the hash that k3s stores in a snapshot's metadata (pkg/etcd/s3/s3.go).
+  func match(
+    of token: SecretName, with snapshot: String, _ secrets: any SecretStore
+  ) throws -> EtcdSnapshot.Token {
+    let key = folder.isEmpty ? snapshot : "\(folder)/\(snapshot)"
+    let head = try ask(["head-object", "--key", key], secrets)
+    guard head.status == 0 else {
+      throw Diagnostic(
+        "the snapshot s3://\(name)/\(key) cannot be read", reason: head.errors,
+        remedy: "check access to the bucket, or name another snapshot with --snapshot")
+    }
+    // These are HTTP headers, whose case depends on the store.
+    let metadata = try JSONReader.read(head.output).mapping?["Metadata"]?.mapping?.entries ?? []
+    guard let hash = metadata.first(where: { $0.key.lowercased() == "k3s-token-hash" }) else {
+      return .unknown
+    }
+    return try hash.value.scalarText == Self.digest(secrets.value(of: token)) ? .matches : .other
   }
 
   /// Copies a snapshot to another folder, within S3 and with k3s's notes.
@@ -42,7 +58,7 @@ extension SnapshotBucket {
   /// What k3s notes of a token: see `EtcdSnapshot.Token`.
   private static func digest(_ token: SecretValue) -> String {
     var password = String(decoding: token.reveal(), as: UTF8.self)
-      .trimmingCharacters(in: .newlines)
+      .trimmingCharacters(in: .whitespacesAndNewlines)
     if password.hasPrefix("K10"), let mark = password.range(of: "::") {
       password = String(password[mark.upperBound...].drop { $0 != ":" }.dropFirst())
     }
@@ -104,7 +120,7 @@ extension SnapshotBucket {
 
   /// The keys that k3s has, as a file for the CLI; nil where cluster.yaml names none.
   private func credentials(_ secrets: any SecretStore) throws -> SecretFile? {
-    guard !accessKey.parts.isEmpty, !secretKey.parts.isEmpty else { return nil }
+    guard hasKeys else { return nil }
     var text = "[\(Self.profile)]\n"
     for (name, key) in [("aws_access_key_id", accessKey), ("aws_secret_access_key", secretKey)] {
       let value = String(decoding: try secrets.fill(key).value.reveal(), as: UTF8.self)

@@ -12,8 +12,11 @@ package enum ClusterPlaceRole: RoleKind {
     let cluster = try K3sCluster(
       call.clusterSpec(in: inventory, for: role), inventory: inventory, managed: [])
     switch call.request {
-    case .stopCluster(let place):
-      return cluster.members.map { K3sStop(host: $0.host, movedTo: place) }
+    case .stopCluster(let place, let generation):
+      let generations = generation.map { generation in
+        cluster.servers.map { StoredGeneration(host: $0.host, generation: generation) }
+      }
+      return (generations ?? []) + cluster.members.map { K3sStop(host: $0.host, movedTo: place) }
     case .quietCopy(let others):
       return cluster.servers.prefix(1).map { QuietCopy(host: $0.host, others: others) }
     default: return []
@@ -80,6 +83,33 @@ struct K3sStop: Resource {
     [ ! -x \(K3sPaths.killScript) ] || \(K3sPaths.killScript) >/dev/null 2>&1 || true
     exit "$status"
     """
+  }
+}
+
+/// The generation of the record with which a move stops or starts a server, so that no older record reverses it.
+///
+/// The server may be switched off before it reads that record itself.
+struct StoredGeneration: Resource {
+  let host: HostName
+  let generation: Int
+
+  var address: ResourceAddress { ResourceAddress(host: host, kind: "k3s-place-generation") }
+  var requiredFacts: [FactQuery] { [FactQuery(InstalledPlaceCheck.fact, on: host)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let seen = try facts.read(InstalledPlaceCheck.fact, on: host).generation
+    guard seen ?? -1 < generation else { return .unchanged(reason: "it has seen this generation") }
+    return .change(
+      ResourceChange(
+        .update,
+        fields: [FieldChange("generation", before: seen.map { "\($0)" }, after: "\(generation)")],
+        reason: "the server must ignore older cluster records",
+        steps: [
+          // A disk that is full or read-only must not prevent a failover.
+          step(
+            "write", "store the generation of the cluster record on \(host)", on: host,
+            run: "\(PlaceCheckFiles.generationShell)\nremember \(generation) || true")
+        ]))
   }
 }
 

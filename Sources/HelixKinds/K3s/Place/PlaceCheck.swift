@@ -81,27 +81,10 @@ struct PlaceCheck: Resource {
   }
 
   /// What curl is to ask; its keys are those of k3s.
-  ///
-  /// The hash is that of an empty body: releases before 8.1 do not add it by themselves, and S3 wants it.
   private var request: TemplateText {
-    let region = bucket.region ?? "us-east-1"
-    let address =
-      bucket.endpoint
-      ?? "s3.\(region).amazonaws.com\(region.hasPrefix("cn-") ? ".cn" : "")"
-    let head = """
-      url = "\(bucket.isInsecure ? "http" : "https")://\(address)/\(bucket.name)/\(ClusterRecordPlace.key(cluster))"
-      aws-sigv4 = "aws:amz:\(region):s3"
-      header = "x-amz-content-sha256: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
-      write-out = "\\nstatus %{http_code}"
-      max-time = 8
-      silent
-      show-error
-      \(bucket.skipsVerification ? "insecure" : "")
-      user = "
-      """
-    return TemplateText(
-      joining: [.literal(head)] + bucket.accessKey.parts + [.literal(":")] + bucket.secretKey.parts
-        + [.literal("\"\n")])
+    bucket.curlConfig(
+      for: ClusterRecordPlace.key(cluster),
+      options: [#"write-out = "\nstatus %{http_code}""#, "max-time = 8"])
   }
 }
 
@@ -110,6 +93,8 @@ enum PlaceCheckFiles {
   static let request = "\(HostPaths.state)/place-request"
   /// What the last check found: `here`, `moved PLACE`, or `unknown REASON`.
   static let answer = "\(HostPaths.state)/place"
+  /// The highest generation of the record that this server has seen.
+  static let generation = "\(HostPaths.state)/place-generation"
   static let dropIn = "/etc/systemd/system/k3s.service.d/helix-place.conf"
   static let service = "/etc/systemd/system/helix-place.service"
   static let timer = "/etc/systemd/system/helix-place.timer"
@@ -118,7 +103,17 @@ enum PlaceCheckFiles {
 
   static let removal = """
     systemctl disable --quiet --now helix-place.timer 2>/dev/null || true
-    rm -f \(all.joined(separator: " ")) \(answer)
+    rm -f \(all.joined(separator: " ")) \(answer) \(generation)
+    """
+
+  /// Defines `seen`, which prints the stored generation, and `remember`, which only ever raises it.
+  static let generationShell = """
+    seen() { sed -n '/^[0-9]\\{1,18\\}$/p' \(generation) 2>/dev/null; }
+    remember() {
+      highest=$(seen)
+      [ "${highest:--1}" -lt "$1" ] || return 0
+      mkdir -p \(HostPaths.state) && echo "$1" >\(generation).$$ && mv \(generation).$$ \(generation)
+    }
     """
 
   /// The taint that takes pods off nodes whose cluster has moved.
@@ -126,7 +121,8 @@ enum PlaceCheckFiles {
 
   /// As a condition of k3s's unit it fails where the cluster lives elsewhere.
   ///
-  /// Without an answer k3s runs: home must work without the internet.
+  /// Without an answer k3s runs, unless the server is marked as moved: home must work without the internet.
+  /// A record that is missing, undecodable or older than one seen before counts as no answer.
   static func text(at place: String) -> String {
     """
     # Whether the cluster of this server lives here; \(NodeScripts.mark)
@@ -142,11 +138,31 @@ enum PlaceCheckFiles {
     here=\(shellQuoted(place))
     answer=$(curl -K \(request) 2>&1)
     field() { printf '%s\\n' "$answer" | sed -n "s/^  \\"$1\\" : \\"\\([^\\"]*\\)\\".*/\\1/p"; }
+    \(generationShell)
+    place=
     case ${answer##*status } in
-    200) place=$(field place) stage=$(field stage) ;;
-    # Nobody has ever moved it.
-    404) place=$here stage=serving ;;
-    *) place= ;;
+    200)
+      number=$(printf '%s\\n' "$answer" | sed -n 's/^  "number" : \\([0-9]\\{1,18\\}\\),\\{0,1\\}$/\\1/p')
+      stage=$(field stage) highest=$(seen)
+      if [ -z "$number" ] || [ -z "$stage" ] || [ -z "$(field place)" ]; then
+        answer='the cluster record cannot be decoded (see: helix-infra failover status)'
+      elif [ "$number" -lt "${highest:-0}" ]; then
+        answer="the cluster record has generation $number, and this server has seen $highest"
+        answer="$answer (see: helix-infra failover status)"
+      else
+        place=$(field place)
+        remember "$number"
+      fi ;;
+    404)
+      if [ -n "$(seen)" ] || [ -s \(K3sPaths.moved) ]; then
+        answer='the cluster record is missing (see: helix-infra failover status)'
+      else
+        # The cluster has never had a record.
+        place=$here stage=serving
+      fi ;;
+    # S3's error documents can quote the access key, so only their code is kept.
+    [1-9][0-9][0-9])
+      answer="S3 answered ${answer##*status } $(printf '%s' "$answer" | sed -n 's|.*<Code>\\([A-Za-z]*\\)</Code>.*|\\1|p')" ;;
     esac
     if [ -z "$place" ] && [ -s \(K3sPaths.moved) ]; then
       echo "the cluster had moved to $(cat \(K3sPaths.moved)), and S3 does not say that it is back" >&2
@@ -154,7 +170,7 @@ enum PlaceCheckFiles {
       exit
     fi
     if [ -z "$place" ]; then
-      found "unknown $(printf '%s' "$answer" | tr -s '[:cntrl:]' ' ' | cut -c1-300)"
+      found "unknown $(printf '%s' "$answer" | tr -s '[:cntrl:]' ' ')"
       exit 0
     fi
     if [ "$place $stage" = "$here serving" ]; then
@@ -195,6 +211,8 @@ struct InstalledPlaceCheck: Sendable, Hashable {
   var failure: String?
   /// Whether this curl can sign a request to S3.
   var canSign: Bool
+  /// The highest generation of the record that the server has seen.
+  var generation: Int?
 
   // Before 7.87 curl does not sign the headers that S3 wants (curl's CHANGES, aws_sigv4).
   static let fact = Fact<InstalledPlaceCheck>(
@@ -204,6 +222,7 @@ struct InstalledPlaceCheck: Sendable, Hashable {
         printf 'fingerprint %s\\n' "$(cat \(PlaceCheckFiles.all.joined(separator: " ")) 2>/dev/null | helix_fingerprint)"
         sed -n 's/^unknown /failure /p' \(PlaceCheckFiles.answer) 2>/dev/null
       fi
+      sed -n 's/^/generation /p' \(PlaceCheckFiles.generation) 2>/dev/null
       helix_curl=$(curl --version 2>/dev/null | sed -n 's/^curl \\([0-9]*\\)[.]\\([0-9]*\\).*/\\1 \\2/p')
       set -- ${helix_curl:-0 0}
       if [ $(($1 * 1000 + $2)) -ge 7087 ]; then echo signs; fi
@@ -211,14 +230,7 @@ struct InstalledPlaceCheck: Sendable, Hashable {
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
       return InstalledPlaceCheck(
-        fingerprint: lines["fingerprint"], failure: lines["failure"], canSign: lines.has("signs"))
+        fingerprint: lines["fingerprint"], failure: lines["failure"], canSign: lines.has("signs"),
+        generation: lines.number("generation"))
     }, summary: { $0.fingerprint.map(short) ?? "absent" })
-}
-
-/// Where the record of a cluster lies in the bucket of its snapshots.
-package enum ClusterRecordPlace {
-  /// The folder of the record, and of the snapshots with which the cluster went on elsewhere.
-  package static func folder(_ cluster: String) -> String { "helix-infra/\(cluster)" }
-
-  package static func key(_ cluster: String) -> String { "\(folder(cluster))/record.json" }
 }

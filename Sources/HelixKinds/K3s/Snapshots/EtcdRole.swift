@@ -23,10 +23,16 @@ package enum EtcdRole: RoleKind {
           cluster: cluster, name: name, sha256: sha256, anyRelease: anyRelease,
           location: call.location)
       ]
+    case .prepareRestore:
+      cluster.startsFromSnapshot = true
+      return installation(of: cluster, at: call.location)
+    case .checkSnapshot(let name, let folder):
+      cluster.startsFromSnapshot = true
+      return installation(of: cluster, at: call.location)
+        + [SnapshotCheck(cluster: cluster, name: name, folder: folder, location: call.location)]
     case .restoreCluster(let name, let folder):
       cluster.startsFromSnapshot = true
-      let first = cluster.servers.prefix(1).map { cluster.node($0, .server, at: call.location) }
-      return first.flatMap { [K3sPreflight(node: $0)] + K3sService(node: $0).parts }
+      return installation(of: cluster, at: call.location)
         + [
           SnapshotRestore(
             cluster: cluster, name: name, part: .data(folder: folder), location: call.location)
@@ -38,6 +44,14 @@ package enum EtcdRole: RoleKind {
     case .defragment: return [EtcdDefragmentation(cluster: cluster, location: call.location)]
     default: return []
     }
+  }
+
+  /// k3s and its files on the server that restores a snapshot from another site.
+  private static func installation(
+    of cluster: K3sCluster, at location: SourceLocation
+  ) -> [any Resource] {
+    let first = cluster.servers.prefix(1).map { cluster.node($0, .server, at: location) }
+    return first.flatMap { [K3sPreflight(node: $0)] + K3sService(node: $0).parts }
   }
 }
 

@@ -13,6 +13,9 @@ package struct SnapshotBucket: Sendable, Hashable {
   package var accessKey: TemplateText
   package var secretKey: TemplateText
 
+  /// Whether cluster.yaml names both keys.
+  package var hasKeys: Bool { !accessKey.parts.isEmpty && !secretKey.parts.isEmpty }
+
   /// Nil when k3s copies none.
   package init?(_ spec: ClusterSpec, _ inventory: Inventory) throws(Diagnostics) {
     self.init(try K3sCluster(spec, inventory: inventory, managed: []).serverSettings)

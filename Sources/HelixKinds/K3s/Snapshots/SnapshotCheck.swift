@@ -24,8 +24,7 @@ struct SnapshotCheck: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     guard let host = cluster.servers.first?.host,
-      let bucket = SnapshotBucket(cluster.settings(of: host, .server)),
-      !bucket.accessKey.parts.isEmpty, !bucket.secretKey.parts.isEmpty
+      let bucket = SnapshotBucket(cluster.settings(of: host, .server)), bucket.hasKeys
     else { return .refused(noCredentials) }
     let key = (folder.split(separator: "/").map(String.init) + [name]).joined(separator: "/")
     let url = "s3://\(bucket.name)/\(key)"

@@ -1,0 +1,54 @@
+import HelixModel
+import HelixPlan
+
+/// The SSH host keys of a target's new machines, on their consoles.
+///
+/// EC2 reports a machine as running before it has booted, and cloud-init prints the keys in its final stage
+/// (cloudinit/config/cc_keys_to_console.py). This wait is a plan of its own, because the next plan needs the keys.
+struct ConsoleHostKeys: Resource {
+  let target: FailoverTarget
+
+  private var name: String { target.target.name.value }
+  var address: ResourceAddress { ResourceAddress(.provider("aws"), kind: "host-keys", name: name) }
+  var requiredFacts: [FactQuery] { [FactQuery(target.machinesFact, on: .aws)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let booting = try facts.read(target.machinesFact, on: .aws).all.filter { $0.hostKey == nil }
+    guard !booting.isEmpty else { return .unchanged(reason: "every host key is known") }
+    let wait = Wait(
+      "the machines of \(name) have printed their SSH host keys",
+      script: TargetMachines.haveKeys(target.template), timeout: 900, interval: 5)
+    return .change(
+      ResourceChange(
+        .create, fields: booting.map { FieldChange("machine", after: $0.id) },
+        reason: "their consoles show no host keys yet",
+        steps: [step("wait", "wait for the host keys of \(name)", on: .aws, [.wait(wait)])]))
+  }
+}
+
+/// Names for the nodes of a target's machines, kept in tags together with their SSH host keys.
+struct MachineNames: Resource {
+  let target: FailoverTarget
+
+  private var name: String { target.target.name.value }
+  var address: ResourceAddress { ResourceAddress(.provider("aws"), kind: "names", name: name) }
+  var requiredFacts: [FactQuery] { [FactQuery(target.machinesFact, on: .aws)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    var machines = try facts.read(target.machinesFact, on: .aws)
+    guard let naming = try machines.naming(name, region: target.target.region.value) else {
+      return .unchanged(reason: "every machine has its name")
+    }
+    let names = machines.all.filter { !$0.isSetUp }.compactMap(\.node)
+    let listed = Wait(
+      "EC2 lists the machines of \(name) with their tags",
+      script: TargetMachines.haveTags(target.template), timeout: 300, interval: 2)
+    return .change(
+      ResourceChange(
+        .create, fields: names.map { FieldChange("node", after: $0) }, reason: "machines are new",
+        steps: [
+          step(
+            "tag", "name the machines of \(name)", on: .aws, [.run(script: naming), .wait(listed)])
+        ]))
+  }
+}

@@ -1,0 +1,157 @@
+import Foundation
+import HelixRun
+import TestSupport
+import Testing
+
+/// What failover commands refuse before they change anything: against moto, by the real aws CLI.
+@Suite("failover safety checks", .needsMoto)
+struct FailoverSafetyTests {
+  private let project: FailoverProject
+
+  init() throws { project = try FailoverProject() }
+
+  private func expect(
+    _ ran: ProcessResult, _ status: Int32, _ texts: String...,
+    sourceLocation: SourceLocation = #_sourceLocation
+  ) {
+    #expect(
+      ran.status == status && texts.allSatisfy(ran.all.contains), "\(ran.status): \(ran.all)",
+      sourceLocation: sourceLocation)
+  }
+
+  private func upload(record text: String) throws {
+    let file = try project.folder.write(text, to: "record.json")
+    try project.aws("s3", "cp", file, FailoverProject.recordAddress)
+  }
+
+  /// Repairs the record for home. The failback that follows is refused, since home is down.
+  private func repair() throws -> ProcessResult {
+    try project.helix("failover", "back", "dublin", "--place", "home", "--auto-approve")
+  }
+
+  @Test("refuses an undecodable, outdated, missing or newer record, and repairs all but the newer")
+  func faultyRecords() throws {
+    try upload(record: #"{"cluster": "ho"#)
+    expect(try project.helix("plan"), 4, "cannot be decoded", "--place home", "--place dublin")
+    let before = project.now
+    expect(try repair(), 4, "The cluster record was repaired")
+    #expect(try project.record().number >= before)
+
+    try project.write { $0.number = 1000 }
+    expect(try project.helix("plan"), 4, "is outdated", "has generation 1000")
+    try project.aws("s3", "rm", FailoverProject.recordAddress)
+    expect(try project.helix("plan"), 4, "is missing")
+    expect(
+      try project.helix("failover", "drill", "dublin", "--auto-approve"), 4, "is missing",
+      "--place home", "--place dublin", "--place frankfurt")
+
+    try upload(record: #"{"version": 2, "stage": "unheard-of"}"#)
+    expect(try project.helix("plan"), 4, "has version 2")
+    expect(try repair(), 1, "has version 2")
+    // Without the CLI, the record is unreachable.
+    expect(
+      try project.helix("plan", path: project.folder.file("empty")), 4,
+      "warning: the record of where home lives cannot be reached")
+  }
+
+  /// Returns a PATH whose `aws` runs these lines of shell, and then drops the conditions of a write.
+  private func storeWithoutConditions(_ lines: String) throws -> String {
+    let path = project.environment["PATH"] ?? ""
+    try project.folder.program(
+      """
+      #!/bin/sh
+      PATH='\(path)'
+      \(lines)
+      skip=
+      for word; do
+        shift
+        case $word in
+        --if-match | --if-none-match) skip=yes ;;
+        *) [ -n "$skip" ] || set -- "$@" "$word"; skip= ;;
+        esac
+      done
+      exec aws "$@"
+      """, "bin/aws")
+    return "\(project.folder.file("bin")):\(path)"
+  }
+
+  private func approveInTerminal(_ words: [String], path: String) throws -> String {
+    try run(
+      "/usr/bin/python3",
+      ExpectScript.arguments(typing: "dublin\n", at: "is accepted", into: [helixInfra] + words),
+      in: URL(filePath: project.folder.path),
+      environment: project.environment.merging(["PATH": path]) { $1 }
+    ).output
+  }
+
+  @Test("a store that ignores conditions needs a terminal, and the record is read after approval")
+  func ignoredConditions() throws {
+    try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
+    let back = ["failover", "back", "dublin", "--auto-approve"]
+    expect(
+      try project.helix(back, path: try storeWithoutConditions("")), 4,
+      "does not enforce conditional writes")
+
+    // Another operator completes the failover after this one has read the record.
+    let moved = try project.folder.write(
+      #"{"cluster": "home", "number": 9, "place": "dublin", "stage": "serving", "version": 1}"#,
+      to: "moved.json")
+    let path = try storeWithoutConditions(
+      """
+      case "$*" in *probe*--if-match*) aws s3 cp --quiet \(moved) \(FailoverProject.recordAddress) ;; esac
+      """)
+    let shown = try approveInTerminal(back, path: path)
+    #expect(shown.contains("does not enforce conditional writes"), "\(shown)")
+    #expect(shown.contains("another run decides"), "\(shown)")
+    #expect(try project.record().place == "dublin")
+  }
+
+  @Test(
+    "writes the record without conditions to a store that rejects them", .enabled(if: isLongRun))
+  func rejectedConditions() throws {
+    try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
+    let path = try storeWithoutConditions(
+      """
+      case "$*" in *--if-*)
+        echo 'An error occurred (NotImplemented) when calling the PutObject operation' >&2
+        exit 254
+      esac
+      """)
+    let shown = try approveInTerminal(["failover", "back", "dublin"], path: path)
+    #expect(shown.contains("does not enforce conditional writes"), "\(shown)")
+    #expect(try project.record().destination == "home")
+  }
+
+  @Test("status checks the token, the SSH key and the source of k3s, and writes nothing")
+  func readiness() throws {
+    let key = project.folder.file("id")
+    _ = try run("/usr/bin/ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", key])
+    try project.folder.write(
+      "ansible_ssh_private_key_file: \(key)", to: "inventory/group_vars/all.yaml")
+    try project.save("home", hoursAgo: 2)
+    let foreign = try project.save("home", hoursAgo: 1, tokenHash: "0123456789ab")
+    let problems = [
+      "does not open the snapshot \(foreign)", "no SSH key of this machine", "sha256sum-amd64.txt",
+    ]
+    let unready = try project.helix("failover", "status", "dublin")
+    expect(unready, 1, problems[0], problems[1], problems[2], "only a drill proves")
+    #expect(!unready.all.contains("openssl rand"))
+    expect(try project.helix("failover", "plan", "dublin", "--snapshot", foreign), 4, problems[0])
+
+    // The first twelve digits of the SHA-256 of "a-token".
+    let own = try project.save("home", hoursAgo: 0, tokenHash: "1f6076e3a47b")
+    try project.folder.write(
+      project.folder.text(of: "inventory/aws.yaml").replacing(
+        "authorized-keys: [",
+        with: "authorized-keys: [\(project.folder.text(of: "id.pub").dropLast()), "),
+      to: "inventory/aws.yaml")
+    let release = "artifacts/v1.29.1+k3s2"
+    try project.folder.write("k3s", to: "\(release)/k3s")
+    _ = try run(script: "cd \(project.folder.file(release)) && sha256sum k3s >sha256sum-amd64.txt")
+    let ready = try project.helix("failover", "status", "dublin")
+    #expect(
+      ready.output.contains(own) && !problems.contains(where: ready.all.contains), "\(ready.all)")
+    let written = try project.aws("s3api", "list-objects-v2", "--bucket", "backups")
+    #expect(!written.contains("helix-infra/"))
+  }
+}
