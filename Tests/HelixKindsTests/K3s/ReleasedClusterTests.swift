@@ -80,6 +80,28 @@ struct ReleasedClusterTests {
     }
   }
 
+  @Test("keep a mode that was written in decimal until the next restart, with a warning")
+  func decimalMode() throws {
+    for restarts in [false, true] {
+      var scenario = try scenario(
+        "flannel-iface",
+        "config write-kubeconfig-mode 0640" + (restarts ? "\nconfig debug true" : ""))
+      for host in scenario.cluster.hosts.map(\.name.rawValue) {
+        let file = K3sCase.fixtures.appending(
+          path: "built-by-4621a412/flannel-iface/\(host)/config.yaml")
+        try scenario.setConfigFile(
+          of: host, to: String(contentsOf: file, encoding: .utf8) + "write-kubeconfig-mode: 416\n")
+      }
+      if restarts {
+        #expect(
+          try scenario.writtenConfig(on: "master-2")?["write-kubeconfig-mode"]?.plain == "0640")
+      } else {
+        #expect(try scenario.plan().changedAddresses == [])
+        #expect(try scenario.plan().warnings.count { $0.summary.contains("is 416") } == 2)
+      }
+    }
+  }
+
   @Test("correct only the node that restarts")
   func oneNode() throws {
     let scenario = try scenario("dns-names", "host-config master-2 debug true")

@@ -41,6 +41,9 @@ struct NodeSettings {
 
   func settings(_ corrections: Corrections) -> K3sSettings {
     var settings = declared
+    if corrections == .postponed {
+      for key in keysWithDecimalModes { settings[key] = installed[key] }
+    }
     settings["token-file"] = .text(K3sPaths.token)
     settings["node-name"] = .text(node.name)
     settings["node-ip"] = declared["node-ip"] ?? nodeIP(corrections)
@@ -51,6 +54,36 @@ struct NodeSettings {
     case .alone: break
     }
     return settings
+  }
+}
+
+// MARK: - Modes
+
+extension NodeSettings {
+  /// The keys whose declared octal numbers the host has in decimal, as earlier versions wrote those of variables.
+  private var keysWithDecimalModes: [String] {
+    declared.values.compactMap { key, value in
+      let decimal = value.texts.map { text in
+        text.replacing(/\b0[0-7]{2,}\b/.wordBoundaryKind(.simple)) { match in
+          Int(match.output, radix: 8).map { "\($0)" } ?? String(match.output)
+        }
+      }
+      return decimal != value.texts && decimal == installed[key]?.texts ? key : nil
+    }
+  }
+
+  /// The warning for a server whose `write-kubeconfig-mode` correction is postponed.
+  var kubeconfigModeWarning: Diagnostic? {
+    let key = "write-kubeconfig-mode"
+    guard node.role == .server, keysWithDecimalModes.contains(key),
+      let wanted = declared[key]?.plain
+    else { return nil }
+    return Diagnostic(
+      "\(key) on \(node.host) is \(installed[key]?.plain ?? "") instead of \(wanted)",
+      reason: "other users there may be able to read the admin kubeconfig; helix-infra corrects the"
+        + " setting the next time it restarts k3s there",
+      remedy: "until then, run there: chmod \(wanted) \(K3sPaths.kubeconfig)", at: node.place,
+      severity: .warning)
   }
 }
 

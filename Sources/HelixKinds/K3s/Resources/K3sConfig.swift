@@ -44,18 +44,20 @@ struct K3sConfig: CorrectableResource {
         } ?? false
       let mayBeginAgain = agrees && comparison.mayBeginAgain(has, wanted)
       let fields = self.fields(installed, wanted, differs: !agrees || mayBeginAgain)
-      var missingName: Diagnostic?
+      var postponed: Diagnostic?
       if corrections == .postponed {
-        missingName = try CertificateName(self.node)?.warning(settings, &facts)
+        postponed =
+          try CertificateName(self.node)?.warning(settings, &facts)
+          ?? settings.kubeconfigModeWarning
       }
       guard !fields.isEmpty else {
-        return .unchanged(reason: "already up to date", warning: missingName)
+        return .unchanged(reason: "already up to date", warning: postponed)
       }
       let need = try self.need(has, wanted, agrees: agrees, comparison)
       var change = self.change(installed, wanted, fields, need)
       // The installed binary does not have the flags of another version.
       let unknownFlags = context.release == nil ? arguments.warning(unknown) : nil
-      change.warnings = [missingName, unknownFlags].compactMap(\.self)
+      change.warnings = [postponed, unknownFlags].compactMap(\.self)
       if context.membership.isMember, let has { change.warnings += arguments.warnings(from: has) }
       return self.inTurn(change, context)
     }
