@@ -5,7 +5,7 @@ import Testing
 @Suite("the page of failure modes can be believed")
 struct FailureModesTests {
   /// The failures that have a row: forming to the data, and the connection.
-  private static let numbers = Array(1...32) + Array(40...47)
+  private static let numbers = Array(1...35) + Array(40...47)
 
   /// Where the cases lie that the page names by their folder.
   private static let cases = [
