@@ -69,9 +69,9 @@ struct FailoverProject {
     return try run(helixInfra, words, in: URL(filePath: folder.path), environment: environment)
   }
 
-  /// Saves a snapshot as k3s names it, so many hours old.
+  /// Saves a snapshot as k3s names it, so many hours old; the default hash is that of the project's token.
   @discardableResult
-  func save(_ folder: String, hoursAgo: Int, tokenHash: String? = nil) throws -> String {
+  func save(_ folder: String, hoursAgo: Int, tokenHash: String? = "1f6076e3a47b") throws -> String {
     let name = "etcd-snapshot-x-\(now - hoursAgo * 3600)"
     let file = try self.folder.write("snapshot", to: "snapshot")
     let metadata = tokenHash.map { #"{"k3s-token-hash": "\#($0)"}"# } ?? "{}"

@@ -24,7 +24,7 @@ struct FailoverSafetyTests {
     try project.aws("s3", "cp", file, FailoverProject.recordAddress)
   }
 
-  /// Repairs the record for home. The failback that follows is refused, since home is down.
+  /// Repairs the record for home; the failback that follows is refused, since home is down.
   private func repair() throws -> ProcessResult {
     try project.helix("failover", "back", "dublin", "--place", "home", "--auto-approve")
   }
@@ -128,7 +128,7 @@ struct FailoverSafetyTests {
     _ = try run("/usr/bin/ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", key])
     try project.folder.write(
       "ansible_ssh_private_key_file: \(key)", to: "inventory/group_vars/all.yaml")
-    try project.save("home", hoursAgo: 2)
+    let hashless = try project.save("home", hoursAgo: 2, tokenHash: nil)
     let foreign = try project.save("home", hoursAgo: 1, tokenHash: "0123456789ab")
     let problems = [
       "does not open the snapshot \(foreign)", "no SSH key of this machine", "sha256sum-amd64.txt",
@@ -137,9 +137,11 @@ struct FailoverSafetyTests {
     expect(unready, 1, problems[0], problems[1], problems[2], "only a drill proves")
     #expect(!unready.all.contains("openssl rand"))
     expect(try project.helix("failover", "plan", "dublin", "--snapshot", foreign), 4, problems[0])
+    if isLongRun {
+      expect(try project.helix("failover", "plan", "dublin"), 4, "\(hashless) cannot be checked")
+    }
 
-    // The first twelve digits of the SHA-256 of "a-token".
-    let own = try project.save("home", hoursAgo: 0, tokenHash: "1f6076e3a47b")
+    let own = try project.save("home", hoursAgo: 0)
     try project.folder.write(
       project.folder.text(of: "inventory/aws.yaml").replacing(
         "authorized-keys: [",

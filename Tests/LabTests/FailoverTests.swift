@@ -206,8 +206,8 @@ extension OnRealMachines {
       #expect(healthy.errors.contains("runs at home"), "\(healthy.all)")
       try deleteAndRepairRecord()
       if isLongRun {
-        try moveWithoutLogin()
         try drill()
+        try moveWithoutLogin()
       }
       let status = try workingCopy.helix("status")
       #expect(status.output.contains("the newest in S3 is"), "\(status.all)")

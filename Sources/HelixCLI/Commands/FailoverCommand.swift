@@ -45,8 +45,10 @@ struct FailoverStatusCommand: AsyncParsableCommand {
         try file.refuseOlderCLI()
         let survey = try await SiteSurvey(home, file)
         switch survey.record {
-        case .success(let found): record = found
-        case .failure(let fault): problems.append(file.diagnostic(fault))
+        case .success(let found):
+          record = found
+          problems += survey.straySites(by: found).map(found.stray)
+        case .failure(let problem): problems.append(problem)
         }
       } else if let target = targets.first(where: { $0.target.platform == .ec2 }),
         home.inventory.aws?.version == 1

@@ -2,13 +2,14 @@ import HelixModel
 import HelixRun
 
 extension ClusterRecordFile {
-  /// Checks that a plan may be applied at a site, and returns warnings.
+  /// Checks that a plan may be applied at a site.
   ///
   /// An unreachable record is only a warning: the active site must stay manageable without S3.
   ///
   /// - Parameters:
   ///   - site: The site whose hosts the plan changes.
   ///   - seen: The highest generation that its servers have seen.
+  /// - Returns: The warnings for the plan.
   /// - Throws: a `Failure` when the record names another site, or cannot be trusted.
   func checkActiveSite(_ site: String, seen: Int?) async throws -> [Diagnostic] {
     let evidence: RecordEvidence
@@ -43,6 +44,17 @@ extension Inventory {
 }
 
 extension ClusterRecord {
+  /// The error for a site that runs k3s although the record names another one.
+  func stray(_ site: String) -> Diagnostic {
+    let command =
+      place == Self.home
+      ? "helix-infra failover back \(site)" : "helix-infra failover apply \(place)"
+    return Diagnostic(
+      "k3s runs at \(site), but the active site of \(cluster) is \(place)",
+      reason: "its servers have not read the cluster record, so there may be two live clusters",
+      remedy: "stop it with: \(nextCommand ?? command)")
+  }
+
   /// What to know before something is applied at a place.
   ///
   /// - Throws: a `Failure` when the cluster is not there.

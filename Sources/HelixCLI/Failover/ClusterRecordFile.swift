@@ -23,6 +23,15 @@ struct ClusterRecordFile: ClusterRecordStore {
     case record(StoredRecord)
     case undecodable(reason: String, version: String)
     case newerFormat(Int)
+
+    /// The ETag of an object that may be replaced.
+    var version: String? {
+      switch self {
+      case .record(let stored): stored.version
+      case .undecodable(_, let version): version
+      case .missing, .newerFormat: nil
+      }
+    }
   }
 
   var key: String { ClusterRecordPlace.key(cluster) }
@@ -75,12 +84,9 @@ struct ClusterRecordFile: ClusterRecordStore {
   }
 
   func currentVersion() async throws -> String? {
-    switch try await fetch() {
-    case .missing: nil
-    case .record(let stored): stored.version
-    case .undecodable(_, let version): version
-    case .newerFormat(let format): throw newer(format)
-    }
+    let content = try await fetch()
+    if case .newerFormat(let format) = content { throw newer(format) }
+    return content.version
   }
 
   func write(_ record: ClusterRecord, over version: String?) async throws -> String? {
@@ -161,11 +167,11 @@ struct ClusterRecordFile: ClusterRecordStore {
         )
       }
     let commands =
-      ["for home: helix-infra failover back \(targets[0]) --place home"]
-      + targets.map { "for \($0): helix-infra failover apply \($0) --place \($0)" }
+      ["if it is at home: helix-infra failover back \(targets[0]) --place home"]
+      + targets.map { "if it is at \($0): helix-infra failover apply \($0) --place \($0)" }
     return Diagnostic(
       "the cluster record of \(cluster) \(summary)", reason: reason,
-      remedy: "find out which site has the current data, and repair the record; "
+      remedy: "find out where the current data is now, and repair the record; "
         + commands.joined(separator: "; "))
   }
 

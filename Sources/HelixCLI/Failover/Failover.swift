@@ -58,11 +58,14 @@ struct Failover {
   /// Shows what a move would do.
   func plan(isPlanned: Bool) async throws {
     let survey = try await SiteSurvey(home, file)
-    let repair = try RecordRepair(survey, site: choices.place, target: name, cluster: cluster)
-    if let repair { console.answer(text.outline(of: repair, file)) }
+    let repair = try repair(survey)
+    if let repair {
+      console.answer(text.outline(of: repair))
+      console.report([repair.confirmationReason].compactMap(\.self))
+    }
     let situation = try situation(survey, repair?.replacement)
     let origin = try origin(for: name, situation, isPlanned: isPlanned)
-    try refuseUnusable(origin)
+    if case .snapshot(let snapshot) = origin { try snapshots.requireUsable(snapshot) }
     var request = options.project.request(playbooks: [AWSFailoverRole.role.name])
     request.command = .startTarget(name: name)
     let context = try await CommandContext(
@@ -85,7 +88,7 @@ struct Failover {
     // At a target, the move also writes the hosts file and the kubeconfig.
     if isRepaired, isSettled, destination == ClusterRecord.home { return }
     let origin = try origin(for: destination, situation, isPlanned: isPlanned)
-    try refuseUnusable(origin)
+    if case .snapshot(let snapshot) = origin { try snapshots.requireUsable(snapshot) }
     console.answer(text.outline(of: target, to: destination, situation, from: origin))
     let name = self.name
     let way = destination == ClusterRecord.home ? "home from \(name)" : "to \(name)"
@@ -94,6 +97,7 @@ struct Failover {
       $0.target = name
       $0.isPlanned = isPlanned ? true : nil
     } _: { move in
+      try await move.fence(situation.straySites(except: destination))
       try await move.bring(to: destination, from: origin)
     }
     let end =
@@ -112,7 +116,9 @@ struct Failover {
     guard let snapshot = named ?? situation.newest else {
       throw noSnapshot(situation.record.place)
     }
-    try refuseUnusable(.snapshot(snapshot))
+    try snapshots.requireUsable(snapshot)
+    // A drill deletes the machines of every target.
+    if let unlisted = situation.survey.unlistedTargets.first { throw unlisted.reason }
     // What would fail only at the end of a failover is told by its rehearsal.
     let status = try await TargetStatus.read(
       target, at: home, situation.record, now: Int(Date().timeIntervalSince1970))
@@ -133,13 +139,18 @@ struct Failover {
   private func repairedSituation() async throws -> (situation: FailoverSituation, isRepaired: Bool)
   {
     let survey = try await SiteSurvey(home, file)
-    guard let repair = try RecordRepair(survey, site: choices.place, target: name, cluster: cluster)
-    else { return (try situation(survey), false) }
+    guard let repair = try repair(survey) else { return (try situation(survey), false) }
     let site = repair.replacement.record.place
-    console.answer(text.outline(of: repair, file))
-    _ = try await holding(repair.replacement, "Make \(site) the active site of \(cluster)?") { _ in
+    console.answer(text.outline(of: repair))
+    for target in repair.sitesToStop where target != ClusterRecord.home {
+      try writeHostsFile(of: target, survey)
+    }
+    _ = try await holding(
+      repair.replacement, "Make \(site) the active site of \(cluster)?",
+      confirming: repair.confirmationReason
+    ) { _ in
     } _: { move in
-      try await move.fence(repair.sitesToStop)
+      try await move.completeRepair(stopping: repair.sitesToStop)
     }
     console.answer("The cluster record was repaired: the active site of \(cluster) is \(site).\n")
     return (try situation(try await SiteSurvey(home, file)), true)
@@ -147,18 +158,20 @@ struct Failover {
 
   /// Asks for approval, and returns the store to write the record to.
   ///
-  /// A store that does not enforce conditional writes cannot exclude a second operator, so a person must.
-  private func approve(_ question: String) async throws -> ClusterRecordFile {
+  /// `--auto-approve` does not count if there is a reason to confirm, or if the store cannot exclude a
+  /// second operator.
+  private func approve(
+    _ question: String, confirming reason: Diagnostic?
+  ) async throws -> ClusterRecordFile {
     let conditions = try await file.probeConditionalWrites()
-    if conditions != .enforced {
-      var problem = file.unenforcedConditions
-      guard console.canAsk else {
-        problem.severity = .error
-        throw Failure(.refused, problem)
-      }
-      console.report([problem])
+    var reasons = [reason, conditions == .enforced ? nil : file.unenforcedConditions]
+      .compactMap(\.self)
+    guard reasons.isEmpty || console.canAsk else {
+      for index in reasons.indices { reasons[index].severity = .error }
+      throw Failure(.refused, reasons)
     }
-    if !options.autoApprove || conditions != .enforced {
+    console.report(reasons)
+    if !options.autoApprove || !reasons.isEmpty {
       try await console.awaitApproval(of: question, typing: name, otherwise: "use --auto-approve")
     }
     var store = file
@@ -168,7 +181,7 @@ struct Failover {
 
   /// Works with the record in hand, as the operator has seen and approved it.
   private func holding(
-    _ stored: StoredRecord, _ question: String,
+    _ stored: StoredRecord, _ question: String, confirming reason: Diagnostic? = nil,
     _ edit: @Sendable (inout ClusterRecord) -> Void,
     _ work: (ClusterMove<FailoverPlaces>) async throws -> Void
   ) async throws -> [(title: String, seconds: Int)] {
@@ -176,7 +189,7 @@ struct Failover {
       console.answer(text.holder(run))
       if options.autoApprove, !choices.takeOver { throw Failure(.locked, isHeld(by: run)) }
     }
-    let store = try await approve(question)
+    let store = try await approve(question, confirming: reason)
     let held = try await HeldRecord(taking: stored, for: .here("failover"), store, edit)
     do {
       let places = try FailoverPlaces(home, target, snapshots, held, options, console)

@@ -107,14 +107,10 @@ final class FailoverPlaces: ClusterPlaces {
   }
 
   func verify(_ snapshot: ClusterRecord.Snapshot, at place: String) async throws {
-    switch try snapshots.token(of: snapshot) {
-    case .matches: return
-    case .other: throw Failure(.refused, snapshots.wrongToken(for: snapshot))
-    case .unknown:
-      try await apply(
-        "check \(snapshot.name)", EtcdRole.role,
-        .checkSnapshot(name: snapshot.name, folder: snapshot.folder), at: site(place))
-    }
+    guard try !snapshots.requireUsable(snapshot) else { return }
+    try await apply(
+      "check \(snapshot.name)", EtcdRole.role,
+      .checkSnapshot(name: snapshot.name, folder: snapshot.folder), at: site(place))
   }
 
   func saveLastSnapshot(at place: String) async throws -> ClusterRecord.Snapshot {

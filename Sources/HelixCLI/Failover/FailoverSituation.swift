@@ -10,23 +10,25 @@ struct FailoverSituation {
   var state: ClusterRecord.PlaceState
   /// Whether servers of that place do not even answer SSH.
   var isCutOff: Bool
-  var home: StatusReport
+  var survey: SiteSurvey
   /// Whether the place that had it before still has its data.
   var formerHasData: Bool
-  /// The failover targets that have running or stopped machines.
-  var targetsWithMachines: [String]
   /// The newest snapshot that the place has saved.
   var newest: ClusterRecord.Snapshot?
   /// The newest that each place has saved, whichever token opens it.
   var others: [ClusterRecord.Snapshot]
 
   var record: ClusterRecord { stored.record }
+
+  /// Returns the sites that a move stops first, because the record does not allow them to run.
+  func straySites(except destination: String) -> [String] {
+    survey.straySites(by: record).filter { $0 != destination }
+  }
 }
 
 extension Failover {
-  /// - Parameters:
-  ///   - survey: The state of the sites and of the record.
-  ///   - replacement: The record that a repair would write, for a plan.
+  /// Combines a survey with the snapshots; a plan passes the record that a repair would write.
+  ///
   /// - Throws: a `Failure` when the record cannot be trusted.
   func situation(
     _ survey: SiteSurvey, _ replacement: StoredRecord? = nil
@@ -35,20 +37,23 @@ extension Failover {
     switch (replacement, survey.record) {
     case (let replacement?, _): stored = replacement
     case (nil, .success(let record)): stored = StoredRecord(record, version: survey.version)
-    case (nil, .failure(let fault)): throw Failure(.refused, file.diagnostic(fault))
+    case (nil, .failure(let problem)): throw Failure(.refused, problem)
     }
     let place = stored.record.place
-    if place != ClusterRecord.home, survey.report(of: place) != nil {
-      let machines = try survey.machines(of: place).all.filter { $0.hostKey != nil }
-      try home.hostsFile(of: place).write(machines, for: .failover)
-    }
+    if place != ClusterRecord.home { try writeHostsFile(of: place, survey) }
     return FailoverSituation(
       stored: stored, state: try survey.state(of: place),
       isCutOff: survey.report(of: place)?.unreachableServers.isEmpty == false,
-      home: survey.home, formerHasData: try hasData(stored.record.former, survey),
-      targetsWithMachines: survey.evidence.targetsWithMachines,
+      survey: survey, formerHasData: try hasData(stored.record.former, survey),
       newest: try snapshots.newest(of: place),
       others: try snapshots.newestOfEach([ClusterRecord.home] + file.targets))
+  }
+
+  /// Writes the hosts file of a target whose servers run.
+  func writeHostsFile(of target: String, _ survey: SiteSurvey) throws {
+    guard survey.report(of: target) != nil else { return }
+    let machines = try survey.machines(of: target).all.filter { $0.hostKey != nil }
+    try home.hostsFile(of: target).write(machines, for: .failover)
   }
 
   private func hasData(_ place: String?, _ survey: SiteSurvey) throws -> Bool {
@@ -57,12 +62,14 @@ extension Failover {
     return try survey.machines(of: place).stopped > 0
   }
 
-  /// Refuses a snapshot that is gone, or that was saved with another token.
-  func refuseUnusable(_ origin: ClusterRecord.Origin) throws {
-    guard case .snapshot(let snapshot) = origin, try snapshots.token(of: snapshot) == .other else {
-      return
-    }
-    throw Failure(.refused, snapshots.wrongToken(for: snapshot))
+  /// Returns the repair that `--place` asks for.
+  func repair(_ survey: SiteSurvey) throws -> RecordRepair? {
+    guard let site = choices.place else { return nil }
+    let request = RecordRepair.Request(
+      cluster: cluster, site: site, target: name,
+      snapshots: try snapshots.newestOfEach([ClusterRecord.home] + file.targets),
+      kept: try snapshots.kept().max { $0.saved < $1.saved })
+    return try RecordRepair(request, survey)
   }
 
   /// What the cluster goes on with at its destination.

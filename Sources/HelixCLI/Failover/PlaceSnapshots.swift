@@ -56,12 +56,42 @@ struct PlaceSnapshots {
     return try own.match(of: cluster.k3s.token.value, with: snapshot.name, secrets)
   }
 
-  func wrongToken(for snapshot: ClusterRecord.Snapshot) -> Diagnostic {
-    Diagnostic(
-      "the secret \"\(cluster.k3s.token.value.rawValue)\" does not open the snapshot \(snapshot.name)",
-      reason: "k3s saved it with another token",
-      remedy: "recover the cluster's token into the secret; after a token rotation, save a new"
-        + " snapshot: helix-infra etcd save")
+  /// Returns the reason why no destination could prove that it can restore a snapshot.
+  func obstacle(to snapshot: ClusterRecord.Snapshot, _ token: EtcdSnapshot.Token) -> Diagnostic? {
+    switch token {
+    case .matches: nil
+    case .other:
+      Diagnostic(
+        "the secret \"\(cluster.k3s.token.value.rawValue)\" does not open the snapshot \(snapshot.name)",
+        reason: "k3s saved it with another token",
+        remedy: "recover the cluster's token into the secret; after a token rotation, save a new"
+          + " snapshot: helix-infra etcd save")
+    case .unknown where bucket.hasKeys: nil
+    case .unknown:
+      Diagnostic(
+        "the token of the snapshot \(snapshot.name) cannot be checked",
+        reason: "it has no token hash, and the destination has no keys to download it",
+        remedy: "set etcd-s3-access-key and etcd-s3-secret-key below k3s.server-config, or name"
+          + " another snapshot with --snapshot")
+    }
+  }
+
+  /// Refuses a snapshot that is gone or has an obstacle, and returns whether its token is known to match.
+  @discardableResult
+  func requireUsable(_ snapshot: ClusterRecord.Snapshot) throws -> Bool {
+    let token = try token(of: snapshot)
+    if let obstacle = obstacle(to: snapshot, token) { throw Failure(.refused, obstacle) }
+    return token == .matches
+  }
+
+  /// The copies of the snapshots that moves have chosen.
+  func kept() throws -> [ClusterRecord.Snapshot] {
+    var kept = bucket
+    kept.folder = ClusterRecordPlace.folder(cluster.name.value)
+    return try kept.list(secrets).filter { $0.name != "record.json" }.map {
+      ClusterRecord.Snapshot(
+        name: $0.name, folder: kept.folder, saved: $0.savedByName, from: "an earlier move")
+    }
   }
 
   /// The newest of each place, whoever opens them.
@@ -75,12 +105,7 @@ struct PlaceSnapshots {
 
   /// - Throws: a `Diagnostic` when no place has saved one of this name.
   func named(_ name: String, of places: [String]) throws -> ClusterRecord.Snapshot {
-    var kept = bucket
-    kept.folder = ClusterRecordPlace.folder(cluster.name.value)
-    if let found = try kept.list(secrets).first(where: { $0.name == name }) {
-      return ClusterRecord.Snapshot(
-        name: name, folder: kept.folder, saved: found.savedByName, from: "an earlier move")
-    }
+    if let found = try kept().first(where: { $0.name == name }) { return found }
     var all: [String] = []
     for place in places {
       let list = try bucket(of: place).list(secrets)

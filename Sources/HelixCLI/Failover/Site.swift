@@ -16,6 +16,7 @@ struct Site {
   ///   - path: The inventory's folder or hosts file.
   ///   - options: The command's options.
   ///   - text: The content of that hosts file, which is then not read from disk.
+  /// - Throws: the mistakes in the inventory.
   init(_ path: String, _ options: ApplyOptions, text: String? = nil) throws(Diagnostics) {
     self.path = path
     self.options = options
@@ -77,8 +78,15 @@ struct Site {
 }
 
 extension StatusReport {
-  var placeState: ClusterRecord.PlaceState {
-    status == .new ? .gone : mayServe ? .running : .silent
+  /// A failover marks empty hosts too, which makes their status unclear rather than new.
+  var placeState: ClusterRecord.PlaceState { mayServe ? .running : hasNoData ? .gone : .silent }
+
+  /// Whether k3s runs on a server, with or without quorum.
+  var runsK3s: Bool {
+    mayServe
+      || nodes.contains {
+        $0.role == .server && ["active", "activating"].contains($0.service?.state)
+      }
   }
 
   /// The reasons why servers could not be reached.

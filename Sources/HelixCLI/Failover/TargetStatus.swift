@@ -14,6 +14,8 @@ struct TargetStatus {
   var machines = 0
   /// What a failover would begin with.
   var snapshot: ClusterRecord.Snapshot?
+  /// Whether that snapshot has no token hash.
+  var isTokenUnproven = false
   var problems: [Diagnostic] = []
 
   private var location: Diagnostic.Place { .source(target.target.name.location) }
@@ -66,8 +68,10 @@ struct TargetStatus {
         "there is no snapshot to start from", remedy: "save one: helix-infra etcd save",
         at: location)
     }
-    guard try snapshots.token(of: newest) != .other else { throw snapshots.wrongToken(for: newest) }
+    let token = try snapshots.token(of: newest)
+    if let obstacle = snapshots.obstacle(to: newest, token) { throw obstacle }
     snapshot = newest
+    isTokenUnproven = token == .unknown
     guard let limit = target.target.recoveryPoint, now - newest.saved > limit else { return }
     throw Diagnostic(
       "the newest snapshot for \(target.target.name.value) is \(span(now - newest.saved)) old",

@@ -80,7 +80,7 @@ struct CommandContext {
 
   /// Refuses what would start the cluster at a second place; what is worth knowing is returned.
   ///
-  /// - Parameter seen: The highest generation of the cluster record that a server has seen.
+  /// `seen` is the highest generation of the cluster record that a server has seen.
   @discardableResult
   func refuseElsewhere(seen: Int? = nil) async throws -> [Diagnostic] {
     guard !movesCluster, project.isAboutCluster,

@@ -22,10 +22,14 @@ struct FailoverText {
       ? nil
       : "\(counted(spec.servers, "server")) and \(counted(spec.agents, "agent")) of"
         + " \(spec.instanceType.value) start in \(spec.region.value)"
-    var steps = [start]
+    let strays: [String?] = situation.straySites(except: destination).map {
+      "k3s is stopped at \($0), which is not the active site"
+    }
+    var steps = strays + [start]
     switch origin {
     case .neverLeft:
-      return "  1. \(place) keeps the cluster, and the machines of other places are deleted\n"
+      return numbered(
+        strays + ["\(place) keeps the cluster, and the machines of other places are deleted"])
     case .ownData: steps.append("the cluster goes on at \(destination) with the data that is there")
     case .lastSnapshot:
       steps.append("a last snapshot is saved at \(place); what is written after it is lost")
@@ -36,23 +40,30 @@ struct FailoverText {
     if case .ownData = origin {} else { steps.append("the snapshot is restored at \(destination)") }
     if !spec.checks.isEmpty { steps.append("\(counted(spec.checks.count, "check")) must succeed") }
     steps.append(users(of: spec, isHome: isHome))
-    for other in situation.targetsWithMachines where other != destination {
+    let survey = situation.survey
+    for other in survey.evidence.targetsWithMachines where other != destination {
       steps.append("the machines of \(other) are deleted, with the volumes on their disks")
     }
-    return steps.compactMap(\.self).enumerated().map { "  \($0 + 1). \($1)\n" }.joined()
+    for other in survey.unlistedTargets where other.name != destination {
+      steps.append("any machines of \(other.name) are deleted; they could not be listed")
+    }
+    return numbered(steps)
+  }
+
+  private func numbered(_ steps: [String?]) -> String {
+    steps.compactMap(\.self).enumerated().map { "  \($0 + 1). \($1)\n" }.joined()
   }
 
   /// What a repair of the record will do, before it is approved.
-  func outline(of repair: RecordRepair, _ file: ClusterRecordFile) -> String {
+  func outline(of repair: RecordRepair) -> String {
     let site = repair.replacement.record.place
-    return """
-      Repair, because \(file.diagnostic(repair.fault).summary):
-        1. a new record names \(site) as the active site
-        2. k3s stops at every other site\
-      \(repair.sitesToStop.isEmpty ? "" : "; it runs at \(repair.sitesToStop.joined(separator: " and "))")
-        3. no data is overwritten or deleted
-
-      """
+    let stops = repair.sitesToStop.map {
+      "k3s is stopped at \($0), after a snapshot if it can save one"
+    }
+    return "Repair, because \(repair.problem.summary):\n"
+      + numbered(
+        ["a new record names \(site) as the active site; servers elsewhere stop when they read it"]
+          + stops + ["no data is overwritten or deleted"])
   }
 
   private func lost(
@@ -70,7 +81,7 @@ struct FailoverText {
     guard situation.record.place == ClusterRecord.home else {
       return "the machines of \(situation.record.place) are stopped"
     }
-    let silent = situation.home.nodes.filter { $0.unreachable != nil }.map(\.name)
+    let silent = situation.survey.home.nodes.filter { $0.unreachable != nil }.map(\.name)
     return "k3s is stopped on all hosts at home"
       + (silent.isEmpty
         ? "" : " but \(nameRanges(silent, most: 5)), which cannot be reached")
@@ -146,6 +157,9 @@ struct FailoverText {
       lines.append(("snapshot", "\(snapshot.name), \(span(age(of: snapshot))) old\(limit)"))
     }
     if spec.platform == .ec2 { lines += Self.unproven }
+    if status.isTokenUnproven {
+      lines.append(("", "- the token opens the snapshot, which has no token hash"))
+    }
     let isReady = status.problems.allSatisfy { $0.severity != .error }
     let word =
       isReady ? style.paint("ready", .green) : style.paint("not ready", .red)

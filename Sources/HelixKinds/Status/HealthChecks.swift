@@ -121,6 +121,9 @@ extension HealthChecks {
         remedy =
           "apply playbooks with helix.infra.k3s; cluster.yaml must have etcd-s3-access-key and"
           + " etcd-s3-secret-key"
+      } else if check.isOutdated {
+        reason = "its check does not detect a missing or outdated cluster record"
+        remedy = "apply playbooks with helix.infra.k3s, which updates the check without a restart"
       } else if let failure = check.failure {
         (reason, remedy) = (failure, "see that it reaches S3, and that its clock is right")
       } else {

@@ -37,6 +37,8 @@ package struct StatusReport: Sendable, Hashable {
   package var pods: Pods?
   /// Who holds the cluster's lock; nil when too few servers say.
   package var lock: Lock?
+  /// Whether every server was reached and none has a datastore; not part of the JSON document.
+  package var hasNoData = false
   /// All that is wrong or odd, errors first.
   package var problems: [Diagnostic] = []
 

@@ -207,8 +207,7 @@ package enum RoleRequest: Hashable, Sendable, Codable {
     case .removeNodes, .removeLostNodes, .resetCluster, .saveSnapshot, .pruneSnapshots, .defragment,
       .rotateToken, .rotateSecretsKey, .rotateCertificates, .rotateAuthorities, .scalePool,
       .checkSnapshot, .quietCopy, .startTarget, .awaitHostKeys, .nameMachines, .pauseTarget,
-      .stopTarget,
-      .checkTarget, .sendUsers:
+      .stopTarget, .checkTarget, .sendUsers:
       false
     }
   }

@@ -110,10 +110,18 @@ package struct ClusterMove<Places: ClusterPlaces> {
     try await arrive(at: destination, from: former == destination ? nil : former)
   }
 
-  /// Stops sites that run although the repaired record names another one, and releases the record.
+  /// Stops sites that run although the record names another one.
   package func fence(_ sites: [String]) async throws {
     let active = await held.record.place
     for site in sites { try await places.stop(site, movedTo: active) }
+  }
+
+  /// Stops the sites that a repaired record does not name, and releases the record.
+  package func completeRepair(stopping sites: [String]) async throws {
+    // If the operator has named the wrong site, these snapshots have the current data. A site that
+    // cannot save one must be stopped all the same.
+    for site in sites { _ = try? await places.saveLastSnapshot(at: site) }
+    try await fence(sites)
     try await held.change { $0.run = nil }
   }
 

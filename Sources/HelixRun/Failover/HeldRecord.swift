@@ -33,7 +33,7 @@ package actor HeldRecord {
   /// What S3 is being asked, for all steps that want to begin meanwhile.
   private var question: Task<StoredRecord?, any Error>?
 
-  /// The wait after a takeover. Earlier versions begin steps for up to 10 s after reading the record.
+  /// The wait after a takeover: earlier versions begin steps for up to 10 s after reading the record.
   private static let takeoverDelay: Duration = .seconds(20)
 
   /// Takes the record as the operator has seen it.

@@ -12,9 +12,7 @@ package struct RecordEvidence: Hashable, Sendable {
 
   /// Returns the record to act on, or the reason why none can be trusted.
   ///
-  /// - Parameters:
-  ///   - stored: The record in the bucket.
-  ///   - initial: The record of a cluster that has never had one; nil if its active site is unclear.
+  /// `initial` is the record of a cluster that has never had one; nil if its active site is unclear.
   package func verify(
     _ stored: ClusterRecord?, initial: ClusterRecord?
   ) -> Result<ClusterRecord, RecordFault> {
@@ -55,7 +53,7 @@ package struct RecordEvidence: Hashable, Sendable {
   }
 }
 
-/// The reason why a cluster record cannot be trusted. `--place` repairs each of them.
+/// The reason why a cluster record cannot be trusted, each of which `--place` repairs.
 package enum RecordFault: Error, Hashable, Sendable {
   /// There is no record, but there was one, or a target has machines.
   case missing

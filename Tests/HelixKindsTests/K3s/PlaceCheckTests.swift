@@ -120,6 +120,21 @@ struct PlaceCheckTests {
     #expect(try fact.parse(answer).generation == 8)
   }
 
+  @Test("reports a script that does not compare generations")
+  func outdatedScript() throws {
+    let command = InstalledPlaceCheck.fact.request.command
+      .replacing(PlaceCheckFiles.timer, with: try folder.write("", to: "timer"))
+      .replacing(PlaceCheckFiles.script, with: folder.file("script"))
+    for (script, isOutdated) in [
+      ("404) place=$here", true), (PlaceCheckFiles.text(at: "home"), false),
+    ] {
+      try folder.write(script, to: "script")
+      let output = try TestSupport.run(script: command).output
+      let check = try InstalledPlaceCheck.fact.parse(FactAnswer(status: 0, output: output))
+      #expect(check.isOutdated == isOutdated)
+    }
+  }
+
   @Test("keeps the mark of a server that was stopped before it read any record")
   func stoppedOverSSH() throws {
     try folder.write("frankfurt\n", to: "moved")

@@ -258,7 +258,7 @@ actor World: ClusterRecordStore {
     }
     tell("run \(runs) repairs the record for \(site)")
     try await finish(held) {
-      try await ClusterMove(Hands(world: self, held: held), held).fence(others)
+      try await ClusterMove(Hands(world: self, held: held), held).completeRepair(stopping: others)
     }
   }
 

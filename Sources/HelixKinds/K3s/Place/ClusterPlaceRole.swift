@@ -80,7 +80,7 @@ struct K3sStop: Resource {
       systemctl stop "$unit.service" || status=1
       systemctl disable --quiet "$unit.service" || true
     done
-    [ ! -x \(K3sPaths.killScript) ] || \(K3sPaths.killScript) >/dev/null 2>&1 || true
+    \(NodeScripts.killing)
     exit "$status"
     """
   }

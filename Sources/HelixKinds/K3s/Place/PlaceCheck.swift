@@ -213,6 +213,8 @@ struct InstalledPlaceCheck: Sendable, Hashable {
   var canSign: Bool
   /// The highest generation of the record that the server has seen.
   var generation: Int?
+  /// Whether its script still obeys a missing or older record.
+  var isOutdated: Bool
 
   // Before 7.87 curl does not sign the headers that S3 wants (curl's CHANGES, aws_sigv4).
   static let fact = Fact<InstalledPlaceCheck>(
@@ -221,6 +223,7 @@ struct InstalledPlaceCheck: Sendable, Hashable {
       if [ -e \(PlaceCheckFiles.timer) ]; then
         printf 'fingerprint %s\\n' "$(cat \(PlaceCheckFiles.all.joined(separator: " ")) 2>/dev/null | helix_fingerprint)"
         sed -n 's/^unknown /failure /p' \(PlaceCheckFiles.answer) 2>/dev/null
+        grep -qF \(PlaceCheckFiles.generation) \(PlaceCheckFiles.script) 2>/dev/null || echo outdated
       fi
       sed -n 's/^/generation /p' \(PlaceCheckFiles.generation) 2>/dev/null
       helix_curl=$(curl --version 2>/dev/null | sed -n 's/^curl \\([0-9]*\\)[.]\\([0-9]*\\).*/\\1 \\2/p')
@@ -231,6 +234,6 @@ struct InstalledPlaceCheck: Sendable, Hashable {
       let lines = FactLines(answer.output)
       return InstalledPlaceCheck(
         fingerprint: lines["fingerprint"], failure: lines["failure"], canSign: lines.has("signs"),
-        generation: lines.number("generation"))
+        generation: lines.number("generation"), isOutdated: lines.has("outdated"))
     }, summary: { $0.fingerprint.map(short) ?? "absent" })
 }
