@@ -70,7 +70,7 @@ extension OnRealMachines {
       try play("/etc/ssh/sshd_config.d/lab.conf", "MaxStartups 50", "ssh")
       try workingCopy.apply(Self.playbook)
       let left = try lab.inside(
-        "worker-1", "ls /var/lib/helix-infra/way-back /etc/systemd/system/helix-way-back*")
+        "worker-1", "ls -d /var/lib/helix-infra/way-back* /etc/systemd/system/helix-way-back*")
       #expect(left.output.isEmpty, "\(left.all)")
       let again = try workingCopy.helix("plan", "--detailed-exitcode", Self.playbook)
       #expect(again.status == 0, "\(again.all)")

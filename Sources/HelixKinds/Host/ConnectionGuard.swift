@@ -6,10 +6,9 @@ import HelixPlan
 ///
 /// The timer survives a reboot. It yields to a newer run, which has logged in.
 enum ConnectionGuard {
-  private static let folder = "/var/lib/helix-infra/way-back"
-  private static let unit = "helix-way-back"
-  /// Seconds that somebody has to log in.
-  private static let patience = 90
+  /// The timer around the restart of a service, or a change of sysctl.
+  private static let timer = RollbackTimer()
+  private static let folder = timer.folder
 
   /// Files that decide on who can log in.
   private static let places = [
@@ -93,10 +92,12 @@ enum ConnectionGuard {
 
   /// Puts the rollback timer around a step that changes a file.
   ///
-  /// It has its own copy of the file, because a later restart of a service rolls back to those of `keeping`.
+  /// Each file has its own timer and copy: a host's files may be written concurrently, and a later restart
+  /// of a service rolls back to the copies of `keeping`.
   private static func guarding(_ step: Step, writing path: String) -> Step {
     guard let host = step.host else { return step }
-    let copy = "\(folder)/written"
+    let timer = RollbackTimer(suffix: "-\(shortDigest(path))")
+    let copy = "\(timer.folder)/written"
     let needsSystemd = "[ -d /run/systemd/system ] || exit 0\n"
     let start = """
       # start the rollback timer for \(path)
@@ -104,11 +105,9 @@ enum ConnectionGuard {
       rm -rf \(copy)
       mkdir -p \(copy)
       [ ! -e \(shellQuoted(path)) ] || cp -a -- \(shellQuoted(path)) \(copy)/content
-      \(startingTimer(rollback: [restoring(path, from: copy)]))
+      \(timer.starting(rollback: [restoring(path, from: copy)]))
       """
-    let confirmation = confirming(
-      on: host, first: needsSystemd,
-      cleanup: "cd \(folder) && rm -rf written runs script taken-back")
+    let confirmation = timer.confirming(on: host, first: needsSystemd)
     return Step(
       step.id, title: "\(step.title), and log in again", on: host, after: step.after,
       [.run(script: start)] + step.instructions + confirmation, timeout: step.timeout)
@@ -128,7 +127,7 @@ enum ConnectionGuard {
           script: """
             umask 077
             mkdir -p \(folder)
-            \(startingTimer(rollback: restoring + [wayBack]))
+            \(timer.starting(rollback: restoring + [wayBack]))
             printf '%s\\n' 'umask 022' \(shellQuoted(script)) >\(folder)/change
             if ! sh -eu \(folder)/change; then
               sh \(folder)/script
@@ -141,7 +140,7 @@ enum ConnectionGuard {
               "could not \(title) on \(host), which took the change back",
               remedy: "resolve the reported error, then run apply again")
           ]))
-    ] + confirming(on: host, cleanup: "rm -rf \(folder)")
+    ] + timer.confirming(on: host)
   }
 
   private static func restoring(_ path: String, from copy: String) -> String {
@@ -153,68 +152,4 @@ enum ConnectionGuard {
     fi
     """
   }
-
-  private static func startingTimer(rollback: [String]) -> String {
-    let back = """
-      #!/bin/sh
-      # Takes back what has cut this host off; \(NodeScripts.mark)
-      if [ "$(cat \(LockQuery.fence)* 2>/dev/null)" = "$(cat \(folder)/runs)" ]; then
-        : >\(folder)/taken-back
-      \(rollback.joined(separator: "\n"))
-      fi
-      \(ending)
-      """
-    return """
-      rm -f \(folder)/taken-back
-      cat \(LockQuery.fence)* >\(folder)/runs 2>/dev/null || :
-      printf '%s\\n' \(shellQuoted(back)) >\(folder)/script
-      printf '%s\\n' '[Service]' 'Type=oneshot' 'ExecStart=/bin/sh \(folder)/script' \\
-        >/etc/systemd/system/\(unit).service
-      printf '%s\\n' '[Timer]' 'OnActiveSec=\(patience)' 'AccuracySec=1' \\
-        '[Install]' 'WantedBy=timers.target' >/etc/systemd/system/\(unit).timer
-      systemctl daemon-reload
-      systemctl enable --quiet \(unit).timer
-      systemctl restart \(unit).timer
-      """
-  }
-
-  /// Logs in over a new connection and stops the timer; fails if the timer has rolled the change back.
-  private static func confirming(
-    on host: HostName, first: String = "", cleanup: String
-  ) -> [Instruction] {
-    [
-      .wait(
-        Wait(
-          "\(host) takes a new connection", script: "true", timeout: patience + 210,
-          isOnNewConnection: true)),
-      .launch(
-        BackgroundScript(
-          "keep the change, since \(host) takes new connections",
-          script: """
-            \(first)systemctl stop \(unit).timer 2>/dev/null || :
-            # Of a way back that has begun the end counts.
-            while systemctl show -p ActiveState \(unit).service | grep -q activating; do sleep 1; done
-            if [ -e \(folder)/taken-back ]; then
-              \(cleanup)
-              exit \(BackgroundScript.takenBack)
-            fi
-            \(ending)
-            \(cleanup)
-            """, timeout: 120,
-          failures: [
-            BackgroundScript.takenBack: Diagnostic(
-              "nobody could log in to \(host) any more, so it took the change back",
-              reason: "no new connection came through within \(patience) s",
-              remedy:
-                "see what the change does to port 22 and to the host's address, then run apply again"
-            )
-          ])),
-    ]
-  }
-
-  private static let ending = """
-    systemctl disable --quiet --now \(unit).timer 2>/dev/null || :
-    rm -f /etc/systemd/system/\(unit).timer /etc/systemd/system/\(unit).service
-    systemctl daemon-reload
-    """
 }

@@ -30,7 +30,7 @@ struct ConnectionGuardTests {
     for instruction in try instructions(writing: text, to: path) {
       if case .wait(let wait) = instruction {
         #expect(wait.isOnNewConnection == true)
-        if isLockedOut { _ = try host.run("sh \(Self.state)/script") }
+        if isLockedOut { _ = try host.run("sh \(Self.state)-*/script") }
         continue
       }
       let status = try host.run(try #require(instruction.script)).status
@@ -48,11 +48,24 @@ struct ConnectionGuardTests {
   func rollsBack(_ path: String) throws {
     #expect(try apply("bad", to: path, isLockedOut: true) == Int32(BackgroundScript.takenBack))
     #expect(try host.run("[ -e \(path) ]").status == 1)
-    #expect(host.calls.contains("restart helix-way-back.timer"))
+    #expect(host.calls.contains("restart helix-way-back-\(shortDigest(path)).timer"))
     #expect(try apply("good", to: path, isLockedOut: false) == 0)
     #expect(try host.run("ls /etc/systemd/system/").output == "")
     #expect(try apply("bad", to: path, isLockedOut: true) == Int32(BackgroundScript.takenBack))
     #expect(try host.run("cat \(path)").output == "good\n")
+  }
+
+  @Test("confirming one file leaves the timer and the copy of a concurrent write")
+  func concurrentWrites() throws {
+    try host.root.write("old\n", to: "etc/hosts.deny")
+    for script in try instructions(writing: "bad", to: "/etc/hosts.deny").prefix(3).map(\.script) {
+      _ = try host.run(try #require(script))
+    }
+    #expect(try host.run("cat /etc/hosts.deny").output == "bad\n")
+    #expect(try apply("good", to: "/etc/hosts.allow", isLockedOut: false) == 0)
+    #expect(try host.run("ls /etc/systemd/system/*.timer | wc -l").output == "1\n")
+    _ = try host.run("sh \(Self.state)-*/script")
+    #expect(try host.run("cat /etc/hosts.deny /etc/hosts.allow").output == "old\ngood\n")
   }
 
   @Test("a confirmed write keeps the copies that a later service restart rolls back to")
