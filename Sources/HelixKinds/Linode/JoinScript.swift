@@ -66,12 +66,26 @@ struct JoinScript {
     return settings
   }
 
+  /// Removes comments and indentation from one of our scripts, since user data has a size limit.
+  static func compact(_ script: String) -> String {
+    script.split(separator: "\n").map { String($0.drop { $0 == " " }) }
+      .filter { !$0.hasPrefix("# ") || $0.contains(NodeScripts.mark) }.map { "\($0)\n" }.joined()
+  }
+
   private var script: TemplateText {
     let setup = K3sUnit(node: node).setupOfNewHost
     let registries = cluster.registries.map {
       FileWrite(path: K3sPaths.registries, content: $0.content, mode: "0600")
     }
-    let files = [registries].compactMap(\.self) + setup.files + MetadataRules.files
+    // A pool's machine is deleted, never uninstalled.
+    let own = setup.files.filter { $0.path != K3sPaths.uninstallScript(.agent) }
+    let files =
+      [registries].compactMap(\.self)
+      + (own + MetadataRules.files).map { file in
+        var file = file
+        if file.mode == "0755" { file.content = TemplateText(Self.compact(file.content.shown)) }
+        return file
+      }
     return """
       #!/bin/sh
       # Makes this machine a node of \(cluster.name); written by helix-infra
@@ -88,7 +102,7 @@ struct JoinScript {
       hostname "$name" && echo "$name" >/etc/hostname
       \(file(K3sPaths.token, "0600", token.followed(by: "\n")))
       \(file(K3sPaths.config, "0600", settings.rendered))
-      \(ShellLibrary.https)
+      \(Self.compact(ShellLibrary.https))
       waited=0
       until helix_https \(server)/cacerts >/dev/null; do
         [ $((waited % 60)) -ne 0 ] ||
