@@ -41,7 +41,8 @@ struct RecordRepairTests {
 
   @Test("needs a terminal to stop the only running cluster")
   func onlyRunningCluster() throws {
-    let repair = try repair("home", survey(home: "quorum-lost-servers-unreachable", target: "healthy"))
+    let repair = try repair(
+      "home", survey(home: "quorum-lost-servers-unreachable", target: "healthy"))
     #expect(repair.sitesToStop == ["aws"] && repair.confirmationReason != nil)
   }
 

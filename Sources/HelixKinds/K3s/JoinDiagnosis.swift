@@ -236,8 +236,8 @@ enum JoinDiagnosis {
     // A member that hears no leader asks the others for their votes, with MsgPreVote.
     known(
       "etcdserver: no leader", "sent MsgPreVote request to", cause: "etcd has no majority",
-      remedy: "start the other servers; if most are gone for good, helix-infra status prints the"
-        + " apply --lost command that recovers etcd, and what it loses"),
+      remedy: "start the other servers; if most are gone for good, recover etcd with helix-infra"
+        + " apply --lost HOST for each, which loses the writes that this server has not received"),
     known(
       "prober detected unhealthy status", cause: "another member of etcd does not answer",
       remedy: "see that k3s runs on the server that the line names, and that 2380/tcp is open"),

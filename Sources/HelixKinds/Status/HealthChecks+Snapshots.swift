@@ -11,8 +11,10 @@ extension HealthChecks {
     else { return [] }
     return [
       Diagnostic(
-        "k3s failed to upload its newest snapshot to S3", reason: newest.message,
-        remedy: "check the bucket and the etcd-s3 settings, then run: helix-infra etcd save",
+        "k3s failed to save or upload its newest snapshot", reason: newest.message,
+        remedy:
+          "check the servers' disks, the bucket and the etcd-s3 settings, then run: helix-infra"
+          + " etcd save",
         severity: .warning)
     ]
   }

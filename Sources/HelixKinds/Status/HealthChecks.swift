@@ -83,7 +83,8 @@ extension HealthChecks {
     if etcd.spare < 0 {
       // `status` has reported it, with the recovery.
       guard reading.clusterState?.quorumLoss == nil else { return nil }
-      let isMajorityUnreachable = unreachable.count * 2 >= etcd.voters
+      // While a server answers for the cluster, the others may only be unreachable over SSH.
+      let isMajorityUnreachable = report.status != .running && unreachable.count * 2 >= etcd.voters
       return Diagnostic(
         "etcd has no majority: \(counted)", reason: "nothing can be written without one",
         remedy: "start the servers that are down"

@@ -96,6 +96,18 @@ struct UninstallTests {
     #expect(result.status == 0 && isShareIntact && !isInstalled, "\(result.all)")
   }
 
+  @Test("containerd's own mounts do not block the removal")
+  func containerdMounts() throws {
+    try install(.current)
+    let mounts = [
+      "tmpmounts/containerd-mount1",
+      "io.containerd.snapshotter.v1.stargz/snapshotter/snapshots/1/fs",
+    ]
+    .map { mount(at: "\(Self.data)/agent/containerd/\($0)") }
+    let result = try uninstall(after: mounts.joined(separator: "\n"))
+    #expect(result.status == 0 && isShareIntact && !isInstalled, "\(result.all)")
+  }
+
   @Test(
     "a data directory that is itself a mount is emptied, and a mount next to it is ignored",
     arguments: Scripts.allCases)

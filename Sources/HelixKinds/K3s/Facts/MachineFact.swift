@@ -106,7 +106,9 @@ struct MachineFacts: Sendable, Hashable {
         while (!memory && (getline < "/proc/cgroups") > 0) memory = $1 == "memory" && $4 == 1
         if (memory) print "memory-controller"
       }'
-    printf 'addresses %s\\n' "$(hostname -I 2>/dev/null)"
+    # hostname omits addresses on the loopback interface, and on interfaces that are down.
+    printf 'addresses %s %s\\n' "$(hostname -I 2>/dev/null)" \\
+      "$(ip -o address show scope global 2>/dev/null | awk '{ sub("/.*", "", $4); printf "%s ", $4 }')"
     # Last, since a shell that cannot read it ends.
     . /etc/os-release && printf 'system %s\\n' "$PRETTY_NAME"
     """

@@ -68,7 +68,8 @@ enum NodeScripts {
     # Innermost mounts first; another one may be below, so nothing is deleted recursively.
     awk '{ print $2 }' /proc/self/mounts | sort -r | sed 's/\\\\/&0/g' | while read -r place; do
       case $place in
-      /run/k3s/* | /var/lib/kubelet/pods/* | /var/lib/kubelet/plugins/* | /run/netns/cni-*)
+      /run/k3s/* | /var/lib/kubelet/pods/* | /var/lib/kubelet/plugins/* | /run/netns/cni-* | \\
+        \(K3sPaths.data)/agent/containerd/tmpmounts/* | \(K3sPaths.data)/agent/containerd/*/snapshots/*/fs)
         place=$(printf %b "$place")
         umount "$place" && { rmdir "$place" || rm -f "$place"; } 2>/dev/null ;;
       esac
@@ -162,7 +163,8 @@ enum NodeScripts {
     let refusal = Diagnostic(
       "k3s was stopped but not uninstalled",
       reason: "the contents of a mount below its directories would be deleted",
-      remedy: "unmount the listed paths on the host, then run the same command again")
+      remedy: "unmount the listed paths on the host, then run the same command again; for"
+        + " reset, add --no-snapshot, since its first run has saved the last snapshot")
     return .launch(
       BackgroundScript(
         "uninstall k3s", script: script, timeout: 600, failures: [stillMounted: refusal]))

@@ -16,11 +16,13 @@ extension K3sHostState {
   func unsupportedLayout(of member: K3sCluster.Member, _ role: K3sNodeRole) -> Diagnostic? {
     guard let (key, setting) = settings.unsupported(role).first else { return nil }
     let reload = "systemctl daemon-reload && systemctl restart \(role.service)"
+    let fstab = "\(setting.value.replacing(" ", with: #"\040"#)) \(K3sPaths.data) none bind 0 0"
     let remedy =
       switch key {
       case "data-dir":
-        "bind-mount the directory at the default path, and add the mount to /etc/fstab: mkdir -p"
-          + " \(K3sPaths.data) && mount --bind \(shellQuoted(setting.value)) \(K3sPaths.data)"
+        // Without the entry, k3s would start with an empty directory after a reboot.
+        "bind-mount the directory at the default path permanently: mkdir -p \(K3sPaths.data) &&"
+          + " printf '%s\\n' \(shellQuoted(fstab)) >>/etc/fstab && mount \(K3sPaths.data)"
       case "config":
         "move \(setting.value) to \(K3sPaths.config), remove the setting from \(setting.origin),"
           + " and run: \(reload)"
