@@ -2,7 +2,7 @@
 cluster: helix
 
 k3s:
-  version: v1.29.1+k3s2
+  version: v1.29.4+k3s1
   servers: master                 # host patterns in hosts.yaml
   agents: worker
   endpoint: 10.77.0.10            # the API address for nodes and users
