@@ -1,15 +1,17 @@
-"""Settings, tokens, patches, field ownership and templates: the rules that need no cluster."""
+"""The stand-in's checks that need no cluster: settings, snapshots to restore, tokens and certificates."""
 
 import concurrent.futures
 import contextlib
 import datetime
 import io
 import os
+import re
 import sys
 import tempfile
 import threading
 import unittest
 import unittest.mock
+import zipfile
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
@@ -18,59 +20,149 @@ from standin import (
     certificates,
     httpclient,
     jointoken,
-    jsonpath,
-    ownership,
-    patches,
     paths,
     pki,
-    selectors,
+    preflight,
     settings,
-    shapes,
-    tables,
+    snapshot,
     vault,
     webserver,
 )
-from standin.apierror import ApiError
 from standin.paths import Layout
 
 
-class SettingsTest(unittest.TestCase):
-    def load(self, text="", words=(), env=None, more=None, command="server"):
-        with tempfile.TemporaryDirectory() as folder:
-            path = os.path.join(folder, "config.yaml")
-            with open(path, "w", encoding="utf-8") as file:
-                file.write(text)
-            for name, content in (more or {}).items():
-                os.makedirs(path + ".d", exist_ok=True)
-                with open(os.path.join(path + ".d", name), "w", encoding="utf-8") as file:
-                    file.write(content)
-            return settings.load(command, list(words), {"K3S_CONFIG_FILE": path, **(env or {})})
+class ConfigTestCase(unittest.TestCase):
+    def setUp(self):
+        self.folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.log = self.enterContext(contextlib.redirect_stderr(io.StringIO()))
 
-    def test_flags_beat_environment_beats_file(self):
-        text = "token: file\n"
-        self.assertEqual(self.load(text)["token"], "file")
-        self.assertEqual(self.load(text, env={"K3S_TOKEN": "env"})["token"], "env")
-        self.assertEqual(self.load(text, ["--token", "flag"], {"K3S_TOKEN": "env"})["token"], "flag")
+    def load(self, text="", words=(), env=None, command="server", version="v1.34.3+k3s1"):
+        self.enterContext(unittest.mock.patch.object(settings, "VERSION", version))
+        paths.write(f"{self.folder}/config.yaml", text)
+        return settings.load(command, list(words), {
+            "K3S_CONFIG_FILE": f"{self.folder}/config.yaml", "K3S_DATA_DIR": self.folder, **(env or {})})
 
-    def test_drop_in_files_come_by_name_and_plus_appends(self):
-        loaded = self.load("tls-san: [a]\nnode-name: one\n", more={
-            "20.yaml": "tls-san+: [c]\n", "10.yaml": "tls-san+: b\nnode-name: two\n"})
-        self.assertEqual((loaded["tls-san"], loaded["node-name"]), (["a", "b", "c"], "two"))
+    @contextlib.contextmanager
+    def refuses(self, message):
+        with self.subTest(message), self.assertRaisesRegex(settings.SettingsError, re.escape(message)):
+            yield
 
-    def test_an_unknown_flag_is_fatal_and_an_unknown_key_for_agents_alone(self):
-        for text, words, command in (("tokn: x\n", (), "agent"), ("", ["--tokn=x"], "server")):
-            with self.assertRaisesRegex(settings.SettingsError, "^flag provided but not defined: -tokn$"):
-                self.load(text, words, command=command)
-        with contextlib.redirect_stderr(io.StringIO()) as said:
-            self.assertEqual(self.load("tokn: x\ntoken: y\n")["token"], "y")
-        self.assertIn("Unknown flag --tokn found in config.yaml, skipping", said.getvalue())
 
-    def test_a_server_key_is_unknown_to_an_agent(self):
-        with self.assertRaisesRegex(settings.SettingsError, "-cluster-init"):
-            self.load("cluster-init: true\n", command="agent")
+class SettingsTest(ConfigTestCase):
+    def test_flags_override_the_file_and_the_file_overrides_the_environment(self):
+        env = {"K3S_TOKEN": "env"}
+        self.assertEqual(self.load("", env=env)["token"], "env")
+        self.assertEqual(self.load("token: file", env=env)["token"], "file")
+        self.assertEqual(self.load("token: file", ["--token", "flag"], env)["token"], "flag")
 
-    def test_kubelet_arguments_keep_their_commas(self):
-        self.assertEqual(self.load('kubelet-arg: ["eviction-hard=a,b"]\n')["kubelet-arg"], ["eviction-hard=a,b"])
+    def test_lists_collect_drop_in_files_with_plus_and_flags(self):
+        paths.write(f"{self.folder}/config.yaml.d/20.yaml", "tls-san+: [c]")
+        paths.write(f"{self.folder}/config.yaml.d/10.yaml", "tls-san+: b\nnode-name: two")
+        loaded = self.load("tls-san: [a]\nnode-name: one\nkubelet-arg: ['eviction-hard=a,b']", ["--tls-san=d,e"])
+        self.assertEqual((loaded["tls-san"], loaded["node-name"], loaded["kubelet-arg"]),
+                         (["a", "b", "c", "d", "e"], "two", ["eviction-hard=a,b"]))
+
+    def test_a_server_skips_an_unknown_key(self):
+        self.assertFalse(self.load("supervisor-metrics: true", version="v1.29.4+k3s1")["supervisor-metrics"])
+        self.assertIn("Unknown flag --supervisor-metrics found in config.yaml, skipping", self.log.getvalue())
+
+    def test_flags_that_do_not_parse(self):
+        for message, arguments in {
+            "flag provided but not defined: -tokn": {"words": ["--tokn=x"]},
+            "flag provided but not defined: -cluster-init": {"text": "cluster-init: true", "command": "agent"},
+            "not defined: -bind-address": {"text": "bind-address: a", "command": "agent", "version": "v1.29.4+k3s1"},
+            "not defined: -server": {"words": ["--server=x"], "command": "etcd-snapshot"},
+            'invalid boolean value "" for -debug': {"text": "debug:"},
+            'invalid value "300" for flag -etcd-s3-timeout': {"text": "etcd-s3-timeout: 300"},
+            "two forms of the same flag": {"text": "etcd-snapshot-dir: a", "words": ["--dir=a"], "command": "etcd-snapshot"},
+        }.items():
+            with self.refuses(message):
+                self.load(**arguments)
+
+    def test_the_snapshot_command_of_old_versions_uses_the_configured_server(self):
+        for version, server in (("v1.29.4+k3s1", "https://peer"), ("v1.30.3+k3s1", "")):
+            self.assertEqual(self.load("server: https://peer", command="etcd-snapshot", version=version)["server"], server)
+
+    def test_a_token_file_overrides_the_token(self):
+        paths.write(f"{self.folder}/token", " file\n")
+        self.assertEqual(settings.token(self.load(f"token-file: {self.folder}/token", ["--token=flag"])), "file")
+
+
+class PreflightTest(ConfigTestCase):
+    LINKS = {"eth0": ["192.0.2.1", "fe80::1"], "two": ["192.0.2.2", "192.0.2.3"], "bare": []}
+    DUAL_STACK = "cluster-cidr: 10.42.0.0/16,fd42::/56\nservice-cidr: 10.43.0.0/16,fd43::/112\n"
+
+    def check(self, text, role="server", routes=({"dev": "eth0"},)):
+        def ip(*words):
+            if "route" in words:
+                return routes
+            return [{"flags": ["UP"], "addr_info": [{"local": one} for one in addresses]}
+                    for name, addresses in self.LINKS.items() if name == words[-1]]
+        with unittest.mock.patch.object(settings, "ip", ip):
+            preflight.check(self.load(text, command=role), role)
+
+    def test_settings_with_which_a_server_starts(self):
+        for text in ("", "flannel-iface: eth0", "flannel-iface: two\nnode-ip: 192.0.2.2",
+                     self.DUAL_STACK + "node-ip: 192.0.2.1,2001:db8::1", "service-node-port-range: 80+1000"):
+            self.check(text)
+
+    def test_settings_with_which_a_server_exits(self):
+        for text, message in {
+            "cluster-cidr: 10.42.0.0": "invalid cluster-cidr 10.42.0.0",
+            "service-cidr: 10.43.0.0/29": "cannot configure default cluster-dns address",
+            "cluster-dns: dns": "invalid cluster-dns address dns",
+            "service-node-port-range: 2-1": "invalid port range 2-1",
+            "egress-selector-mode: direct": "invalid egress-selector-mode direct",
+            "etcd-s3: true\netcd-s3-timeout: 0s": "etcd-s3-timeout must be greater than 0s",
+            "secrets-encryption: true\nsecrets-encryption-provider: kms": "unsupported secrets-encryption-provider kms",
+            "node-ip: host": "invalid node-ip: invalid ip format 'host'",
+            "node-external-ip: host": "invalid node-external-ip",
+            "flannel-iface: eth9": "interface eth9 does not have a correct global unicast ip",
+            "flannel-iface: eth9\nnode-ip: 192.0.2.1": "unable to find interface eth9",
+            "flannel-iface: two": "multiple global unicast addresses defined for two",
+            "flannel-iface: bare": "can't find ip for interface bare",
+            "flannel-backend: ipsec": "Cannot configure unknown flannel backend 'ipsec'",
+            "cluster-cidr: 10.42.0.0/16,fd42::/56": "and service-cidr: [10.43.0.0/16], must share the same IP version",
+            self.DUAL_STACK: "and node-ip: [192.0.2.1], must share the same IP version",
+            "embedded-registry: true\ndocker: true": "embedded registry mirror requires embedded containerd",
+            "default-runtime: crun": "default runtime crun was not found",
+            "cluster-reset-restore-path: a": "--cluster-reset required with --cluster-reset-restore-path",
+            "cluster-reset: true\nserver: https://a": "cannot perform cluster-reset while server URL is set",
+            "cluster-reset: true\ncluster-reset-restore-path: a\ntoken-file: b": "please pass --token",
+        }.items():
+            with self.refuses(message):
+                self.check(text)
+
+    def test_an_agent_needs_a_token_and_a_server(self):
+        for text, message in {"server: https://a": "--token is required", "token: a": "--server is required"}.items():
+            with self.refuses(message):
+                self.check(text, "agent")
+
+    def test_without_a_default_route(self):
+        for text, message in {"": "no default routes found", "node-ip: 192.0.2.1": "flannel exited"}.items():
+            with self.refuses(message):
+                self.check(text, routes=[])
+        self.check("flannel-iface: eth0", routes=[])
+
+
+class RestoreTest(ConfigTestCase):
+    def fetch(self, path, text=""):
+        return snapshot.fetch(self.load(text, [f"--cluster-reset-restore-path={path}"]), Layout(self.folder))
+
+    def test_a_compressed_snapshot_is_extracted(self):
+        with zipfile.ZipFile(f"{self.folder}/a.zip", "w") as archive:
+            archive.writestr("a", "content")
+        self.assertEqual(paths.read(self.fetch(f"{self.folder}/a.zip")), "content")
+
+    def test_snapshots_that_cannot_be_read(self):
+        for path, text, message in (
+                (f"{self.folder}/a", "", "snapshot path does not exist"),
+                (self.folder, "", "snapshot path must be a file"),
+                ("a", "etcd-s3: true", "s3 bucket name was not set"),
+                ("a", "etcd-s3: true\netcd-s3-config-secret: s3", "cannot use S3 config secret when restoring"),
+                ("a", "etcd-s3: true\netcd-s3-bucket: b\netcd-s3-endpoint: http://127.0.0.1", "fully qualified paths")):
+            with self.refuses(message):
+                self.fetch(path, text)
 
 
 class FileTest(unittest.TestCase):
@@ -151,98 +243,3 @@ class CertificateTest(unittest.TestCase):
                     ({"tls/service.key": new["tls/service.key"]}, "ServiceKey: old ServiceAccount signing key not in")):
                 with self.assertRaisesRegex(ValueError, reason):
                     authorities.check(old, {**old, **change})
-
-
-class PatchTest(unittest.TestCase):
-    def test_merge_removes_with_null(self):
-        self.assertEqual(patches.merge({"a": {"b": 1, "c": 2}}, {"a": {"b": None}}), {"a": {"c": 2}})
-
-    def test_strategic_joins_conditions_and_replaces_taints(self):
-        old = {"conditions": [{"type": "A", "status": "x"}, {"type": "B", "status": "y"}], "taints": [{"key": "k"}]}
-        new = patches.strategic(old, {"conditions": [{"type": "A", "status": "z"}], "taints": []})
-        self.assertEqual(new["conditions"], [{"type": "A", "status": "z"}, {"type": "B", "status": "y"}])
-        self.assertEqual(new["taints"], [])
-
-    def test_strategic_deletes_an_item_by_its_key(self):
-        old = {"containers": [{"name": "a"}, {"name": "b"}]}
-        self.assertEqual(patches.strategic(old, {"containers": [{"name": "a", "$patch": "delete"}]}),
-                         {"containers": [{"name": "b"}]})
-
-    def test_json_patch_tests_before_it_changes(self):
-        steps = [{"op": "test", "path": "/a", "value": 1}, {"op": "replace", "path": "/a", "value": 2},
-                 {"op": "add", "path": "/l/-", "value": "x"}, {"op": "remove", "path": "/b~1c"}]
-        self.assertEqual(patches.json_patch({"a": 1, "l": [], "b/c": 0}, steps), {"a": 2, "l": ["x"]})
-        with self.assertRaises(ApiError):
-            patches.json_patch({"a": 9, "l": []}, steps)
-
-
-class OwnershipTest(unittest.TestCase):
-    def config(self, **data):
-        return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": data}
-
-    def apply(self, live, config, manager, force=False):
-        item, sets = ownership.apply(live, config, manager, force, shapes.BuiltIn(config["kind"]))
-        item["metadata"]["managedFields"] = ownership.write_sets(sets, "v1", "now", None)
-        return item
-
-    def test_what_is_no_longer_applied_goes_away(self):
-        live = self.apply({"metadata": {}}, self.config(x="1", y="2"), "one")
-        self.assertEqual(self.apply(live, self.config(x="1"), "one")["data"], {"x": "1"})
-
-    def test_a_field_of_another_manager_is_a_conflict_unless_forced(self):
-        live = self.apply({"metadata": {}}, self.config(x="1"), "one")
-        with self.assertRaises(ApiError) as caught:
-            self.apply(live, self.config(x="2"), "two")
-        self.assertEqual(caught.exception.code, 409)
-        self.assertEqual(str(caught.exception),
-                         'Apply failed with 1 conflict: conflict with "one": .data.x')
-        forced = self.apply(live, self.config(x="2"), "two", force=True)
-        self.assertEqual(forced["data"], {"x": "2"})
-        self.assertNotIn(("one", "Apply"), ownership.read_sets(forced["metadata"]["managedFields"]))
-
-    def test_a_shared_value_stays_until_both_let_go(self):
-        live = self.apply({"metadata": {}}, self.config(x="1"), "one")
-        live = self.apply(live, self.config(x="1"), "two")
-        live = self.apply(live, self.config(y="1"), "one")
-        self.assertEqual(live["data"], {"x": "1", "y": "1"})
-        live = self.apply(live, self.config(z="1"), "two")
-        self.assertEqual(live["data"], {"y": "1", "z": "1"})
-
-    def test_containers_are_joined_by_name(self):
-        def pod(*names):
-            return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"},
-                    "spec": {"containers": [{"name": name, "image": name} for name in names]}}
-        live = self.apply({"metadata": {}}, pod("a", "b"), "one")
-        live = self.apply(live, pod("c"), "two")
-        self.assertEqual([one["name"] for one in live["spec"]["containers"]], ["a", "b", "c"])
-        live = self.apply(live, pod("b"), "one")
-        self.assertEqual([one["name"] for one in live["spec"]["containers"]], ["b", "c"])
-
-
-class TemplateTest(unittest.TestCase):
-    NODES = {"items": [{"metadata": {"name": "a", "labels": {"x.y/z": "1"}},
-                        "status": {"conditions": [{"type": "Ready", "status": "True"}]}},
-                       {"metadata": {"name": "b"}, "status": {"conditions": []}}]}
-
-    def test_templates(self):
-        for template, text in (
-                ("{.items[*].metadata.name}", "a b"),
-                ('{range .items[*]}{.metadata.name}{"\\n"}{end}', "a\nb\n"),
-                ('{.items[0].status.conditions[?(@.type=="Ready")].status}', "True"),
-                ("{.items[0].metadata.labels.x\\.y/z}", "1"), ("{.items[-1].metadata.name}", "b")):
-            self.assertEqual(jsonpath.render(template, self.NODES), text, template)
-
-    def test_selectors(self):
-        item = {"metadata": {"name": "n", "labels": {"a": "1"}}, "spec": {"nodeName": "w"}}
-        for selector, fits in (("a=1", True), ("a!=1", False), ("a in (1,2)", True), ("!a", False), ("b", False)):
-            self.assertEqual(selectors.labels(selector)(item), fits, selector)
-        self.assertTrue(selectors.fields("spec.nodeName=w,metadata.name!=x")(item))
-
-    def test_a_node_says_why_it_is_not_used(self):
-        node = {"metadata": {}, "spec": {"unschedulable": True},
-                "status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}
-        self.assertEqual(tables.node_status(node), "NotReady,SchedulingDisabled")
-
-
-if __name__ == "__main__":
-    unittest.main()

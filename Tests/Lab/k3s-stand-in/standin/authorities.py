@@ -1,34 +1,38 @@
-"""`k3s certificate`: new certificates for a host, new CAs for the cluster, and what a server checks of these."""
+"""`k3s certificate`: new certificates for a node, and new CAs for the cluster.
+
+Upstream: pkg/cli/cert/cert.go, pkg/server/handlers/cert.go.
+"""
 
 import glob
 import os
 import re
 import shutil
-import sys
 import time
 
 from cryptography.hazmat.primitives import serialization
 
-from standin import certificates, encryption, log, paths, pki, snapshot, tokens, vault
+from standin import certificates, commands, log, paths, pki, vault
 from standin.apierror import ApiError
 
 # --- on the server ----------------------------------------------------------------------------
 
-def replace(layout, datastore, staged):
-    """Put new CAs into the datastore alone: every server takes them from there at its next start."""
-    current = vault.files(layout.server)
-    data = {**current, **{name: staged[name] for name in staged if name.startswith("tls/") and staged[name][1]}}
-    try:
-        check(current, data)
-    except ValueError as problem:
-        raise ApiError(500, f"failed to validate new CA certificates and keys: {problem}") from None
-    vault.save(layout, datastore, data)
-    paths.write(layout.tls_file(certificates.RENEW_SERVING), "")
+def serve(runtime, request):
+    """PUT /v1-k3s/cert/cacerts: store new CAs in the datastore only. Each server loads them at its next start."""
+    current = vault.files(runtime.layout.server)
+    data = current | {name: file for name, file in request.json().items() if name.startswith("tls/") and file[1]}
+    with commands.error_id("certificate", 500):
+        try:
+            check(current, data)
+        except ValueError as problem:
+            raise ApiError(500, f"failed to validate new CA certificates and keys: {problem}") from None
+        vault.save(runtime.etcd, runtime.password, data)
+    paths.write(runtime.layout.tls_file(certificates.RENEW_SERVING), "")
     log.info("certificate: Cluster Certificate Authority data has been updated, k3s must be restarted.")
+    return ""
 
 
 def check(old, new):
-    """Raise a ValueError in k3s's words unless whoever trusts the old CAs will trust the new ones."""
+    """Raise ValueError unless clients that trust the old CAs also trust the new ones (validateBootstrap)."""
     for name in pki.AUTHORITIES:
         # ServerCA, RequestHeaderCA, ETCDPeerCA
         title = "".join({"ca": "CA", "etcd": "ETCD"}.get(part, part.title()) for part in re.split("[-/]", name))
@@ -52,24 +56,18 @@ def check(old, new):
 # --- the command ------------------------------------------------------------------------------
 
 def run(arguments):
-    """rotate, rotate-ca."""
-    if "--force" in arguments:
-        print("certificate: the k3s stand-in has no --force", file=sys.stderr)
-        return 1
-    words, options = tokens.parse(arguments)
-    if words == ["rotate"]:
-        rotate(paths.Layout(options.get("data-dir") or snapshot.known_settings()["data-dir"]))
-    elif words == ["rotate-ca"] and options.get("path"):
-        encryption.ask("PUT", "/v1-k3s/cert/cacerts", vault.files(options["path"]))
-        print("certificates saved to datastore")
-    else:
-        print("certificate: the k3s stand-in has rotate, and rotate-ca --path=DIR", file=sys.stderr)
-        return 1
-    return 0
+    """`k3s certificate`."""
+    return commands.dispatch("certificate", arguments, {"rotate": _rotate, "rotate-ca": _rotate_ca})
 
 
-def rotate(layout):
-    """Put a host's certificates aside, and delete them: k3s makes new ones when it starts."""
+def _rotate_ca(settings):
+    commands.request(settings, "PUT", "/v1-k3s/cert/cacerts", vault.files(settings["path"]))
+    print("certificates saved to datastore")
+
+
+def _rotate(settings):
+    """Back up and delete a node's certificates; k3s creates new ones at its next start."""
+    layout = paths.Layout(settings["data-dir"])
     is_server = os.path.isdir(layout.server)
     log.info("Server detected, rotating agent and server certificates" if is_server
              else "Agent detected, rotating agent certificates")

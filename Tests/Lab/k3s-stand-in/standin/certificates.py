@@ -11,9 +11,10 @@ from standin import log, pki
 
 RENEW_BEFORE = datetime.timedelta(days=90)
 RENEW_SERVING = "dynamic-cert-regenerate"  # a file: port 6443 is to show a certificate of the newest CA
-# What k3s's own parts would show; nothing here uses them, but they lie there and they expire.
+# The client certificates of k3s's components (pkg/daemons/control/deps/deps.go, genClientCerts).
 CLIENTS = (
     ("client-ca", "client-kube-apiserver", "system:apiserver", ["system:masters"]),
+    ("client-ca", "client-supervisor", "system:k3s-supervisor", ["system:masters"]),
     ("client-ca", "client-controller", "system:kube-controller-manager", []),
     ("client-ca", "client-scheduler", "system:kube-scheduler", []),
     ("client-ca", "client-kube-proxy", "system:kube-proxy", []),
@@ -33,9 +34,9 @@ def ensure_all(layout, api_hosts, address):
     ensure("client-ca", "client-admin", "system:admin", groups=["system:masters"], client=True)
     for authority, path, name, groups in CLIENTS:
         ensure(authority, path, name, groups=groups, client=True)
-    ensure("etcd/peer-ca", "etcd/peer-server-client", "etcd-peer", hosts=[address], client=True, server=True)
-    ensure("etcd/server-ca", "etcd/server-client", "etcd-server", hosts=["localhost", "127.0.0.1", address],
-           client=True, server=True)
+    etcd_hosts = ["localhost", "127.0.0.1", address]
+    ensure("etcd/peer-ca", "etcd/peer-server-client", "etcd-peer", hosts=etcd_hosts, client=True, server=True)
+    ensure("etcd/server-ca", "etcd/server-client", "etcd-server", hosts=etcd_hosts, client=True, server=True)
     ensure("etcd/server-ca", "etcd/client", "etcd-client", client=True)
 
 

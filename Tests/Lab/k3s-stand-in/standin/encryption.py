@@ -1,6 +1,6 @@
-"""Encryption of Secrets: the keys in a server's files, their rotation, and `k3s secrets-encrypt`.
+"""Encryption of Secrets: the API server's keys, their rotation in stages, and `k3s secrets-encrypt`.
 
-Nothing is encrypted: a Secret in the datastore has the id of the key that k3s would encrypt it with (see objects.py).
+Upstream: pkg/server/handlers/secrets-encrypt.go, pkg/secretsencrypt/config.go.
 """
 
 import base64
@@ -8,186 +8,167 @@ import hashlib
 import json
 import os
 import signal
-import sys
 import threading
 import time
 
-from standin import faults, kinds, log, paths, snapshot, timing, tokens, vault
+from standin import commands, faults, httpclient, log, paths, vault
+from standin import settings as config
 from standin.apierror import ApiError
-from standin.datastore import Unavailable
-from standin.httpclient import HTTPError, WireError
 
 CONFIG, STATE = "encryption-config.json", "encryption-state.json"
 ANNOTATION = "k3s.io/encryption-config-hash"
-# The stages that each stage may follow.
-AFTER = {"prepare": ("start", "reencrypt_finished"), "rotate": ("prepare",), "reencrypt_active": ("rotate",)}
+# For each command: the stage that it requests, the stages that it may follow, and its output.
+STAGES = {
+    "prepare": ("prepare", ("start", "reencrypt_finished"), "prepare completed successfully"),
+    "rotate": ("rotate", ("prepare",), "rotate completed successfully"),
+    "reencrypt": ("reencrypt_active", ("rotate",), "reencryption started"),
+}
 
 
 # --- the files --------------------------------------------------------------------------------
 
-def keys(layout):
-    """The keys in the config, first the one that encrypts; none where Secrets are not encrypted."""
-    config = paths.read_json(os.path.join(layout.cred, CONFIG))
-    return config["resources"][0]["providers"][0]["aescbc"]["keys"] if config else []
+def ensure(layout, settings):
+    """Create the files that are missing (pkg/daemons/control/deps/deps.go, genEncryptionConfigAndState)."""
+    if not settings["secrets-encryption"]:
+        return
+    if not _keys(layout):
+        provider = settings["secrets-encryption-provider"]
+        _write_config(layout, [_new_key(f"{provider}key")], provider)
+        paths.remove(os.path.join(layout.cred, STATE))
+    if not os.path.exists(os.path.join(layout.cred, STATE)):
+        paths.write(os.path.join(layout.cred, STATE), f"start-{_config_hash(layout)}")
 
 
-def key_ids(layout):
-    """The ids of the keys: a name, and a hash of the secret."""
-    return [f"{key['name']}:{hashlib.sha256(key['secret'].encode()).hexdigest()[:16]}" for key in keys(layout)]
+def _keys(layout):
+    """The keys in the config; the first one encrypts."""
+    content = paths.read_json(os.path.join(layout.cred, CONFIG))
+    return next(iter(content["resources"][0]["providers"][0].values()))["keys"] if content else []
 
 
-def new_key(name):
-    """A key as it stands in the config."""
+def _new_key(name):
     return {"name": name, "secret": base64.b64encode(os.urandom(32)).decode()}
 
 
-def write_config(layout, known):
-    """Write the config with these keys."""
-    providers = [{"aescbc": {"keys": known}}, {"identity": {}}]
+def _write_config(layout, keys, provider="aescbc"):
     paths.write(os.path.join(layout.cred, CONFIG), json.dumps({
         "kind": "EncryptionConfiguration", "apiVersion": "apiserver.config.k8s.io/v1",
-        "resources": [{"resources": ["secrets"], "providers": providers}]}, separators=(",", ":")))
+        "resources": [{"resources": ["secrets"], "providers": [{provider: {"keys": keys}}, {"identity": {}}]}],
+    }, separators=(",", ":")))
 
 
-def config_hash(layout):
-    """What servers compare."""
-    return hashlib.sha256(paths.read(os.path.join(layout.cred, CONFIG)).encode()).hexdigest()
-
-
-def begin(layout):
-    """Make the cluster's first key."""
-    write_config(layout, [new_key("aescbckey")])
-    paths.write(os.path.join(layout.cred, STATE), f"start-{config_hash(layout)}")
+def _config_hash(layout):
+    return hashlib.sha256((paths.read(os.path.join(layout.cred, CONFIG)) or "").encode()).hexdigest()
 
 
 # --- on the server ----------------------------------------------------------------------------
 
-class Rotation:
-    """The rotation of the key, on the server that is asked for it."""
-
-    def __init__(self, layout, objects, node_name):
-        self.layout, self.objects, self.node_name = layout, objects, node_name
-
-    def annotate(self, state=None):
-        """Write a state, or else that of our files, to our node, where all servers compare it."""
-        state = state or paths.read(os.path.join(self.layout.cred, STATE))
-
-        def change(node):
-            node["metadata"].setdefault("annotations", {})[ANNOTATION] = state
-            return node
-        if state:
-            self.objects.update(kinds.NODES, None, self.node_name, change)
-
-    def _own_state(self):
-        state = self.objects.get(kinds.NODES, None, self.node_name)["metadata"].get("annotations", {}).get(ANNOTATION)
-        if not state:
-            raise ApiError(400, f"missing annotation on node {self.node_name}")
-        return state.split("-")
-
-    def _compare(self):
-        """Raise unless all servers have the same state; return the first one's name."""
-        nodes = [node["metadata"] for node in self.objects.list(kinds.NODES)[1]
-                 if "node-role.kubernetes.io/control-plane" in node["metadata"].get("labels", {})]
-        shown = [(meta["name"], meta["annotations"][ANNOTATION]) for meta in nodes
-                 if ANNOTATION in meta.get("annotations", {})]
-        for name, state in shown:
-            if state != shown[0][1]:
-                raise ApiError(400, f"hash does not match between {shown[0][0]} and {name}")
-        return nodes[0]["name"]
-
-    def status(self):
-        """The answer to `secrets-encrypt status`."""
-        known = [key["name"] for key in keys(self.layout)]
-        if not known:
-            return {"stage": "", "activekey": ""}
+def start(runtime):
+    """Publish the state on the node, which may be after READY (pkg/server/server.go, setNodeLabelsAndAnnotations)."""
+    while runtime.settings["secrets-encryption"]:
+        time.sleep(1)
         try:
-            self._compare()
-            match = {"hashmatch": True}
-        except ApiError as problem:
-            match = {"hasherror": problem.message}
-        return {"stage": self._own_state()[0], "activekey": known[0], "enable": True, **match,
-                **({"inactivekeys": known[1:]} if known[1:] else {})}
+            return _annotate(runtime, paths.read(os.path.join(runtime.layout.cred, STATE)))
+        except commands.FAILURES as problem:
+            log.info(f"Waiting for control-plane node {runtime.node_name} startup: {problem}")
 
-    def change(self, stage):
-        """Go on to a stage if all servers are at the one before it."""
-        first = self._compare()
-        old, shown = self._own_state()
-        if old not in AFTER[stage]:
-            raise ApiError(400, f"incorrect stage: {old} found on node {first}")
-        if shown != config_hash(self.layout):
-            raise ApiError(400, f"invalid hash: {shown} found on node {first}")
-        known = keys(self.layout)
-        if stage == "prepare":
-            self._save([*known, new_key(time.strftime("aescbckey-%Y-%m-%dT%H:%M:%SZ", time.gmtime()))], stage)
-        elif stage == "rotate":
-            self._save([known[-1], *known[:-1]], stage)
+
+def _annotate(runtime, state):
+    runtime.api.patch(f"/api/v1/nodes/{runtime.node_name}", {"metadata": {"annotations": {ANNOTATION: state}}})
+
+
+def _states(runtime):
+    """The first server that has published a state, this server's (stage, hash), and the first mismatch."""
+    nodes = runtime.api.json("GET", "/api/v1/nodes?labelSelector=node-role.kubernetes.io/control-plane%3Dtrue")["items"]
+    states = {meta["name"]: meta["annotations"][ANNOTATION] for meta in (node["metadata"] for node in nodes)
+              if ANNOTATION in meta.get("annotations", {})}
+    if runtime.node_name not in states:
+        raise ApiError(400, f"missing annotation on node {runtime.node_name}")
+    first = next(iter(states))
+    other = next((name for name in states if states[name] != states[first]), None)
+    return first, states[runtime.node_name].split("-"), other and f"hash does not match between {first} and {other}"
+
+
+def serve_status(runtime, _):
+    """GET /v1-k3s/encrypt/status."""
+    prefix = "AES-CBC " * config.at_least(33, 0)
+    names = [prefix + key["name"] for key in _keys(runtime.layout)] if runtime.settings["secrets-encryption"] else []
+    if not names:
+        return {"stage": "", "activekey": ""}
+    with commands.error_id("secret-encrypt", 500):
+        _, (stage, _), mismatch = _states(runtime)
+    status = {"stage": stage, "activekey": names[0], "enable": True, "hashmatch": not mismatch, "hasherror": mismatch,
+              "inactivekeys": names[1:]}
+    return {key: value for key, value in status.items() if value}
+
+
+def serve_config(runtime, request):
+    """PUT /v1-k3s/encrypt/config: begin a stage if all servers are at the one before it."""
+    stage = request.json()["stage"]
+    verb = stage.removesuffix("_active")
+    with commands.error_id("secret-encrypt", 400):
+        first, (current, published), mismatch = _states(runtime)
+        if mismatch:
+            raise ApiError(400, mismatch)
+        if current not in STAGES[verb][1]:
+            raise ApiError(400, f"incorrect stage: {current} found on node {first}")
+        if published != _config_hash(runtime.layout):
+            raise ApiError(400, f"invalid hash: {published} found on node {first}")
+        if runtime.settings["secrets-encryption-provider"] == "secretbox":
+            raise ApiError(400, f"{verb} does not support secretbox key type, use rotate-keys instead")
+        keys = _keys(runtime.layout)
+        if verb == "prepare":
+            _save(runtime, [*keys, _new_key(time.strftime(f"aescbckey-{httpclient.STAMP}", time.gmtime()))], stage)
+        elif verb == "rotate":
+            _save(runtime, [keys[-1], *keys[:-1]], stage)
         else:
-            self.annotate(f"{stage}-{shown}")
-            threading.Thread(target=self._reencrypt, daemon=True).start()
+            _annotate(runtime, f"{stage}-{published}")
+            threading.Thread(target=_reencrypt, args=(runtime,), daemon=True).start()
+    time.sleep(1)
+    return ""
 
-    def _reencrypt(self):
-        """Write every Secret with the first key, and remove the last one."""
-        time.sleep(timing.REENCRYPTION)
-        try:
-            for secret in self.objects.list(kinds.SECRETS)[1]:
-                meta = secret["metadata"]
-                self.objects.update(kinds.SECRETS, meta["namespace"], meta["name"], lambda old: old)
-            self._save(keys(self.layout)[:-1], "reencrypt_finished")
-        except (ApiError, Unavailable) as problem:
-            log.error(f"failed to update secret: {problem}")
 
-    def _save(self, known, stage):
-        """In k3s's order: the config, the node, the state, the datastore."""
-        write_config(self.layout, known)
-        state = f"{stage}-{config_hash(self.layout)}"
-        self.annotate(state)
-        paths.write(os.path.join(self.layout.cred, STATE), state)
-        if faults.planted_once(f"{faults.ENCRYPTION_CRASH}-{stage}"):
-            os.kill(os.getpid(), signal.SIGKILL)
-        vault.save(self.layout, self.objects.datastore, vault.files(self.layout.server))
+def _reencrypt(runtime):
+    """Rewrite every Secret, and remove the last key. A failure leaves the stage active, and records an event."""
+    try:
+        for secret in runtime.api.json("GET", "/api/v1/secrets")["items"]:
+            try:
+                runtime.api.json("PUT", "/api/v1/namespaces/{namespace}/secrets/{name}".format(**secret["metadata"]),
+                                 secret)
+            except httpclient.HTTPError as problem:
+                if problem.status != 409:
+                    raise
+    except commands.FAILURES as problem:
+        runtime.api.json("POST", "/api/v1/namespaces/default/events", {
+            "metadata": {"generateName": f"{runtime.node_name}."}, "type": "Warning", "reason": "SecretsUpdateError",
+            "involvedObject": {"kind": "Node", "name": runtime.node_name}, "message": f"failed to update secret: {problem}",
+            "lastTimestamp": time.strftime(httpclient.STAMP, time.gmtime())})
+        return
+    _save(runtime, _keys(runtime.layout)[:-1], "reencrypt_finished")
+
+
+def _save(runtime, keys, stage):
+    """Write the config, the annotation, the state file and the datastore, in k3s's order."""
+    _write_config(runtime.layout, keys)
+    state = f"{stage}-{_config_hash(runtime.layout)}"
+    _annotate(runtime, state)
+    paths.write(os.path.join(runtime.layout.cred, STATE), state)
+    if faults.planted_once(f"{faults.ENCRYPTION_CRASH}-{stage}"):
+        os.kill(os.getpid(), signal.SIGKILL)
+    vault.save(runtime.etcd, runtime.password, vault.files(runtime.layout.server))
 
 
 # --- the command ------------------------------------------------------------------------------
 
-STEPS = {"prepare": ("prepare", "prepare completed successfully"),
-         "rotate": ("rotate", "rotate completed successfully"),
-         "reencrypt": ("reencrypt_active", "reencryption started")}
-
-
-def ask(method, path, value=None):
-    """Send a request to the running server; the reason of a failure is in its log only."""
-    settings = snapshot.known_settings()
-    client = snapshot.local_client(paths.Layout(settings["data-dir"]), settings["https-listen-port"])
-    try:
-        return client.json(method, path, value)
-    except HTTPError as problem:
-        log.fatal(f"Error: see server log for details: {problem.message()}")
-    except WireError as problem:
-        log.fatal(f"Error: {problem}")
-
-
 def run(arguments):
-    """status, prepare, rotate, reencrypt."""
-    verb = arguments[0] if arguments else ""
-    if verb not in (*STEPS, "status") or {"-f", "--force", "--skip"} & set(arguments):
-        print("secrets-encrypt: the k3s stand-in has status, prepare, rotate and reencrypt, without --force and --skip",
-              file=sys.stderr)
-        return 1
-    _, options = tokens.parse(arguments)
-    if verb in STEPS:
-        stage, done = STEPS[verb]
-        ask("PUT", "/v1-k3s/encrypt/config", {"stage": stage})
-        print(done)
-        return 0
-    status = ask("GET", "/v1-k3s/encrypt/status")
-    if options.get("output") == "json":
-        print(json.dumps(status, indent="\t"))
-    elif "enable" not in status:
-        print("Encryption Status: Disabled, no configuration file found")
-    else:
-        print(f"Encryption Status: Enabled\nCurrent Rotation Stage: {status['stage']}\n"
-              f"Server Encryption Hashes: {status.get('hasherror', 'All hashes match')}\n\n"
-              f"Active  Key Type  Name\n------  --------  ----\n *      AES-CBC   {status['activekey']}")
-        for name in status.get("inactivekeys", []):
-            print(f"        AES-CBC   {name}")
-    return 0
+    """`k3s secrets-encrypt`."""
+    def begin(settings):
+        stage, _, output = STAGES[arguments[0]]
+        commands.request(settings, "PUT", "/v1-k3s/encrypt/config", {"stage": stage})
+        print(output)
+    return commands.dispatch("secrets-encrypt", arguments, {"status": _status} | dict.fromkeys(STAGES, begin))
+
+
+def _status(settings):
+    if settings["output"] != "json":
+        raise config.SettingsError("the k3s stand-in only prints the status with -o json")
+    print(json.dumps(commands.request(settings, "GET", "/v1-k3s/encrypt/status"), indent="\t"))

@@ -1,45 +1,51 @@
-"""Snapshots in S3, where and with what notes k3s keeps them (k3s pkg/etcd/s3/s3.go)."""
+"""The S3 client for snapshots (k3s pkg/etcd/s3/s3.go)."""
 
 import email.utils
 import hashlib
 import hmac
 import posixpath
 import time
-import urllib.error
 import urllib.parse
 import urllib.request
 from xml.etree import ElementTree
 
-from standin import timing
-
-NOTE = "x-amz-meta-k3s-token-hash"
+TOKEN_HASH = "x-amz-meta-k3s-token-hash"
 
 
-class StoreError(Exception):
-    """Why the store did not do it."""
+class StoreError(OSError):
+    """A failed request to S3."""
 
 
 class Bucket:
-    """The folder of a bucket that a server's settings name."""
+    """The folder of a bucket that the etcd-s3 settings name. As in k3s, there is no client for a missing bucket."""
 
     def __init__(self, settings):
         self.name, self.folder = settings["etcd-s3-bucket"], settings["etcd-s3-folder"]
-        scheme = "http" if settings["etcd-s3-insecure"] else "https"
-        self.region = settings["etcd-s3-region"] or "us-east-1"
+        self.region, self.timeout = settings["etcd-s3-region"], settings["etcd-s3-timeout"]
         self.keys = settings["etcd-s3-access-key"], settings["etcd-s3-secret-key"]
-        self.url = f"{scheme}://{settings['etcd-s3-endpoint'] or 's3.amazonaws.com'}/{self.name}"
+        endpoint = settings["etcd-s3-endpoint"]
+        self.url = f"{'http' if settings['etcd-s3-insecure'] else 'https'}://{endpoint}/{self.name}"
+        if not self.name:
+            raise StoreError("s3 bucket name was not set")
+        if "/" in endpoint.removesuffix("/"):  # minio-go utils.go, isValidEndpointURL
+            raise StoreError("Endpoint url cannot have fully qualified paths.")
+        try:
+            self._request("HEAD", "")
+        except StoreError as problem:
+            raise StoreError(f"bucket {self.name} does not exist" if "HTTP Error 404" in str(problem)
+                             else f"failed to test for existence of bucket {self.name}: {problem}") from None
 
-    def _ask(self, method, path, body=None, headers=None):
+    def _request(self, method, path, body=None, headers=None):
         request = urllib.request.Request(self.url + path, body, headers or {}, method=method)
         self._sign(request)
         try:
-            with urllib.request.urlopen(request, timeout=timing.S3_TIMEOUT) as answer:
+            with urllib.request.urlopen(request, timeout=self.timeout) as answer:
                 return answer.headers, answer.read()
         except OSError as problem:
             raise StoreError(f"{method} {self.url}{path}: {problem}") from None
 
     def _sign(self, request):
-        """Signature version 4, of the headers that it needs alone."""
+        """Add a version 4 signature of the required headers."""
         now, digest = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime()), hashlib.sha256(request.data or b"").hexdigest()
         parts = urllib.parse.urlsplit(request.full_url)
         signed = {"host": parts.netloc, "x-amz-content-sha256": digest, "x-amz-date": now}
@@ -56,26 +62,27 @@ class Bucket:
                            f"SignedHeaders={';'.join(signed)}, Signature={key.hex()}")
 
     def location(self, name):
-        """How k3s names a snapshot's place."""
+        """The s3:// URL of a snapshot."""
         return f"s3://{self.name}/{posixpath.join(self.folder, name)}"
 
     def _path(self, name):
         return "/" + urllib.parse.quote(posixpath.join(self.folder, name))
 
-    def put(self, name, content, token_hash):
+    def put(self, path, token_hash):
         """Upload a snapshot."""
-        self._ask("PUT", self._path(name), content, {NOTE: token_hash, "Content-Type": "application/octet-stream"})
+        with open(path, "rb") as file:
+            self._request("PUT", self._path(posixpath.basename(path)), file.read(),
+                          {TOKEN_HASH: token_hash, "Content-Type": "application/octet-stream"})
 
     def get(self, name):
-        """A snapshot's content."""
-        return self._ask("GET", self._path(name))[1]
+        """Download a snapshot."""
+        return self._request("GET", self._path(name))[1]
 
     def list(self):
-        """(name, size, seconds since 1970, token hash) of each snapshot, whichever cluster saved it."""
+        """Yield (URL, size, token hash, modification time) of each object whose key begins with the folder's name."""
         query = urllib.parse.urlencode({"list-type": 2, "prefix": self.folder})
-        listing = ElementTree.fromstring(self._ask("GET", f"?{query}")[1])
-        for key in listing.iterfind("{*}Contents/{*}Key"):
-            name = posixpath.basename(key.text)
-            notes = self._ask("HEAD", self._path(name))[0]
-            saved = email.utils.parsedate_to_datetime(notes["Last-Modified"]).timestamp()
-            yield name, int(notes["Content-Length"]), int(saved), notes.get(NOTE, "")
+        for key in ElementTree.fromstring(self._request("GET", f"?{query}")[1]).iterfind("{*}Contents/{*}Key"):
+            headers = self._request("HEAD", "/" + urllib.parse.quote(key.text))[0]
+            if size := int(headers["Content-Length"]):
+                yield (f"s3://{self.name}/{key.text}", size, headers.get(TOKEN_HASH, ""),
+                       email.utils.parsedate_to_datetime(headers["Last-Modified"]).timestamp())
