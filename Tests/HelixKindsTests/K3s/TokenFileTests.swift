@@ -41,13 +41,27 @@ struct TokenFileTests {
     #expect(try scenario.written(K3sPaths.token, on: "worker-1") == nil)
   }
 
-  @Test("a new value of agent-token restarts the agents that have the old one")
+  @Test("a running server keeps its agent token, even if it is the only server")
+  func changedAgentToken() throws {
+    var changed = try withAgentToken()
+    try changed.setTokenFile(of: "worker-1", to: "\(Self.prefix)node:agent-secret\n")
+    #expect(try changed.plan().changedAddresses == [])
+    changed.secrets["agent-secret"] = "new"
+    let added = try running(Self.agentToken)
+    let removed = try running("", serverConfig: "agent-token: agent-secret")
+    for scenario in [changed, added, removed] {
+      let refusal = try scenario.plan().refusals.first
+      #expect(refusal?.summary.contains("would change agent-token") == true)
+      #expect(refusal?.remedy?.contains("helix-infra token rotate") == true)
+    }
+  }
+
+  @Test("a new value of agent-token on the servers restarts the agents that have the old one")
   func newAgentToken() throws {
-    var scenario = try withAgentToken()
+    var scenario = try running(Self.agentToken, serverConfig: "agent-token: new")
     try scenario.setTokenFile(of: "worker-1", to: "\(Self.prefix)node:agent-secret\n")
-    #expect(try scenario.plan().changedAddresses == [])
     scenario.secrets["agent-secret"] = "new"
-    #expect(try scenario.plan().restartedHosts == ["master-1", "worker-1"])
+    #expect(try scenario.plan().restartedHosts == ["worker-1"])
   }
 
   @Test("an agent whose token file is corrected during a restart can still roll back")
@@ -80,7 +94,9 @@ struct TokenFileTests {
   func agentTokenWithWhitespace() throws {
     var scenario = try K3sScenario(Self.agentToken, "server master-1 fresh", "agent worker-1 fresh")
     scenario.secrets["agent-secret"] = "pasted "
-    #expect(try scenario.plan().refusals.first?.summary.contains("whitespace") == true)
+    let refusal = try scenario.plan().refusals.first
+    #expect(refusal?.summary.contains("whitespace") == true)
+    #expect(refusal?.remedy?.contains("helix-infra token rotate") == true)
   }
 
   @Test("a new cluster gets the token without surrounding whitespace")

@@ -57,14 +57,24 @@ enum ConfigRules {
       ("disable-cloud-controller", "false"), ("disable-helm-controller", "false"),
       ("disable-network-policy", "false"), ("egress-selector-mode", "agent"),
       ("embedded-registry", "false"), ("flannel-external-ip", "false"),
-      ("flannel-ipv6-masq", "false"), ("agent-token", ""),
+      ("flannel-ipv6-masq", "false"),
     ].map { ImmutableKey(key: $0.0, standard: $0.1, remedy: outage) }
+    + [ImmutableKey(key: "agent-token", standard: "", remedy: agentTokenChange)]
 
   /// The one packaged component that all servers must agree on.
   static let sharedComponent = "servicelb"
 
   static let outage =
     "all servers must be stopped, changed and started together, which needs a planned outage"
+  /// The manual procedure for a new `agent-token`.
+  ///
+  /// A server writes a new `agent-token` to cred/passwd but not to its datastore, and exits at its next start because
+  /// the file is newer (k3s issue 8066; pkg/cluster/bootstrap.go). Rotating the server token stores the file
+  /// (pkg/server/token.go, `tokenRotate`).
+  static let agentTokenChange =
+    "edit agent-token in \(K3sPaths.config) on every server and restart each exactly once, one at a"
+    + " time; then update cluster.yaml and its secrets, give k3s.token a new value and run helix-infra"
+    + " token rotate, without which the servers fail at their next start"
   private static let rebuild =
     "a new cluster is needed: its addresses and certificates were made for the old value"
   private static let migration =

@@ -189,9 +189,8 @@ extension K3sToken {
       return Diagnostic(
         "the secret \"\(agentToken.rawValue)\" begins or ends with whitespace",
         reason: "servers keep the whitespace of agent-token, but agents trim their token file",
-        remedy:
-          "remove the whitespace from the secret; if servers already run with it, also remove it"
-          + " from \(K3sPaths.config) on each, and restart them one at a time", at: node.location)
+        remedy: "remove the whitespace from the secret; if servers already run with it, "
+          + ConfigRules.agentTokenChange, at: node.location)
     }
     let holder = context.clusterState.serversWithData.first { server in
       let state = context.clusterState.states[server.host]
