@@ -26,6 +26,7 @@ struct NetworkChecks {
   mutating func check() {
     let pods = networks("cluster-cidr")
     let services = networks("service-cidr")
+    if problems.isEmpty { checkFamilies(pods, services) }
     checkOverlap(pods, services)
     checkDNS(services)
     for network in pods + services {
@@ -63,6 +64,33 @@ struct NetworkChecks {
       }
       return Network(name: name, range: range, location: text.location)
     }
+  }
+
+  /// k3s checks this only after it has created the datastore, when neither can be changed (pkg/agent/run.go).
+  private mutating func checkFamilies(_ pods: [Network], _ services: [Network]) {
+    guard let pod = pods.first, let service = services.first,
+      families(pods) != families(services), let place = service.location ?? pod.location
+    else { return }
+    let reason = "k3s exits unless both have the same IP families in the same order"
+    if pod.location != nil, service.location != nil {
+      problems.append(
+        Diagnostic(
+          "\(pod.name) is \(families(pods)), but \(service.name) is \(families(services))",
+          reason: reason, remedy: "give both the same IP families in the same order", at: place))
+    } else if pods.count > 1 || services.count > 1 {
+      // A default has the one family of the node's address; config.yaml.d on the hosts may replace it.
+      let (dual, unset) = pod.location == nil ? (service, pod) : (pod, service)
+      warnings.append(
+        Diagnostic(
+          "\(dual.name) is dual-stack, but \(unset.name) is not set", reason: reason,
+          remedy: "set \(unset.name) to one network of each IP family", at: place,
+          severity: .warning))
+    }
+  }
+
+  private func families(_ networks: [Network]) -> String {
+    networks.map { $0.range.base.bytes.count == 4 ? "IPv4" : "IPv6" }.uniqued()
+      .joined(separator: " and ")
   }
 
   private mutating func checkOverlap(_ pods: [Network], _ services: [Network]) {

@@ -86,8 +86,10 @@ package enum K3sFlags {
     "write-kubeconfig-name": Array(repeating: nil, count: 9),
   ]
 
-  /// Flags that agents know later than servers.
-  private static let sinceOnAgents: [String: [Int?]] = ["enable-pprof": [11, 6, 2]]
+  /// Flags that agents know later than servers (k3s ff679fb3a).
+  private static let sinceOnAgents: [String: [Int?]] = [
+    "bind-address": [11, 6, 2], "enable-pprof": [11, 6, 2],
+  ]
 
   /// The first release that knows a flag of the tables, when the wanted one does not.
   package static func firstRelease(
