@@ -62,7 +62,8 @@ extension LinodeClient {
         return try JSONDecoder().decode(Created.self, from: try await http.send(request)).id
       } catch let refusal as LinodeRefusal {
         if refusal.isSettled, !refusal.isLabelTaken { throw refusal.diagnostic }
-        if let there = try await instance(named: name) {
+        // A machine that is being deleted keeps its label until it is gone.
+        if let there = try await instance(named: name), there.status != "deleting" {
           guard Tags(there.tags).isSame(as: body.tags) else { throw taken(name) }
           return there.id
         }

@@ -179,9 +179,14 @@ struct LinodeRefusal: Error {
   }
 
   /// Labels of machines are unique in an account, and Linode has no other words for it.
+  ///
+  /// The field is optional, so only the text counts, as in cluster-api-provider-linode.
   var isLabelTaken: Bool {
-    status == 400 && reasons.contains { $0.field == "label" && $0.reason.contains("unique") }
+    status == 400 && reasons.contains { $0.reason.contains("must be unique") }
   }
+
+  /// Linode reports a missing scope with the status of an invalid token (linode/linode-cli#142).
+  var lacksScope: Bool { reasons.contains { $0.reason.contains("not authorized to use") } }
 
   var text: String {
     reasons.map { reason in
@@ -198,12 +203,12 @@ extension LinodeRefusal {
       return Diagnostic(
         "Linode's API does not answer", reason: "\(call): \(text)",
         remedy: "see whether this machine reaches api.linode.com, or https://status.linode.com")
-    case 401:
+    case 401 where !lacksScope:
       return Diagnostic(
         "Linode does not accept the token", reason: "\(call): \(text)",
         remedy: "make a new one in the Cloud Manager under API Tokens, and store it as the secret"
           + " that linode.yaml names")
-    case 403:
+    case 401, 403:
       let held = scopes.map { "; the token may \($0.held), and \($0.needed) is needed" } ?? ""
       return Diagnostic(
         "the token may not do this at Linode", reason: "\(call): \(text)\(held)",

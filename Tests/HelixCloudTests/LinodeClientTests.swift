@@ -161,6 +161,39 @@ struct LinodeClientTests {
     #expect(!linode.requests.joined().contains("canary0f"))
   }
 
+  @Test("reports a missing scope as such, not as an invalid token")
+  func missingScope() async throws {
+    try Data("linodes:read_write".utf8).write(to: linode.state.appending(path: "scopes"))
+    let why = await #expect(throws: Diagnostic.self) { try await create("burst-1") }
+    #expect(why?.reason?.contains("firewall:read_only is needed") == true)
+    #expect(why?.remedy?.contains("firewall:read_write") == true)
+  }
+
+  @Test("replaces a machine that is still being deleted, instead of adopting it")
+  func labelOfDeletedMachine() async throws {
+    let id = try await client.create(
+      "burst-1", from: template, cluster: caHash, userData: SecretValue("#!/bin/sh\n"))
+    try await client.deleteMachine(id)
+    #expect(linode.requests.count { $0.hasPrefix("DELETE") } == 2, "the machine was not busy")
+    try await create("burst-1")
+    #expect(linode.machines == ["burst-1"])
+  }
+
+  @Test("creates more machines than the rate limit allows at once")
+  func rateLimit() async throws {
+    for number in 1...11 { try await create("burst-\(number)") }
+    #expect(linode.machines.count == 11)
+    #expect(linode.requests.count { $0.hasPrefix("POST") } == 12)
+  }
+
+  @Test("splits more networks than one firewall rule can have")
+  func manyNetworks() async throws {
+    let networks = (0...255).map { "10.0.0.\($0)/32" }
+    try await client.write(LinodeFirewall(label: "helix-home", networks: networks))
+    let answer = try JSONReader.read(try await client.answer(.firewall("helix-home"))).mapping
+    #expect(answer?["networks"]?.list?.compactMap(\.text) == networks)
+  }
+
   @Test("a redirect is not followed: the token would go along")
   func redirect() async throws {
     let other = try FakeLinode()

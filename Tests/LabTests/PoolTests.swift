@@ -78,6 +78,8 @@ extension OnRealMachines {
         "master-1", "k3s kubectl -n kube-system get secrets -o name | grep burst-.*node-password")
       #expect(secrets.output == "secret/burst-1.node-password.k3s\n", "\(secrets.all)")
 
+      // Linode lists deleted machines once more, and their names are taken until then.
+      _ = try pool("list")
       try configure { $0.replace("pool: burst }", with: "pool: other }") }
       _ = try pool("scale", "burst", "1", "--auto-approve")
       #expect(linode.machines.map(\.name) == ["burst-2"], "it was not replaced")

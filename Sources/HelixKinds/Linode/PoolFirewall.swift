@@ -8,7 +8,7 @@ struct PoolFirewall: Resource {
 
   /// A label has 3 to 32 characters, and no two dashes in a row.
   static func label(of cluster: String) -> String {
-    var label = "helix-\(cluster)".replacing("--", with: "-").prefix(32)
+    var label = "helix-\(cluster)".split(separator: "-").joined(separator: "-").prefix(32)
     while label.hasSuffix("-") { label.removeLast() }
     return String(label)
   }
