@@ -103,7 +103,11 @@ struct AWSStacksTests {
     _ = try waited { try !running.isRunning || !stacks().isEmpty }
     running.signal(SIGKILL)
     _ = running.finish()
-    let applied = try helix("apply", "--auto-approve", with: moto)
+    // CloudFormation continues what the killed run has started, and apply is refused meanwhile.
+    var applied = try helix("apply", "--auto-approve", with: moto)
+    for _ in 1...10 where applied.status != 0 && applied.all.contains("_IN_PROGRESS") {
+      applied = try helix("apply", "--auto-approve", with: moto)
+    }
     #expect(applied.status == 0, "\(applied.all)")
     #expect(try stacks() == ["helix-home-buckets", "helix-home-pilot-light"])
     #expect(try helix("plan", with: moto).output == "No changes. 1 host matches.\n")
@@ -214,6 +218,30 @@ struct AWSStacksTests {
         """)
       #expect(ran.status == 4 && ran.output.contains("tasks run in helix-home-old"), "\(ran.all)")
     }
+  }
+
+  @Test(
+    "keeps a former stack when its tasks cannot be counted, unless ECS is denied altogether",
+    arguments: [
+      ("list-clusters", "ThrottlingException", false),
+      ("describe-clusters", "ThrottlingException", false),
+      ("describe-clusters", "AccessDeniedException", false),
+      ("list-clusters", "AccessDeniedException", true),
+    ])
+  func uncountedTasks(call: String, code: String, isDeleted: Bool) throws {
+    try declare("")
+    let ran = try plan(
+      """
+      *get-caller-identity*) echo '"123456789012"' ;;
+      *describe-stacks*--query*Tags*)
+        echo '[{"name": "helix-home-old", "tags": [{"Key": "helix-cluster", "Value": "home"}]}]' ;;
+      *describe-stacks*) echo 'does not exist' >&2; exit 254 ;;
+      *describe-auto-scaling-groups*) echo '[]' ;;
+      *\(call)*) echo 'An error occurred (\(code))' >&2; exit 254 ;;
+      *list-clusters*) echo arn ;;
+      """)
+    #expect(ran.output.contains("deletes all that is in them") == isDeleted, "\(ran.all)")
+    #expect(ran.output.contains(code) != isDeleted, "\(ran.all)")
   }
 
   @Test("a change that CloudFormation would refuse is told with its reason, and not taken for none")

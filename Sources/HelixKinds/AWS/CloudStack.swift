@@ -29,14 +29,13 @@ struct CloudStack: Resource {
       return .refused(why)
     }
     if let machines, case .changed = try facts.read(state, on: .aws) {
-      let running = try facts.read(TargetMachines.fact(machines), on: .aws).all
+      // A smaller group also terminates stopped machines, whose disks may have the cluster's data.
+      let sizes = try facts.read(TargetMachines.fact(machines), on: .aws).sizes
       let (servers, agents) = (machines.target.servers, machines.target.agents)
-      if running.count(where: { $0.role == .server }) > servers
-        || running.count(where: { $0.role == .agent }) > agents
-      {
+      if sizes[.server, default: 0] > servers || sizes[.agent, default: 0] > agents {
         return .deferred(
           Diagnostic(
-            "more machines of \(template.name) run than aws.yaml says, so its stack stays as it is",
+            "more machines of \(template.name) exist than aws.yaml says, so its stack stays as it is",
             reason: "smaller groups would end some of them",
             remedy: "apply again when the cluster is at home"))
       }
@@ -155,11 +154,16 @@ struct FormerStacks: Resource {
         helix_aws cloudformation describe-stacks --query 'Stacks[].{name: StackName, tags: Tags}' || exit
         helix_aws autoscaling describe-auto-scaling-groups \\
           --query 'AutoScalingGroups[].{name: AutoScalingGroupName, size: DesiredCapacity, tags: Tags}' || exit
-        # Whoever may not ask for them has none.
-        services=$(aws ecs list-clusters --query clusterArns --output text 2>/dev/null) || services=
+        # DescribeClusters takes at most 100 names, so the clusters of others are skipped.
+        services=$(helix_aws ecs list-clusters --output text \\
+          --query "clusterArns[?contains(@, '/\(StackTemplate.name(cluster, ""))')]") || {
+          # Credentials without access to ECS have deployed nothing there.
+          case $services in *AccessDenied*) services= ;; *) printf '%s\\n' "$services"; exit 1 ;; esac
+        }
+        [ -n "$services" ] || { echo '[]'; exit 0; }
         # shellcheck disable=SC2086
-        aws ecs describe-clusters --clusters $services \\
-          --query 'clusters[].{name: clusterName, size: runningTasksCount}' 2>/dev/null || echo '[]'
+        helix_aws ecs describe-clusters --clusters $services \\
+          --query 'clusters[].{name: clusterName, size: runningTasksCount}'
         """,
       parse: { (answer) throws(Diagnostic) in
         let answers = try AWSCommand.answers(answer, count: 3).map { $0.list ?? [] }

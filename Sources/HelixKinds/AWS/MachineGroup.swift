@@ -101,26 +101,34 @@ struct MachineGroup: Resource {
   }
 
   /// A machine that AWS replaced by itself would come back without its node, and cost etcd a voter.
+  ///
+  /// The first server has the restored data, and servers are ordered by LaunchTime, which each start sets
+  /// (botocore's description of Instance). So stopped machines start in that order, each in its own second.
   private func start(_ size: Int) -> String {
     """
     set -e
     \(AWSCommand.shell(region: region))
     aws autoscaling suspend-processes --auto-scaling-group-name \(name) \\
       --scaling-processes ReplaceUnhealthy AZRebalance
-    stopped=$(aws \(machines("stopping,stopped", "Reservations[].Instances[].InstanceId")) --output text)
-    for id in $stopped; do
+    stopped=$(aws \(machines("stopping,stopped", "Reservations[].Instances[].[LaunchTime, InstanceId]")) --output text)
+    for id in $(printf '%s\\n' "$stopped" | LC_ALL=C sort | cut -f 2); do
       aws ec2 wait instance-stopped --instance-ids "$id"
+      sleep 1
       aws ec2 start-instances --instance-ids "$id"
     done
     aws autoscaling set-desired-capacity --auto-scaling-group-name \(name) --desired-capacity \(size)
     """
   }
 
+  /// EC2 refuses to stop a pending machine (cloud-custodian/cloud-custodian#6014), so those come last.
   private var pause: String {
     """
     set -e
     \(AWSCommand.shell(region: region))
-    for id in $(aws \(machines("pending,running", "Reservations[].Instances[].InstanceId")) --output text); do
+    listed=$(aws \(machines("pending,running", "Reservations[].Instances[].[State.Name, InstanceId]")) --output text)
+    for machine in $(printf '%s\\n' "$listed" | LC_ALL=C sort -r | tr '\\t' :); do
+      id=${machine#*:}
+      case $machine in pending:*) aws ec2 wait instance-running --instance-ids "$id" ;; esac
       aws ec2 stop-instances --instance-ids "$id"
     done
     """

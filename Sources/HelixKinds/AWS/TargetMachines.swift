@@ -57,8 +57,10 @@ package struct TargetMachine: Sendable, Hashable {
 package struct TargetMachines: Sendable, Hashable {
   package var stage: TargetStage?
   package var all: [TargetMachine]
-  /// Machines that were set up and are stopped.
+  /// Machines that were set up and do not run: they are stopping, stopped or starting again.
   package var stopped = 0
+  /// The number of machines of each role, whether or not they run.
+  var sizes: [TargetMachine.Role: Int] = [:]
 
   package var exist: Bool { stopped > 0 || !all.isEmpty }
 
@@ -118,16 +120,16 @@ package struct TargetMachines: Sendable, Hashable {
 
   /// Only machines of the Nitro kind have newer output than the first, and no output is kept for long
   /// (GetConsoleOutput), so the host key is noted in a tag.
+  ///
+  /// One call lists all states: a machine that changed its state between two calls would be in neither.
   private static func command(_ template: TargetTemplate) -> String {
     """
     \(AWSCommand.shell(region: template.target.region.value))
     \(TargetStage.reading(template.group("servers"))) || exit
-    \(selecting(template, "stopping,stopped"))
-    helix_aws ec2 describe-instances "$@" --query \\
-      "length(Reservations[].Instances[] | [?Tags[?Key=='\(nodeTag)']])" || exit
-    \(selecting(template))
-    helix_aws ec2 describe-instances "$@" --query 'Reservations[].Instances[].{
+    \(selecting(template, "pending,running,stopping,stopped"))
+    helix_aws ec2 describe-instances "$@" --query 'Reservations[].Instances[].{state: State.Name,
       id: InstanceId, started: LaunchTime, name: PublicDnsName, address: PublicIpAddress, tags: Tags}' || exit
+    \(selecting(template))
     new=$(helix_aws ec2 describe-instances "$@" --output text --query \\
       "\(withoutKey)") || { printf '%s\\n' "$new"; exit 1; }
     for id in $new; do
@@ -145,10 +147,11 @@ package struct TargetMachines: Sendable, Hashable {
   private static func parse(
     _ answer: FactAnswer, of template: TargetTemplate
   ) throws(Diagnostic) -> TargetMachines {
-    let answers = try AWSCommand.answers(answer, count: 3)
-    let consoles = answers.dropFirst(3).compactMap(\.mapping)
+    let answers = try AWSCommand.answers(answer, count: 2)
+    let consoles = answers.dropFirst(2).compactMap(\.mapping)
     var machines: [(started: String, machine: TargetMachine)] = []
-    for instance in answers[2].list ?? [] {
+    var found = TargetMachines(stage: answers[0].text.flatMap(TargetStage.init), all: [])
+    for instance in answers[1].list ?? [] {
       let tags = AWSTags(instance)
       guard let id = instance.mapping?["id"]?.text,
         let role = TargetMachine.Role.allCases.first(where: {
@@ -156,6 +159,11 @@ package struct TargetMachines: Sendable, Hashable {
         })
       else { continue }
       let text = { (key: String) in instance.mapping?[key]?.text ?? "" }
+      found.sizes[role, default: 0] += 1
+      guard text("state") == "running" else {
+        if tags[nodeTag] != nil { found.stopped += 1 }
+        continue
+      }
       guard !text("name").isEmpty else { throw nameless(id) }
       let printed = consoles.last { $0["id"]?.text == id && hostKey(on: $0) != nil }
       let node = try checked(tags, nodeTag, of: id, isNodeName)
@@ -165,12 +173,11 @@ package struct TargetMachines: Sendable, Hashable {
         hostKey: key ?? printed.flatMap(hostKey), isSetUp: node != nil && key != nil)
       machines.append((text("started"), machine))
     }
-    return TargetMachines(
-      stage: answers[0].text.flatMap(TargetStage.init),
-      all: TargetMachine.Role.allCases.flatMap { role in
-        machines.filter { $0.machine.role == role }
-          .sorted { ($0.started, $0.machine.id) < ($1.started, $1.machine.id) }.map(\.machine)
-      }, stopped: answers[1].scalarText.flatMap { Int($0) } ?? 0)
+    found.all = TargetMachine.Role.allCases.flatMap { role in
+      machines.filter { $0.machine.role == role }
+        .sorted { ($0.started, $0.machine.id) < ($1.started, $1.machine.id) }.map(\.machine)
+    }
+    return found
   }
 
   private static func nameless(_ id: String) -> Diagnostic {

@@ -113,6 +113,9 @@ struct DNSRecord: Resource {
     var obstacle: String?
   }
 
+  /// The name as Route 53 lists it: a wildcard is an octal escape (aws/aws-cli#2701).
+  private var listedName: String { name.replacing("*", with: "\\052") }
+
   /// Names in Route 53 end with a dot, and the list begins with the name that was asked for, or the next.
   var current: Fact<Current> {
     Fact<Current>(
@@ -120,10 +123,10 @@ struct DNSRecord: Resource {
       command: """
         \(AWSCommand.shell(region: region))
         helix_aws route53 list-resource-record-sets --hosted-zone-id \(shellQuoted(zone)) \\
-          --start-record-name \(shellQuoted(name)) --max-items 10 --query ResourceRecordSets
+          --start-record-name \(shellQuoted(listedName)) --max-items 10 --query ResourceRecordSets
         """,
       parse: { (answer) throws(Diagnostic) in
-        let wanted = self.name.hasSuffix(".") ? self.name : "\(self.name)."
+        let wanted = self.name.hasSuffix(".") ? self.listedName : "\(self.listedName)."
         let all = (try AWSCommand.answers(answer, count: 1)[0].list ?? []).compactMap(\.mapping)
           .filter { $0["Name"]?.text?.lowercased() == wanted.lowercased() }
         var current = Current()

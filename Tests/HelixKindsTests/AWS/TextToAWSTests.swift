@@ -37,7 +37,7 @@ struct TextToAWSTests {
 
   // MARK: - Answers
 
-  private func machines(tags: String) throws -> TargetMachines {
+  private func machines(tags: String, state: String = "running") throws -> TargetMachines {
     let fact = TargetMachines.fact(template(target()))
     let answer = try run(
       fact.request.command,
@@ -47,10 +47,10 @@ struct TextToAWSTests {
         *--output\\ text*) echo i-0b ;;
         *describe-instances*) cat <<'end'
         [ { "id": "i-0b", "started": "2026-01-02T00:00:00Z", "name": "b.example.org",
-            "address": "192.0.2.2",
+            "address": "192.0.2.2", "state": "running",
             "tags": [{"Key": "aws:autoscaling:groupName", "Value": "helix-home-pilot-agents"}] },
           { "id": "i-0a", "started": "2026-01-01T00:00:00Z", "name": "a.example.org",
-            "address": "192.0.2.1",
+            "address": "192.0.2.1", "state": "\(state)",
             "tags": [{"Key": "aws:autoscaling:groupName", "Value": "helix-home-pilot-servers"}, \(tags)] } ]
         end
         ;;
@@ -75,6 +75,15 @@ struct TextToAWSTests {
     #expect(found.all.map(\.id) == ["i-0a", "i-0b"])
     #expect(found.all.map(\.node) == ["pilot-server-1", nil])
     #expect(found.all.map(\.hostKey) == ["ssh-ed25519 AAAA", "ssh-ed25519 BBBB"])
+  }
+
+  @Test(
+    "counts a named machine that does not run as stopped",
+    arguments: ["stopping", "stopped", "pending"])
+  func notRunning(state: String) throws {
+    let found = try machines(tags: #"{"Key": "helix-node", "Value": "s-1"}"#, state: state)
+    #expect(found.all.map(\.id) == ["i-0b"] && found.stopped == 1)
+    #expect(found.sizes == [.server: 1, .agent: 1])
   }
 
   @Test("never writes an empty host key tag, and replaces one without renaming the node")

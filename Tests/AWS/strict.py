@@ -1,0 +1,271 @@
+"""Delays and refusals of AWS that moto lacks, applied to every API call of the aws CLI.
+
+Delays are counted in requests: a change reaches the caller after a fixed sequence of older views.
+"botocore" as a source means the description of the operation in botocore's service model.
+"""
+
+import fcntl
+import json
+import pathlib
+import time
+import types
+
+import botocore.client
+import botocore.waiter
+from botocore.exceptions import ClientError
+
+STATE_CODES = {"pending": 0, "running": 16, "shutting-down": 32, "stopping": 64, "stopped": 80}
+
+
+def views(*states: str) -> list[dict]:
+    """Return views of an instance in these states."""
+    return [{"State": {"Name": state, "Code": STATE_CODES[state]}} for state in states]
+
+
+def instances(listing: dict) -> list[dict]:
+    """Return the instances in a response of DescribeInstances."""
+    return [one for reservation in listing["Reservations"] for one in reservation["Instances"]]
+
+
+class Call:
+    """One API call. A method that is named after an operation replaces moto's response to it."""
+
+    send = botocore.client.BaseClient._make_api_call
+
+    def __init__(self, client: object, operation: str, request: dict, state: dict) -> None:
+        self.client, self.operation, self.request = client, operation, request
+        # The views to return before the current one, by resource. None means "not found".
+        self.delayed = state.setdefault("delayed", {})
+        # The state of each instance that has not been listed in its final state yet.
+        self.changing = state.setdefault("changing", {})
+        self.restarted = state.setdefault("restarted", {})
+        self.replaceable = state.setdefault("replaceable", {})
+
+    def moto(self, operation: str | None = None, **request: object) -> dict:
+        """Send this call to moto, or another one."""
+        if operation is None:
+            operation, request = self.operation, self.request
+        return Call.send(self.client, operation, request)
+
+    def error(self, code: str, message: str) -> ClientError:
+        """Return an error as the CLI receives it."""
+        return ClientError({"Error": {"Code": code, "Message": message}}, self.operation)
+
+    def delay(self, resource: str, older: list) -> None:
+        """Queue views of a resource."""
+        self.delayed.setdefault(resource, []).extend(older)
+
+    def next_view(self, resource: str) -> dict | None:
+        """Remove and return the next view of a resource; it is empty once all have been read."""
+        return self.delayed[resource].pop(0) if self.delayed.get(resource) else {}
+
+    # --- EC2 -------------------------------------------------------------------------------
+
+    def instance(self, name: str) -> dict:
+        """Return an instance in the state that it has not left yet."""
+        (found,) = instances(self.moto("DescribeInstances", InstanceIds=[name]))
+        # botocore, DescribeInstances: the API is eventually consistent.
+        if None in self.delayed.get(name, []):
+            raise self.error(
+                "InvalidInstanceID.NotFound", f"The instance ID '{name}' does not exist"
+            )
+        return found | self.changing.get(name, {})
+
+    def transition(self, name: str, older: list) -> None:
+        """Queue views of an instance, the last of which is its state until another is listed."""
+        self.delay(name, older)
+        self.changing[name] = older[-1]
+
+    def DescribeInstances(self) -> dict:
+        """List delayed views, in two pages and newest first."""
+        request = dict(self.request)
+        # botocore: only a missing token ends a listing, and the order of elements is not defined.
+        if "InstanceIds" not in request and request.pop("NextToken", None) is None:
+            return {"Reservations": [], "NextToken": "second-page"}
+        filters = {one["Name"]: one for one in request.pop("Filters", [])}
+        states = filters.pop("instance-state-name", {}).get("Values")
+        listed = []
+        for one in instances(self.moto(self.operation, **request, Filters=list(filters.values()))):
+            name = one["InstanceId"]
+            view = self.next_view(name)
+            if view is None:
+                continue
+            if not view:
+                self.changing.pop(name, None)
+            one |= view | {"LaunchTime": self.restarted.get(name, one["LaunchTime"])}
+            # botocore, Instance.PublicDnsName. moto assigns a new address at each start.
+            if one["State"]["Name"] != "running":
+                one["PublicDnsName"] = ""
+                one.pop("PublicIpAddress", None)
+            if states is None or one["State"]["Name"] in states:
+                listed.append(one)
+        if "InstanceIds" in request and not listed:
+            raise self.error("InvalidInstanceID.NotFound", "The instance ID does not exist")
+        listed.sort(key=lambda one: (str(one["LaunchTime"]), one["InstanceId"]), reverse=True)
+        return {"Reservations": [{"Instances": [one]} for one in listed]}
+
+    def CreateTags(self) -> dict:
+        """List the previous tags twice more (botocore, DescribeInstances)."""
+        for name in self.request["Resources"]:
+            if name.startswith("i-"):
+                self.delay(name, [{"Tags": self.instance(name).get("Tags", [])}] * 2)
+        return self.moto()
+
+    def StopInstances(self) -> dict:
+        """Stop instances through the state `stopping`."""
+        for name in self.request["InstanceIds"]:
+            found = self.instance(name)
+            state = found["State"]["Name"]
+            # cloud-custodian/cloud-custodian#6014
+            if state == "pending":
+                raise self.error(
+                    "IncorrectInstanceState",
+                    f"Instance '{name}' cannot be stopped as it has never reached the 'running' state.",
+                )
+            if state == "running":
+                keys = found.keys() & {"State", "PublicDnsName", "PublicIpAddress"}
+                self.transition(name, [{key: found[key] for key in keys}, *views("stopping")])
+        response = self.moto()
+        # Amazon EC2 Auto Scaling User Guide, "Considerations for suspending processes".
+        unhealthy = [name for name in self.request["InstanceIds"] if self.replaceable.get(name)]
+        if unhealthy:
+            self.moto("TerminateInstances", InstanceIds=unhealthy)
+        return response
+
+    def StartInstances(self) -> dict:
+        """Start instances through the state `pending`."""
+        for name in self.request["InstanceIds"]:
+            state = self.instance(name)["State"]["Name"]
+            # purpleidea/mgmt#274
+            if state not in ("stopped", "pending", "running"):
+                raise self.error(
+                    "IncorrectInstanceState",
+                    f"The instance '{name}' is not in a state from which it can be started.",
+                )
+            if state == "stopped":
+                self.transition(name, views("stopped", "pending"))
+                # botocore, Instance.LaunchTime: the last start, not the first.
+                self.restarted[name] = time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime())
+        return self.moto()
+
+    # --- Auto Scaling ----------------------------------------------------------------------
+
+    def group(self) -> dict:
+        """Return the group that the call names, and record whether it replaces its instances."""
+        name = self.request["AutoScalingGroupName"]
+        found = self.moto("DescribeAutoScalingGroups", AutoScalingGroupNames=[name])
+        if not found["AutoScalingGroups"]:
+            raise self.error("ValidationError", f"AutoScalingGroup name not found - {name}")
+        group = found["AutoScalingGroups"][0]
+        suspended = [one["ProcessName"] for one in group.get("SuspendedProcesses", [])]
+        for one in group["Instances"]:
+            self.replaceable[one["InstanceId"]] = "ReplaceUnhealthy" not in suspended
+        return group
+
+    def SuspendProcesses(self) -> dict:
+        """Protect stopped instances from being replaced."""
+        self.group()
+        response = self.moto()
+        self.group()
+        return response
+
+    def SetDesiredCapacity(self) -> dict:
+        """Launch instances through `pending`, and terminate them through `shutting-down`."""
+        group, size = self.group(), self.request["DesiredCapacity"]
+        # kubernetes/autoscaler#943
+        if size > group["MaxSize"]:
+            raise self.error(
+                "ValidationError",
+                f"New SetDesiredCapacity value {size} is above max value {group['MaxSize']}"
+                " for the AutoScalingGroup.",
+            )
+        response = self.moto()
+        before, after = (
+            {one["InstanceId"] for one in g["Instances"]} for g in (group, self.group())
+        )
+        for name in after - before:
+            self.transition(name, [None, *views("pending", "pending")])
+        for name in before - after:
+            self.transition(name, views("shutting-down"))
+        return response
+
+    # --- CloudFormation --------------------------------------------------------------------
+
+    def DescribeStacks(self) -> dict:
+        """Report an operation as in progress once (botocore, ExecuteChangeSet and DeleteStack)."""
+        view = self.next_view(f"stack {self.request.get('StackName')}")
+        return {"Stacks": [view]} if view else self.moto()
+
+    def in_progress(self, operation: str) -> dict:
+        """Start an operation on the stack that the call names."""
+        name = self.request["StackName"]
+        response = self.moto()
+        self.delay(
+            f"stack {name}", [{"StackName": name, "StackStatus": f"{operation}_IN_PROGRESS"}]
+        )
+        return response
+
+    def ExecuteChangeSet(self) -> dict:
+        """Create or update a stack."""
+        (stack,) = self.moto("DescribeStacks", StackName=self.request["StackName"])["Stacks"]
+        return self.in_progress("CREATE" if "REVIEW" in stack["StackStatus"] else "UPDATE")
+
+    def DeleteStack(self) -> dict:
+        """Delete a stack."""
+        return self.in_progress("DELETE")
+
+    def CreateChangeSet(self) -> dict:
+        """Require the capability for IAM resources (botocore, CreateChangeSet.Capabilities)."""
+        template = self.request.get("TemplateBody", "")
+        accepted = {"CAPABILITY_NAMED_IAM"}
+        if "UserName:" not in template:
+            accepted.add("CAPABILITY_IAM")
+        if "AWS::IAM::" in template and accepted.isdisjoint(self.request.get("Capabilities", [])):
+            raise self.error("InsufficientCapabilitiesException", "Requires capabilities")
+        response = self.moto()
+        self.delay(f"change set {self.request['StackName']}", [{"Status": "CREATE_IN_PROGRESS"}])
+        return response
+
+    def DescribeChangeSet(self) -> dict:
+        """Report a new change set as in progress once (botocore, CreateChangeSet)."""
+        return self.next_view(f"change set {self.request.get('StackName')}") or self.moto()
+
+    # --- Route 53 --------------------------------------------------------------------------
+
+    def ChangeResourceRecordSets(self) -> dict:
+        """Store names as Route 53 lists them: a wildcard is an octal escape (aws/aws-cli#2701)."""
+        for change in self.request["ChangeBatch"]["Changes"]:
+            record = change["ResourceRecordSet"]
+            record["Name"] = record["Name"].replace("*", "\\052")
+        response = self.moto()
+        # botocore, GetChange: every change starts as PENDING.
+        response["ChangeInfo"]["Status"] = "PENDING"
+        self.delay("record change", [{"Status": "PENDING"}])
+        return response
+
+    def GetChange(self) -> dict:
+        """Report a change as pending once."""
+        response = self.moto()
+        response["ChangeInfo"] |= self.next_view("record change")
+        return response
+
+
+def install(file: pathlib.Path) -> None:
+    """Intercept the API calls of this process and its forks, which share their state in a file."""
+
+    def call(client: object, operation: str, request: dict) -> dict:
+        if not hasattr(Call, operation):
+            return Call.send(client, operation, request)
+        with file.open("a+") as stored:
+            fcntl.flock(stored, fcntl.LOCK_EX)
+            stored.seek(0)
+            state = json.loads(stored.read() or "{}")
+            try:
+                return getattr(Call(client, operation, request, state), operation)()
+            finally:
+                stored.truncate(0)
+                json.dump(state, stored)
+
+    botocore.client.BaseClient._make_api_call = call
+    # Requests end a delay and time does not, so `aws … wait` need not sleep.
+    botocore.waiter.time = types.SimpleNamespace(sleep=lambda _: None)
