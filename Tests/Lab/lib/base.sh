@@ -1,14 +1,11 @@
 # shellcheck shell=bash
 # The base: one read-only Debian root folder that all nodes of all labs are layered on.
 
-readonly CACHE=${LAB_CACHE:-/var/cache/helix-lab}
-
 # base_folder: where the base made by this recipe on this release and architecture is.
 base_folder() {
   local recipe
-  recipe=$(cat "$LAB_HOME"/recipe/* "$LAB_HOME/programs/build-base" /etc/os-release &&
-    dpkg --print-architecture)
-  printf '%s/base-%s\n' "$CACHE" "$(sha256sum <<<"$recipe" | cut -c1-16)"
+  recipe=$(cat "$LAB_HOME"/recipe/* "$LAB_HOME/programs/build-base" && dpkg --print-architecture)
+  printf '%s/base-%s-%s\n' "$CACHE" "$SUITE" "$(sha256sum <<<"$recipe" | cut -c1-16)"
 }
 
 # ensure_base: sets BASE, and builds it unless it is there; labs that start together build it once.
@@ -31,7 +28,7 @@ build_base() {
   local partial=$CACHE/partial.$$ log=$CACHE/build.log
   say "lab: building the base root folder, once, in a minute or two (log: $log)"
   # Mounts made while building end with this mount namespace, however the build ends.
-  if ! unshare --mount "$LAB_HOME/programs/build-base" "$partial" >"$log" 2>&1; then
+  if ! unshare --mount "$LAB_HOME/programs/build-base" "$partial" "$SUITE" >"$log" 2>&1; then
     tail -n 15 "$log" >&2
     fail "$EXIT_FAILED" 'the base root folder could not be built' "the last lines of $log are above" \
       'check that apt-get update works on this machine, then run the command again'

@@ -7,6 +7,8 @@ readonly EXIT_FAILED=1 EXIT_USAGE=64 EXIT_UNAVAILABLE=69
 readonly SUBNET=10.77.0
 readonly CONTROLLER_ADDRESS=$SUBNET.1
 readonly ENDPOINT_ADDRESS=$SUBNET.10
+# The pods of the node at 10.77.0.N are in 10.42.N.0/24.
+readonly POD_NETWORKS=10.42
 readonly MIRROR_PORT=8000
 readonly API_PORT=6443
 # The address plan has ten places between the first server and the first agent.

@@ -25,11 +25,14 @@ ensure_controller_network() {
   ip -netns "$namespace" address replace "$CONTROLLER_ADDRESS/24" dev "$BRIDGE"
   ip -netns "$namespace" address replace "$ENDPOINT_ADDRESS/24" dev "$BRIDGE"
   ip -netns "$namespace" link set "$BRIDGE" up
+  # The controller routes between the pod networks of the nodes. It has no route out of the lab.
+  in_controller sysctl --quiet net.ipv4.ip_forward=1 net.ipv4.conf.{all,"$BRIDGE"}.send_redirects=0 \
+    net.ipv4.icmp_ratelimit=0
 }
 
 # ensure_node_network NODE: the node's namespace, its eth0 and address, plugged into the bridge.
 ensure_node_network() {
-  local node=$1 controller namespace
+  local node=$1 controller namespace address
   controller=$(controller_namespace)
   namespace=$(node_namespace "$node")
   ensure_namespace "$namespace"
@@ -37,8 +40,12 @@ ensure_node_network() {
     ip -netns "$controller" link add "$node" type veth peer name eth0 netns "$namespace"
     ip -netns "$controller" link set "$node" master "$BRIDGE" up
   fi
-  ip -netns "$namespace" address replace "$(address_of "$node")/24" dev eth0
+  address=$(address_of "$node")
+  ip -netns "$namespace" address replace "$address/24" dev eth0
   ip -netns "$namespace" link set eth0 up
+  # k3s exits on a host without a default route.
+  ip -netns "$namespace" route replace default via "$CONTROLLER_ADDRESS"
+  ip -netns "$controller" route replace "$POD_NETWORKS.${address##*.}.0/24" via "$address"
 }
 
 # cut_cable NODE and mend_cable NODE: pull the node's plug out of the bridge, and put it back.

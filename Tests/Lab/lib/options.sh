@@ -13,7 +13,7 @@ read_options() {
   REST=()
   while (($# > 0)); do
     case $1 in
-      --name | --dir | --servers | --agents)
+      --name | --dir | --servers | --agents | --suite)
         (($# > 1)) || usage_error "$1 needs a value"
         set_option "${1#--}" "$2"
         shift
@@ -37,6 +37,7 @@ set_option() {
       [[ $2 =~ ^[a-z0-9][a-z0-9-]{0,30}$ ]] ||
         usage_error "\"$2\" is not a name for a lab: small letters, digits and dashes, at most 31"
       ;;
+    suite) [[ $2 == trixie || $2 == bookworm ]] || usage_error '--suite is trixie (Debian 13) or bookworm (Debian 12)' ;;
     servers) is_count "$2" "$MOST_SERVERS" || usage_error "--servers is a number up to $MOST_SERVERS" ;;
     agents) is_count "$2" "$MOST_AGENTS" || usage_error "--agents is a number up to $MOST_AGENTS" ;;
   esac
@@ -45,12 +46,12 @@ set_option() {
 
 is_count() { [[ $1 =~ ^(0|[1-9][0-9]{0,2})$ ]] && (($1 <= $2)); }
 
-# read_configuration: sets DIR, NAME, SERVERS, AGENTS, BARE and BASE to those of the lab in the folder.
+# read_configuration: sets DIR, NAME, SERVERS, AGENTS, BARE, SUITE and BASE to those of the lab in the folder.
 read_configuration() {
   DIR=$(realpath -m "${OPTIONS[dir]:-$PWD/.lab}")
   # The name becomes part of options of mount and ssh, where these have a meaning.
   [[ $DIR != *[,:%\"\\]* ]] || usage_error "a lab's folder cannot have any of , : % \" \\ in its name: $DIR"
-  NAME=${OPTIONS[name]:-demo} SERVERS=3 AGENTS=4 BARE=no BASE=''
+  NAME=${OPTIONS[name]:-demo} SERVERS=3 AGENTS=4 BARE=no SUITE=${OPTIONS[suite]:-trixie} BASE=''
   [[ -e $DIR/lab.conf ]] || return 0
   # shellcheck source=/dev/null
   . "$DIR/lab.conf"
@@ -66,12 +67,15 @@ change_configuration() {
       fail "$EXIT_FAILED" "the lab already has $SERVERS servers and $AGENTS agents" 'up takes no node away' 'lab down, then lab up'
     [[ $bare == "$BARE" ]] ||
       fail "$EXIT_FAILED" 'the lab was made without --bare' 'its nodes already have their names' 'lab down, then lab up'
+    [[ ${OPTIONS[suite]:-$SUITE} == "$SUITE" ]] ||
+      fail "$EXIT_FAILED" "the lab's nodes run Debian $SUITE" 'all nodes of a lab share one base' 'lab down, then lab up'
   fi
   SERVERS=$servers AGENTS=$agents BARE=$bare
 }
 
 save_configuration() {
-  printf '%s=%q\n' NAME "$NAME" SERVERS "$SERVERS" AGENTS "$AGENTS" BARE "$BARE" BASE "$BASE" >"$DIR/lab.conf.new"
+  printf '%s=%q\n' NAME "$NAME" SERVERS "$SERVERS" AGENTS "$AGENTS" BARE "$BARE" SUITE "$SUITE" BASE "$BASE" \
+    >"$DIR/lab.conf.new"
   mv "$DIR/lab.conf.new" "$DIR/lab.conf"
 }
 

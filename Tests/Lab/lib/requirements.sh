@@ -6,7 +6,7 @@ readonly REQUIREMENTS=(
   systemd-nspawn:systemd-container mmdebstrap:mmdebstrap ip:iproute2 nsenter:util-linux
   unshare:util-linux setpriv:util-linux setsid:util-linux flock:util-linux
   ssh:openssh-client ssh-keygen:openssh-client python3:python3
-  dpkg-deb:dpkg apt-get:apt zstd:zstd
+  dpkg-deb:dpkg apt-get:apt zstd:zstd curl:curl
 )
 
 # missing_requirement: prints in one line why this machine cannot hold a lab, or nothing.
@@ -42,6 +42,10 @@ install_requirements() {
     "install these programs by hand: ${REQUIREMENTS[*]%%:*}"
   for entry in "${REQUIREMENTS[@]}"; do
     command -v "${entry%%:*}" >/dev/null || packages+=("${entry##*:}")
+  done
+  # For the downloads of Tests/Lab/components.
+  for entry in debian-archive-keyring python3-venv; do
+    [[ $(dpkg-query -W -f '${db:Status-Status}' "$entry" 2>/dev/null) == installed ]] || packages+=("$entry")
   done
   ((${#packages[@]} > 0)) || return 0
   apt-get -o DPkg::Lock::Timeout=300 update

@@ -25,8 +25,8 @@ await_service() {
 
 ensure_services() {
   mkdir -p "$DIR/mirror"
-  start_service mirror python3 -u -m http.server "$MIRROR_PORT" \
-    --bind "$CONTROLLER_ADDRESS" --directory "$DIR/mirror"
+  start_service mirror python3 -u "$LAB_HOME/programs/mirror-server" \
+    "$CONTROLLER_ADDRESS" "$MIRROR_PORT" "$DIR/mirror"
   start_service front-door python3 -u "$LAB_HOME/programs/front-door" \
     "$ENDPOINT_ADDRESS" "$API_PORT" "$DIR/nodes"
   await_service mirror "$CONTROLLER_ADDRESS" "$MIRROR_PORT"

@@ -1,157 +1,94 @@
-"""Port 6443: tells callers apart and hands each request to the supervisor or the API."""
+"""Port 6443, which the supervisor shares with the API server.
 
+k3s calls the API server's handler in its own process. Here the first request of a connection decides: the
+supervisor answers its own paths, and every other connection is spliced to the API server's port, with a client
+certificate of the caller's subject.
+"""
+
+import asyncio
+import base64
+import io
 import json
-import select
-import threading
-import urllib.parse
+import ssl
+from http import HTTPStatus
 
-from standin import log, raft, timing, webserver
+from standin import httpclient, network, paths, pki, supervisor
 from standin.apierror import ApiError
-from standin.datastore import Unavailable
 
-NOT_READY = ApiError(503, "apiserver not ready", "ServiceUnavailable")
+OWN_PATHS = ("/ping", "/cacerts", "/v1-k3s/", "/db/")
+
+
+class Request:
+    """A request for the supervisor."""
+
+    def __init__(self, head, peer, subject):
+        first, _, fields = head.partition(b"\r\n")
+        self.method, target, *_ = first.decode("latin-1").split()
+        self.route = target.partition("?")[0]
+        self.headers = httpclient.Fields(io.BytesIO(fields))
+        self.peer, self.body = peer, b""
+        self.groups = [value for key, value in subject if key == "organizationName"]
+
+    def json(self):
+        """Return the body's value."""
+        try:
+            return json.loads(self.body)
+        except ValueError as problem:
+            raise ApiError(400, str(problem)) from None
+
+    def basic_credentials(self):
+        """Return (user, password), or empty strings."""
+        scheme, _, value = self.headers.get("Authorization", "").partition(" ")
+        user, _, password = base64.b64decode(value).decode().partition(":") if scheme == "Basic" else ("", "", "")
+        return user, password
 
 
 class FrontDoor:
-    """The HTTPS port of a server; closed to all but /ping and /cacerts until `open` is called."""
+    """The HTTPS listener of a server."""
 
-    def __init__(self, address, port):
-        self.address, self.port = address, port
-        self.supervisor = self.api = self.datastore = None
-        self.ca_pem = ""
-        self.server = webserver.Server((address, port), type("Handler", (Handler,), {"door": self}))
-        self.thread = threading.Thread(target=self.server.serve_forever, daemon=True)
+    def __init__(self, runtime, api_port):
+        self.runtime, self.layout, self.api_port = runtime, runtime.layout, api_port
+        # Read once: files that a rotation replaces take effect at the next start.
+        self.client_ca = pki.Authority(self.layout, "client-ca")
+        self.contexts = {(): httpclient.context(runtime.server_ca)}
 
-    def secure(self, tls, ca_pem):
-        """Answer with the cluster's certificates from now on."""
-        self.server.tls, self.ca_pem = tls, ca_pem
-        if not self.thread.is_alive():
-            self.thread.start()
+    def listen(self, address, port):
+        """Start to accept connections."""
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(*self.layout.pair("serving-kube-apiserver"))
+        tls.load_verify_locations(self.layout.tls_file("client-ca.crt"))
+        tls.verify_mode = ssl.CERT_OPTIONAL
+        network.listen(self._serve, address, port, tls)
 
-    def join_only(self, supervisor):
-        """Let other nodes ask for what needs no API."""
-        self.supervisor = supervisor
-        self.datastore = supervisor.objects.datastore
-
-    def open(self, api):
-        """Answer the API too."""
-        self.api = api
-
-    def health(self):
-        """Whether the API server is up and its datastore answers."""
+    async def _serve(self, reader, writer):
+        head = await reader.readuntil(b"\r\n\r\n")
+        subject = tuple(pair for part in (writer.get_extra_info("peercert") or {}).get("subject", ()) for pair in part)
+        request = Request(head, writer.get_extra_info("peername")[0], subject)
         try:
-            if self.api is not None:
-                self.datastore.read(timing.READYZ_TIMEOUT)
-            etcd = self.api is not None
-        except Unavailable:
-            etcd = False
-        return {"ping": True, "log": True, "etcd": etcd, "etcd-readiness": etcd, "informer-sync": self.api is not None,
-                "poststarthook/start-apiextensions-controllers": self.api is not None, "shutdown": True}
-
-
-class Handler(webserver.Handler):
-    """One connection to port 6443; `door` is set by the front door's own subclass."""
-
-    door = None
-
-    def handle_one(self):
-        """Route one request."""
-        parts = urllib.parse.urlsplit(self.path)
-        self.route = parts.path.rstrip("/") or "/"
-        self.query = dict(urllib.parse.parse_qsl(parts.query, keep_blank_values=True))
-        self.content, self.extra = self.body(), {}
-        self.user, self.kubelet = self._certificate_user()
-        try:
-            self._route()
+            if not request.route.startswith(OWN_PATHS):
+                server = await self._connect(subject)
+                server[1].write(head)
+                await network.splice((reader, writer), server)
+                return
+            request.body = await reader.readexactly(int(request.headers.get("Content-Length", "0")))
+            status, content = 200, await asyncio.to_thread(supervisor.serve, self.runtime, request)
         except ApiError as problem:
-            self._refuse(problem)
-        except Unavailable as problem:
-            self._refuse(ApiError(500, str(problem)))
-        except raft.Refused as problem:
-            self._refuse(ApiError(409, str(problem)))
+            status, content = problem.code, problem.status()
+        kind = "text/plain" if isinstance(content, str) else "application/json"
+        body = (content if isinstance(content, str) else json.dumps(content, separators=(",", ":")) + "\n").encode()
+        writer.write(f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\nContent-Type: {kind}\r\n"
+                     f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n".encode() + body)
+        await writer.drain()
+
+    async def _connect(self, subject):
+        """Connect to the API server as the caller."""
+        if subject not in self.contexts:
+            path = f"/run/k3s/callers/{len(self.contexts)}"
+            self.client_ca.issue_to(path, dict(subject).get("commonName", "unknown"), client=True,
+                                    groups=[value for key, value in subject if key == "organizationName"])
+            self.contexts[subject] = httpclient.context(self.runtime.server_ca, (path + ".crt", path + ".key"))
+            paths.remove(path + ".key")
+        try:
+            return await asyncio.open_connection("127.0.0.1", self.api_port, ssl=self.contexts[subject])
         except OSError:
-            raise
-        except Exception as problem:  # a fault of ours must reach the log, not end the connection silently
-            log.error(f"internal error on {self.command} {self.route}: {type(problem).__name__}: {problem}")
-            self._refuse(ApiError(500, f"Internal error occurred: {problem}"))
-
-    do_GET = do_HEAD = do_POST = do_PUT = do_PATCH = do_DELETE = handle_one
-
-    def _refuse(self, problem):
-        if getattr(self, "streaming", False):
-            self.close_connection = True
-            return
-        self.answer(problem.code, problem.status())
-
-    def _certificate_user(self):
-        certificate = self.request.getpeercert()
-        if not certificate:
-            return None, False
-        names = {key: value for part in certificate["subject"] for key, value in part}
-        groups = [value for part in certificate["subject"] for key, value in part if key == "organizationName"]
-        return names.get("commonName"), "system:nodes" in groups
-
-    def _route(self):
-        if self.route == "/ping":
-            self.answer(200, "pong", "text/plain")
-        elif self.route == "/cacerts":
-            self.answer(200, self.door.ca_pem, "text/plain")
-        elif self.door.supervisor is None:
-            raise NOT_READY
-        elif self.route.startswith(("/v1-k3s/", "/db/")):
-            self.door.supervisor.serve(self)
-        elif self.user is None:
-            raise ApiError(401, "Unauthorized")
-        elif self.route in ("/readyz", "/livez", "/healthz"):
-            self._health()
-        elif self.door.api is None:
-            raise NOT_READY
-        elif self.route == "/version":
-            from standin import discovery
-            self.answer(200, discovery.version())
-        elif self.route == "/metrics":
-            self.answer(200, self.door.api.metrics(), "text/plain; version=0.0.4; charset=utf-8")
-        elif self.route == "/":
-            self.answer(200, {"paths": ["/api", "/apis", "/healthz", "/livez", "/metrics", "/readyz", "/version"]})
-        else:
-            self.door.api.serve(self)
-
-    def _health(self):
-        checks = self.door.health()
-        good = all(checks.values()) or self.route == "/livez" and checks["ping"]
-        lines = [f"[{'+' if fine else '-'}]{name} {'ok' if fine else 'failed: reason withheld'}\n"
-                 for name, fine in checks.items()]
-        word = self.route[1:]
-        if good and "verbose" not in self.query:
-            self.answer(200, "ok", "text/plain")
-        else:
-            closing = f"{word} check {'passed' if good else 'failed'}\n"
-            self.answer(200 if good else 500, "".join(lines) + closing, "text/plain")
-
-    # --- streams, for watches -------------------------------------------------------------
-
-    def begin_stream(self):
-        """Start a chunked answer."""
-        self.streaming = True
-        self.send_response_only(200)
-        self.send_header("Content-Type", "application/json")
-        self.send_header("Transfer-Encoding", "chunked")
-        self.end_headers()
-        self.wfile.flush()
-
-    def stream(self, value):
-        """Send one JSON line."""
-        data = json.dumps(value, separators=(",", ":")).encode() + b"\n"
-        self.wfile.write(b"%x\r\n%s\r\n" % (len(data), data))
-        self.wfile.flush()
-
-    def end_stream(self):
-        """Finish the chunked answer."""
-        self.wfile.write(b"0\r\n\r\n")
-        self.wfile.flush()
-        self.streaming = False
-
-    def still_there(self):
-        """Whether the client still holds the connection."""
-        readable, _, _ = select.select([self.request], [], [], 0)
-        return not readable
+            raise ApiError(503, "apiserver not ready") from None

@@ -1,8 +1,4 @@
-"""A small HTTPS client, and the Go words for what goes wrong on the wire.
-
-Neither it nor the server uses http.client: that imports and runs the standard library's parser of mails, which
-took a fifth of each kubectl call and a third of what servers did.
-"""
+"""A small HTTP client whose errors read like Go's, because helix-infra diagnoses them in the journal."""
 
 import json
 import socket
@@ -68,7 +64,7 @@ class Client:
     def __init__(self, url, tls, timeout=10.0, headers=None, shown=None):
         parts = urllib.parse.urlsplit(url)
         self.host, self.port = parts.hostname, parts.port or 443
-        self.url = f"https://{self.host}:{self.port}"
+        self.url = f"{parts.scheme}://{self.host}:{self.port}"
         self.shown = shown or self.url  # how the address is named in errors
         self.tls, self.timeout, self.headers = tls, timeout, headers or {}
         self._local = threading.local()
@@ -79,7 +75,7 @@ class Client:
         fresh = getattr(self._local, "connection", None) is None
         try:
             return self._once(method, path, body, merged, timeout)
-        except (BrokenPipeError, ConnectionResetError) as problem:
+        except (BrokenPipeError, ConnectionResetError, ssl.SSLEOFError) as problem:
             self.close()
             if fresh:
                 raise WireError(f'{_verb(method)} "{self.shown}{path}": EOF') from problem
@@ -93,28 +89,60 @@ class Client:
         return self.request(method, path, body, headers, timeout)
 
     def _once(self, method, path, body, headers, timeout):
-        timeout = timeout or self.timeout
+        status, fields = self._send(method, path, body, headers, timeout or self.timeout)
+        data = b"".join(self._body(fields))
+        if fields.get("Connection") == "close":
+            self.close()
+        return status, fields, data
+
+    def _send(self, method, path, body, headers, timeout):
         if getattr(self._local, "connection", None) is None:
-            plain = socket.create_connection((self.host, self.port), timeout)
-            plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            self._local.connection = self.tls.wrap_socket(plain, server_hostname=self.host)
-            self._local.answers = self._local.connection.makefile("rb")
+            connection = socket.create_connection((self.host, self.port), timeout)
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if self.tls:
+                connection = self.tls.wrap_socket(connection, server_hostname=self.host)
+            self._local.connection, self._local.answers = connection, connection.makefile("rb")
         self._local.connection.settimeout(timeout)
         body = body or b""
-        fields = {"Host": f"{self.host}:{self.port}", "Content-Length": len(body), **headers}
+        fields = {"Host": f"{self.host}:{self.port}", "User-Agent": "k3s", "Content-Length": len(body), **headers}
         head = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
         self._local.connection.sendall(f"{method} {path} HTTP/1.1\r\n{head}\r\n".encode() + body)
         status = self._local.answers.readline(65537)
         if not status:
             raise ConnectionResetError("no answer")
-        fields = Fields(self._local.answers)
-        length = int(fields.get("Content-Length", "0"))
-        data = self._local.answers.read(length)
-        if len(data) < length:
-            raise ValueError("the server ended in the middle of its answer")
-        if fields.get("Connection") == "close":
-            self.close()
-        return int(status.split()[1]), fields, data
+        return int(status.split()[1]), Fields(self._local.answers)
+
+    def _body(self, fields):
+        """Yield the chunks of a response."""
+        answers = self._local.answers
+        if fields.get("Transfer-Encoding") != "chunked":
+            length = int(fields.get("Content-Length", "0"))
+            data = answers.read(length)
+            if len(data) < length:
+                raise ValueError("the server closed the connection in the middle of its response")
+            yield data
+            return
+        while size := int(answers.readline(), 16):
+            yield answers.read(size)
+            answers.readline()
+        Fields(answers)  # the trailer
+
+    def watch(self, path, seconds):
+        """Yield the events of a Kubernetes watch, on a connection of its own, until the server ends it."""
+        path += f"{'&' if '?' in path else '?'}watch=true&timeoutSeconds={seconds}"
+        own = Client(self.url, self.tls, shown=self.shown)
+        try:
+            status, fields = own._send("GET", path, None, self.headers, seconds + self.timeout)
+            if status != 200:
+                raise HTTPError(self.shown + path, status, HTTPStatus(status).phrase, b"".join(own._body(fields)))
+            pending = b""
+            for chunk in own._body(fields):
+                *lines, pending = (pending + chunk).split(b"\n")
+                yield from map(json.loads, lines)
+        except (OSError, ValueError) as problem:
+            raise WireError(f'Get "{self.shown}{path}": {problem}') from problem
+        finally:
+            own.close()
 
     def close(self):
         """Drop this thread's connection."""
@@ -133,6 +161,10 @@ class Client:
         body = None if value is None else json.dumps(value, separators=(",", ":")).encode()
         merged = {"Content-Type": "application/json", **(headers or {})}
         return json.loads(self._good(method, path, body, merged, timeout) or b"null")
+
+    def patch(self, path, value):
+        """Send a JSON merge patch."""
+        return self.json("PATCH", path, value, {"Content-Type": "application/merge-patch+json"})
 
     def _good(self, method, path, body, headers, timeout):
         status, _, data = self.request(method, path, body, headers, timeout)

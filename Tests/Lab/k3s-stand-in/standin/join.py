@@ -15,11 +15,9 @@ class Cluster:
         self.client = httpclient.Client(url, httpclient.context(ca_pem), shown=shown)
         self.warning = None
 
-    def full_token(self, user):
-        """The token in its full form."""
-        if self.token.bootstrap:
-            return f"{jointoken.PREFIX}{jointoken.ca_hash(self.ca_pem)}::{self.token.bootstrap}"
-        return jointoken.full(self.ca_pem, user, self.token.password)
+    def get(self, path, user):
+        """Return the JSON at a path of the supervisor, with the token as the password of `user`."""
+        return self.client.json("GET", path, headers={"Authorization": self.token.authorization(user)})
 
 
 def trust(url, text, shown=None):

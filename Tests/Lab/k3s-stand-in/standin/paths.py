@@ -18,9 +18,7 @@ class Layout:
         self.db = os.path.join(self.server, "db")
         self.etcd = os.path.join(self.db, "etcd")
         self.wal = os.path.join(self.etcd, "member", "wal")
-        self.snap = os.path.join(self.etcd, "member", "snap")
         self.snapshots = os.path.join(self.db, "snapshots")
-        self.manifests = os.path.join(self.server, "manifests")
         self.cred = os.path.join(self.server, "cred")
         self.agent = os.path.join(data_dir, "agent")
         self.tombstone = os.path.join(self.etcd, "tombstone")
@@ -29,6 +27,10 @@ class Layout:
     def tls_file(self, name):
         """A file under server/tls."""
         return os.path.join(self.tls, name)
+
+    def pair(self, name):
+        """The certificate and the key of a name under server/tls."""
+        return self.tls_file(name + ".crt"), self.tls_file(name + ".key")
 
     def token_file(self, name):
         """A file beside server/token."""

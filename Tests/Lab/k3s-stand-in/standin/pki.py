@@ -39,7 +39,7 @@ def create_authorities(layout):
         ).add_extension(_usage(signs=True), critical=True).sign(key, hashes.SHA256())
         paths.write(layout.tls_file(name + ".crt"), certificate.public_bytes(serialization.Encoding.PEM), 0o644)
         paths.write(layout.tls_file(name + ".key"), _pem(key))
-    # Signs the tokens of service accounts, of which there are none here.
+    # Signs the tokens of service accounts.
     paths.write(layout.tls_file("service.key"), _pem(rsa.generate_private_key(65537, 2048)))
 
 

@@ -1,7 +1,9 @@
 """k3s's bootstrap data: the files that all servers share, in the datastore, locked with the server token."""
 
 import base64
+import csv
 import hashlib
+import io
 import json
 import os
 
@@ -10,12 +12,12 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.pbkdf2 import PBKDF2HMAC
 
-from standin import jointoken, paths, pki
+from standin import paths, pki
 
 PREFIX = "/bootstrap/"
 # Below the folder `server`.
 FILES = (*(f"tls/{name}" for name in pki.bootstrap_files()),
-         "cred/encryption-config.json", "cred/encryption-state.json")
+         "cred/passwd", "cred/encryption-config.json", "cred/encryption-state.json")
 WRONG_TOKEN = "bootstrap data already found and encrypted with different token"
 
 
@@ -50,16 +52,33 @@ def write(folder, data):
         os.utime(path, (stamp, stamp))
 
 
-def load(state, password):
-    """The data in the datastore, or nothing if there is none for this token."""
-    entry = state.get(key(password))
-    return unlock(entry["value"], password) if entry else {}
+def load(etcd, password):
+    """Return the data in etcd, or nothing if there is none (k3s pkg/cluster/storage.go, getBootstrapKeyFromStorage)."""
+    value = etcd.get(key(password))
+    if value is None and etcd.keys(PREFIX):
+        raise WrongToken()
+    return unlock(value, password) if value else {}
 
 
-def save(layout, datastore, data):
-    """Put the data into the datastore in the place of what is there."""
-    password = jointoken.parse(paths.read(layout.token_file("token")).strip()).password
-    datastore.write({"put": {key(password): lock(data, password)}})
+def save(etcd, password, data):
+    """Replace the data in etcd, whichever token it was encrypted with."""
+    etcd.put(key(password), lock(data, password))
+    for other in set(etcd.keys(PREFIX)) - {key(password)}:
+        etcd.delete(other)
+
+
+def read_passwd(layout):
+    """Return the passwords in cred/passwd by user."""
+    return {row[1]: row[0] for row in csv.reader((paths.read(os.path.join(layout.cred, "passwd")) or "").splitlines())}
+
+
+def write_passwd(layout, server_password, node_password):
+    """Write cred/passwd if it differs, which keeps its time otherwise (k3s pkg/passwd/passwd.go)."""
+    if read_passwd(layout) != {"server": server_password, "node": node_password}:
+        text = io.StringIO()
+        csv.writer(text, lineterminator="\n").writerows(
+            [(node_password, "node", "node", "k3s:agent"), (server_password, "server", "server", "k3s:server")])
+        paths.write(os.path.join(layout.cred, "passwd"), text.getvalue())
 
 
 def lock(data, password):

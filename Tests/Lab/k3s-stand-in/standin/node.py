@@ -1,0 +1,117 @@
+"""The node that every server and agent runs: its certificates, kubelet and Node object (k3s pkg/agent)."""
+
+import ipaddress
+import json
+import os
+import secrets
+import subprocess
+import sys
+
+from standin import components, containerd, httpclient, kubeconfig, log, network, paths, preflight, timing
+from standin import settings as config
+
+# What the lab's nodes lack: cgroup controllers, iptables, DNS and a disk of their own.
+LAB_CONFIG = {
+    "cgroupsPerQOS": False, "enforceNodeAllocatable": [], "makeIPTablesUtilChains": False, "resolvConf": "",
+    "imageMinimumGCAge": "1000h", "evictionHard": {"memory.available": "1Mi"},
+}
+
+
+class PasswordRejected(Exception):
+    """The node's name belongs to another machine."""
+
+    def __init__(self):
+        super().__init__(
+            f"Node password rejected, duplicate hostname or contents of '{paths.NODE_PASSWORD}' may not match "
+            "server node-passwd entry, try enabling a unique node name with the --with-node-id flag")
+
+
+def password():
+    """Return the node's password, which is generated once."""
+    if not os.path.exists(paths.NODE_PASSWORD):
+        os.makedirs(os.path.dirname(paths.NODE_PASSWORD), mode=0o755, exist_ok=True)
+        paths.write(paths.NODE_PASSWORD, secrets.token_hex(16) + "\n")
+    return paths.read(paths.NODE_PASSWORD).strip()
+
+
+class Node:
+    """This host as a node of a cluster, whose API it reaches at `api_port` on loopback."""
+
+    def __init__(self, settings, layout, api_port):
+        self.settings, self.layout, self.api_port = settings, layout, api_port
+        self.name, self.address = config.node_name(settings), config.node_address(settings)
+        self.url = f"https://127.0.0.1:{api_port}"
+
+    def start(self, cluster):
+        """Start the kubelet, wait until it has registered, and return a client with its credentials."""
+        paths.write(self._file("server-ca.crt"), cluster.ca_pem)
+        shared = components.retry("Waiting to retrieve agent configuration; server is not ready",
+                                  lambda: self._fetch_configuration(cluster), timing.RETRY, (PasswordRejected,))
+        preflight.check_node(self.settings, shared)
+        subprocess.run(["sysctl", "--quiet", "net.ipv4.ip_forward=1"], check=True)
+        if not self.settings["container-runtime-endpoint"]:
+            containerd.start(self.settings, self.layout, shared["flannel-backend"])
+        self._start_kubelet(shared)
+        components.check_flags("kube-proxy", self.settings["kube-proxy-arg"])
+        self._serve_api_to_pods(shared)
+        tls = httpclient.context(cluster.ca_pem, (self._file("client-kubelet.crt"), self._file("client-kubelet.key")))
+        api = httpclient.Client(self.url, tls)
+        components.retry(f"Unable to configure node {self.name}", lambda: self._describe(api), 0.5)
+        return api
+
+    def _file(self, name):
+        return os.path.join(self.layout.agent, name)
+
+    def _fetch_configuration(self, cluster):
+        """Fetch the node's certificates, and return the cluster's settings (k3s pkg/agent/config/config.go)."""
+        try:
+            shared = cluster.get("/v1-k3s/config", "node")
+        except httpclient.HTTPError as problem:
+            raise httpclient.WireError(f"failed to retrieve configuration from server: {problem}") from None
+        headers = {"Authorization": cluster.token.authorization("node"), "k3s-Node-Name": self.name,
+                   "k3s-Node-Password": password(), "k3s-Node-IP": self.address}
+        paths.write(self._file("client-ca.crt"), cluster.client.get("/v1-k3s/client-ca.crt", headers))
+        for name in ("serving-kubelet", "client-kubelet"):
+            try:
+                bundle = cluster.client.get(f"/v1-k3s/{name}.crt", headers)
+            except httpclient.HTTPError as problem:
+                raise PasswordRejected() if problem.status == 403 else problem from None
+            start = bundle.index(b"-----BEGIN EC PRIVATE KEY")
+            paths.write(self._file(name + ".crt"), bundle[:start])
+            paths.write(self._file(name + ".key"), bundle[start:])
+        return shared
+
+    def _start_kubelet(self, shared):
+        """Start the kubelet with k3s's flags (k3s pkg/daemons/agent/agent_linux.go)."""
+        endpoint = self.settings["container-runtime-endpoint"] or containerd.SOCKET
+        paths.write(self._file("etc/kubelet.json"), json.dumps(LAB_CONFIG | {
+            "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "failSwapOn": False,
+            "containerRuntimeEndpoint": endpoint if "://" in endpoint else f"unix://{endpoint}",
+            "authentication": {"x509": {"clientCAFile": self._file("client-ca.crt")}},
+            "tlsCertFile": self._file("serving-kubelet.crt"), "tlsPrivateKeyFile": self._file("serving-kubelet.key"),
+            "clusterDNS": shared["cluster-dns"], "clusterDomain": shared["cluster-domain"],
+            "protectKernelDefaults": self.settings["protect-kernel-defaults"],
+            # k3s's cloud controller sets this, unless the kubelet has its own (k3s issue 9792).
+            "providerID": f"k3s://{self.name}"}))
+        flags = {
+            "config": self._file("etc/kubelet.json"), "hostname-override": self.name, "node-ip": self.address,
+            "kubeconfig": kubeconfig.write(self._file("kubelet.kubeconfig"), self.url, self._file("server-ca.crt"),
+                                           self._file("client-kubelet")),
+            "node-labels": ",".join(["node.kubernetes.io/instance-type=k3s", *self.settings["node-label"]])}
+        if self.settings["node-taint"]:
+            flags["register-with-taints"] = ",".join(self.settings["node-taint"])
+        components.start_kubernetes("kubelet", "kubelet", flags, self.settings["kubelet-arg"])
+
+    def _serve_api_to_pods(self, shared):
+        """Answer at the ClusterIP of the Service `kubernetes`, in place of kube-proxy."""
+        address = str(ipaddress.ip_network(shared["service-cidr"][0])[1])
+        subprocess.run(["ip", "route", "replace", "local", address, "dev", "lo"], check=True)
+        network.forward(address, 443, lambda: [("127.0.0.1", self.api_port)])
+
+    def _describe(self, api):
+        """Update labels and annotations at every start (k3s pkg/agent/run.go, configureNode)."""
+        api.patch(f"/api/v1/nodes/{self.name}", {"metadata": {
+            "labels": dict(label.partition("=")[::2] for label in self.settings["node-label"]),
+            "annotations": {"k3s.io/internal-ip": self.address, "k3s.io/hostname": self.name,
+                            "k3s.io/node-args": json.dumps(sys.argv[1:2])}}})
+        log.info(f"Annotations and labels have been set successfully on node: {self.name}")
