@@ -1,24 +1,58 @@
-"""The container images of the lab's registry. The same components always give the same digests."""
+"""The container images and charts that the mirror serves. The same inputs always give the same bytes."""
 
 import functools
+import gzip
 import io
+import json
 import os
+import re
 import subprocess
 import tarfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+KUBECTL = "kubernetes-1.29.4"  # statically linked, unlike later builds; serves every tag of rancher/kubectl
+CHARTS = {f"web-{tag}.0.0.tgz": {"apiVersion": "v2", "name": "web", "version": f"{tag}.0.0", "appVersion": tag}
+          for tag in "12"}
 
 
 def find(name, tag, mirror):
-    """Return (layers, OCI runtime configuration) of an image, or None if the registry does not have it."""
+    """Return (layer, OCI runtime configuration) of an image, or None if the registry does not have it."""
     match name, tag:
         case "rancher/mirrored-pause", "3.6":
-            return [busybox()], {"Entrypoint": ["sleep", "2147483647"], "User": "65535:65535"}
+            return busybox(), {"Entrypoint": ["sleep", "2147483647"], "User": "65535:65535"}
         case "library/busybox", "1":
-            return [busybox()], {"Cmd": ["sh"]}
+            return busybox(), {"Cmd": ["sh"]}
         case "lab/web", "1" | "2":
-            return [busybox({"bin/web": f"{HERE}/web.sh"})], {"Cmd": ["web"], "Env": [f"IMAGE_TAG={tag}"]}
+            return busybox({"bin/web": f"{HERE}/web.sh"}), {"Cmd": ["web"], "Env": [f"IMAGE_TAG={tag}"]}
+        case "rancher/system-upgrade-controller", _ if re.fullmatch(r"v0\.\d+\.\d+", tag):
+            layer = busybox({"bin/system-upgrade-controller": f"{HERE}/system-upgrade-controller.sh"})
+            return layer, {"Entrypoint": ["system-upgrade-controller"], "Env": [f"IMAGE_TAG={tag}"], "User": "65534"}
+        case "rancher/kubectl", _:
+            return busybox({"bin/kubectl": component(KUBECTL) + "/kubectl"}), {"Entrypoint": ["kubectl"]}
+        case "rancher/k3s-upgrade", _ if os.path.isfile(k3s := f"{mirror}/{tag.replace('-k3s', '+k3s')}/k3s"):
+            layer = busybox({"bin/k3s-upgrade": f"{HERE}/k3s-upgrade.sh", "opt/k3s": k3s,
+                             "bin/kubectl": component(KUBECTL) + "/kubectl"})
+            return layer, {"Entrypoint": ["k3s-upgrade"], "Cmd": ["upgrade"]}
+        case "rancher/klipper-helm", _:
+            layer = busybox({"bin/klipper-helm": f"{HERE}/klipper-helm.sh", "bin/helm": component("helm") + "/helm"})
+            return layer, {"Entrypoint": ["klipper-helm"], "Env": ["HOME=/tmp"], "User": "1000"}
     return None
+
+
+def chart_file(name):
+    """Return a file of the chart repository, or None. Version N.0.0 of the chart `web` runs lab/web:N."""
+    if name == "index.yaml":
+        entries = [{**chart, "urls": [file]} for file, chart in CHARTS.items()]
+        return json.dumps({"apiVersion": "v1", "entries": {"web": entries}}).encode()
+    if name not in CHARTS:
+        return None
+    buffer = io.BytesIO()
+    with tarfile.open(fileobj=buffer, mode="w") as archive:
+        add(archive, "web/Chart.yaml", json.dumps(CHARTS[name]).encode())
+        for path in ("values.yaml", "templates/deployment.yaml"):
+            with open(f"{HERE}/web-chart/{path}", "rb") as file:
+                add(archive, f"web/{path}", file.read())
+    return gzip.compress(buffer.getvalue(), mtime=0)
 
 
 @functools.cache
