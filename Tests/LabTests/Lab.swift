@@ -9,7 +9,7 @@ import Testing
 final class Lab {
   static let script = repository.appendingPathComponent("Tests/Lab/lab").path
   /// The release that the repository's own cluster.yaml names.
-  static let release = "v1.29.1+k3s2"
+  static let release = "v1.29.4+k3s1"
   /// The token of all the tests' clusters, a text that stands nowhere else.
   static let token = "canary0f00d5ecre7of-the-labs"
   static let all = repository.appendingPathComponent(".build/lab-test")

@@ -5,8 +5,9 @@ import os
 import socket
 import subprocess
 
+import yaml
+
 from standin import components, paths
-from standin import settings as config
 
 SOCKET = "/run/k3s/containerd/containerd.sock"
 REGISTRIES = "/etc/rancher/k3s/registries.yaml"
@@ -72,9 +73,10 @@ def write_pod_network(layout):
 
 def write_registries(settings, layout):
     """Translate the mirrors of registries.yaml, which k3s reads once at its start."""
-    mirrors = config.read_file(settings["private-registry"] or REGISTRIES).get("mirrors") or {}
+    mirrors = (yaml.safe_load(paths.read(settings["private-registry"] or REGISTRIES) or "") or {}).get("mirrors") or {}
     for registry in {"docker.io", *mirrors}:
         endpoints = (mirrors.get(registry) or mirrors.get("*") or {}).get("endpoint") or []
-        text = f'server = "{LAB_REGISTRY}"\n' if registry == "docker.io" else ""
+        # docker.io itself is never asked.
+        text = f'server = "{LAB_REGISTRY}"\n[host]\n' if registry == "docker.io" else "[host]\n"
         text += "".join(f'[host."{url}"]\ncapabilities = ["pull", "resolve"]\n' for url in dict.fromkeys(endpoints))
         paths.write(f"{layout.agent}/etc/containerd/certs.d/{registry.replace('*', '_default')}/hosts.toml", text)

@@ -7,7 +7,17 @@ import secrets
 import subprocess
 import sys
 
-from standin import components, containerd, httpclient, kubeconfig, log, network, paths, preflight, timing
+from standin import (
+    components,
+    containerd,
+    httpclient,
+    kubeconfig,
+    log,
+    network,
+    paths,
+    preflight,
+    timing,
+)
 from standin import settings as config
 
 # What the lab's nodes lack: cgroup controllers, iptables, DNS and a disk of their own.

@@ -2,7 +2,19 @@
 
 import hmac
 
-from standin import authorities, bootstrap, encryption, etcd, log, nodepassword, paths, pki, snapshot, tokens, vault
+from standin import (
+    authorities,
+    bootstrap,
+    encryption,
+    etcd,
+    log,
+    nodepassword,
+    paths,
+    pki,
+    snapshot,
+    tokens,
+    vault,
+)
 from standin import settings as config
 from standin.apierror import ApiError
 from standin.httpclient import HTTPError, WireError
