@@ -69,18 +69,22 @@ extension UpgradeScripts {
 
   /// Whether the controller is done with a node; one that it never had stays as its operator left it.
   func isDone(_ node: String) -> Wait {
-    let open = plan.uncordons ? #" && { [ "$3" != cordoned=true ] || [ -z "$4" ]; }"# : ""
+    // Each path exists in only one of the two objects.
+    let row = ["{.status.latestHash}", labelPath, "{.spec.unschedulable}", beforePath]
+      .map { "{.items[*]\($0.dropFirst())" }.joined(separator: "|")
+    let open = plan.uncordons ? #" && { [ "$cordoned" != true ] || [ -z "$before" ]; }"# : ""
     return Wait(
       "the upgrade's job on \(node) is over"
         + (plan.uncordons ? " and \(node) is schedulable again" : ""),
       script: """
         \(ClusterAPI.shell)
-        set -- "$(\(own) get \(UpgradePlanCRD.name) \(name) -o jsonpath='{.status.latestHash}')" \\
-          "$(helix_kubectl get node \(shellQuoted(node)) -o jsonpath=\(shellQuoted(labelPath)))" \\
-          "cordoned=$(helix_kubectl get node \(shellQuoted(node)) -o jsonpath='{.spec.unschedulable}')" \\
-          "$(helix_kubectl get node \(shellQuoted(node)) -o jsonpath=\(shellQuoted(beforePath)))"
-        echo "label ${2:-none}, $3"
-        [ -n "$1" ] && [ "$1" = "$2" ]\(open)
+        helix_row=$(\(own) get \(UpgradePlanCRD.name)/\(name) \(shellQuoted("node/\(node)")) \\
+          -o jsonpath=\(shellQuoted(row))) || exit 1
+        IFS='|' read -r latest mark cordoned before <<END
+        $helix_row
+        END
+        echo "label ${mark:-none}, cordoned=$cordoned"
+        [ -n "$latest" ] && [ "$latest" = "$mark" ]\(open)
         """,
       timeout: 600, interval: 3, diagnosis: UpgradeDiagnosis.name, of: [name, node])
   }

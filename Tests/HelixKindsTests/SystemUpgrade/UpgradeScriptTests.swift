@@ -68,9 +68,22 @@ struct UpgradeScriptTests {
       _ = try host.run(.wait(wait))
     }
     let commandLines = try host.calls
-    #expect(commandLines.count > 3)
+    #expect(commandLines.count == 3)
     // The pattern of k3s-io/k3s-upgrade, scripts/upgrade.sh, `get_k3s_process_info`.
     #expect(commandLines.filter { $0.firstMatch(of: /k3s .*(server|agent)/) != nil } == [])
+  }
+
+  @Test(
+    "one call tells whether the controller is done with a node",
+    arguments: [
+      ("abc|abc||", true), ("abc|old||", false), ("|||", false), ("abc|abc|true|open", false),
+      ("abc|abc|true|", true), ("abc|abc||open", true), ("", false),
+    ])
+  func isDone(answer: String, isDone: Bool) throws {
+    try kubectl(plan: answer)
+    let wait = try scripts(.server).isDone("server-1")
+    #expect((try host.run(.wait(wait)).status == 0) == isDone)
+    #expect(try host.calls.count == 1)
   }
 
   private func held(_ calls: [String]) -> [String] {
