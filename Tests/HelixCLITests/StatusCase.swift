@@ -4,6 +4,8 @@ import HelixModel
 import HelixPlan
 import Testing
 
+@testable import HelixCLI
+
 /// A fixture folder: a declared cluster, what its hosts answered, and the screen and document that
 /// must come of it.
 ///
@@ -11,6 +13,7 @@ import Testing
 ///     agent worker-1 silent
 ///     endpoint 192.0.2.10
 ///     endpoint-down
+///     disconnects master-1
 ///     limit worker-1 worker-2
 ///     node worker-2 not-ready KubeletNotReady container runtime network not ready
 ///     node worker-1 cordoned note=upgrade
@@ -38,6 +41,8 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
   private(set) var hosts: [CaseHost] = []
   private var endpoint: String?
   private var endpointIsDown = false
+  /// The server that becomes unreachable when it is asked for the nodes.
+  private var disconnects: HostName?
   private var limit: [HostName]?
   private var nodes: [String: [String]] = [:]
   private var done: [String: [String]] = [:]
@@ -80,6 +85,7 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
           address: "192.0.2.\((word == "server" ? 10 : 20) + number)"))
     case "endpoint": endpoint = rest[0]
     case "endpoint-down": endpointIsDown = true
+    case "disconnects": disconnects = HostName(rest[0])
     case "limit": limit = rest.map { HostName($0) }
     case "node": nodes[rest[0]] = Array(rest.dropFirst())
     case "done": done[rest[0]] = Array(rest.dropFirst())
@@ -93,6 +99,28 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
 
   /// What `status` would tell of it.
   func report(hasEnded: (LockHolder) -> Bool = { _ in false }) throws -> StatusReport {
+    try query().report(observe().observation, now: Self.now, hasEnded: hasEnded)
+  }
+
+  /// Answers the requests of `status`, round by round.
+  func observe() throws -> (observation: Observation, rounds: [[HostName: [FactRequest]]]) {
+    let query = try query()
+    var observation = Observation()
+    var rounds: [[HostName: [FactRequest]]] = []
+    var requests = query.requiredFacts
+    while !requests.isEmpty {
+      rounds.append(requests)
+      var round = Observation()
+      for host in hosts {
+        round.hosts[host.name] = try requests[host.name].map { try answers(to: $0, of: host) }
+      }
+      observation.merge(round)
+      requests = query.followUp(to: observation)
+    }
+    return (observation, rounds)
+  }
+
+  private func query() throws -> StatusQuery {
     var inventory = Inventory(hosts: inventoryHosts, groups: [])
     if let snapshot {
       var target = AWSSpec.Target(
@@ -101,21 +129,7 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
       target.recoveryPoint = Int(snapshot[1])
       inventory.aws = AWSSpec(targets: [target])
     }
-    let inquiry = try StatusQuery(spec, inventory: inventory, shown: limit ?? hosts.map(\.name))
-    var observation = Observation()
-    for (host, requests) in inquiry.requiredFacts {
-      guard let known = hosts.first(where: { $0.name == host }) else { continue }
-      if known.profile == "silent" {
-        observation.hosts[host] = .unreachable(
-          Diagnostic(
-            "cannot connect to \(host)", reason: "no route to host", remedy: "see whether it is on")
-        )
-        continue
-      }
-      let answers = try requests.map { ($0.id, try answer($0.id, of: known)) }
-      observation.hosts[host] = .answered(Dictionary(uniqueKeysWithValues: answers))
-    }
-    return inquiry.report(observation, now: Self.now, hasEnded: hasEnded)
+    return try StatusQuery(spec, inventory: inventory, shown: limit ?? hosts.map(\.name))
   }
 
   private var inventoryHosts: [HelixModel.Host] {
@@ -146,6 +160,20 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
 // MARK: - Answers
 
 extension StatusCase {
+  private func answers(
+    to requests: [FactRequest], of host: CaseHost
+  ) throws -> Observation.HostAnswers {
+    let isLost = disconnects == host.name && requests.contains { $0.id == "k3s-nodes" }
+    guard host.profile != "silent", !isLost else {
+      return .unreachable(
+        Diagnostic(
+          "cannot connect to \(host.name)", reason: "no route to host",
+          remedy: "see whether it is on"))
+    }
+    let answers = try requests.map { ($0.id, try answer($0.id, of: host)) }
+    return .answered(Dictionary(uniqueKeysWithValues: answers))
+  }
+
   private func answer(_ fact: FactID, of host: CaseHost) throws -> FactAnswer {
     if fact == "k3s-copied-snapshot" {
       let failed = snapshot?.dropFirst(2).first.map { "failed \($0) Access Denied.\n" } ?? ""
@@ -238,7 +266,7 @@ extension StatusCase {
     }
     let pods = pods.map { (["pod"] + $0).joined(separator: "\t") }
     return
-      (["ready"] + rows + ["answered nodes"] + plans + ["answered plans"] + pods
+      (["answered objects"] + rows + plans + pods
       + ["answered pods", "pods \(pods.count)"]).joined(separator: "\n")
   }
 }

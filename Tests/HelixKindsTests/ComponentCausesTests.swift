@@ -6,16 +6,17 @@ import Testing
 @Suite("what holds up the rest")
 struct ComponentCausesTests {
   /// Kind, name, generations, suspend, Ready, Stalled, reason, dependsOn, source, revision, inventory, and the
-  /// generation that Ready is about.
+  /// generation that Ready is about; a HelmChart is one of k3s.
   private func row(
     _ kind: String, _ name: String, ready: String, stalled: String = "", reason: String = "",
     needs: String = "", source: String = "", revision: String = "", has: String = "",
     suspend: String = "", seen: String = "3"
   ) -> [Substring] {
     let source = source.isEmpty ? ["", "", ""] : ["GitRepository", "", source]
+    let version = kind == "HelmChart" ? "helm.cattle.io/v1" : "toolkit.fluxcd.io/v1"
     return
       (["component", kind, "apps", name, "3", seen, suspend, ready, stalled, reason, needs] + source
-      + [revision, has, "3", "it says \(name)"]).map { $0[...] }
+      + [revision, has, "3", version, "", "", "it says \(name)"]).map { $0[...] }
   }
 
   @Test("only causes are told, with what waits for them, the worst first")

@@ -40,7 +40,9 @@ struct StatusCommand: AsyncParsableCommand {
         cluster, inventory: selection.inventory, shown: selection.names)
       let progress = Progress(console)
       let observation = try await HostConnections(selection.inventory, connection)
-        .observe(inquiry.requiredFacts, progress, events: UnreachableHostFilter(progress))
+        .observe(
+          inquiry.requiredFacts, progress, events: UnreachableHostFilter(progress),
+          followUp: inquiry.followUp)
       let report = inquiry.report(
         observation, now: Int(Date().timeIntervalSince1970), hasEnded: \.isGone)
       if json {

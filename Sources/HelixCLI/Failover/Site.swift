@@ -33,9 +33,12 @@ struct Site {
     SecretsContext(inventory).store(folder: options.secrets.secrets)
   }
 
-  private func observe(_ requests: [HostName: [FactRequest]]) async throws -> Observation {
+  private func observe(
+    _ requests: [HostName: [FactRequest]],
+    followUp: (Observation) -> [HostName: [FactRequest]] = { _ in [:] }
+  ) async throws -> Observation {
     try await HostConnections(inventory.hosts, options.connection, secrets: secrets)
-      .observe(requests)
+      .observe(requests, followUp: followUp)
   }
 
   /// Returns the status of the cluster, and the highest generation of its record that a server has seen.
@@ -48,7 +51,7 @@ struct Site {
     for server in cluster.k3s.servers {
       requests[server] = (requests[server, default: []] + [SeenGeneration.request]).uniqued()
     }
-    let observation = try await observe(requests)
+    let observation = try await observe(requests, followUp: query.followUp)
     return (
       query.report(observation, now: Int(Date().timeIntervalSince1970)),
       SeenGeneration.highest(in: observation)

@@ -61,18 +61,24 @@ struct HostConnections {
       secrets: SecretsContext(inventory).store(folder: "secrets"))
   }
 
-  /// What hosts answer to a command that asks once; then all sessions end.
+  /// What hosts answer to a command that only reads; then all sessions end.
   ///
+  /// `followUp` returns further requests that depend on the answers so far, until there are none.
   /// No fingerprint is shown or kept, so there is nothing that a lasting key would be for.
   func observe(
     _ requests: [HostName: [FactRequest]], _ progress: Progress? = nil,
-    events: (any EventSink)? = nil
+    events: (any EventSink)? = nil,
+    followUp: (Observation) -> [HostName: [FactRequest]] = { _ in [:] }
   ) async throws -> Observation {
     let sink: any EventSink = events ?? progress ?? MultiplexEventSink([])
     do {
-      let observation = try await Observer(
-        shells: shells, key: SecretValue(randomNonce()), events: sink
-      ).observe(requests)
+      let observer = Observer(shells: shells, key: SecretValue(randomNonce()), events: sink)
+      var observation = Observation()
+      var next = requests
+      while !next.isEmpty {
+        observation.merge(try await observer.observe(next))
+        next = followUp(observation)
+      }
       await progress?.finish()
       await close()
       return observation
@@ -85,6 +91,16 @@ struct HostConnections {
   func close() async {
     await remote.closeAll()
     await ending?.value
+  }
+}
+
+extension Observation {
+  /// Adds later answers; a host that has become unreachable loses its earlier ones.
+  mutating func merge(_ later: Observation) {
+    hosts.merge(later.hosts) { old, new in
+      guard case .answered(let first) = old, case .answered(let second) = new else { return new }
+      return .answered(first.merging(second) { _, answer in answer })
+    }
   }
 }
 

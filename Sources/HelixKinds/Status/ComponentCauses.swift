@@ -29,7 +29,7 @@ struct ComponentCauses {
         offered: state.kind != "Kustomization"
           ? nil
           : state.needs.compactMap { states[$0] }.first { $0.kind.hasSuffix("Repository") }?
-            .revision)
+            .revision, isK3sChart: state.isK3sChart)
     }
     return StatusReport.Components(
       total: order.count, ready: order.count - open.count,
@@ -48,7 +48,7 @@ struct ComponentCauses {
     if state.isStalled || state.restarts >= Self.manyRestarts { return isHeldUp ? nil : .failed }
     guard !isHeldUp, !Self.waiting.contains(state.reason) else { return nil }
     // A HelmRelease is tried again until it stalls; others are retried for ever.
-    let isRetried = ["HelmChart", "HelmRelease"].contains(state.kind)
+    let isRetried = state.isK3sChart || state.kind == "HelmRelease"
     return state.isReady == false && !isRetried && !Self.progress.contains(state.reason)
       ? .failed : .working
   }
@@ -98,6 +98,11 @@ extension StatusReport {
     /// The revision that is applied, and the one that its source has.
     package var revision: String?
     package var offered: String?
+    var isK3sChart = false
+
+    private enum CodingKeys: String, CodingKey {
+      case kind, namespace, name, state, message, holdsUp, revision, offered
+    }
 
     /// `HelmRelease shop/web`.
     package var title: String { "\(kind) \(namespace)/\(name)" }
@@ -119,8 +124,11 @@ extension HealthChecks {
     switch cause.kind {
     case "HelmRelease":
       return "mend what it says, then: flux reconcile helmrelease \(cause.name) \(place) --reset"
-    case "HelmChart":
+    case "HelmChart" where cause.isK3sChart:
       return "see what it says: kubectl \(place) logs job/helm-install-\(cause.name)"
+    case "HelmChart":
+      return "see its events: kubectl \(place) describe helmcharts.source.toolkit.fluxcd.io"
+        + " \(cause.name)"
     default:
       return "see what it says: kubectl \(place) describe \(cause.kind.lowercased()) \(cause.name)"
     }

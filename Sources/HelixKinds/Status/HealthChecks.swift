@@ -295,21 +295,18 @@ extension HealthChecks {
 
   private func api(_ node: StatusReport.Node) -> Diagnostic? {
     guard node.declared, node.role == .server,
-      let server = reading.cluster.servers.first(where: { $0.nodeName == node.name })
+      let server = reading.cluster.servers.first(where: { $0.nodeName == node.name }),
+      let state = reading.hosts[server.host]?.state, !state.apiIsReady
     else { return nil }
-    switch reading.hosts[server.host]?.clusterMessages?.readiness {
-    case .failing(let checks):
+    let remedy = "helix-infra exec \(node.name) -- journalctl -u k3s -n 50"
+    guard state.failingChecks.isEmpty else {
       return Diagnostic(
         "the API on \(node.name) is not ready",
-        reason: "failing checks: \(checks.joined(separator: ", "))",
-        remedy: "helix-infra exec \(node.name) -- journalctl -u k3s -n 50")
-    case .silent:
-      return Diagnostic(
-        "the API on \(node.name) does not answer",
-        reason: "k3s runs there, and /readyz does not say ok",
-        remedy: "helix-infra exec \(node.name) -- journalctl -u k3s -n 50")
-    case .ready, .absent, nil: return nil
+        reason: "failing checks: \(state.failingChecks.joined(separator: ", "))", remedy: remedy)
     }
+    return Diagnostic(
+      "the API on \(node.name) does not answer",
+      reason: "k3s runs there, and /readyz does not say ok", remedy: remedy)
   }
 
   private func place(_ node: StatusReport.Node) -> Diagnostic.Place? {

@@ -134,7 +134,7 @@ extension StatusFacts {
 
   private func cordoner(of name: String, _ condition: NodeSummary) -> String? {
     if let note = condition.cordonNote { return "helix-infra, for \(note)" }
-    let plan = clusterMessages?.plans?.first { $0.applying.contains(name) }
+    let plan = clusterMessages?.plans.first { $0.applying.contains(name) }
     return plan.map { "UpgradePlan \($0.namespace)/\($0.name)" }
   }
 

@@ -43,6 +43,12 @@ struct StatusFacts: Sendable {
       if reading.state == nil, let problem = unread.last {
         silent[member.host] = problem
         known.hosts[member.host] = .unreachable(problem)
+      } else if isServer, case .answered(var answers) = known.hosts[member.host],
+        answers[NodeList.fact.request.id] == nil
+      {
+        // The cluster's state needs an answer from every server; this one was not asked.
+        answers[NodeList.fact.request.id] = FactAnswer(status: 0, output: "silent\n")
+        known.hosts[member.host] = .answered(answers)
       }
     }
     clusterState = surveyed(known)
@@ -63,14 +69,17 @@ struct StatusFacts: Sendable {
         return nil
       }
     }
+    func takeIfAsked<Value>(_ fact: Fact<Value>) -> Value? {
+      observation.answer(fact.request.id, on: member.host) == nil ? nil : take(fact)
+    }
     return HostReading(
       clock: take(ClockReading.fact), state: take(K3sHostState.fact),
       binary: take(InstalledBinary.fact) ?? nil, vitals: take(HostVitals.fact),
       certificates: take(CertificateExpiries.fact),
       metrics: isServer ? take(EtcdMetrics.fact) ?? nil : nil,
-      clusterMessages: isServer ? take(ClusterMessages.fact) : nil,
+      clusterMessages: takeIfAsked(ClusterMessages.fact),
       lock: isServer ? take(LockQuery.fact) : nil,
-      copiedSnapshot: isServer && query.readsUploads ? take(CopiedSnapshot.fact) : nil,
+      copiedSnapshot: takeIfAsked(CopiedSnapshot.fact),
       placeCheck: isServer && query.readsPlace ? take(InstalledPlaceCheck.fact) : nil)
   }
 
@@ -138,7 +147,7 @@ package struct StatusQuery: Sendable {
     !targets.isEmpty || cluster.servers.contains { cluster.copiesSnapshotsToS3(on: $0.host) }
   }
 
-  /// The requests to each host.
+  /// The first requests to each host; `followUp(to:)` returns the later ones.
   package var requiredFacts: [HostName: [FactRequest]] {
     var requiredFacts: [HostName: [FactRequest]] = [:]
     for agent in cluster.agents where shown.contains(agent.host) {
@@ -150,15 +159,12 @@ package struct StatusQuery: Sendable {
 
   // The clock first: what takes its time before it would pass for an offset.
   private static let ofEveryHost = [
-    ClockReading.fact.request, K3sHostState.fact.request, InstalledBinary.fact.request,
+    ClockReading.fact.request, K3sHostState.requestWithoutUpgrades, InstalledBinary.fact.request,
     HostVitals.fact.request, CertificateExpiries.fact.request,
   ]
 
   private var ofServers: [FactRequest] {
-    [
-      EtcdMetrics.fact.request, cluster.facts.served.request, NodeList.fact.request,
-      ClusterMessages.fact.request, LockQuery.fact.request,
-    ] + (readsUploads ? [CopiedSnapshot.fact.request] : [])
+    [EtcdMetrics.fact.request, cluster.facts.served.request, LockQuery.fact.request]
       + (readsPlace ? [InstalledPlaceCheck.fact.request] : [])
   }
 

@@ -391,7 +391,7 @@ extension K3sShellTests {
     in shell: String = "sh"
   ) throws -> (Value, String) {
     let script =
-      "HELIX_KEY=key\n\(FactPrelude.script)\n\(prelude)\n\(inRoot(fact.request.command))"
+      "HELIX_KEY=key\n\(FactPrelude.script)\n\(prelude)\n\(inRoot(fact.request.script))"
     let result = try run(script: script, in: shell)
     let output =
       keepingPathsInside

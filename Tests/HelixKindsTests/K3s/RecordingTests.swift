@@ -173,15 +173,18 @@ struct RecordingTests {
     let values = object.map { path, value in
       "s|{\(path.replacingOccurrences(of: "[", with: #"\["#))}|\(value)|g"
     }
+    // Of a template for several kinds, only the part for nodes applies.
     let edits =
-      ["s|^jsonpath=||"] + values + [#"s|{"\\t"}|\t|g"#, #"s|{"\\n"}|\n|g"#, "s|{[.re][^}]*}||g"]
+      ["s|^jsonpath=||", #"/kind=="Node"/s|{end}.*||"#] + values + [
+        #"s|{"\\t"}|\t|g"#, #"s|{"\\n"}|\n|g"#, "s|{[.re][^}]*}||g",
+      ]
     try host.program(
       "k3s",
       """
       for query; do :; done
       case "$*" in
       *readyz*) printf ok ;;
-      *' get \(kind) '*)
+      *' get \(kind)'[\\ ,]*)
         printf %s "$query" | sed \(edits.map { "-e \(shellQuoted($0))" }.joined(separator: " ")) ;;
       esac
       """)

@@ -107,7 +107,7 @@ final class ShellHost: Sendable {
 
   func askRaw<Value>(_ fact: Fact<Value>) throws -> (Value, String) {
     let result = try shell(
-      "HELIX_KEY=key\nHELIX_NOW=$(date +%s)\n\(FactPrelude.script)\n\(inRoot(fact.request.command))"
+      "HELIX_KEY=key\nHELIX_NOW=$(date +%s)\n\(FactPrelude.script)\n\(inRoot(fact.request.script))"
     )
     let output = result.output.replacingOccurrences(of: root.path, with: "")
     return (try fact.parse(FactAnswer(status: Int(result.status), output: output)), output)
@@ -130,5 +130,17 @@ final class ShellHost: Sendable {
     environment["ROOT"] = root.path
     environment["PATH"] = "\(root.path)/bin:\(environment["PATH"] ?? "/usr/bin:/bin")"
     return try TestSupport.run(script: script, environment: environment)
+  }
+}
+
+extension FactRequest {
+  /// A script that prints the answer to this request alone.
+  var script: String {
+    guard let together else { return command }
+    return """
+      helix_begin() { :; }
+      helix_end() { :; }
+      printf '0\\t%s\\n' \(shellQuoted(command)) | (eval \(shellQuoted(together)))
+      """
   }
 }

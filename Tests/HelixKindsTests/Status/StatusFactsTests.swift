@@ -1,6 +1,7 @@
 import Foundation
 import HelixModel
 import HelixPlan
+import HelixRun
 import TestSupport
 import Testing
 
@@ -23,7 +24,7 @@ struct StatusFactsTests {
     #expect(certificates.ends.isEmpty && certificates.unreadable.isEmpty)
     #expect(try ask(HostVitals.fact, in: shell).restarts == [:])
     #expect(try ask(HostVitals.fact, in: shell).freeRoom ?? 0 > 0)
-    #expect(try ask(ClusterMessages.fact, in: shell).readiness == .absent)
+    #expect(try ask(ClusterMessages.fact, in: shell).conditions == nil)
   }
 
   @Test("etcd's metrics give its role, its size and its fsync latency", arguments: shells)
@@ -107,22 +108,21 @@ extension StatusFactsTests {
   func voice(shell: String) throws {
     try k3s(
       """
-      *readyz*) printf ok ;;
-      *nodes*) printf '%s\\n' \(StatusPages.nodes.map(shellQuoted).joined(separator: " ")) ;;
-      *plans*) printf '%s\\n' \(StatusPages.plans.map(shellQuoted).joined(separator: " ")) ;;
+      *api-resources*) printf '%s\\n' nodes plans.upgrade.cattle.io plans.example.org ;;
+      *' nodes,plans.upgrade.cattle.io,jobs.batch '*)
+        printf '%s\\n' \((StatusPages.nodes + StatusPages.plans).map(shellQuoted).joined(separator: " ")) ;;
       *phase=Failed*) ;;
       *pods*) printf '%s\\n' \(StatusPages.pods.map(shellQuoted).joined(separator: " ")) ;;
       """)
     let voice = try ask(ClusterMessages.fact, in: shell)
-    #expect(voice.readiness == .ready)
     let worker = try #require(voice.conditions?["worker-1"])
     #expect(!worker.isServer && worker.isCordoned && worker.cordonNote == "apply-1")
     #expect(worker.planHashes == ["agents": "abc", "other": "def"])
     #expect(worker.pressures == ["DiskPressure"])
     #expect(worker.reason == "KubeletNotReady" && worker.message == "no network: is it on?")
     #expect(voice.conditions?["master-1"]?.isServer == true)
-    #expect(voice.plans?.map(\.name) == ["agents"])
-    #expect(voice.plans?.first?.applying == ["worker-1", "worker-2"])
+    #expect(voice.plans.map(\.name) == ["agents"])
+    #expect(voice.plans.first?.applying == ["worker-1", "worker-2"])
     #expect(
       voice.pods?.pods.map { "\($0.namespace)/\($0.name) \($0.reason) \($0.node ?? "nowhere")" }
         == [
@@ -136,19 +136,17 @@ extension StatusFactsTests {
   func noPlans() throws {
     try k3s(
       """
-      *readyz*) printf ok ;;
-      *plans*) echo 'error: the server does not have a resource type "plans"' >&2; exit 1 ;;
+      *plans.upgrade*) echo 'error: the server does not have a resource type "plans"' >&2; exit 1 ;;
       *) exit 0 ;;
       """)
     let voice = try ask(ClusterMessages.fact)
-    #expect(voice.plans == nil && voice.conditions == [:] && voice.pods?.count == 0)
+    #expect(voice.plans == [] && voice.conditions == [:] && voice.pods?.count == 0)
   }
 
   @Test("at most two hundred pods are listed, and all of kube-system")
   func manyPods() throws {
     try k3s(
       """
-      *readyz*) printf ok ;;
       *phase=Failed*) ;;
       *pods*) i=0; while [ $i -lt 250 ]; do i=$((i + 1))
         echo "apps web-$i 0/1 Error 0 3d 10.42.0.1 worker-1 <none> <none>"; done
@@ -167,7 +165,6 @@ extension StatusFactsTests {
   func podsOfJobs(shell: String) throws {
     try k3s(
       """
-      *readyz*) printf ok ;;
       *'-o wide -L job-name --field-selector=status.phase!=Succeeded,status.phase!=Failed'*) ;;
       *'-o wide -L job-name --field-selector=status.phase=Failed,spec.restartPolicy!=Always'*)
         printf '%s\\n' \(StatusPages.podsOfJobs.map(shellQuoted).joined(separator: " ")) ;;
@@ -183,27 +180,24 @@ extension StatusFactsTests {
     #expect(pods.count == 4)
   }
 
-  @Test("if Jobs cannot be read, no pod is left out; without pods of Jobs they are not requested")
+  @Test("if Jobs cannot be read, no pod is left out and the nodes are still reported")
   func jobsUnknown() throws {
-    let table = { (rows: [String]) in
+    try k3s(
       """
-      *readyz*) printf ok ;;
       *phase=Failed*) ;;
-      *pods*) printf '%s\\n' \(rows.map(shellQuoted).joined(separator: " ")) ;;
-      *jobs*) : > \(root.path)/asked-jobs; exit 1 ;;
+      *pods*) printf '%s\\n' \(StatusPages.podsOfJobs.map(shellQuoted).joined(separator: " ")) ;;
+      *jobs*) printf '%s\\n' \(StatusPages.nodes.map(shellQuoted).joined(separator: " ")); exit 1 ;;
       *) exit 1 ;;
-      """
-    }
-    try k3s(table(StatusPages.pods))
-    #expect(try ask(ClusterMessages.fact).pods?.count == 2)
-    #expect(!FileManager.default.fileExists(atPath: root.file("asked-jobs")))
-    try k3s(table(StatusPages.podsOfJobs))
-    #expect(try ask(ClusterMessages.fact).pods?.count == 5)
-    #expect(FileManager.default.fileExists(atPath: root.file("asked-jobs")))
+      """)
+    let messages = try ask(ClusterMessages.fact)
+    #expect(messages.pods?.count == 5 && messages.conditions?.count == 2)
   }
 
   @Test("an API that is not ready gives the reason, and is not queried further", arguments: shells)
   func notReady(shell: String) throws {
+    let fact = Fact(
+      "state", command: K3sHostState.requestWithoutUpgrades.command,
+      parse: K3sHostState.fact.parse, summary: K3sHostState.fact.summary)
     try k3s(
       """
       *readyz*) echo 'Error from server (InternalError): an error on the server ("[+]ping ok' >&2
@@ -211,11 +205,37 @@ extension StatusFactsTests {
         echo '[-]poststarthook/rbac/bootstrap-roles failed: reason withheld' >&2; exit 1 ;;
       *) : > \(root.path)/asked-more ;;
       """)
-    let voice = try ask(ClusterMessages.fact, in: shell)
-    #expect(voice.readiness == .failing(["etcd", "poststarthook/rbac/bootstrap-roles"]))
+    let failing = try ask(fact, in: shell)
+    #expect(!failing.apiIsReady)
+    #expect(failing.failingChecks == ["etcd", "poststarthook/rbac/bootstrap-roles"])
     #expect(!FileManager.default.fileExists(atPath: root.file("asked-more")))
     try k3s("*) echo 'connection refused' >&2; exit 1 ;;")
-    #expect(try ask(ClusterMessages.fact, in: shell).readiness == .silent)
+    let silent = try ask(fact, in: shell)
+    #expect(!silent.apiIsReady && silent.failingChecks.isEmpty)
+    try k3s("*readyz*) printf ok ;;")
+    #expect(try ask(fact, in: shell).apiIsReady)
+  }
+
+  @Test("facts that share the list of nodes each get their own rows", arguments: shells)
+  func sharedNodes(shell: String) throws {
+    let requests = ["a", "b", "c"].map {
+      FactRequest(id: FactID($0), command: "{.\($0)}", together: relocated(NodeQuery.program))
+    }
+    let script = ObservationScript(requests, nonce: "nonce")
+    let text = String(
+      decoding: script.text(key: SecretValue("key"), now: 0).reveal(), as: UTF8.self)
+    let outputs = { () throws -> [String?] in
+      let ran = try run(script: "PATH=\(root.path)/bin:$PATH\n\(text)", in: shell)
+      let answers = try script.answers(in: ran.output)
+      return requests.map { answers[$0.id]?.output }
+    }
+    try k3s(
+      #"""
+      *'={.a}helix-next{"\n"}{.b}helix-next{"\n"}{.c}') printf '%s\n' 1 2 helix-next helix-next 3 ;;
+      """#)
+    #expect(try outputs() == ["1\n2\nanswered\n", "answered\n", "3\nanswered\n"])
+    try k3s("*) echo 1; exit 1 ;;")
+    #expect(try outputs() == ["silent\n", "silent\n", "silent\n"])
   }
 
   @Test("an incomplete answer is reported, not taken for an empty one")
@@ -232,18 +252,22 @@ extension StatusFactsTests {
 
 extension StatusFactsTests {
   private func ask<Value>(_ fact: Fact<Value>, in shell: String = "sh") throws -> Value {
-    let moved = ["/var/lib/rancher", "/usr/local/bin"].reduce(fact.request.command) {
-      $0.replacingOccurrences(of: $1, with: root.path + $1)
-    }
+    let moved = relocated(fact.request.command)
     let script = "PATH=\(root.path)/bin:$PATH\n(eval \(shellQuoted(moved))) </dev/null\n"
     let ran = try run(script: script, in: shell)
     let text = ran.output.replacingOccurrences(of: root.path, with: "")
     return try fact.parse(FactAnswer(status: Int(ran.status), output: text))
   }
 
+  private func relocated(_ script: String) -> String {
+    ["/var/lib/rancher", "/usr/local/bin"].reduce(script) {
+      $0.replacingOccurrences(of: $1, with: root.path + $1)
+    }
+  }
+
   /// A k3s that answers by its arguments, on a server that runs.
   private func k3s(_ cases: String) throws {
-    try program("systemctl", "exit 0")
+    try program("systemctl", #"printf '%s\n' Id=k3s.service ActiveState=active ''"#)
     try program("k3s", "case \"$*\" in\n\(cases)\nesac")
   }
 

@@ -47,6 +47,8 @@ struct K3sHostState: Sendable, Hashable {
   var settings = HostSettings()
   /// The keyed fingerprint of the password that a server requires of agents, if it has one for them.
   var agentPassword: String?
+  /// The checks that fail in the API's `/readyz`; empty if it is ready or does not answer.
+  var failingChecks: [String] = []
 
   /// Whether etcd says on its local listener that it is healthy; nil where there is none.
   var etcdIsHealthy: Bool? { datastore == .etcd ? votes.etcd == .healthy : nil }
@@ -61,9 +63,15 @@ struct K3sHostState: Sendable, Hashable {
 
 extension K3sHostState {
   static let fact = Fact<K3sHostState>(
-    "k3s-state", command: command, parse: parse, summary: \.summary)
+    "k3s-state", command: command(before: "\(K3sQuorum.upgradeJobs)\nhelix_upgrades &&"),
+    parse: parse, summary: \.summary)
 
-  private static let command = """
+  /// The same fact without `upgrading`, which saves a kubectl call; not for plans, which restart servers.
+  static let requestWithoutUpgrades = FactRequest(id: fact.request.id, command: command(before: ""))
+
+  /// `before` is put in front of the API's readiness check.
+  private static func command(before: String) -> String {
+    """
     \(EtcdMember.script)
     \(ShellLibrary.caHash)
     \(ShellLibrary.token)
@@ -141,13 +149,16 @@ extension K3sHostState {
       helix_token \(K3sPaths.agentToken) | sed -n 's/^token-password/agent-password/p'
     [ ! -s \(K3sPaths.nodePassword) ] || echo node-password
     if [ -n "$helix_serves" ] && [ -x \(K3sPaths.binary) ]; then
-      \(K3sQuorum.upgradeJobs)
-      helix_upgrades && timeout 10 \(K3sPaths.binary) kubectl get --raw /readyz >/dev/null 2>&1 ||
+      helix_ready=
+      \(before) helix_ready=$(timeout 10 \(K3sPaths.binary) kubectl get --raw /readyz 2>&1) || {
         echo api-not-ready
+        printf '%s\\n' "$helix_ready" | tr ' ' '\\n' | sed -n 's/.*\\[-\\]/api-failing /p' | head -n 20
+      }
     fi
     helix_etcd
     \(EtcdPeers.script)
     """
+  }
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> K3sHostState {
@@ -179,7 +190,8 @@ extension K3sHostState {
       started: lines["started"].flatMap { Int($0) },
       newerFiles: lines.all("newer"), isOnTrial: lines.has("on-trial"),
       takenBack: lines["taken-back"].flatMap(TakenBack.init), movedTo: lines["moved"],
-      settings: HostSettings(lines), agentPassword: lines["agent-password"])
+      settings: HostSettings(lines), agentPassword: lines["agent-password"],
+      failingChecks: lines.all("api-failing"))
   }
 
   private var summary: String {

@@ -60,12 +60,7 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
   /// By node, of the nodes that are asked for; nil when the API does not answer.
   static func fact(_ wanted: [String: LabelsAndTaints]) -> Fact<[String: LiveLabelsAndTaints]?> {
     Fact<[String: LiveLabelsAndTaints]?>(
-      "k3s-node-marks",
-      command: """
-        \(ClusterAPI.shell)
-        if helix_served && helix_kubectl get nodes -o jsonpath=\(shellQuoted(template))
-        then echo answered; else echo silent; fi
-        """,
+      "k3s-node-marks", command: template, together: NodeQuery.program,
       parse: { (answer) throws(Diagnostic) in try parse(answer, wanted) },
       summary: { $0.map(summary) ?? "no answer" })
   }

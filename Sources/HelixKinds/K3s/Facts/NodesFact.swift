@@ -36,12 +36,7 @@ struct NodeList: Sendable, Hashable {
   var nodes: [String: LiveNode]
 
   static let fact = Fact<NodeList?>(
-    "k3s-nodes",
-    command: """
-      if [ -x \(K3sPaths.binary) ] && systemctl is-active --quiet k3s.service &&
-        timeout 20 \(K3sPaths.binary) kubectl get nodes -o jsonpath=\(shellQuoted(template))
-      then echo answered; else echo silent; fi
-      """,
+    "k3s-nodes", command: template, together: NodeQuery.program,
     parse: parse, summary: { $0.map(\.summary) ?? "no answer" })
 
   // The whole objects of a large cluster would be hundreds of megabytes.

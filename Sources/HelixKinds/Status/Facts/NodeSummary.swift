@@ -22,8 +22,7 @@ struct NodeSummary: Sendable, Hashable {
 
   // Of labels only those of plans travel; a node may have a hundred others.
   static let script = """
-    helix_nodes=$(helix_get nodes -o jsonpath='\(template)') && {
-        printf '%s\\n' "$helix_nodes" | awk '
+    printf '%s\\n' "$helix_objects" | awk '
           BEGIN { FS = OFS = "\\t" }
           $1 != "node" { next }
           { labels = $4; plans = ""
@@ -32,12 +31,10 @@ struct NodeSummary: Sendable, Hashable {
               gsub("\\"", "", plan); sub(".*[.]io/", "", plan); plans = plans plan " " }
             server = $4 ~ "node-role[.]kubernetes[.]io/control-plane" ? "server" : "agent"
             $4 = plans; $1 = "node" OFS server; print }'
-        echo answered nodes
-      }
     """
 
-  private static let template =
-    #"{range .items[*]}node{"\t"}{.metadata.name}{"\t"}{.spec.unschedulable}{"\t"}"#
+  static let template =
+    #"{range .items[?(@.kind=="Node")]}node{"\t"}{.metadata.name}{"\t"}{.spec.unschedulable}{"\t"}"#
     + #"{.metadata.labels}{"\t"}{.metadata.annotations.\#(NodeDrain.annotationPath)}{"\t"}"#
     + pressureTypes.map { #"{.status.conditions[?(@.type=="\#($0)")].status}{"\t"}"# }.joined()
     + #"{.status.conditions[?(@.type=="Ready")].reason}{"\t"}"#
@@ -134,15 +131,12 @@ package struct UpgradePlanState: Sendable, Hashable, Encodable {
     case namespace, name, version, applying, done, complaint
   }
 
-  static let script = """
-    helix_plans=$(helix_get plans.upgrade.cattle.io -A -o jsonpath='\(template)') && {
-        printf '%s\\n' "$helix_plans" | grep '^plan' | head -n 100
-        echo answered plans
-      }
-    """
+  static let type = #"plans\.upgrade\.cattle\.io"#
 
-  private static let template =
-    #"{range .items[*]}plan{"\t"}{.metadata.namespace}{"\t"}{.metadata.name}{"\t"}"#
+  static let script = #"printf '%s\n' "$helix_objects" | grep '^plan' | head -n 100"#
+
+  static let template =
+    #"{range .items[?(@.kind=="Plan")]}plan{"\t"}{.metadata.namespace}{"\t"}{.metadata.name}{"\t"}"#
     + #"{.spec.version}{"\t"}{.status.latestVersion}{"\t"}{.status.latestHash}{"\t"}"#
     + #"{.status.applying[*]}{"\t"}"#
     + #"{.status.conditions[?(@.type=="LatestResolved")].status}{"\t"}"#
