@@ -1,269 +1,140 @@
-"""A cluster's life on real machines: begin, join, lose servers, come back, remove, restore."""
+"""The supervisor's refusals, keys and certificates, on lab nodes. The tests share one cluster and run in order."""
 
 import json
 import os
-import signal
-import socket
+import subprocess
+import tempfile
 import time
 import unittest
 
-from testlab import PATIENCE, LabTest, wait_for
-
-UP = "k3s is up and running"
-
-
-class ClusterTest(LabTest):
-    def three(self):
-        """Three servers, joined one by one."""
-        first = self.lab.server("s1")
-        first.logs(UP)
-        servers = [first]
-        for name in ("s2", "s3"):
-            servers.append(self.lab.server(name, first))
-            servers[-1].logs(UP)
-        return servers
-
-    def agent(self, server, name="w1", **keys):
-        node = self.lab.node(name)
-        node.configure(**{"server": f"https://{server.address}:6443", "token": "s3cret", **keys})
-        node.start("agent")
-        node.logs("k3s agent is up and running")
-        return node
-
-    def get(self, node, url):
-        return node.run("curl", "-sk", "--max-time", "10", url).stdout
-
-    def map(self, node, name, value=None):
-        """Write or read a ConfigMap's one value."""
-        if value is None:
-            return node.kubectl("get", "configmap", name, "-o", "jsonpath={.data.v}").stdout
-        return node.kubectl("create", "configmap", name, f"--from-literal=v={value}").returncode == 0
-
-    def test_three_servers_and_an_agent_become_ready(self):
-        servers = self.three()
-        self.agent(servers[1], node_label=["pool=a"], node_taint=["dedicated=x:NoSchedule"])
-        for name in ("s1", "s2", "s3", "w1"):
-            self.lab.ready(servers[2], name)
-        nodes = servers[0].nodes()
-        wait_for("EtcdIsVoter", lambda: all(
-            servers[0].condition(name, "EtcdIsVoter") == "True" for name in ("s1", "s2", "s3")))
-        self.assertEqual(nodes["w1"]["metadata"]["labels"]["pool"], "a")
-        self.assertEqual(nodes["w1"]["spec"]["taints"], [{"key": "dedicated", "value": "x", "effect": "NoSchedule"}])
-        self.assertEqual(nodes["s2"]["metadata"]["annotations"]["etcd.k3s.cattle.io/node-address"],
-                         servers[1].address)
-        self.assertEqual(nodes["s1"]["status"]["nodeInfo"]["kubeletVersion"], "v1.29.1+k3s2")
-        self.assertIn("node-role.kubernetes.io/etcd", nodes["s3"]["metadata"]["labels"])
-        self.files(servers[0])
-        self.ports(servers)
-
-    def files(self, server):
-        base = "/var/lib/rancher/k3s/server/"
-        token = server.read(base + "token").strip()
-        digest = server.run("sha256sum", base + "tls/server-ca.crt").stdout.split()[0]
-        self.assertEqual(token, f"K10{digest}::server:s3cret")
-        self.assertEqual(server.read(base + "node-token").strip(), token)
-        modes = server.run("stat", "-c", "%a", "/etc/rancher/k3s/k3s.yaml", base + "token", base + "db/etcd").stdout
-        self.assertEqual(modes.split(), ["600", "600", "700"])
-
-    def ports(self, servers):
-        self.assertEqual(self.get(servers[0], "https://127.0.0.1:6443/ping"), "pong")
-        self.assertEqual(self.get(servers[0], "https://127.0.0.1:6443/cacerts"),
-                         servers[2].read("/var/lib/rancher/k3s/server/tls/server-ca.crt"))
-        self.assertEqual(json.loads(self.get(servers[0], "https://127.0.0.1:6443/readyz"))["code"], 401)
-        metrics = [self.get(one, "http://127.0.0.1:2381/metrics") for one in servers]
-        members = json.loads(self.get(servers[1], "https://127.0.0.1:6443/db/info"))["members"]
-        self.assertEqual(sorted(member["name"] for member in members),
-                         sorted(one.read("/var/lib/rancher/k3s/server/db/etcd/name") for one in servers))
-        self.assertTrue(all(member["ID"] and "isLearner" not in member for member in members))
-        stranger = self.get(servers[1], f"https://{servers[0].address}:6443/db/info")
-        self.assertEqual(json.loads(stranger)["code"], 401)
-        self.assertEqual(sum("etcd_server_is_leader 1" in text for text in metrics), 1)
-        self.assertTrue(all("etcd_server_has_leader 1" in text for text in metrics))
-        leader = next(one for one, text in zip(servers, metrics) if "etcd_server_is_leader 1" in text)
-        self.lead(leader)
-
-    def lead(self, leader):
-        """Let another member lead, by etcd's JSON API."""
-        folder = "/var/lib/rancher/k3s/server/tls/etcd/"
-
-        def ask(path, question):
-            answer = leader.run(
-                "curl", "-sS", "--cacert", folder + "server-ca.crt", "--cert", folder + "client.crt", "--key",
-                folder + "client.key", "-d", json.dumps(question), "https://127.0.0.1:2382/v3/" + path)
-            return json.loads(answer.stdout)
-        own = ask("maintenance/status", {})
-        self.assertEqual(own["header"]["member_id"], own["leader"])
-        heir = next(one["ID"] for one in ask("cluster/member/list", {})["members"] if one["ID"] != own["leader"])
-        ask("maintenance/transfer-leadership", {"targetID": heir})
-        wait_for("another leader", lambda: ask("maintenance/status", {})["leader"] == heir)
-
-    def test_quorum_is_real_and_acknowledged_writes_stay(self):
-        servers = self.three()
-        written = []
-        for number in range(30):
-            if number == 10:
-                servers[0].kill()  # the writer's own server, without a chance to say goodbye
-            node = servers[0] if number < 10 else servers[1]
-            if self.map(node, f"m{number}", str(number)):
-                written.append(number)
-        self.assertGreater(len(written), 20)
-        servers[1].kill()
-        wait_for("no leader on s3", lambda: '"health":"false"' in self.get(
-            servers[2], "http://127.0.0.1:2381/health"))
-        wait_for("has_leader 0", lambda: "etcd_server_has_leader 0" in self.get(
-            servers[2], "http://127.0.0.1:2381/metrics"))
-        alone = json.loads(self.get(servers[2], "https://127.0.0.1:6443/db/info"))["members"]
-        self.assertEqual([("ID" in member, member["name"][:3]) for member in alone], [(False, "s3-")])
-        self.assertNotEqual(servers[2].kubectl("get", "nodes").returncode, 0)
-        self.assertFalse(self.map(servers[2], "lost", "1"))
-        self.assertIn("etcd failed", servers[2].kubectl("get", "--raw", "/readyz").stderr)
-        for one in (servers[0], servers[1]):
-            one.start()
-        wait_for("the API answers", lambda: servers[2].nodes())
-        for number in written:
-            self.assertEqual(self.map(servers[2], f"m{number}"), str(number))
-        servers[0].kill(signal.SIGTERM)
-        self.lab.ready(servers[1], "s2")
-
-    def test_agents_outlive_the_server_they_joined_through(self):
-        servers = self.three()
-        self.agent(servers[0])
-        self.lab.ready(servers[1], "w1")
-        time.sleep(6)  # the agent asks for the list of servers every few seconds
-        servers[0].kill()
-        wait_for("s1 NotReady", lambda: servers[1].condition("s1") == "Unknown")
-        self.assertEqual(servers[1].condition("w1"), "True")
-
-    def test_a_dead_agent_is_not_ready_and_comes_back(self):
-        server = self.lab.server("s1")
-        server.logs(UP)
-        agent = self.agent(server)
-        agent.kill()
-        wait_for("w1 NotReady", lambda: server.condition("w1") == "Unknown")
-        taints = server.nodes()["w1"]["spec"]["taints"]
-        self.assertEqual({taint["key"] for taint in taints}, {"node.kubernetes.io/unreachable"})
-        agent.start("agent")
-        self.lab.ready(server, "w1")
-
-    def test_a_deleted_server_leaves_and_can_be_built_anew(self):
-        servers = self.three()
-        servers[2].kill()
-        done = servers[0].kubectl("delete", "node", "s3", "--timeout=4m")
-        self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertNotIn("s3", servers[0].nodes())
-        servers[2].run("rm", "-rf", "/var/lib/rancher/k3s", "/etc/rancher/node")
-        servers[2].configure(server=f"https://{servers[1].address}:6443", token="s3cret")
-        servers[2].start()
-        self.lab.ready(servers[0], "s3")
-        self.assertEqual(self.get(servers[2], "https://127.0.0.1:6443/cacerts"),
-                         self.get(servers[0], "https://127.0.0.1:6443/cacerts"))
-
-    def test_a_removed_server_says_so_ends_and_joins_again_after_its_restart(self):
-        servers = self.three()
-        self.assertEqual(servers[0].kubectl("delete", "node", "s3", "--timeout=4m").returncode, 0)
-        servers[2].logs("this node has been removed from the cluster please restart k3s to rejoin the cluster")
-        self.assertEqual(servers[2].ends(), 1)
-        servers[2].start()
-        servers[2].logs("tombstone file has been detected, removing data dir to rejoin the cluster")
-        self.lab.ready(servers[0], "s3")
-
-    def test_the_leader_itself_can_be_deleted(self):
-        servers = self.three()
-        leader = next(one for one in servers if "etcd_server_is_leader 1" in self.get(
-            one, "http://127.0.0.1:2381/metrics"))
-        rest = [one for one in servers if one is not leader]
-        done = rest[0].kubectl("delete", "node", leader.name, "--timeout=4m")
-        self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertEqual(leader.ends(), 1)
-        wait_for("the API answers without it", lambda: leader.name not in rest[1].nodes() and rest[1].nodes())
-
-    def test_restarts_one_by_one_keep_the_cluster_answering(self):
-        servers = self.three()
-        for one in servers:
-            rest = [other for other in servers if other is not one]
-            one.kill(signal.SIGTERM)
-            self.assertTrue(any("etcd_server_is_leader 1" in self.get(other, "http://127.0.0.1:2381/metrics")
-                                for other in rest), "the leader should hand over before it ends")
-            self.assertEqual(rest[0].kubectl("get", "nodes").returncode, 0)
-            before = one.log().count(UP)
-            one.start()
-            wait_for(f"{one.name} up again", lambda one=one, before=before: one.log().count(UP) > before)
-
-    def test_systemd_hears_ready_only_when_the_server_is(self):
-        first = self.lab.server("s1")
-        first.logs(UP)
-        path = os.path.join(self.lab.folder, "notify")
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as channel:
-            channel.bind(path)
-            channel.settimeout(PATIENCE)
-            second = self.lab.node("s2")
-            second.configure(server=f"https://{first.address}:6443", token="s3cret")
-            second.start(env={"NOTIFY_SOCKET": path})
-            second.logs("has not yet been promoted from learner to voting member")
-            channel.setblocking(False)
-            self.assertRaises(BlockingIOError, channel.recv, 100)
-            channel.settimeout(PATIENCE)
-            self.assertEqual(channel.recv(100), b"READY=1\n")
-        wait_for("s2 is shown as a voter", lambda: first.condition("s2", "EtcdIsVoter") != "False")
-
-    def test_a_restart_ignores_what_only_a_first_start_needs(self):
-        server = self.lab.server("s1")
-        server.logs(UP)
-        server.kill(signal.SIGTERM)
-        server.configure(server="https://10.78.0.99:6443", token="s3cret", cluster_init=True)
-        server.start()
-        server.logs("Managed etcd cluster bootstrap already complete and initialized")
-        self.lab.ready(server)
-
-    def test_snapshots_are_saved_listed_restored_and_need_the_token(self):
-        server = self.lab.server("s1")
-        server.logs(UP)
-        self.map(server, "kept", "yes")
-        k3s = self.lab.k3s
-        saved = server.run(k3s, "etcd-snapshot", "save", "--name", "before")
-        self.assertEqual(saved.returncode, 0, saved.stderr)
-        listed = json.loads(server.run(k3s, "etcd-snapshot", "ls", "-o", "json").stdout)["items"]
-        path = listed[0]["spec"]["location"].removeprefix("file://")
-        self.assertIn("/server/db/snapshots/before-s1-", path)
-        self.map(server, "lost", "yes")
-        server.kill(signal.SIGTERM)
-        reset = ["--cluster-reset", "--cluster-reset-restore-path", path]
-        wrong = server.run(k3s, "server", *reset, "--token", "another")
-        self.assertIn("bootstrap data already found and encrypted with different token", wrong.stderr)
-        server.run("mv", "/var/lib/rancher/k3s/server/token", "/etc/rancher/k3s/token", check=True)
-        server.configure(token_file="/etc/rancher/k3s/token")
-        self.assertIn("please pass --token", server.run(k3s, "server", *reset).stderr)
-        token = {"K3S_TOKEN": "s3cret"}
-        self.assertEqual(server.run(k3s, "server", *reset, env=token).returncode, 0)
-        again = server.run(k3s, "server", *reset, env=token)
-        self.assertIn("previously reset", again.stderr)
-        server.start()
-        self.lab.ready(server)
-        self.assertEqual((self.map(server, "kept"), self.map(server, "lost")), ("yes", ""))
-        pruned = server.run(k3s, "etcd-snapshot", "prune", "--name", "before", "--snapshot-retention", "0")
-        self.assertEqual(pruned.returncode, 0, pruned.stderr)
-        server.configure(etcd_snapshot_dir="/var/lib/missing")
-        self.assertIn("two forms", server.run(k3s, "etcd-snapshot", "save", "--dir", "/var/lib").stderr)
-        self.assertIn("no such file", server.run(k3s, "etcd-snapshot", "save").stderr)
-
-    def test_manifests_are_applied_at_start_and_on_change(self):
-        server = self.lab.server("s1")
-        server.logs(UP)
-        text = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: m}\ndata: {v: '%s'}\n"
-        path = "/var/lib/rancher/k3s/server/manifests/m.yaml"
-        for value in ("1", "2"):
-            server.write(path, text % value)
-            wait_for(f"the manifest's {value}", lambda value=value: self.map(server, "m") == value)
-        self.assertEqual(server.kubectl("get", "addons", "-n", "kube-system", "-o", "name").stdout,
-                         "addon.k3s.cattle.io/m\n")
-
-    def test_without_a_network_plugin_nodes_are_not_ready(self):
-        server = self.lab.server("s1", flannel_backend="none")
-        server.logs(UP)
-        self.assertEqual(server.condition("s1"), "False")
-        server.write("/etc/cni/net.d/05-test.conflist", "{}")
-        self.lab.ready(server)
+LAB = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+VERSION = "v1.34.3+k3s1"
+FIRST, SECOND, WORKER = "master-1", "master-2", "worker-1"
+URL, SERVER = "https://10.77.0.11:6443", "/var/lib/rancher/k3s/server"
+UP = "is up and running"
+SHARED = {"token": "first-token", "secrets-encryption": True}
+ETCD_GET = (f"/opt/lab-components/etcd/etcdctl --cacert {SERVER}/tls/etcd/server-ca.crt --cert {SERVER}/tls/etcd/client.crt "
+            f"--key {SERVER}/tls/etcd/client.key --endpoints https://127.0.0.1:2379 get")
 
 
-if __name__ == "__main__":
-    unittest.main()
+class ClusterTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = cls.enterClassContext(tempfile.TemporaryDirectory())
+        cls.addClassCleanup(cls.lab, "down")
+        cls.lab("up", "--servers", "2", "--agents", "1").check_returncode()
+        subprocess.run([f"{LAB}/mirror", cls.folder, VERSION], check=True)
+        for node in (FIRST, SECOND, WORKER):
+            with open(f"{cls.folder}/mirror/{VERSION}/k3s", "rb") as file:
+                cls.lab("exec", node, "--", "install", "/dev/stdin", "/usr/local/bin/k3s", input=file.read())
+
+    @classmethod
+    def lab(cls, command, *words, input=b""):
+        return subprocess.run([f"{LAB}/lab", command, "--name", "stand-in", "--dir", cls.folder, *words], input=input,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+    def shell(self, node, script, status=0):
+        """Return the output of a script that exits with this status."""
+        ran = self.lab("exec", node, "--", "sh", "-c", script)
+        output = ran.stdout.decode(errors="replace")
+        self.assertEqual(ran.returncode, status, f"{script}: {output}")
+        return output
+
+    def wait(self, node, script):
+        self.shell(node, f"for _ in $(seq 600); do {script} && exit; sleep 0.5; done; tail -n 40 /run/k3s.log; exit 1")
+
+    def start(self, node, config, expected=UP, role="server"):
+        """Restart k3s with this config, and wait for a message in its log."""
+        self.shell(node, f"""
+            systemctl stop k3s 2>/dev/null; rm -f /run/k3s.log; mkdir -p /etc/rancher/k3s
+            echo '{json.dumps(config)}' >/etc/rancher/k3s/config.yaml
+            systemd-run --quiet --collect --unit k3s -p StandardOutput=file:/run/k3s.log /usr/local/bin/k3s {role}""")
+        self.wait(node, f"grep -qsF -e '{expected}' -e level=fatal /run/k3s.log")
+        self.assertIn(expected, self.shell(node, "tail -c 100000 /run/k3s.log"))
+
+    def start_first(self, expected=UP, **changes):
+        self.start(FIRST, SHARED | {"cluster-init": True} | {key.replace("_", "-"): changes[key] for key in changes},
+                   expected)
+
+    def wait_for_stage(self, node, stage):
+        self.wait(node, f"k3s secrets-encrypt status -o json 2>&1 | grep -q 'stage.*\"{stage}\"'")
+
+    def refuses_stage(self, verb, reason):
+        self.assertIn("see server log for details", self.shell(FIRST, f"k3s secrets-encrypt {verb}", 1))
+        self.assertIn(reason, self.shell(FIRST, "grep 'secret-encrypt error' /run/k3s.log"))
+
+    def test_1_secrets_are_encrypted_and_their_key_is_replaced(self):
+        self.start_first()
+        self.shell(FIRST, "k3s kubectl -n kube-system create secret generic canary --from-literal=a=plain-text")
+        stored = self.shell(FIRST, f"{ETCD_GET} /registry/secrets/kube-system/canary")
+        self.assertIn("k8s:enc:aescbc:v1:aescbckey:", stored)
+        self.assertNotIn("plain-text", stored)
+        self.wait_for_stage(FIRST, "start")
+        self.refuses_stage("rotate", "incorrect stage: start found on node master-1")
+        self.shell(FIRST, "k3s secrets-encrypt prepare && k3s secrets-encrypt rotate")
+        self.start_first()
+        self.shell(FIRST, "k3s secrets-encrypt reencrypt")
+        self.wait_for_stage(FIRST, "reencrypt_finished")
+        self.assertIn("k8s:enc:aescbc:v1:aescbckey-2", self.shell(FIRST, f"{ETCD_GET} /registry/secrets/kube-system/canary"))
+
+    def test_2_certificates_are_replaced_at_the_next_start(self):
+        certificate = f"cat {SERVER}/tls/client-admin.crt"
+        before = self.shell(FIRST, certificate)
+        self.shell(FIRST, "systemctl stop k3s && k3s certificate rotate")
+        self.start_first()
+        self.assertNotEqual(self.shell(FIRST, certificate), before)
+        self.assertEqual(self.shell(FIRST, f"cat {SERVER}/tls-*/client-admin.crt"), before)
+
+    def test_3_a_new_agent_token_needs_a_token_rotation(self):
+        time.sleep(3)  # k3s tolerates files that are less than three seconds newer
+        self.start_first(agent_token="for-agents")
+        self.start_first("cred/passwd newer than datastore", agent_token="for-agents")
+        self.shell(FIRST, f"rm {SERVER}/cred/passwd")
+        self.start_first(agent_token="for-agents")
+        self.shell(FIRST, """curl -fsSk -u server:first-token -X PUT -d '{"newToken":"second-token"}' """
+                          f"{URL}/v1-k3s/token")
+        self.assertIn("not authorized", self.shell(FIRST, "k3s etcd-snapshot ls", 1))  # until it restarts
+        self.start_first("encrypted with different token", agent_token="for-agents")
+        SHARED.update({"token": "second-token", "agent-token": "for-agents"})
+        self.start_first()
+
+    def test_4_servers_that_may_not_join(self):
+        self.shell(FIRST, "ip address add 10.77.0.200/24 dev eth0")
+        for changes, expected in (
+                ({"token": "first-token"}, "server-bootstrap: 401 Unauthorized"),
+                ({"token": f"K10{'0' * 64}::server:second-token"}, "token CA hash does not match"),
+                ({"server": "https://10.77.0.200:6443"}, "CA cert validation failed"),
+                ({"server": "https://10.77.0.11:6449"}, "failed to get CA certs"),
+                ({"flannel-backend": "host-gw"}, "critical configuration mismatched: flannel-backend"),
+                ({"node-name": FIRST}, "duplicate node name found")):
+            with self.subTest(expected):
+                self.start(SECOND, SHARED | {"server": URL} | changes, expected)
+        self.assertIn("address already in use", self.shell(FIRST, "k3s server", 1))
+
+    def test_5_agents_need_their_token_and_their_password(self):
+        self.start(WORKER, {"server": URL, "token": "second-token"}, "401 Unauthorized", "agent")
+        self.start(WORKER, {"server": URL, "token": self.shell(FIRST, "k3s token create --ttl 1h").strip()}, UP, "agent")
+        self.shell(WORKER, "rm /etc/rancher/node/password")
+        self.start(WORKER, {"server": URL, "token": "for-agents"}, "Node password rejected", "agent")
+        self.shell(FIRST, f"k3s kubectl delete node {WORKER}")
+        self.wait(WORKER, f"grep -q '{UP}' /run/k3s.log")
+
+    def test_6_no_snapshot_is_saved_without_its_bucket_or_directory(self):
+        for flags, expected in (("--s3 --s3-bucket b --s3-endpoint 127.0.0.1:9", "failed to initialize S3 client"),
+                                ("--dir /missing", "etcd-snapshot error ID")):
+            self.assertIn(expected, self.shell(FIRST, f"k3s etcd-snapshot save {flags}", 1))
+        self.shell(FIRST, "k3s etcd-snapshot save --name kept --snapshot-compress")
+        self.assertRegex(self.shell(FIRST, "k3s etcd-snapshot ls 2>/dev/null"), r"^Name.*\nkept-master-1-\d+.zip file:.*\n$")
+
+    def test_7_a_stage_waits_for_all_servers(self):
+        self.start(SECOND, SHARED | {"server": URL})
+        self.wait_for_stage(SECOND, "reencrypt_finished")
+        self.shell(FIRST, "k3s secrets-encrypt prepare")
+        self.refuses_stage("rotate", "hash does not match between master-1 and master-2")
+
+    def test_8_a_reset_runs_once_and_a_member_keeps_its_address(self):
+        self.shell(SECOND, "systemctl stop k3s")
+        reset = "systemctl stop k3s; k3s server --cluster-reset"
+        self.assertIn("restart without --cluster-reset", self.shell(FIRST, reset))
+        self.assertIn("was previously reset", self.shell(FIRST, reset, 1))
+        self.start_first("not a member of the etcd cluster. Found", node_ip="10.77.0.200")

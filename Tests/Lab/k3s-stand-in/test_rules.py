@@ -3,9 +3,11 @@
 import concurrent.futures
 import contextlib
 import datetime
+import http.server
 import io
 import os
 import re
+import ssl
 import sys
 import tempfile
 import threading
@@ -26,7 +28,6 @@ from standin import (
     settings,
     snapshot,
     vault,
-    webserver,
 )
 from standin.paths import Layout
 
@@ -195,8 +196,10 @@ class ClockTest(unittest.TestCase):
             pki.create_authorities(layout)
             authority = pki.Authority(layout, "server-ca")
             authority.issue_to(folder + "/leaf", "leaf", hosts=["127.0.0.1"], server=True)
-            server = webserver.Server(("127.0.0.1", 0), webserver.Handler,
-                                      webserver.server_context((folder + "/leaf.crt", folder + "/leaf.key")))
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            tls.load_cert_chain(folder + "/leaf.crt", folder + "/leaf.key")
+            server = http.server.HTTPServer(("127.0.0.1", 0), http.server.BaseHTTPRequestHandler)
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
             threading.Thread(target=server.serve_forever, daemon=True).start()
             client = httpclient.Client(f"https://127.0.0.1:{server.server_port}", httpclient.context(authority.pem))
             with self.assertRaisesRegex(httpclient.WireError, "x509: certificate has expired or is not yet valid: "

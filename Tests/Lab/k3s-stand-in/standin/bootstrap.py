@@ -22,7 +22,7 @@ class BootstrapError(Exception):
 
 def critical_values(settings):
     """Return what a joining server compares."""
-    return {key: settings[key] for key in CRITICAL} | {"disable=servicelb": "servicelb" in settings["disable"]}
+    return {key: settings[key] for key in CRITICAL} | {"disable-service-lb": "servicelb" in settings["disable"]}
 
 
 def server_password(settings, layout):
@@ -101,6 +101,9 @@ def compare_settings(settings, agent_token):
     try:
         theirs = join.trust(settings["server"], agent_token).get("/v1-k3s/config", "node")
     except (join.JoinError, httpclient.HTTPError, httpclient.WireError) as problem:
+        if config.at_least(32, 3) and not isinstance(problem, join.JoinError):
+            log.warning(f"Skipping cluster configuration validation: {problem}")
+            return
         raise BootstrapError(f"{prefix}{problem}") from None
     different = [key for key, value in critical_values(settings).items() if value != theirs[key]]
     for key in different:

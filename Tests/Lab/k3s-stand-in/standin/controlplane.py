@@ -28,6 +28,7 @@ def start_api_server(settings, layout):
         "client-ca-file": file("client-ca.crt"), "anonymous-auth": "false", "authorization-mode": "Node,RBAC",
         "enable-bootstrap-token-auth": "true", "enable-admission-plugins": "NodeRestriction",
         "allow-privileged": "true", "service-cluster-ip-range": ",".join(settings["service-cidr"]),
+        "service-node-port-range": settings["service-node-port-range"],
         "etcd-servers": "https://127.0.0.1:2379", "etcd-cafile": file("etcd/server-ca.crt"),
         "etcd-certfile": file("etcd/client.crt"), "etcd-keyfile": file("etcd/client.key"),
         "service-account-issuer": issuer, "api-audiences": f"{issuer},k3s",

@@ -137,7 +137,8 @@ def tls_flags(layout, prefix, pair, authority):
 
 def test(client, settings, layout):
     """Raise unless this member votes under its own name and address (k3s pkg/etcd/etcd.go, Test)."""
-    if client.call("maintenance/status").get("isLearner"):
+    status = client.call("maintenance/status")
+    if status.get("isLearner"):
         raise NotReady("this server has not yet been promoted from learner to voting member")
     members = [f"{member.get('name', '')}={member['peerURLs'][0]}" for member in client.members()]
     own = f"{member_name(settings, layout)}={peer_url(settings)}"
@@ -145,6 +146,11 @@ def test(client, settings, layout):
         raise NotReady(f"this server is a not a member of the etcd cluster. Found [{' '.join(members)}], expect: {own}")
     client.call("maintenance/defragment")
     for alarm in client.call("maintenance/alarm", {"action": "GET"}).get("alarms", []):
+        if config.at_least(31, 3):  # clearAlarms then only disarms this member's NOSPACE
+            if alarm["memberID"] != status["header"]["member_id"]:
+                continue
+            if alarm["alarm"] != "NOSPACE":
+                raise NotReady(f"failed to disarm etcd alarms: {alarm['alarm']} alarm must be disarmed manually")
         log.warning(f"Alarm on etcd member {alarm['memberID']}: {alarm['alarm']}")
         client.call("maintenance/alarm", {"action": "DEACTIVATE", **alarm})
 

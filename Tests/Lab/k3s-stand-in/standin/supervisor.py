@@ -105,6 +105,16 @@ def api_servers(runtime, _):
             for subset in endpoints.get("subsets", []) for address in subset.get("addresses", [])]
 
 
+def bootstrap_data(runtime, request):
+    """Return the CAs and keys from disk; from v1.32.3 on, from etcd if possible (k3s pkg/cluster/bootstrap.go)."""
+    if config.at_least(32, 3):
+        try:
+            return vault.load(runtime.etcd, request.basic_credentials()[1]) or vault.files(runtime.layout.server)
+        except (HTTPError, WireError, vault.WrongToken) as problem:
+            log.warning(f"Failed to retrieve HTTP bootstrap data from datastore; falling back to disk: {problem}")
+    return vault.files(runtime.layout.server)
+
+
 def etcd_members(runtime, _):
     """Return etcd's members, with numeric IDs as Go encodes them (k3s pkg/etcd/etcd.go, infoHandler)."""
     return {"members": [member | {"ID": int(member["ID"])} for member in runtime.etcd.members(timeout=2.0)]}
@@ -118,8 +128,7 @@ ROUTES = {
     "/v1-k3s/serving-kubelet.crt": (AGENT, serving_certificate),
     "/v1-k3s/client-kubelet.crt": (AGENT, client_certificate),
     "/v1-k3s/apiservers": (AGENT, api_servers),
-    # From the files on disk, as in v1.29.4.
-    "/v1-k3s/server-bootstrap": (SERVER, lambda runtime, _: vault.files(runtime.layout.server)),
+    "/v1-k3s/server-bootstrap": (SERVER, bootstrap_data),
     "/v1-k3s/token": (SERVER, tokens.serve),
     "/v1-k3s/encrypt/status": (SERVER, encryption.serve_status),
     "/v1-k3s/encrypt/config": (SERVER, encryption.serve_config),
