@@ -14,7 +14,7 @@ struct OracleTests {
   private static let sizes = [0, 1, 65_535, 65_536, 65_537, 1_048_576]
 
   @Test(
-    "age", .enabled(if: (try? run("age", ["--version"]).status) == 0),
+    "age", .enabled(if: (try? run("age", ["--version"]).status) == 0, "age is not installed"),
     arguments: ["classic.txt", "ed25519", "rsa"], sizes)
   func age(key: String, size: Int) throws {
     let (folder, plain) = (try Folder(), pattern(size))
@@ -41,7 +41,8 @@ struct OracleTests {
   }
 
   @Test(
-    "age opens what a passphrase closed", .enabled(if: (try? run("age", ["--version"]).status) == 0)
+    "age opens what a passphrase closed",
+    .enabled(if: (try? run("age", ["--version"]).status) == 0, "age is not installed")
   )
   func agePassphrase() throws {
     let folder = try Folder()
@@ -55,7 +56,8 @@ struct OracleTests {
   }
 
   @Test(
-    "pyrage", .enabled(if: python != nil), arguments: ["classic.txt", "ed25519", "rsa"], sizes)
+    "pyrage", .enabled(if: python != nil, "pyrage is not in $HELIX_ORACLES"),
+    arguments: ["classic.txt", "ed25519", "rsa"], sizes)
   func pyrage(key: String, size: Int) throws {
     let (folder, plain) = (try Folder(), pattern(size))
     try folder.write(plain, to: "plain")

@@ -12,7 +12,7 @@ private let folder = repository.appendingPathComponent("../shared/data/age/testd
 private let names =
   (try? FileManager.default.contentsOfDirectory(atPath: folder).sorted()) ?? []
 
-@Suite("the test vectors of age", .enabled(if: !names.isEmpty))
+@Suite("the test vectors of age", .enabled(if: !names.isEmpty, "../shared/data is missing"))
 struct VectorTests {
   @Test("give the expected results", arguments: names)
   func outcome(name: String) throws {

@@ -107,7 +107,8 @@ struct FailoverSafetyTests {
   }
 
   @Test(
-    "writes the record without conditions to a store that rejects them", .enabled(if: isLongRun))
+    "writes the record without conditions to a store that rejects them",
+    .enabled(if: isLongRun, "needs HELIX_TESTS=long"))
   func rejectedConditions() throws {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
     let path = try storeWithoutConditions(

@@ -2,10 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-private let hasKubectl = (try? run("kubectl", ["kustomize", "--help"]).status == 0) ?? false
-
 @Suite(
-  "folders that kustomize builds", .enabled(if: hasKubectl, "kubectl is not installed"))
+  "folders that kustomize builds", .needsKubectl)
 struct KustomizeTests {
   private let folder: ScratchFolder
 

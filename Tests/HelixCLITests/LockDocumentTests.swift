@@ -68,13 +68,16 @@ struct LockDocumentTests {
     #expect(holder["process"] == nil && servers[2]["holder"] == nil)
   }
 
-  @Test("the document matches its schema", .enabled(if: JSONSchemaOracle.isThere))
+  @Test(
+    "the document matches its schema",
+    .enabled(if: JSONSchemaOracle.isThere, "Python's jsonschema is not installed"))
   func schema() throws {
     #expect(try check(Self.document()).status == 0)
   }
 
   @Test(
-    "the schema rejects invalid documents", .enabled(if: JSONSchemaOracle.isThere),
+    "the schema rejects invalid documents",
+    .enabled(if: JSONSchemaOracle.isThere, "Python's jsonschema is not installed"),
     arguments: [
       ("\"state\" : \"free\"", "\"state\" : \"live\""), ("\"pid\"", "\"process\""),
       ("\"version\" : 1", "\"version\" : 2"), ("\"state\" : \"silent\"", "\"state\" : \"free\""),

@@ -116,7 +116,8 @@ private final class ConnectionDaemonFixture {
 
 @Suite(
   "persistent connections", .timeLimit(.minutes(2)),
-  .enabled(if: ConnectionDaemonFixture.isPossible, "sshd is not installed"))
+  .enabled(if: ConnectionDaemonFixture.isPossible, "sshd is not installed"),
+  .enabled(if: geteuid() == 0, "only root can inspect the daemon in /proc"))
 struct PersistentConnectionsTests {
   @Test("the next plan does not log in; the daemon has nothing of its run, and stops on --close")
   func keeping() throws {

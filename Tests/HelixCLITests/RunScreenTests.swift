@@ -97,11 +97,11 @@ struct RunScreenTests {
   @Test("the live region is gone before the plan is printed, however fast the hosts answer")
   func cleared() throws {
     let folder = try ScratchFolder()
-    try folder.write(
-      "all: { hosts: { localhost: { ansible_connection: local } } }", to: "inventory/hosts.yaml")
+    // The implicit localhost is queried without sudo.
+    try folder.write("all: { hosts: { unused: } }", to: "inventory/hosts.yaml")
     try folder.write(
       """
-      - hosts: all
+      - hosts: localhost
         gather_facts: false
         tasks:
           - ansible.builtin.copy: { dest: /nonexistent-helix/one, content: "1" }

@@ -103,7 +103,11 @@ struct ScriptTests {
   private func say(_ arguments: [String], in folder: URL) throws -> String {
     let ran = try run(
       helixInfra, arguments, in: folder,
-      environment: ["PATH": "/usr/bin:/bin", "HOME": folder.path, "COLUMNS": "80"])
+      environment: [
+        "PATH": "/usr/bin:/bin", "HOME": folder.path, "COLUMNS": "80",
+        // Messages name the login user, which defaults to the user who runs the tests.
+        "ANSIBLE_REMOTE_USER": "root",
+      ])
     return "exit \(ran.status)\n" + marked(ran.output, "out> ") + marked(ran.errors, "err> ")
   }
 

@@ -24,7 +24,7 @@ struct StatusTests {
 
   @Test(
     "every document matches its schema",
-    .enabled(if: JSONSchemaOracle.isThere))
+    .enabled(if: JSONSchemaOracle.isThere, "Python's jsonschema is not installed"))
   func schema() throws {
     let documents = StatusCase.all.map { $0.folder.appending(path: "status.json") }
     let checked = try JSONSchemaOracle.check(documents, against: OutputSchemas.status)

@@ -26,7 +26,9 @@ struct AnsibleConfigurationTests {
     "DEFAULT_TIMEOUT": "ansible_ssh_timeout",
   ]
 
-  @Test("connections have the settings that ansible-config finds", arguments: 1...UInt64(8))
+  @Test(
+    "connections have the settings that ansible-config finds",
+    .enabled(if: Oracle.mustRun, Oracle.whyNot), arguments: 1...UInt64(8))
   func settings(seed: UInt64) throws {
     let program = try #require(Oracle.program).replacing(
       "ansible-inventory", with: "ansible-config")

@@ -10,8 +10,6 @@ import Testing
 /// Whatever a user's file holds arrives on the host as the same bytes, and none of it is run.
 @Suite("text stays text on its way to a host")
 struct TextToHostTests {
-  private static let root = getuid() == 0
-
   @Test("a quoted word is one word to every shell", arguments: ["sh", "bash", "busybox sh"])
   func words(shell: String) throws {
     let texts = awkwardTexts(2000, seed: 1)
@@ -29,7 +27,7 @@ struct TextToHostTests {
   }
 
   @Test(
-    "a file has the name and the bytes that a task gives it", .enabled(if: root, "files are root's")
+    "a file has the name and the bytes that a task gives it", .needsRootOrUserNamespace
   )
   func files() async throws {
     let host = HostOnShell()
@@ -47,7 +45,7 @@ struct TextToHostTests {
     #expect(try folder.names.count == 40)
   }
 
-  @Test("k3s reads the words of its config as they are")
+  @Test("k3s reads the words of its config as they are", .needsKubectl)
   func config() throws {
     let texts = awkwardTexts(300, seed: 4)
     let settings = K3sSettings(["node-label": .list(texts), "node-name": .text(texts[1])])
@@ -104,7 +102,7 @@ struct TextToHostTests {
     #expect(file.contains("write-kubeconfig-mode: '0640'\n"), "\(file)")
   }
 
-  @Test("so does everything that looks like a number, a time or a truth value")
+  @Test("so does everything that looks like a number, a time or a truth value", .needsKubectl)
   func anyScalar() throws {
     let parts = [
       "0", "7", "12", ".", "_", "e", "x", "o", "b", "+", ":", "-", "T", "Z", "yes", "on",
@@ -135,7 +133,7 @@ struct TextToHostTests {
     #expect(list.snapshots.map(\.name) == ["first-s1-1"])
   }
 
-  @Test("registries.yaml has the names and passwords that were written")
+  @Test("registries.yaml has the names and passwords that were written", .needsKubectl)
   func registries() throws {
     let texts = awkwardTexts(200, seed: 5)
     let place = SourceLocation(file: "cluster.yaml", line: 1, column: 1)
@@ -175,7 +173,7 @@ struct TextToHostTests {
   }
 
   @Test(
-    "a kubeconfig names a cluster that is called like a number or a truth value",
+    "a kubeconfig names a cluster that is called like a number or a truth value", .needsKubectl,
     arguments: ["2024", "yes", "1e3", "null", "home"])
   func kubeconfig(name: String) throws {
     let host = try ShellHost()

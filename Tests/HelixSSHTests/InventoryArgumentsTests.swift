@@ -19,7 +19,9 @@ struct InventoryArgumentsTests {
     #expect(InventoryArguments([]).list.isEmpty)
   }
 
-  @Test("name the same files to an ssh that runs elsewhere", .enabled(if: SSHClient.isAvailable))
+  @Test(
+    "name the same files to an ssh that runs elsewhere",
+    .enabled(if: SSHClient.isAvailable, "ssh is not installed"))
   func otherFolder() throws {
     let folder = try ScratchFolder()
     let here = "\(folder.path)/100% mine"

@@ -6,7 +6,8 @@ import Testing
 
 /// Hosts that the inventory knows by a name only: all else stands in the user's configuration.
 @Suite(
-  "hosts of ssh's configuration", .tags(.live), .enabled(if: SSHServer.isAvailable),
+  "hosts of ssh's configuration", .tags(.live),
+  .enabled(if: SSHServer.isAvailable, "sshd is not installed"),
   .timeLimit(.minutes(1)))
 struct LiveConfigTests {
   private let place = SourceLocation(file: "hosts.yaml", line: 3, column: 7)

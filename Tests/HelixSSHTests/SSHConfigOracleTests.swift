@@ -5,7 +5,8 @@ import Testing
 @testable import HelixSSH
 
 /// The real `ssh -G` is the oracle: what it makes of a configuration, ours makes of it, too.
-@Suite("ssh's configuration", .tags(.live), .enabled(if: SSHClient.isAvailable))
+@Suite(
+  "ssh's configuration", .tags(.live), .enabled(if: SSHClient.isAvailable, "ssh is not installed"))
 struct SSHConfigOracleTests {
   @Test("is read as ssh reads it", arguments: SSHConfigCase.all)
   func cases(one: SSHConfigCase) throws {

@@ -71,7 +71,7 @@ struct SSHConfigTests {
 
   @Test(
     "the system's ssh understands the arguments we would give it as we do",
-    .enabled(if: SSHClient.isAvailable))
+    .enabled(if: SSHClient.isAvailable, "ssh is not installed"))
   func openSSHArguments() throws {
     let key = try folder.write("", to: "a \"50% key\\")
     let settings = try settings("-oHostName=10.0.0.1;-oUserKnownHostsFile=/a%%b /c;-F;none") {

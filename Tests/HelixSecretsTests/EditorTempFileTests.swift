@@ -6,7 +6,7 @@ import Testing
 
 @Suite(
   "plain text in memory", .serialized,
-  .enabled(if: FileManager.default.isWritableFile(atPath: "/dev/shm")))
+  .enabled(if: FileManager.default.isWritableFile(atPath: "/dev/shm"), "/dev/shm is not writable"))
 struct EditorTempFileTests {
   private func folder() throws -> String {
     let path = "/dev/shm/helix-edit-test-\(UUID().uuidString)"

@@ -7,7 +7,8 @@ import Testing
 private let git = "/usr/bin/git"
 
 @Suite(
-  "secrets that git would commit", .enabled(if: FileManager.default.isExecutableFile(atPath: git)))
+  "secrets that git would commit",
+  .enabled(if: FileManager.default.isExecutableFile(atPath: git), "git is not installed"))
 struct GitTests {
   let scratch: ScratchFolder
   let store: FolderSecretStore

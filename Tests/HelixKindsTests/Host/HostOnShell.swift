@@ -2,6 +2,7 @@ import Foundation
 import HelixModel
 import HelixPlan
 import HelixRun
+import TestSupport
 import Testing
 
 @testable import HelixKinds
@@ -101,8 +102,22 @@ final class AwkwardFolder: Sendable {
 }
 
 private struct LocalShells: ShellProvider {
-  func shell(to host: HelixModel.Host) async throws -> any Shell { LocalShell(host: host.name) }
+  func shell(to host: HelixModel.Host) async throws -> any Shell { RootShell(host: host.name) }
   func closeAll() async {}
+}
+
+/// The local shell, with `asRoot` in place of sudo.
+private struct RootShell: Shell {
+  let host: HostName
+
+  func run(_ command: Command) async throws -> CommandOutput {
+    var command = command
+    if command.become == .root { (command.line, command.become) = (asRoot(command.line), .never) }
+    return try await LocalShell(host: host).run(command)
+  }
+
+  func send(_ transfer: FileTransfer) async throws { throw Diagnostic("no transfer is expected") }
+  func close() async {}
 }
 
 /// Everything that was reported.

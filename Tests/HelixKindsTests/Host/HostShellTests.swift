@@ -1,13 +1,12 @@
 import Foundation
 import HelixModel
 import HelixPlan
+import TestSupport
 import Testing
 
 @testable import HelixKinds
 
-private let isRoot = getuid() == 0
-
-@Suite("host kinds: on a real shell", .enabled(if: isRoot, "owners are set as root"))
+@Suite("host kinds: on a real shell")
 struct HostShellTests {
   private let here = HostOnShell()
   private let folder: AwkwardFolder
@@ -15,7 +14,7 @@ struct HostShellTests {
   init() throws { folder = try AwkwardFolder() }
 
   @Test(
-    "a new file is written once, whatever it holds",
+    "a new file is written once, whatever it holds", .needsRootOrUserNamespace,
     arguments: [
       "", "one\ntwo\n", "no newline", "one\r\ntwo\r\n", "\n\nsize=1\n\n", "'$x' \\n `id` %s\n",
       "cafe\u{301} ☃\n", String(repeating: "0123456789\n", count: 20_000),
@@ -27,7 +26,7 @@ struct HostShellTests {
     #expect(try folder.mode(of: "a/b c") == 0o644)
   }
 
-  @Test("a file with secrets is written without showing them")
+  @Test("a file with secrets is written without showing them", .needsRootOrUserNamespace)
   func secretFile() async throws {
     let canary = "c4n4ry/7f3a+9b=! 'ü\n"
     var here = here
@@ -73,7 +72,9 @@ struct HostShellTests {
     #expect(try folder.mode(of: "file") == 0o640, "a mode nobody asked for stays")
   }
 
-  @Test("a file's mode and owner are fixed if only they differ")
+  @Test(
+    "a file's mode and owner are fixed if only they differ",
+    .enabled(if: geteuid() == 0, "only root can give a file to another user"))
   func attributesOfFile() async throws {
     try folder.write("x\n", to: "file", mode: 0o4755)
     try await here.triple(
@@ -93,7 +94,8 @@ struct HostShellTests {
     #expect(plan.changes.first?.fields.map(\.name) == ["sha256"])
   }
 
-  @Test("a link in a file's way is replaced, and what it points to stays")
+  @Test(
+    "a link in a file's way is replaced, and what it points to stays", .needsRootOrUserNamespace)
   func linkInTheWay() async throws {
     try folder.write("dear\n", to: "target")
     try FileManager.default.createSymbolicLink(

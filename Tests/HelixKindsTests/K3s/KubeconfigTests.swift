@@ -152,7 +152,8 @@ struct KubeconfigTests {
   }
 
   @Test(
-    "the context's namespace is no difference, and survives an update", arguments: [true, false])
+    "the context's namespace is no difference, and survives an update", .needsKubectl,
+    arguments: [true, false])
   func keepsNamespace(merge: Bool) throws {
     try apply(merge: merge)
     try kubectl("set-context", "helix", "--namespace", "media")
@@ -162,7 +163,7 @@ struct KubeconfigTests {
     #expect(try namespace() == "media")
   }
 
-  @Test("the same values in JSON are no difference")
+  @Test("the same values in JSON are no difference", .needsKubectl)
   func json() throws {
     try apply()
     try folder.write(try kubectl("view", "--raw", "-o", "json"), to: "config")

@@ -8,9 +8,7 @@ import Testing
 
 @Suite("plans when etcd has lost quorum")
 struct QuorumLossTests {
-  private static let etcd = ProcessInfo.processInfo.environment["HELIX_ORACLES"].map {
-    "\($0)/etcd/usr/bin/etcd"
-  }
+  private static let etcd = component("etcd").map { "\($0)/etcd" }
 
   @Test(
     "the plan has no steps, and its refusal ends with the command that recovers the cluster",
@@ -26,9 +24,7 @@ struct QuorumLossTests {
 
   @Test(
     "a real etcd that restarted without quorum lists its voting members",
-    .enabled(
-      if: etcd.map(FileManager.default.isExecutableFile) ?? false,
-      "etcd is not in $HELIX_ORACLES/etcd (Debian's etcd-server)"))
+    .needsComponent("etcd"))
   func peers() throws {
     let query = EtcdPeers.script.replacing("2380", with: "$1").replacing("2381", with: "$3")
     let result = try ShellHost().run(

@@ -7,17 +7,11 @@ import Testing
 @testable import HelixKinds
 
 /// What a server's own etcd is asked, said by a real one.
-@Suite("beside a real etcd")
+@Suite("beside a real etcd", .needsComponent("etcd"))
 struct RealEtcdTests {
-  private static let program = ProcessInfo.processInfo.environment["HELIX_ORACLES"].map {
-    "\($0)/etcd/usr/bin/etcd"
-  }
+  private static let program = component("etcd").map { "\($0)/etcd" }
 
-  @Test(
-    "two members have a majority, and one of two says that it has none",
-    .enabled(
-      if: program.map(FileManager.default.isExecutableFile) ?? false,
-      "etcd is not in $HELIX_ORACLES/etcd (Debian's etcd-server)"))
+  @Test("two members have a majority, and one of two says that it has none")
   func majority() throws {
     let host = try ShellHost()
     try host.program("systemctl", "exit 3")
@@ -38,11 +32,7 @@ struct RealEtcdTests {
     #expect((metrics[0].databaseBytes ?? 0) > 0)
   }
 
-  @Test(
-    "a snapshot tells the release that wrote it, and a newer one is not restored",
-    .enabled(
-      if: program.map(FileManager.default.isExecutableFile) ?? false,
-      "etcd is not in $HELIX_ORACLES/etcd (Debian's etcd-server)"))
+  @Test("a snapshot tells the release that wrote it, and a newer one is not restored")
   func snapshot() throws {
     let host = try ShellHost()
     try host.program("k3s", "echo 'k3s version v1.29.1+k3s2 (57482a1c)'")
@@ -61,11 +51,7 @@ struct RealEtcdTests {
     }
   }
 
-  @Test(
-    "a leader lets another member lead before it stops",
-    .enabled(
-      if: program.map(FileManager.default.isExecutableFile) ?? false,
-      "etcd is not in $HELIX_ORACLES/etcd (Debian's etcd-server)"))
+  @Test("a leader lets another member lead before it stops")
   func leadership() throws {
     let ran = try three(
       """
@@ -79,10 +65,8 @@ struct RealEtcdTests {
   }
 
   @Test(
-    "a member leaves that is dead, and none that answers; alarms, keys and defragmenting are understood",
-    .enabled(
-      if: program.map(FileManager.default.isExecutableFile) ?? false,
-      "etcd is not in $HELIX_ORACLES/etcd (Debian's etcd-server)"))
+    "a member leaves that is dead, and none that answers; alarms, keys and defragmenting are understood"
+  )
   func members() throws {
     let others = ["a", "b", "c"].map { name in
       "(\(asking(EtcdAPI.removal(ofMember: name)))\n) 2>&1"
@@ -121,11 +105,7 @@ struct RealEtcdTests {
       "\(ran.all)")
   }
 
-  @Test(
-    "defragmentation shrinks the database and clears the NOSPACE alarm",
-    .enabled(
-      if: program.map(FileManager.default.isExecutableFile) ?? false,
-      "etcd is not in $HELIX_ORACLES/etcd (Debian's etcd-server)"))
+  @Test("defragmentation shrinks the database and clears the NOSPACE alarm")
   func defragmentation() throws {
     let fixture = try #require(K3sCase.all.first { $0.name == "defragment" })
     let step = try #require(try plan(fixture.cluster, fixture.observation()).graph.steps.last)
@@ -154,11 +134,7 @@ struct RealEtcdTests {
   }
 
   /// What `--lost` restores a server from that is left alone.
-  @Test(
-    "etcd restores a stopped member's own file with its checksum behind it",
-    .enabled(
-      if: program.map { FileManager.default.isExecutableFile(atPath: $0 + "ctl") } ?? false,
-      "etcdctl is not in $HELIX_ORACLES/etcd (Debian's etcd-client)"))
+  @Test("etcd restores a stopped member's own file with its checksum behind it")
   func ownFile() throws {
     let host = try ShellHost()
     let saved = try host.run(.run(script: try saving("v1.29.1+k3s2")))

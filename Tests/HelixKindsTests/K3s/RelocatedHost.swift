@@ -26,10 +26,9 @@ struct RelocatedHost {
     try TestSupport.run("/bin/sh", ["-euc", prepared(script)])
   }
 
-  /// Runs a script with its own mounts, network and processes; requires root.
+  /// Runs a script with its own mounts, network and processes; see `needsRootOrUserNamespace`.
   func runIsolated(_ script: String) throws -> ProcessResult {
-    try TestSupport.run(
-      "/usr/bin/unshare",
+    try unshare(
       ["--mount", "--net", "--pid", "--fork", "--mount-proc", "sh", "-euc", prepared(script)])
   }
 

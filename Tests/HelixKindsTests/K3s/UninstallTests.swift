@@ -7,7 +7,7 @@ import Testing
 @testable import HelixKinds
 
 @Suite(
-  "uninstalling k3s beside real mounts", .enabled(if: getuid() == 0, "mounting requires root"))
+  "uninstalling k3s beside real mounts", .needsRootOrUserNamespace)
 struct UninstallTests {
   /// The kill and uninstall scripts that are on the host.
   enum Scripts: CaseIterable { case released, current, missing }

@@ -1,4 +1,3 @@
-import Glibc
 import TestSupport
 import Testing
 
@@ -8,13 +7,12 @@ import Testing
 struct MetadataRulesTests {
   @Test(
     "pods do not get there, the machine itself does, also when the agent is started again",
-    .enabled(if: getuid() == 0, "a network namespace of its own takes root"))
+    .needsRootOrUserNamespace)
   func rules() throws {
     let folder = try ScratchFolder()
     let script = try folder.write(MetadataRules.text, to: "close", mode: 0o755)
     // Only the kernel's routes are looked at: nothing is sent.
-    let said = try run(
-      "/usr/bin/unshare",
+    let said = try unshare(
       [
         "--net", "sh", "-ec",
         """

@@ -18,10 +18,6 @@ private enum Schemas {
     return (try? run(python, ["-c", imports]).status) == 0
   }()
 
-  static let kubectl: String? = (ProcessInfo.processInfo.environment["PATH"] ?? "")
-    .split(separator: ":").map { "\($0)/kubectl" }
-    .first { FileManager.default.isExecutableFile(atPath: $0) }
-
   static let whyNot: Comment =
     "python with kubernetes-validate, jsonschema and PyYAML is not in $HELIX_ORACLES"
 }
@@ -95,7 +91,7 @@ struct UpgradeSchemaTests {
 
   @Test(
     "kubectl apply --dry-run=client takes every object",
-    .enabled(if: Schemas.kubectl != nil, "there is no kubectl on this machine"))
+    .needsKubectl)
   func kubectl() throws {
     let release = try #require(ControllerRelease.known.last)
     let objects = try Self.objects(release)
@@ -108,7 +104,7 @@ struct UpgradeSchemaTests {
     let ran = try run(
       "python3",
       [
-        Schemas.folder.appending(path: "discovery.py").path, try #require(Schemas.kubectl),
+        Schemas.folder.appending(path: "discovery.py").path, "kubectl",
         file.path,
       ])
     #expect(ran.status == 0, "\(ran.all)")

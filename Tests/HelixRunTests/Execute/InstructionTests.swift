@@ -1,11 +1,12 @@
 import Glibc
 import HelixModel
 import HelixPlan
+import TestSupport
 import Testing
 
 @testable import HelixRun
 
-@Suite("instructions on a real shell", .enabled(if: LocalHost.isRoot))
+@Suite("instructions on a real shell")
 struct InstructionTests {
   @Test("run: a script stops at its first failure and cannot read itself from stdin")
   func run() async throws {
@@ -22,7 +23,7 @@ struct InstructionTests {
     #expect(scratch.names == ["a"])
   }
 
-  @Test("write: sets content, mode and owner")
+  @Test("write: sets content, mode and owner", .needsRootOrUserNamespace)
   func write() async throws {
     let scratch = try ScratchFolder()
     let content = "tab\t'quote' \"double\" $HOME `id` \\ é \u{1} no newline at the end"
@@ -34,7 +35,7 @@ struct InstructionTests {
     #expect(scratch.mode(of: "deep") == "755")
   }
 
-  @Test("write: works for an empty file, and is idempotent")
+  @Test("write: works for an empty file, and is idempotent", .needsRootOrUserNamespace)
   func writeEmpty() async throws {
     let scratch = try ScratchFolder()
     let write = Instruction.write(FileWrite(path: scratch("it's empty"), content: ""))
@@ -45,7 +46,9 @@ struct InstructionTests {
     #expect(scratch.names == ["it's empty"])
   }
 
-  @Test("write: secrets and learned values are filled in, and stay out of argv")
+  @Test(
+    "write: secrets and learned values are filled in, and stay out of argv",
+    .needsRootOrUserNamespace)
   func writeSecret() async throws {
     let scratch = try ScratchFolder()
     let spy = SpyShell()
@@ -111,7 +114,7 @@ struct InstructionTests {
     #expect(error?.summary == "could not learn it")
   }
 
-  @Test("only commands without changes are repeated")
+  @Test("only commands without changes are repeated", .needsRootOrUserNamespace)
   func effects() async throws {
     let scratch = try ScratchFolder()
     let spy = SpyShell()
@@ -161,7 +164,7 @@ struct InstructionTests {
   }
 }
 
-@Suite("artifacts on a real shell", .enabled(if: LocalHost.isRoot))
+@Suite("artifacts on a real shell")
 struct ArtifactInstallTests {
   private let newHash = "49966562dc315090af4359c4abeba5aba782f9d1e03168fd36c697870bba2105"
 
@@ -179,7 +182,7 @@ struct ArtifactInstallTests {
     return TestRun(shells: [shell], artifacts: FixedArtifacts(path: scratch("artifact")))
   }
 
-  @Test("a fresh host gets the file, executable, and nothing else")
+  @Test("a fresh host gets the file, executable, and nothing else", .needsRootOrUserNamespace)
   func fresh() async throws {
     let scratch = try ScratchFolder()
     try await run(scratch, SpyShell()).perform(install(scratch))
@@ -188,7 +191,7 @@ struct ArtifactInstallTests {
     #expect(scratch.names == ["artifact", "bin"])
   }
 
-  @Test("the previous file is kept, and the right one is not sent again")
+  @Test("the previous file is kept, and the right one is not sent again", .needsRootOrUserNamespace)
   func again() async throws {
     let scratch = try ScratchFolder()
     try scratch.write("old program\n", to: "bin/k3s")
@@ -230,7 +233,9 @@ struct ArtifactInstallTests {
     #expect(scratch.names == ["artifact", "bin", "damaged"])
   }
 
-  @Test("a running program keeps its old file, and partial uploads are removed")
+  @Test(
+    "a running program keeps its old file, and partial uploads are removed",
+    .needsRootOrUserNamespace)
   func running() async throws {
     let scratch = try ScratchFolder()
     try scratch.write("old program\n", to: "bin/k3s")

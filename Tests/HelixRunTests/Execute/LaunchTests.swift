@@ -8,7 +8,7 @@ import Testing
 
 @testable import HelixRun
 
-@Suite("background steps on a real shell", .enabled(if: LocalHost.isRoot))
+@Suite("background steps on a real shell")
 struct LaunchTests {
   /// A run that finds the machine at its usual place.
   private func run(
@@ -302,7 +302,7 @@ struct LaunchTests {
   }
 }
 
-@Suite("reboots on a real shell", .enabled(if: LocalHost.isRoot))
+@Suite("reboots on a real shell")
 struct RebootTests {
   /// A machine whose orders to reboot are only written down.
   private func machine(_ scratch: borrowing ScratchFolder) throws -> FakeHost {

@@ -1,14 +1,17 @@
 import HelixModel
 import HelixPlan
+import TestSupport
 import Testing
 
 @testable import HelixRun
 
-@Suite("secrets are redacted", .enabled(if: LocalHost.isRoot))
+@Suite("secrets are redacted")
 struct RedactionTests {
   private static let canary = "c4n4ry/7f3a+9b=!"
 
-  @Test("not in events, record, summary or argv, even when a host repeats it")
+  @Test(
+    "not in events, record, summary or argv, even when a host repeats it", .needsRootOrUserNamespace
+  )
   func canary() async throws {
     let scratch = try ScratchFolder()
     let spy = SpyShell()
@@ -97,7 +100,7 @@ struct RedactionTests {
     }
   }
 
-  @Test("encoded text with a secret in it is redacted as a whole")
+  @Test("encoded text with a secret in it is redacted as a whole", .needsRootOrUserNamespace)
   func composite() async throws {
     let scratch = try ScratchFolder()
     let run = TestRun(shells: [SpyShell()], secrets: FixedSecrets(values: ["token": "ab"]))

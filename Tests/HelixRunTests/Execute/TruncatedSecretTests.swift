@@ -120,7 +120,7 @@ struct TruncatedSecretTests {
   }
 
   @Test(
-    "a background step whose output is cut on the host", .enabled(if: LocalHost.isRoot),
+    "a background step whose output is cut on the host",
     arguments: [8192, 65536])
   func hostLimit(bytes: Int) async throws {
     let scratch = try ScratchFolder()

@@ -141,7 +141,8 @@ struct LocalShellTests {
     for (host, expected) in [(HostName.ansible, "horse"), (.aws, ""), (.controller, "")] {
       let file = "${ANSIBLE_BECOME_PASSWORD_FILE-/dev/null}"
       let said = try await shells.shell(to: host).run(
-        Command("env | grep -c horse; stat -c %a \(file); echo \(file); cat \(file)"))
+        Command(
+          "env | grep -c horse; stat -c %a \(file); echo \(file); cat \(file)", become: .never))
       let lines = said.output.split(separator: "\n").map(String.init)
       #expect(lines[0] == "0", "it is in the environment of what Ansible starts")
       #expect(lines.dropFirst(3).joined() == expected)

@@ -84,7 +84,7 @@ extension ClusterLock.AcquireError {
   fileprivate var isTaken: Bool { if case .taken = self { true } else { false } }
 }
 
-@Suite("the lock of a cluster", .enabled(if: LocalHost.isRoot))
+@Suite("the lock of a cluster")
 struct ClusterLockTests {
   @Test("of many concurrent runs exactly one gets it", arguments: [1, 3, 5])
   func race(count: Int) async throws {
@@ -305,7 +305,7 @@ struct ClusterLockTests {
   }
 }
 
-@Suite("losing the lock of a cluster", .enabled(if: LocalHost.isRoot))
+@Suite("losing the lock of a cluster")
 struct LostLockTests {
   @Test("a run that was paused too long learns who has taken over")
   func stolen() async throws {

@@ -8,7 +8,7 @@ private func fence(_ number: Int, _ who: String = "alice on laptop") -> Fence {
   Fence(number: number, who: who, cluster: "helix", members: ["web-1"])
 }
 
-@Suite("fencing", .enabled(if: LocalHost.isRoot))
+@Suite("fencing")
 struct FenceTests {
   private func run(_ machine: FakeHost, _ number: Int, who: String = "alice on laptop") -> TestRun {
     TestRun(shells: [machine], fence: fence(number, who))

@@ -1,16 +1,31 @@
-import Glibc
 import HelixModel
 import HelixPlan
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import HelixRun
 
 /// The machine the tests run on, as a host.
-enum LocalHost {
-  static let shell = LocalShell()
-  /// Owners and modes can only be set as root.
-  static let isRoot = geteuid() == 0
+///
+/// It never calls sudo: `asRoot` takes its place.
+struct LocalHost: Shell {
+  static let shell = LocalHost()
+  let host = HostName.controller
+
+  func run(_ command: Command) async throws -> CommandOutput {
+    var command = command
+    if command.become == .root { (command.line, command.become) = (asRoot(command.line), .never) }
+    return try await LocalShell().run(command)
+  }
+
+  func send(_ transfer: FileTransfer) async throws {
+    var transfer = transfer
+    if transfer.become == .root { transfer.become = .never }
+    try await LocalShell().send(transfer)
+  }
+
+  func close() async {}
 }
 
 /// A host as an inventory would have it.

@@ -10,7 +10,7 @@ import Testing
 private let folder = repository.appendingPathComponent("../shared/data/sops/agekeys")
 private let isThere = FileManager.default.fileExists(atPath: folder.path)
 
-@Suite("a data key that upstream wrapped", .enabled(if: isThere))
+@Suite("a data key that upstream wrapped", .enabled(if: isThere, "../shared/data is missing"))
 struct WrappedKeysTests {
   private func text(_ name: String) throws -> String {
     try String(contentsOf: folder.appendingPathComponent(name), encoding: .utf8)

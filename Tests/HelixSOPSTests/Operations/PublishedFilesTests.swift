@@ -93,7 +93,7 @@ struct Counted: Equatable {
   let bytes: [UInt8]?
 }
 
-@Suite("published files", .enabled(if: !PublishedFile.good.isEmpty))
+@Suite("published files", .enabled(if: !PublishedFile.good.isEmpty, "../shared/data is missing"))
 struct PublishedFilesTests {
   @Test("open or fail as upstream has it", arguments: PublishedFile.good + PublishedFile.bad)
   func outcome(file: PublishedFile) throws {

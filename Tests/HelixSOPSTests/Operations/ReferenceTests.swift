@@ -51,7 +51,11 @@ extension SOPSDocument {
   }
 }
 
-@Suite("another reader of the format")
+@Suite(
+  "another reader of the format",
+  .enabled(
+    if: (try? run("python3", ["-c", "import cryptography, yaml"]))?.status == 0,
+    "python3 with cryptography and PyYAML is not installed"))
 struct ReferenceTests {
   private static let documents: [(SOPSFormat, String)] = [
     (

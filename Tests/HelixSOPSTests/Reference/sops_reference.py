@@ -21,6 +21,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM, ChaCha20Poly1305
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 # --- age -----------------------------------------------------------------------------------------
 
@@ -51,7 +52,7 @@ def open_age(armored, identities):
     for share, body in re.findall(r"^-> X25519 (\S+)\n(\S+)$", header, re.MULTILINE):
         for identity in identities:
             key = X25519PrivateKey.from_private_bytes(identity)
-            salt = unpadded(share) + key.public_key().public_bytes_raw()
+            salt = unpadded(share) + key.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
             secret = key.exchange(X25519PublicKey.from_public_bytes(unpadded(share)))
             wrapping = derived(secret, salt, b"age-encryption.org/v1/X25519")
             try:

@@ -1,0 +1,35 @@
+import Foundation
+package import Testing
+
+/// The words to put before a command to run it as root: none for root itself, and a user namespace for
+/// other users.
+///
+/// It is nil where the system denies user namespaces, as Ubuntu 24.04 and most containers do.
+/// Root in a user namespace owns the user's files, and cannot give a file to another user.
+package let rootPrefix: [String]? = {
+  guard geteuid() != 0 else { return [] }
+  let unshare = ["/usr/bin/unshare", "--map-root-user"]
+  // AppArmor can allow the namespace and deny its capabilities, so the probe uses them.
+  let probe = ["--mount", "--net", "--pid", "--fork", "--mount-proc", "true"]
+  return (try? run(unshare[0], unshare.dropFirst() + probe))?.status == 0 ? unshare : nil
+}()
+
+/// A shell command line that runs `line` with `rootPrefix`, or as the user where there is none.
+package func asRoot(_ line: String) -> String {
+  guard let rootPrefix, !rootPrefix.isEmpty else { return line }
+  let quoted = line.replacingOccurrences(of: "'", with: #"'\''"#, options: .literal)
+  return "exec \(rootPrefix.joined(separator: " ")) /bin/sh -c '\(quoted)'"
+}
+
+/// Runs `unshare` as root.
+package func unshare(_ arguments: [String]) throws -> ProcessResult {
+  let words = try #require(rootPrefix) + ["/usr/bin/unshare"] + arguments
+  return try run(words[0], Array(words.dropFirst()))
+}
+
+extension Trait where Self == ConditionTrait {
+  /// For tests that make root the owner of a file, or that mount.
+  package static var needsRootOrUserNamespace: Self {
+    .enabled(if: rootPrefix != nil, "needs root or an unprivileged user namespace")
+  }
+}
