@@ -39,7 +39,9 @@ package final class FakeLinode {
 
   private static var schemas: [String] {
     let documents = folder.appending(path: "../../../shared/data/linode/split-4.208.1").standardized
-    let isThere = FileManager.default.fileExists(atPath: documents.path)
+    let isThere =
+      FileManager.default.fileExists(atPath: documents.path)
+      && (try? run("python3", ["-c", "import jsonschema, yaml"]))?.status == 0
     return isThere ? ["--openapi", documents.path] : []
   }
 
