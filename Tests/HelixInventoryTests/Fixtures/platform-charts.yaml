@@ -84,5 +84,5 @@ cilium:  # cilium/charts cilium-1.15.19.tgz
   values:
     ipam.mode: text
     operator.replicas: a whole number
-echo-server:  # Ealenn/charts 11f2dfc5e669
-  release: 0.5.1
+echo-server:  # Ealenn/charts, index.yaml of gh-pages at 63ec330
+  release: 0.5.0

@@ -5,7 +5,7 @@ metadata: { name: echo-server, namespace: kube-system }
 spec:
   repo: https://ealenn.github.io/charts
   chart: echo-server
-  version: 0.5.1
+  version: 0.5.0
   targetNamespace: echo
   createNamespace: true
   failurePolicy: abort
