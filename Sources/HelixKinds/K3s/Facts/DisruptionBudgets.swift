@@ -8,6 +8,8 @@ struct DisruptionBudgets: Sendable, Hashable {
     var name: String
     /// As Kubernetes writes it.
     var selector: YAMLNode
+    /// Whether pods that are not ready can be evicted although the budget allows no disruption.
+    var allowsUnready: Bool
   }
 
   struct Pod: Sendable, Hashable {
@@ -15,10 +17,11 @@ struct DisruptionBudgets: Sendable, Hashable {
     var name: String
     var node: String
     var labels: [String: String]
+    var isReady: Bool
   }
 
   var budgets: [Budget]
-  /// Those that a drain evicts; pods of DaemonSets and of the kubelet itself are not among them.
+  /// Those whose eviction depends on a budget: running, not terminating, and neither static nor of a DaemonSet.
   var pods: [Pod]
 
   /// Budgets that keep pods on a node, each with those pods, in order.
@@ -26,7 +29,10 @@ struct DisruptionBudgets: Sendable, Hashable {
     let here = pods.filter { $0.node == node }
     return budgets.compactMap { budget in
       let selector = LabelSelector(budget.selector.mapping)
-      let covered = here.filter { $0.namespace == budget.namespace && selector.selects($0.labels) }
+      let covered = here.filter {
+        $0.namespace == budget.namespace && selector.selects($0.labels)
+          && ($0.isReady || !budget.allowsUnready)
+      }
       guard !covered.isEmpty else { return nil }
       return ("\(budget.namespace)/\(budget.name)", covered.map(\.name).sorted())
     }.sorted { $0.budget < $1.budget }
@@ -57,22 +63,31 @@ extension DisruptionBudgets {
   static let liftedInDrain = #""longhorn.io/component":"instance-manager""#
 
   /// Only where something blocks are pods asked for: there may be thousands.
+  ///
+  /// A budget without a selector covers no pod. One that allows no disruption still allows the eviction of
+  /// an unready pod, if its policy is `AlwaysAllow` or if it has enough healthy pods (kubernetes/kubernetes
+  /// pkg/registry/core/pod/storage/eviction.go).
   private static let blocking = """
     helix_kubectl get poddisruptionbudgets -A -o jsonpath=\(shellQuoted(budgetRow)) |
         awk -F '\t' -v lifted=\(shellQuoted(liftedInDrain)) '
-          $1 == "row" && $2 + 0 == 0 && !index($5, lifted) { print $3 "\t" $4 "\t" $5 }
+          $1 == "row" && $2 + 0 == 0 && $5 != "" && !index($5, lifted) {
+            unready = $6 == "AlwaysAllow" || ($8 + 0 > 0 && $7 + 0 >= $8 + 0)
+            print $3 "\t" $4 "\t" $5 (unready ? "\tallows-unready" : "")
+          }
           $1 == "end" { end = 1 }
           END { exit !end }'
     """
 
   private static let budgetRow =
     #"{range .items[*]}row{"\t"}{.status.disruptionsAllowed}{"\t"}{.metadata.namespace}{"\t"}"#
-    + #"{.metadata.name}{"\t"}{.spec.selector}{"\n"}{end}end{"\n"}"#
+    + #"{.metadata.name}{"\t"}{.spec.selector}{"\t"}{.spec.unhealthyPodEvictionPolicy}{"\t"}"#
+    + #"{.status.currentHealthy}{"\t"}{.status.desiredHealthy}{"\n"}{end}end{"\n"}"#
 
   private static let podRow =
     #"{range .items[*]}pod{"\t"}{.metadata.namespace}{"\t"}{.metadata.name}{"\t"}"#
     + #"{.spec.nodeName}{"\t"}{.status.phase}{"\t"}{.metadata.ownerReferences[0].kind}{"\t"}"#
-    + #"{.metadata.labels}{"\n"}{end}"#
+    + #"{.metadata.labels}{"\t"}{.status.conditions[?(@.type=="Ready")].status}{"\t"}"#
+    + #"{.metadata.deletionTimestamp}{"\n"}{end}"#
 
   /// Names on standard error what let no pod go, after a drain that did not come to its end.
   static let blockedPodsScript = """
@@ -96,12 +111,15 @@ extension DisruptionBudgets {
       case ("budget", 4...):
         view.budgets.append(
           Budget(
-            namespace: cells[1], name: cells[2], selector: try object(cells[3])))
+            namespace: cells[1], name: cells[2], selector: try object(cells[3]),
+            allowsUnready: cells.last == "allows-unready"))
       case ("pod", 7...) where cells[4] == "Running" && !["DaemonSet", "Node"].contains(cells[5]):
+        let isTerminating = cells.count > 8 && !cells[8].isEmpty
+        if isTerminating { continue }
         view.pods.append(
           Pod(
             namespace: cells[1], name: cells[2], node: cells[3],
-            labels: texts(try object(cells[6]))))
+            labels: texts(try object(cells[6])), isReady: cells.count > 7 && cells[7] == "True"))
       default: break
       }
     }
