@@ -78,6 +78,7 @@ package enum Catalogue {
     JoinDiagnosis.name: JoinDiagnosis.diagnosis,
     JoinDiagnosis.afterRestart.name: JoinDiagnosis.afterRestart,
     PodDiagnosis.name: PodDiagnosis.diagnosis,
+    ChartRollout.diagnosis.name: ChartRollout.diagnosis,
     UpgradeDiagnosis.name: UpgradeDiagnosis.diagnosis,
     PoolSteps.diagnosis.name: PoolSteps.diagnosis,
     MachineGroup.diagnosis.name: MachineGroup.diagnosis,

@@ -161,13 +161,15 @@ struct ClusterObject: Resource {
     }
     let replacesPods =
       manifest.group == "apps" && fields.contains { $0.name.hasPrefix("spec.template") }
+    let replacesJob = ChartRollout.replacesJob(of: manifest, from: live, to: after)
     let hands = LiveObject.hands(on: live, after: after).joined(separator: " and ")
     let differs = hands.isEmpty ? "it differs" : "somebody has changed it with \(hands)"
     return .change(
       change(
         .update, fields, reason: fields.count == 1 && !isOurs ? "not managed yet" : differs,
         disruption: replacesPods && rollout != nil ? "replaces the pods of \(title)" : nil,
-        waitsAgain: unfinished != nil && !replacesPods, on: host))
+        waitsAgain: unfinished != nil && !replacesPods && !replacesJob, replacesJob: replacesJob,
+        on: host))
   }
 }
 
@@ -240,13 +242,16 @@ extension ClusterObject {
   private func change(
     _ action: Action, _ fields: [FieldChange], reason: String, disruption: String? = nil,
     waitsForKind: Bool = false, waitsAgain: Bool = false, isUnknown: Bool = false,
-    on host: HostName
+    replacesJob: Bool = false, on host: HostName
   ) -> ResourceChange {
     // While no server answered, nobody knew what was left to others.
     let isLeft =
       phase == nil || !isUnknown ? "" : "if \(PhaseRecord.isLeft(manifest)); then exit 0; fi\n"
     var instructions: [Instruction] = []
     if waitsForKind { instructions.append(.wait(kindIsKnown)) }
+    if let name = phase?.name, self.rollout != nil, !waitsAgain {
+      instructions.append(.run(script: PhaseRecord.reopen(name)))
+    }
     instructions.append(
       .feed(
         StdinScript(
@@ -260,7 +265,7 @@ extension ClusterObject {
             helix_apply
             """,
           input: TemplateText(json + "\n"))))
-    let rollout = rollout
+    let rollout = steering.waits ? ObjectRollout(of: manifest, replacesJob: replacesJob) : nil
     let until = rollout.map { " and wait until it \($0.end)" } ?? ""
     instructions += rollout?.instructions(title, within: timeout, again: waitsAgain) ?? []
     return ResourceChange(

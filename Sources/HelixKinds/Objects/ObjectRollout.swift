@@ -6,20 +6,22 @@ struct ObjectRollout {
   /// How the wait ends, in words: `is rolled out`.
   let end: String
   /// The object that is looked at: for a chart, the Job that installs it.
-  private let subject: ManifestObject
+  let subject: ManifestObject
   /// How it is asked for, where that is not by its manifest.
-  private var query: String?
+  var query: String?
   /// POSIX sh that finds out more, into variables of its own.
-  private var inquiry: String?
+  var inquiry: String?
   /// Shell conditions on the variables of `states`.
-  private let isSo: String
-  private let hasFailed: String?
+  let isSo: String
+  let hasFailed: String?
   /// Whether it was left before its end: a condition that stays as it is when pods come and go later.
-  private let wasLeft: String?
+  let wasLeft: String?
   /// What the variables say, for whoever waits in vain.
-  private let story: String
+  let story: String
   /// Whether what has failed may still come to a good end, once its cause is gone.
-  private(set) var canRecover = false
+  var canRecover = false
+  /// The diagnosis and its subject, if it is not that of the object's pods.
+  var diagnosis: (TimeoutDiagnosis, subject: [String])?
 
   /// Waits for the end of a failure, too: it is then told at once.
   ///
@@ -30,12 +32,14 @@ struct ObjectRollout {
   ) -> [Instruction] {
     let hasFailed = again && canRecover ? nil : hasFailed
     let over = hasFailed.map { "{ \($0); } || { \(isSo); }" } ?? isSo
+    let diagnosis: (TimeoutDiagnosis, subject: [String])? =
+      self.diagnosis ?? subject.namespace.map { (PodDiagnosis.diagnosis, [$0, subject.name]) }
     let wait = Wait(
       "\(title) \(end)", script: "\(reading)\necho \"\(story)\"\n\(over)", timeout: timeout,
-      interval: 2, diagnosis: subject.namespace.map { _ in PodDiagnosis.name },
-      of: subject.namespace.map { [$0, subject.name] } ?? [])
+      interval: 2, diagnosis: diagnosis?.0.name, of: diagnosis?.subject ?? [])
     guard let hasFailed else { return [.wait(wait)] }
-    let check = "\(reading)\nif \(hasFailed); then\n  echo \"\(story)\" >&2\n  exit 1\nfi"
+    let evidence = diagnosis.map { "(\n\($0.0.script(of: $0.subject))\n) >&2 || true\n" } ?? ""
+    let check = "\(reading)\nif \(hasFailed); then\n\(evidence)echo \"\(story)\" >&2\nexit 1\nfi"
     return [.wait(wait), .run(script: "# \(title) \(end)\n\(check)")]
   }
 
@@ -79,6 +83,8 @@ extension ObjectRollout {
   static let cells: [(name: String, path: String)] = [
     ("generation", path: "{.metadata.generation}"),
     ("seen", "{.status.observedGeneration}"),
+    ("created", "{.metadata.creationTimestamp}"), ("deleted", "{.metadata.deletionTimestamp}"),
+    ("type", "{.spec.type}"),
     ("wanted", "{.spec.replicas}{.status.desiredNumberScheduled}"),
     ("updated", "{.status.updatedReplicas}{.status.updatedNumberScheduled}"),
     ("all", "{.status.replicas}"),
@@ -109,7 +115,9 @@ extension ObjectRollout {
 
 extension ObjectRollout {
   /// Nil for a kind that is as it should be once it is stored.
-  init?(of manifest: ManifestObject) {
+  ///
+  /// `replacesJob` is the result of `ChartRollout.replacesJob` for the change that is waited for.
+  init?(of manifest: ManifestObject, replacesJob: Bool = false) {
     let spec = manifest.body["spec"]?.mapping
     switch (manifest.group, manifest.kind) {
     case ("apps", "Deployment"): self = Self.deployment(manifest)
@@ -123,10 +131,7 @@ extension ObjectRollout {
         wasLeft: #"[ "$failed" = True ]"#,
         story: "the Job \(manifest.name): ${reason:-not complete} $message")
     case ("helm.cattle.io", "HelmChart"):
-      var installer = manifest
-      (installer.apiVersion, installer.kind) = ("batch/v1", "Job")
-      installer.name = "helm-install-\(manifest.name)"
-      self = Self.chart(manifest, installer)
+      self = ChartRollout.rollout(of: manifest, replacesJob: replacesJob)
     case ("apiextensions.k8s.io", "CustomResourceDefinition"):
       self.init(
         end: "is established", subject: manifest,
@@ -139,7 +144,7 @@ extension ObjectRollout {
         isSo: #"[ "$phase" = Active ]"#, hasFailed: nil, wasLeft: nil,
         story: "${phase:-no phase yet}")
     default:
-      guard manifest.isFlux else { return nil }
+      guard Self.isFlux(manifest) else { return nil }
       self = Self.condition(manifest)
     }
   }
@@ -147,17 +152,24 @@ extension ObjectRollout {
   /// Of an object that a phase waits for, by its type alone.
   init(type: String, namespace: String?, name: String) {
     let parts = type.lowercased().split(separator: ".", maxSplits: 1).map(String.init)
-    let known = Self.kinds.first { $0.names.contains(parts[0]) }
+    // kubectl takes a version before the group, or the first labels of the group.
+    let known = Self.kinds.first {
+      $0.names.contains(parts[0])
+        && (parts.count == 1 || parts[1].hasSuffix($0.group) || $0.group.hasPrefix(parts[1]))
+    }
     let group = known?.group ?? (parts.count > 1 ? parts[1] : "")
     let object = ManifestObject(
       apiVersion: group.isEmpty ? "v1" : "\(group)/v1", kind: known?.kind ?? parts[0],
       namespace: namespace, name: name, body: Mapping(),
       location: SourceLocation(file: "", line: 1, column: 1))
     let isBuiltIn = group.isEmpty || group.hasSuffix(".k8s.io")
+    let hasCondition =
+      isBuiltIn
+      ? ["node", "nodes", "no", "pod", "pods", "po"].contains(parts[0])
+      : !Self.hasNoStatus(object)
     self =
-      ObjectRollout(of: object)
-      ?? (isBuiltIn && !["node", "nodes", "no", "pod", "pods", "po"].contains(parts[0])
-        ? Self.existence(object) : Self.condition(object))
+      ObjectRollout(of: object) ?? (hasCondition ? Self.condition(object) : Self.existence(object))
+    if object.kind == "Job" { inquiry = Self.resultOfDeletedJob(object) }
     guard object.kind != "HelmChart" else { return }
     let place = namespace.map { " -n \(shellQuoted($0))" } ?? ""
     query = "\(shellQuoted(type))\(place) --field-selector \(shellQuoted("metadata.name=\(name)"))"
@@ -191,6 +203,25 @@ extension ObjectRollout {
       wasLeft: nil, story: "${helix_object:-not there yet}")
   }
 
+  /// Whether a controller of Flux reports the object's state in conditions.
+  private static func isFlux(_ object: ManifestObject) -> Bool {
+    (object.group.hasSuffix(".toolkit.fluxcd.io") || object.group == "fluxcd.controlplane.io")
+      && object.body["spec"]?.mapping?["suspend"]?.value != .bool(true) && !hasNoStatus(object)
+  }
+
+  /// Whether Flux only reads the object, and never writes a status.
+  ///
+  /// Sources: fluxcd/notification-controller api/v1beta3, fluxcd/source-controller helmrepository_controller.go.
+  private static func hasNoStatus(_ object: ManifestObject) -> Bool {
+    switch (object.group, object.kind.lowercased()) {
+    case ("notification.toolkit.fluxcd.io", let kind):
+      ["alert", "alerts", "provider", "providers"].contains(kind)
+    case ("source.toolkit.fluxcd.io", "helmrepository"):
+      object.body["spec"]?.mapping?["type"]?.text == "oci"
+    default: false
+    }
+  }
+
   /// Flux's kinds, and others with a condition `Ready`.
   ///
   /// What waits for others has not failed (fluxcd/pkg apis/meta/conditions.go, kustomize-controller's reasons).
@@ -203,58 +234,40 @@ extension ObjectRollout {
       isRetried
       ? #" || { [ "$condition" = False ] && case $reason in *Progressing* | DependencyNotReady | "#
         + #"SourceNotReady | ArtifactFailed) false ;; esac; }"# : ""
+    // A ready check has only the name of a repository, not its type.
+    let isRegistry = manifest.kind == "HelmRepository" ? #" || [ "$type" = oci ]"# : ""
     return ObjectRollout(
       end: "is ready", subject: manifest,
-      isSo: #"[ "${seen:-$generation}" = "$generation" ] && [ "$condition" = True ]"#,
+      isSo: #"[ "${seen:-$generation}" = "$generation" ] && [ "$condition" = True ]"# + isRegistry,
       hasFailed:
         #"\#(isJudged) && { [ "$stalled" = True ]\#(failed); }"#,
       wasLeft: nil, story: "${reason:-no condition yet}: $message", canRecover: true)
   }
 
-  /// A chart is installed when its Job is complete, and ready when its workloads are rolled out: helm is
-  /// called without `--wait`.
+  /// POSIX sh that reads the result of a Job that is gone from the events of the last Job with its name.
   ///
-  /// k3s lets the Job restart its pod a thousand times; a few are a failure.
-  private static func chart(
-    _ manifest: ManifestObject, _ installer: ManifestObject
-  ) -> ObjectRollout {
-    let spec = manifest.body["spec"]?.mapping
-    let namespace = spec?["targetNamespace"]?.text ?? manifest.namespace ?? "default"
-    // Of a chart that is only named, nobody knows where it puts its workloads.
-    let place = spec == nil ? "-A" : "-n \(shellQuoted(namespace))"
-    var rollout = ObjectRollout(
-      end: "is installed and ready", subject: installer,
-      isSo: #"[ "$complete" = True ] && [ -z "$behind" ]"#,
-      hasFailed:
-        #"[ "$failed" = True ] || { [ "$complete" != True ] && [ "${restarts:-0}" -ge "#
-        + "\(ComponentCauses.manyRestarts) ]; }",
-      wasLeft: #"[ "$failed" = True ]"#,
-      story: "the Job \(installer.name): ${reason:-${complete:+complete}} $message"
-        + "${restarts:+, restarted $restarts times}${behind:+; not ready: $behind}")
-    rollout.inquiry = """
-      restarts=$(helix_kubectl -n \(shellQuoted(installer.namespace ?? "default")) get pods \\
-        -l job-name=\(shellQuoted(installer.name)) \\
-        -o jsonpath='{range .items[*]}{.status.containerStatuses[*].restartCount}{"\\n"}{end}' |
-        sort -n | tail -n 1)
-      [ "$restarts" != 0 ] || restarts=
-      behind=
-      [ "$complete" != True ] || helix_workloads=$(helix_kubectl get deployments,daemonsets,statefulsets \\
-        \(place) -o jsonpath=\(shellQuoted(workloads))) || exit 1
-      [ "$complete" != True ] || behind=$(printf '%s\\n' "$helix_workloads" |
-        awk -F '|' -v release=\(shellQuoted(manifest.name)) '
-          $1 == release && ($3 != $4 || $5 + 0 < $6 + 0 || $7 + 0 < $6 + 0) { print $2 }' | head -n 5 |
-        tr '\\n' ' ')
+  /// A ready check can name a Job of a chart or of Flux, which its `ttlSecondsAfterFinished` deletes whether it
+  /// completed or failed. Reasons: kubernetes/kubernetes pkg/controller/job/job_controller.go.
+  private static func resultOfDeletedJob(_ job: ManifestObject) -> String {
+    let place = job.namespace.map { " -n \(shellQuoted($0))" } ?? ""
+    let selector = "involvedObject.kind=Job,involvedObject.name=\(job.name)"
+    return """
+      if [ -z "$helix_object" ]; then
+        helix_events=$(helix_kubectl get events\(place) --field-selector \(shellQuoted(selector)) \\
+          --sort-by=.metadata.creationTimestamp \\
+          -o jsonpath='{range .items[*]}{.involvedObject.uid}|{.reason}{"\\n"}{end}') || exit 1
+        reason=$(printf '%s\\n' "$helix_events" | awk -F '|' '
+          $2 ~ /^(Completed|PodFailurePolicy|FailedIndexes|.*Exceeded)$/ { result[$1] = $2 }
+          { job = $1 }
+          END { print result[job] }')
+        case $reason in
+        Completed) complete=True ;;
+        "") reason='not found' ;;
+        *) failed=True ;;
+        esac
+      fi
       """
-    return rollout
   }
-
-  /// The release, the object, and what its rollout has come to.
-  private static let workloads =
-    #"{range .items[*]}{.metadata.annotations.meta\.helm\.sh/release-name}|{.kind}/{.metadata.name}"#
-    + "|{.metadata.generation}|{.status.observedGeneration}"
-    + "|{.status.updatedReplicas}{.status.updatedNumberScheduled}"
-    + "|{.spec.replicas}{.status.desiredNumberScheduled}"
-    + #"|{.status.readyReplicas}{.status.numberReady}{"\n"}{end}"#
 
   /// Its pods are replaced when somebody deletes them, and not before.
   private static func isOnDelete(_ spec: Mapping?) -> Bool {
@@ -307,56 +320,4 @@ extension ObjectRollout {
       story: "of ${wanted:-1} pods ${updated:-0} are up to date, ${ready:-0} ready",
       canRecover: true)
   }
-}
-
-/// Why the pods of an object do not come up: what their containers wait for, and their events.
-///
-/// Its subject is a namespace and the name that the pods' names begin with.
-enum PodDiagnosis {
-  static let name = "pods"
-
-  static let diagnosis = TimeoutDiagnosis(name: name, script: script, knownErrors: knownErrors)
-
-  // The newest line that tells something wins. Events come first, since they outlive what they tell of. What
-  // Kubernetes adds to a name are numbers, or letters without vowels (apimachinery pkg/util/rand).
-  private static let script = """
-    \(ClusterAPI.shell)
-    helix_own() {
-      awk -F '\\t' -v name="$1-" '
-        index($1, name) == 1 && substr($1, length(name) + 1) ~ /^[0-9bcdfghjklmnpqrstvwxz]+(-[0-9bcdfghjklmnpqrstvwxz]+)?$/'
-    }
-    helix_kubectl -n "$1" get events --sort-by=.metadata.creationTimestamp -o jsonpath=\(shellQuoted(events)) |
-      helix_own "$2" | awk -F '\\t' '$2 == "Warning" { print $1 ": " $3 }' | tail -n 20
-    helix_kubectl -n "$1" get pods -o jsonpath=\(shellQuoted(containers)) |
-      helix_own "$2" | awk -F '\\t' '$2 != " " { print $1 ": " $2 }'
-    """
-
-  private static let events =
-    #"{range .items[*]}{.involvedObject.name}{"\t"}{.type}{"\t"}{.reason}: {.message}{"\n"}{end}"#
-  private static let containers =
-    #"{range .items[*]}{.metadata.name}{"\t"}{.status.initContainerStatuses[*].state.waiting.reason} "#
-    + #"{.status.containerStatuses[*].state.waiting.reason}{"\n"}{end}"#
-
-  /// Of every pod: kubelet's and containerd's words.
-  static let images = ["ImagePullBackOff", "ErrImagePull", "ailed to pull image"]
-
-  private static let knownErrors =
-    images.map {
-      TimeoutDiagnosis.KnownError(
-        $0, cause: "an image cannot be pulled",
-        remedy: "see that its name is right, and that nodes reach the registry and may read it")
-    } + [
-      TimeoutDiagnosis.KnownError(
-        "CrashLoopBackOff", cause: "a container keeps exiting",
-        remedy: "see what it says: kubectl logs"),
-      TimeoutDiagnosis.KnownError(
-        "CreateContainerConfigError",
-        cause: "a ConfigMap or Secret that a container needs is missing",
-        remedy: "create what the line names"),
-      TimeoutDiagnosis.KnownError(
-        "FailedScheduling", cause: "no node can take a pod",
-        remedy: "see what the line says is lacking"),
-      TimeoutDiagnosis.KnownError(
-        "FailedMount", cause: "a volume cannot be mounted", remedy: "see what the line names"),
-    ]
 }

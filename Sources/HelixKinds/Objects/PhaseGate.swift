@@ -3,8 +3,9 @@ import HelixPlan
 
 /// The end of a phase: the next one begins behind it.
 ///
-/// It waits until all is ready that the phase is about, until that was so once. Later it only keeps the order
-/// of what a run changes: a phase that breaks does not hold up its own mend in a later one.
+/// It waits until the whole phase is ready, unless the phase is recorded as ready. Then it only orders the
+/// changes of a run, so a phase that breaks later does not block a fix in a later phase. A change of a workload
+/// removes the record until its rollout is complete, so a failed change keeps blocking later phases.
 struct PhaseGate: Resource {
   static let kind = "phase"
   let api: ClusterAPI
@@ -41,7 +42,7 @@ struct PhaseGate: Resource {
         !phase.isOnce || own.isEmpty
       else { return .change(untilReady(own, on: host)) }
       for object in own {
-        if case .change = try object.compare(&facts) { return .change(inOrder) }
+        if case .change = try object.compare(&facts) { return .change(inOrder(on: host)) }
       }
       return .unchanged(reason: "it was ready")
     }
@@ -49,7 +50,7 @@ struct PhaseGate: Resource {
 
   private func untilReady(_ own: [ClusterObject], on host: HostName) -> ResourceChange {
     let left = phase.isOnce ? ", and is then left to others" : ""
-    return ResourceChange(
+    var change = ResourceChange(
       .update, reason: "later phases wait until it is ready\(left)",
       after: api.waits + objects.map(\.address),
       steps: [
@@ -60,15 +61,17 @@ struct PhaseGate: Resource {
           ],
           timeout: phase.timeout + 120)
       ])
+    change.afterAllOf = objects.map(\.address)
+    return change
   }
 
-  /// A step without a host only marks a place in the order.
-  private var inOrder: ResourceChange {
+  private func inOrder(on host: HostName) -> ResourceChange {
     var change = ResourceChange(
-      .update, reason: "it was ready; later phases come behind its changes",
+      .update, reason: "it was ready; later phases come behind its changes", after: api.waits,
       steps: [
         Step(
-          StepID(address, "changed"), title: "end the phase \(name)", host: nil, instructions: [])
+          StepID(address, "changed"), title: "end the phase \(name)", host: host,
+          instructions: [.run(script: "\(ClusterAPI.shell)\n\(PhaseRecord.note(name, left: []))")])
       ])
     change.afterIfChanged = objects.map(\.address)
     return change
@@ -115,11 +118,11 @@ struct PhaseGate: Resource {
   }
 }
 
-/// What the cluster remembers of phases, in a ConfigMap to which only is added.
+/// What the cluster remembers of phases, in a ConfigMap.
 struct PhaseRecord: Sendable, Hashable {
   static let name = "helix-infra-phases"
 
-  /// The names of phases that were ready once.
+  /// The names of phases that became ready after their last change.
   var ready: Set<String> = []
   /// The keys of objects that were left to others.
   var left: Set<String> = []
@@ -171,6 +174,18 @@ struct PhaseRecord: Sendable, Hashable {
     return """
       [ -n "$(helix_kubectl -n \(AppliedObjects.namespace) get configmap \(name) --ignore-not-found \
         -o jsonpath='\(entry)')" ]
+      """
+  }
+
+  /// POSIX sh that removes the record that a phase is ready.
+  static func reopen(_ phase: String) -> String {
+    let patch = #"{"data":{"ready.\#(phase)":null}}"#
+    return """
+      # record that the phase \(phase) is changing
+      \(ClusterAPI.shell)
+      helix_error=$(helix_kubectl -n \(AppliedObjects.namespace) patch configmap \(name) --type merge \\
+        -p \(shellQuoted(patch)) 2>&1) ||
+        case $helix_error in *'(NotFound)'*) ;; *) printf '%s\\n' "$helix_error" >&2; exit 1 ;; esac
       """
   }
 

@@ -96,14 +96,6 @@ package struct ManifestObject: Hashable, Sendable {
     return halves.count > 1 ? String(halves[0]) : ""
   }
 
-  /// Whether a controller of Flux tells by conditions what became of it; a registry's address is only noted.
-  package var isFlux: Bool {
-    let isRegistry =
-      kind == "HelmRepository" && body["spec"]?.mapping?["type"]?.text == "oci"
-    return (group.hasSuffix(".toolkit.fluxcd.io") || group == "fluxcd.controlplane.io")
-      && !isRegistry && body["spec"]?.mapping?["suspend"]?.value != .bool(true)
-  }
-
   /// The kind that a CustomResourceDefinition brings; nil for any other object.
   package var defined: (group: String, kind: String)? {
     guard group == "apiextensions.k8s.io", kind == "CustomResourceDefinition",

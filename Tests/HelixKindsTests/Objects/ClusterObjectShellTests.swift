@@ -293,7 +293,8 @@ struct ClusterObjectShellTests {
         "generation: 2, seen: 2, wanted: 3, updated: 1, ready: 0, now: a, next: a, all: 1",
         "1 are up to date"
       ),
-      ("helm.cattle.io/v1 HelmChart", "", nil),
+      ("helm.cattle.io/v1 HelmChart", "", "not complete"),
+      ("helm.cattle.io/v1 HelmChart", "complete: True", nil),
     ])
   func left(kind: String, state: String, story: String?) throws {
     let kubectl = try #require(kubectl)
