@@ -1,8 +1,8 @@
 import HelixModel
-import HelixPlan
 import Testing
 
 @testable import HelixCLI
+@testable import HelixPlan
 @testable import HelixRun
 
 @Suite("a run in plain lines")
@@ -41,6 +41,17 @@ struct RunTextTests {
         The run was stopped. Apply again: it does only what is still missing.
 
         """)
+  }
+
+  @Test("the cluster and providers are not counted as hosts")
+  func deferredScopes() {
+    let leftOut = [
+      LeftOut(host: "cluster", reason: "a webhook is down"), LeftOut(host: "worker-1"),
+      LeftOut(host: "linode"),
+    ]
+    #expect(
+      RunText.rest(leftOut: leftOut, takenBack: [])
+        == "1 host left out: worker-1; changes deferred in: cluster (a webhook is down), linode")
   }
 
   @Test("what a failure left out is counted by host")

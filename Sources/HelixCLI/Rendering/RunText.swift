@@ -80,14 +80,18 @@ extension RunText {
 
   /// Where not everything was done; nil where it was.
   static func rest(leftOut: [LeftOut], takenBack: [HostName]) -> String? {
-    let names = leftOut.map { left in
+    let described = { (left: LeftOut) in
       left.host + (left.reason.map { " (\(printable($0)))" } ?? "")
     }
+    let scopes = ResourceAddress.providerNames.union([ResourceAddress.clusterPrefix])
+    let names = leftOut.filter { !scopes.contains($0.host) }.map(described)
+    let others = leftOut.filter { scopes.contains($0.host) }.map(described)
     let parts = [
       takenBack.isEmpty
         ? nil : "taken back on \(takenBack.map(\.rawValue).joined(separator: ", "))",
       names.isEmpty
         ? nil : "\(counted(names.count, "host")) left out: \(names.joined(separator: ", "))",
+      others.isEmpty ? nil : "changes deferred in: \(others.joined(separator: ", "))",
     ].compactMap(\.self)
     return parts.isEmpty ? nil : parts.joined(separator: "; ")
   }
