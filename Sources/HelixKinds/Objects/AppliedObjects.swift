@@ -186,7 +186,16 @@ struct AppliedObjectsConfigMap: Resource {
       return .change(change(from: AppliedObjects(entries: [:], stale: [:]), on: host))
     case .available(let host):
       let applied = try known(&facts, on: host)
-      let change = change(from: applied, on: host)
+      var change = change(from: applied, on: host)
+      // A Job that is removed from the files runs again when it is added back.
+      let keys = Set(objects.map(AppliedObjects.key))
+      for completion in try facts.read(PhaseRecord.fact, on: host).done.sorted() {
+        let key = ExpiringJob.key(in: completion)
+        guard !keys.contains(key) else { continue }
+        change.fields.append(
+          FieldChange("recorded as complete", before: applied.entries[key].map(shown) ?? key))
+        change.steps[0].instructions.insert(ExpiringJob.forget(completion), at: 0)
+      }
       return change.fields.isEmpty ? .unchanged(reason: "already up to date") : .change(change)
     }
   }

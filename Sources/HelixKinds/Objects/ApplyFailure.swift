@@ -19,11 +19,18 @@ struct ApplyFailure {
     if message.contains("because it is being terminated") { return .deferred(namespaceIsGoing) }
     if let conflict { return .refused(conflict) }
     if message.contains("does not support dry run") { return .refused(webhook) }
-    if message.contains("immutable") || message.contains("updates to statefulset spec") {
-      return .refused(immutable)
-    }
+    if Self.immutableSigns.contains(where: { message.contains($0) }) { return .refused(immutable) }
     return .refused(other)
   }
+
+  /// The API has no reason code for immutable fields.
+  ///
+  /// These are its messages in v1.29 and v1.34.
+  private static let immutableSigns = [
+    "immutable", "cannot change roleRef",
+    "pod updates may not change fields", "may not change once set",
+    "may not be changed in an update", ": Forbidden: updates to ",
+  ]
 
   /// Whether the API did not get as far as to judge the object.
   private var isPassing: Bool {
@@ -42,8 +49,33 @@ struct ApplyFailure {
   private var said: String {
     let lines = message.split(separator: "\n").map(String.init)
     let end = lines.firstIndex { $0.hasPrefix("Please review the fields above") } ?? lines.endIndex
-    let own = lines[..<end].filter { !$0.hasPrefix("Warning:") }
-    return own.isEmpty ? "it gave no reason" : own.joined(separator: "; ")
+    // For Pods and volume claims the API appends a diff of its internal structures.
+    let own = lines[..<end].filter { !$0.hasPrefix("Warning:") }.prefix { line in
+      !line.hasPrefix("@@ ") && !(line.first?.isWhitespace == true && line.hasSuffix("Spec{"))
+    }
+    return own.isEmpty
+      ? "it gave no reason" : own.map { Self.withoutLongValues($0[...]) }.joined(separator: "; ")
+  }
+
+  /// Shortens the structures that the API prints after "Invalid value", as Go syntax or as JSON.
+  private static func withoutLongValues(_ line: Substring) -> String {
+    guard let mark = line.firstRange(of: "Invalid value: ") else { return String(line) }
+    let rest = line[mark.upperBound...]
+    var (length, depth, isQuoted, isEscaped) = (0, 0, false, false)
+    for scalar in rest.unicodeScalars {
+      if isQuoted {
+        isQuoted = isEscaped || scalar != "\""
+        isEscaped = !isEscaped && scalar == "\\"
+      } else if scalar == ":", depth == 0 {
+        break
+      } else {
+        isQuoted = scalar == "\""
+        depth += "{[".contains(scalar) ? 1 : "}]".contains(scalar) ? -1 : 0
+      }
+      length += 1
+    }
+    let value = length > 100 && rest.first != "\"" ? "…" : String(rest.prefix(length))
+    return String(line[..<mark.upperBound]) + value + withoutLongValues(rest.dropFirst(length))
   }
 }
 
@@ -102,9 +134,15 @@ extension ApplyFailure {
   private var immutable: Diagnostic {
     let place = object.manifest.namespace.map { "-n \($0) " } ?? ""
     let word = object.manifest.kind.lowercased()
+    let loss =
+      switch object.manifest.kind {
+      case "PersistentVolumeClaim": ", which can delete the volume's data,"
+      case "CustomResourceDefinition": ", which deletes all objects of its kind,"
+      default: ""
+      }
     return Diagnostic(
       "\(object.title) cannot be changed in this way", reason: said,
-      remedy: "rename the object, or delete the existing one and apply again: kubectl"
+      remedy: "rename the object, or delete the existing one\(loss) and apply again: kubectl"
         + " \(place)delete \(word) \(object.manifest.name)", at: .source(object.manifest.location))
   }
 

@@ -20,18 +20,25 @@ struct ClusterObject: Resource {
   let phase: ManifestPhase?
   /// What the API is given: the manifest without what only steers us.
   let json: String
+  /// Whether it is only created: its controller overwrites it, so an existing one is never changed.
+  let isCreateOnly: Bool
 
   init(
     api: ClusterAPI, manifest: ManifestObject, after: [ResourceAddress] = [],
-    definition: ManifestObject? = nil, bundle: String? = nil, phase: ManifestPhase? = nil
+    definition: ManifestObject? = nil, bundle: String? = nil, phase: ManifestPhase? = nil,
+    isCreateOnly: Bool = false
   ) {
+    self.isCreateOnly = isCreateOnly
     self.bundle = bundle
     self.phase = phase
     self.api = api
     self.manifest = manifest
     self.after = after
     self.definition = definition
-    steering = ManifestOptions(of: manifest.body)
+    var options = ManifestOptions(of: manifest.body)
+    // Only affects the dry run, where a conflict would cost more calls for every object in its batch.
+    if isCreateOnly { options.forcesConflicts = true }
+    steering = options
     json = JSONText.write(.mapping(Self.applied(manifest)))
   }
 
@@ -52,6 +59,13 @@ struct ClusterObject: Resource {
   /// nothing gets an annotation, for nobody manages what holds no field of theirs.
   static func applied(_ manifest: ManifestObject) -> Mapping {
     var body = ManifestOptions.stripped(manifest.body)
+      .replacing(["metadata", "annotations", LiveSecret.lastApplied], with: nil)
+    // The aggregation controller owns the rules, and an empty list would conflict with them.
+    if manifest.kind == "ClusterRole", body["aggregationRule"]?.mapping != nil,
+      body["rules"]?.list?.isEmpty ?? true
+    {
+      body = body.replacing(["rules"], with: nil)
+    }
     let node = { (value: Value) in YAMLNode(value, at: manifest.location) }
     func entry(_ key: String, _ value: Value) -> Mapping.Entry {
       .init(key: key, keyLocation: manifest.location, value: node(value))
@@ -87,21 +101,73 @@ struct ClusterObject: Resource {
     case .starting(let host): return .change(creation(.cluster, on: host))
     case .available(let host):
       if try isOthers(&facts, on: host) { return .unchanged(reason: "it is left to others") }
-      switch try facts.read(fact, on: host) {
-      case .absent(let lack): return .change(creation(lack, on: host))
-      case .same(let unfinished): return asWritten(unfinished, on: host)
-      case .there(let live, let after, let unfinished):
-        return comparison(live, after, unfinished, on: host)
-      case .refused(let live, let message):
-        let refusal = ApplyFailure(object: self, live: live, message: message)
-        guard case .refused = refusal.outcome, refusal.conflicts.isEmpty,
-          try changesDefinition(&facts, on: host)
-        else { return refusal.outcome }
-        // The dry run met the old definition.
-        return live == nil
-          ? .change(creation(.nothing, and: "its CRD is updated first", on: host))
-          : .deferred(refusal.behindDefinition)
-      }
+      let outcome = try compare(&facts, on: host)
+      guard case .change(var change) = outcome, !change.fields.isEmpty || change.action == .create
+      else { return outcome }
+      change.warnings += warnings(facts.observation.answer(fact.request.id, on: host))
+      return .change(change)
+    }
+  }
+
+  private func compare(
+    _ facts: inout FactReader, on host: HostName
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    let state = try facts.read(fact, on: host)
+    if let expiringJob, let outcome = try compare(expiringJob, state, &facts, on: host) {
+      return outcome
+    }
+    switch state {
+    case .absent(let lack): return .change(creation(lack, on: host))
+    case .same(let unfinished): return asWritten(unfinished, on: host)
+    case .there(let live, _, _) where isCreateOnly, .refused(let live?, _) where isCreateOnly:
+      return LiveObject.isGoing(live)
+        ? .deferred(isGoing)
+        : .unchanged(reason: "it already exists, and the controller manages it")
+    case .there(let live, let after, let unfinished):
+      return comparison(live, after, unfinished, on: host)
+    case .refused(let live, let message):
+      let refusal = ApplyFailure(object: self, live: live, message: message)
+      guard case .refused = refusal.outcome, refusal.conflicts.isEmpty,
+        try changesDefinition(&facts, on: host)
+      else { return refusal.outcome }
+      // The dry run met the old definition.
+      return live == nil
+        ? .change(creation(.nothing, and: "its CRD is updated first", on: host))
+        : .deferred(refusal.behindDefinition)
+    }
+  }
+
+  /// Returns nil where the Job is compared like any other object.
+  private func compare(
+    _ job: ExpiringJob, _ state: LiveObject, _ facts: inout FactReader, on host: HostName
+  ) throws(Diagnostic) -> ComparisonOutcome? {
+    let isDone = try facts.read(PhaseRecord.fact, on: host).done.contains(job.completion)
+    let expired = ComparisonOutcome.unchanged(reason: "it has completed, and its TTL has expired")
+    switch state {
+    case .absent(.nothing) where isDone: return expired
+    case .there(let live, _, _) where isDone && LiveObject.isGoing(live): return expired
+    case .absent(let lack) where isDone:
+      // What the Job did in its namespace is gone too.
+      var change = creation(lack, on: host)
+      change.steps[0].instructions.insert(ExpiringJob.forget(job.completion), at: 0)
+      return .change(change)
+    case .same(unfinished: nil) where !isDone:
+      let field = FieldChange("recorded as complete", after: title)
+      return .change(
+        change(.update, [field], reason: "it must not run again after its TTL", on: host))
+    case .there(let live, let after, let failure?):
+      // A failed Job does not get its TTL.
+      return comparison(live, after.replacing(ExpiringJob.ttlPath, with: nil), failure, on: host)
+    case .absent, .same, .there, .refused: return nil
+    }
+  }
+
+  private func warnings(_ answer: FactAnswer?) -> [Diagnostic] {
+    (answer.map { LiveObject.warnings(in: $0) } ?? []).map { warning in
+      Diagnostic(
+        "the API server returned a warning for \(title)", reason: warning,
+        remedy: "check the manifest; the object is applied as it is", at: manifest.location,
+        severity: .warning)
     }
   }
 
@@ -148,11 +214,21 @@ struct ClusterObject: Resource {
     _ live: Mapping, _ after: Mapping, _ unfinished: String?, on host: HostName
   ) -> ComparisonOutcome {
     if LiveObject.isGoing(live) { return .deferred(isGoing) }
-    var fields = ObjectDifference.between(
-      ObjectDifference.meaning(of: live), ObjectDifference.meaning(of: after))
+    let strategy = StrategySwitch(for: manifest).flatMap { $0.isNeeded(after: after) ? $0 : nil }
+    var fields = ServiceAllocations.masked(
+      ObjectDifference.between(
+        ObjectDifference.meaning(of: live),
+        ObjectDifference.meaning(of: strategy?.patched(after) ?? after)), of: manifest, live: live)
     // Of some objects nothing can be managed; applying them again would not change that.
     let isOurs = LiveObject.isOurs(live) || !LiveObject.isOurs(after)
     guard !fields.isEmpty || !isOurs else { return asWritten(unfinished, on: host) }
+    // The command that created an object has not changed it.
+    let creators = ["kubectl-create"] + (isOurs ? [] : ["kubectl-client-side-apply"])
+    let hands = LiveObject.hands(on: live, after: after).filter { !creators.contains($0) }
+      .joined(separator: " and ")
+    let differs = hands.isEmpty ? "it differs" : "somebody has changed it with \(hands)"
+    let reason = fields.isEmpty ? "not managed yet" : differs
+    fields += [ObjectAdoption.lastAppliedRemoval(from: live)].compactMap(\.self)
     if !isOurs {
       let others = LiveObject.managers(of: live).joined(separator: ", ")
       fields.append(
@@ -162,14 +238,13 @@ struct ClusterObject: Resource {
     let replacesPods =
       manifest.group == "apps" && fields.contains { $0.name.hasPrefix("spec.template") }
     let replacesJob = ChartRollout.replacesJob(of: manifest, from: live, to: after)
-    let hands = LiveObject.hands(on: live, after: after).joined(separator: " and ")
-    let differs = hands.isEmpty ? "it differs" : "somebody has changed it with \(hands)"
     return .change(
       change(
-        .update, fields, reason: fields.count == 1 && !isOurs ? "not managed yet" : differs,
-        disruption: replacesPods && rollout != nil ? "replaces the pods of \(title)" : nil,
+        .update, fields, reason: reason,
+        disruption: replacesPods && ObjectRollout(of: manifest) != nil
+          ? "replaces the pods of \(title)" : nil,
         waitsAgain: unfinished != nil && !replacesPods && !replacesJob, replacesJob: replacesJob,
-        on: host))
+        live: live, strategy: strategy, on: host))
   }
 }
 
@@ -193,7 +268,10 @@ extension ClusterObject {
         -e 's/.*conflicts\\{0,1\\} with "\\([^"]*\\)".*/\\1/p'
     }
     helix_apply() {
-      { helix_words=$(helix_apply_so $helix_force "$@" 2>&1 >&3); } 3>&1 && return
+      { helix_words=$(helix_apply_so $helix_force "$@" 2>&1 >&3); } 3>&1 && {
+        [ -z "$helix_words" ] || printf '%s\\n' "$helix_words" >&2
+        return 0
+      }
       if [ -n "$(helix_conflicts)" ] &&
         ! helix_conflicts | grep -vqx \(LiveObject.hands.map { "-e \($0)" }.joined(separator: " "))
       then helix_apply_so --force-conflicts "$@"
@@ -209,8 +287,13 @@ extension ClusterObject {
 
   /// Waits until it is what it should become; nothing for kinds of which nothing is known.
   var untilReady: [Instruction] {
-    rollout?.instructions(title, within: timeout) ?? []
+    guard let rollout else { return [] }
+    return expiringJob.map { [$0.requireCompletion] }
+      ?? rollout.instructions(title, within: timeout)
   }
+
+  /// Only the project's manifests have a record.
+  private var expiringJob: ExpiringJob? { phase == nil ? nil : ExpiringJob(manifest) }
 
   /// Seconds that it may take to become ready: its own, or else those of its phase.
   private var timeout: Int {
@@ -242,35 +325,62 @@ extension ClusterObject {
   private func change(
     _ action: Action, _ fields: [FieldChange], reason: String, disruption: String? = nil,
     waitsForKind: Bool = false, waitsAgain: Bool = false, isUnknown: Bool = false,
-    replacesJob: Bool = false, on host: HostName
+    replacesJob: Bool = false, live: Mapping? = nil, strategy: StrategySwitch? = nil,
+    on host: HostName
   ) -> ResourceChange {
     // While no server answered, nobody knew what was left to others.
     let isLeft =
-      phase == nil || !isUnknown ? "" : "if \(PhaseRecord.isLeft(manifest)); then exit 0; fi\n"
+      phase == nil || !isUnknown ? [] : ["if \(PhaseRecord.isLeft(manifest)); then exit 0; fi"]
+    let preparation =
+      isLeft + preparation(for: live, isUnknown: isUnknown) + [strategy?.script].compactMap(\.self)
     var instructions: [Instruction] = []
     if waitsForKind { instructions.append(.wait(kindIsKnown)) }
     if let name = phase?.name, self.rollout != nil, !waitsAgain {
       instructions.append(.run(script: PhaseRecord.reopen(name)))
     }
-    instructions.append(
-      .feed(
-        StdinScript(
-          "apply \(title)",
-          script: """
-            \(ClusterAPI.shell)
-            \(Self.applyShell)
-            helix_force=\(steering.forcesConflicts ? "--force-conflicts" : "")
-            helix_input=$(cat)
-            \(isLeft)helix_manifest() { printf '%s\\n' "$helix_input"; }
-            helix_apply
-            """,
-          input: TemplateText(json + "\n"))))
+    // An object that matches its manifest is only waited for.
+    let differs = action == .create || live != nil
+    let first = expiringJob.map { JSONText.write(.mapping($0.withoutTTL)) } ?? json
+    if differs { instructions.append(apply(first, after: preparation)) }
+    if strategy != nil || live.map(LiveObject.hasManualFields) == true {
+      instructions.append(ObjectAdoption.releaseManualFields(of: manifest))
+    }
     let rollout = steering.waits ? ObjectRollout(of: manifest, replacesJob: replacesJob) : nil
     let until = rollout.map { " and wait until it \($0.end)" } ?? ""
     instructions += rollout?.instructions(title, within: timeout, again: waitsAgain) ?? []
+    if let expiringJob {
+      let record = expiringJob.recordCompletion
+      instructions.append(
+        differs
+          ? apply(json, after: isLeft + [record]) : .run(script: "\(ClusterAPI.shell)\n\(record)"))
+      instructions = instructions.map(expiringJob.skippedIfExpired)
+    }
     return ResourceChange(
       action, fields: fields, reason: reason, disruption: disruption, after: api.waits,
       steps: [step("apply", "apply \(title)\(until)", on: host, instructions)])
+  }
+
+  /// Lines of POSIX sh that keep the apply from changing more than the plan shows.
+  private func preparation(for live: Mapping?, isUnknown: Bool) -> [String] {
+    let removal = ObjectAdoption.removeLastApplied(from: manifest)
+    if isCreateOnly { return [manifest.lookup, #"[ -z "$helix_found" ] || exit 0"#] }
+    if isUnknown { return [manifest.lookup, #"[ -z "$helix_found" ] || \#(removal)"#] }
+    return live.flatMap(ObjectAdoption.lastAppliedRemoval) == nil ? [] : [removal]
+  }
+
+  private func apply(_ json: String, after preparation: [String]) -> Instruction {
+    .feed(
+      StdinScript(
+        "apply \(title)",
+        script: """
+          \(ClusterAPI.shell)
+          \(Self.applyShell)
+          helix_force=\(steering.forcesConflicts ? "--force-conflicts" : "")
+          helix_input=$(cat)
+          \(preparation.map { $0 + "\n" }.joined())helix_manifest() { printf '%s\\n' "$helix_input"; }
+          helix_apply
+          """,
+        input: TemplateText(json + "\n")))
   }
 
   /// Whoever brings the kind, a manifest before this one or a chart, may need a moment.
@@ -287,53 +397,5 @@ extension ClusterObject {
       reason: "changes made now would be lost",
       remedy: "apply again when it is gone, or see its finalizers: kubectl get -o yaml",
       at: .resource(address))
-  }
-}
-
-extension ManifestObject {
-  /// For people: `Deployment shop/web`.
-  var title: String { "\(kind) \(namespace.map { "\($0)/" } ?? "")\(name)" }
-
-  /// POSIX sh that asks a server's kubectl for this object.
-  func asking(_ flags: String) -> String {
-    "\(ClusterAPI.shell)\nprintf '%s\\n' \(shellQuoted(stub)) | helix_kubectl get \(flags) -f -"
-  }
-
-  /// What kubectl needs to find it, in one line of JSON.
-  var stub: String {
-    let quoted = { (text: String) in JSONText.write(.text(text)) }
-    let place = namespace.map { #","namespace":\#(quoted($0))"# } ?? ""
-    return #"{"apiVersion":\#(quoted(apiVersion)),"kind":\#(quoted(kind)),"#
-      + #""metadata":{"name":\#(quoted(name))\#(place)}}"#
-  }
-}
-
-extension ObjectDifference {
-  /// What an object says beside what it is called.
-  static func written(in body: Mapping) -> Mapping {
-    var written = Mapping()
-    for var entry in body.entries where !["apiVersion", "kind"].contains(entry.key) {
-      if entry.key == "metadata", let metadata = entry.value.mapping {
-        let rest = metadata.entries.filter { !["name", "namespace"].contains($0.key) }
-        guard !rest.isEmpty else { continue }
-        entry.value.value = .mapping(Mapping(rest))
-      }
-      written.set(entry)
-    }
-    return written
-  }
-
-  /// Whether there is a value in it, however deep.
-  static func saysSomething(_ mapping: Mapping) -> Bool {
-    mapping.entries.contains { saysSomething($0.value) }
-  }
-
-  private static func saysSomething(_ node: YAMLNode) -> Bool {
-    switch node.value {
-    case .mapping(let mapping): saysSomething(mapping)
-    case .list(let elements): elements.contains(where: saysSomething)
-    case .null: false
-    case .bool, .integer, .number, .text, .sensitive: true
-    }
   }
 }

@@ -47,6 +47,13 @@ enum LiveObject: Sendable, Hashable {
     return .there(live: live, after: after, unfinished: unfinished)
   }
 
+  /// The API's warnings in the dry run of an object that changes.
+  ///
+  /// A saved plan does not depend on them.
+  static func warnings(in answer: FactAnswer) -> [String] {
+    ((try? Sections(answer.output))?["warnings"] ?? []).map(String.init)
+  }
+
   private static func object(_ lines: [Substring]) throws(Diagnostic) -> Mapping? {
     let text = lines.joined(separator: "\n")
     guard text.contains("{") else { return nil }
@@ -72,7 +79,7 @@ extension LiveObject {
   /// The lines behind each word that stands alone in its line.
   private struct Sections {
     private static let words: Set<Substring> = [
-      "unserved", "absent", "same", "live", "after", "refused", "unfinished",
+      "unserved", "absent", "same", "live", "after", "refused", "unfinished", "warnings",
     ]
     private var lines: [Substring: [Substring]] = [:]
 
@@ -107,6 +114,7 @@ extension LiveObject {
     case .there(let live, let after, _):
       let meaning = Self.digest(live) + Self.digest(after)
       return (Self.isGoing(live) ? "going " : "") + (Self.isOurs(live) ? "" : "not ours ")
+        + (ObjectAdoption.lastAppliedRemoval(from: live) == nil ? "" : "client-side ")
         + shortDigest(meaning)
     case .refused(let live, let message):
       return "refused " + shortDigest((live.map(Self.digest) ?? "") + message)
@@ -144,8 +152,15 @@ extension LiveObject {
     return hands.filter { fields(live, $0) != fields(after, $0) }
   }
 
-  /// The field managers of kubectl's commands for changing one thing by hand.
-  static let hands = ["annotate", "edit", "label", "patch", "scale", "set"].map { "kubectl-\($0)" }
+  /// Whether one of `hands` manages fields of the object.
+  static func hasManualFields(_ object: Mapping) -> Bool {
+    managers(of: object).contains(where: hands.contains)
+  }
+
+  /// The field managers of the kubectl commands with which a user creates or changes an object.
+  static let hands = [
+    "annotate", "client-side-apply", "create", "edit", "label", "patch", "replace", "scale", "set",
+  ].map { "kubectl-\($0)" }
 
   /// `kubectl scale` is the one command whose manager is called `kubectl` alone; the subresource tells
   /// it from others (kubernetes/kubernetes#95921).

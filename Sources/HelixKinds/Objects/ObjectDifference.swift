@@ -3,11 +3,16 @@ import HelixPlan
 
 /// What two states of one object differ in, field by field, what a server writes by itself left out.
 struct ObjectDifference {
-  private static let mostFields = 40
   private static let longest = 100
   /// Fields of the metadata that say how an object came to be, and not what it is.
   private static let bookkeeping: Set<String> = [
     "managedFields", "resourceVersion", "generation", "uid", "creationTimestamp", "selfLink",
+  ]
+
+  /// Counters that the API server and its controllers maintain.
+  private static let counters: Set<String> = [
+    "metadata.annotations[deployment.kubernetes.io/revision]",
+    "metadata.annotations[deprecated.daemonset.template.generation]",
   ]
 
   private var fields: [FieldChange] = []
@@ -20,10 +25,7 @@ struct ObjectDifference {
     }
     var difference = ObjectDifference()
     difference.walkEntries("", live, wanted)
-    let fields = difference.fields
-    guard fields.count > mostFields else { return fields }
-    return fields.prefix(mostFields)
-      + [FieldChange("and \(fields.count - mostFields) more fields", after: "see the manifest")]
+    return difference.fields.filter { !counters.contains($0.name) }
   }
 
   /// An object without what only a server writes: two of them are equal when they mean the same.
@@ -137,5 +139,35 @@ extension ObjectDifference {
       return "\(path)[\(key)]"
     }
     return path.isEmpty ? key : "\(path).\(key)"
+  }
+}
+
+extension ObjectDifference {
+  /// What an object says beside what it is called.
+  static func written(in body: Mapping) -> Mapping {
+    var written = Mapping()
+    for var entry in body.entries where !["apiVersion", "kind"].contains(entry.key) {
+      if entry.key == "metadata", let metadata = entry.value.mapping {
+        let rest = metadata.entries.filter { !["name", "namespace"].contains($0.key) }
+        guard !rest.isEmpty else { continue }
+        entry.value.value = .mapping(Mapping(rest))
+      }
+      written.set(entry)
+    }
+    return written
+  }
+
+  /// Whether there is a value in it, however deep.
+  static func saysSomething(_ mapping: Mapping) -> Bool {
+    mapping.entries.contains { saysSomething($0.value) }
+  }
+
+  private static func saysSomething(_ node: YAMLNode) -> Bool {
+    switch node.value {
+    case .mapping(let mapping): saysSomething(mapping)
+    case .list(let elements): elements.contains(where: saysSomething)
+    case .null: false
+    case .bool, .integer, .number, .text, .sensitive: true
+    }
   }
 }

@@ -8,17 +8,23 @@ import HelixPlan
 enum ObjectsQuery {
   /// The object's line for `script`.
   ///
-  /// What the rollout is asked by stands in it, too: a check, and whose state it reads.
+  /// What the rollout is asked by stands in it, too: a check, and whose state it reads. The manifest follows,
+  /// and then the substitute of a `StrategySwitch`, if there is one.
   static func line(_ object: ClusterObject) -> String {
     let manifest = object.manifest
     let rollout = object.rollout.flatMap { rollout in rollout.unfinished.map { (rollout, $0) } }
+    let substitute = StrategySwitch(for: manifest).map { JSONText.write(.mapping($0.substitute)) }
     return [
       object.steering.forcesConflicts ? "--force-conflicts" : "-",
       #"kind "\#(manifest.kind)" in version "\#(manifest.apiVersion)""#,
       manifest.namespace.map { #"namespaces "\#($0)""# } ?? "-",
       rollout?.0.subjectKey ?? "-", rollout?.1 ?? "-", rollout?.0.subjectStub ?? "-",
-      object.json.split(separator: "\n").map { $0.drop { $0 == " " } }.joined(),
+      oneLine(object.json), substitute.map(oneLine) ?? "",
     ].joined(separator: "\t")
+  }
+
+  private static func oneLine(_ json: String) -> String {
+    json.split(separator: "\n").map { $0.drop { $0 == " " } }.joined()
   }
 
   /// Answers as `FactRequest.together` says, with what `LiveObject` reads.
@@ -27,7 +33,7 @@ enum ObjectsQuery {
     \(ClusterObject.applyShell)
     helix_tab=$(printf '\\t')
     helix_column() { printf '%s\\n' "$helix_lines" | cut -f "$1"; }
-    helix_manifest() { helix_column 8-; }
+    helix_manifest() { helix_column 8; }
     helix_answer() {
       helix_begin "$1"
       printf '%s\\nwhole\\n' "$2"
@@ -41,13 +47,17 @@ enum ObjectsQuery {
     # Answers for the objects whose lines are in $1. What `get` said of them and others stays known.
     helix_live=
     helix_ready=
+    helix_substituted=
     helix_ask() (
       helix_lines=$1
       if { [ -n "$helix_live" ] || { helix_words=$(helix_get) && helix_live="live
     $helix_words"; }; } &&
         helix_words=$(helix_apply --dry-run=server -o json --show-managed-fields 2>&1)
       then
-        helix_compare
+        case $helix_words in
+        *"Warning: "*) helix_add_warnings "$(helix_compare)" ;;
+        *) helix_compare ;;
+        esac
         exit
       fi
       helix_lacks=$(printf '%s\\n' "$helix_words" | sed -n \\
@@ -73,6 +83,11 @@ enum ObjectsQuery {
         helix_ready=yes
         helix_ask "$(printf '%s\\n' "$1" | head -n "$((helix_count / 2))")"
         helix_ask "$(printf '%s\\n' "$1" | tail -n "+$((helix_count / 2 + 1))")"
+      elif [ "$helix_count" -eq 1 ] && [ -n "$(helix_column 9)" ] &&
+        case $helix_words in *trategy.rollingUpdate:*) ;; *) false ;; esac
+      then
+        helix_substituted=yes
+        helix_ask "$(helix_column 1-7,9)"
       else
         [ "$helix_count" -eq 1 ] && [ -n "$helix_live" ] && helix_live=$(helix_get) || helix_live=
         [ -z "$helix_live" ] || helix_live="live
@@ -105,7 +120,26 @@ enum ObjectsQuery {
       {
         helix_unfinished
         printf '%s\\nafter\\n%s\\n' "$helix_live" "$helix_words"
-      } | awk -v nonce="$helix_nonce" -v numbers="$(helix_column 1 | tr '\\n' ' ')" '\(comparison)'
+      } | awk -v nonce="$helix_nonce" -v numbers="$(helix_column 1 | tr '\\n' ' ')" \\
+        -v substituted="$helix_substituted" '\(comparison)'
+    }
+
+    # Prints the answers in $1 with the API's warnings for the objects that change. A warning does not name its
+    # object, so those are dry-run again: with "-o name", kubectl prints each name after its warnings.
+    helix_add_warnings() {
+      helix_changed=$(printf '%s\\n' "$1" | awk -v nonce="$helix_nonce" '
+        $1 == nonce && $2 == "begin" { number = $3; getline; if (/^(absent|live)$/) print "^" number "\\t" }')
+      [ -z "$helix_changed" ] || helix_lines=$(printf '%s\\n' "$helix_lines" | grep -e "$helix_changed")
+      {
+        [ -z "$helix_changed" ] || helix_apply_so --force-conflicts --dry-run=server -o name 2>&1
+        printf '%s\\n' "$1"
+      } | awk -v nonce="$helix_nonce" -v numbers="$(helix_column 1 | tr '\\n' ' ')" '
+        BEGIN { split(numbers, number, " "); item = 1 }
+        $1 == nonce && !answering { answering = 1; print "" }
+        answering { print }
+        $1 == nonce && $2 == "begin" && ($3 in warnings) { print "warnings" warnings[$3] }
+        !answering && sub(/^Warning: /, "") { warnings[number[item]] = warnings[number[item]] "\\n" $0; next }
+        !answering && NF == 1 { item++ }'
     }
 
     helix_all=$(cat)
@@ -138,7 +172,7 @@ enum ObjectsQuery {
       }
       function answer(after, live, line, same) {
         live = of[uid[after]]
-        same = live && size[live] == size[after] && !(live in going)
+        same = live && !substituted && size[live] == size[after] && !(live in going)
         for (line = 1; same && line <= size[live]; line++)
           same = lines[live, line] == lines[after, line]
         printf "\\n%s begin %s\\n", nonce, number[++answered]

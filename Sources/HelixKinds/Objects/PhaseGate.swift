@@ -126,6 +126,8 @@ struct PhaseRecord: Sendable, Hashable {
   var ready: Set<String> = []
   /// The keys of objects that were left to others.
   var left: Set<String> = []
+  /// The completions of Jobs that have a TTL; see `ExpiringJob`.
+  var done: Set<String> = []
   /// What Helm has installed, as `namespace/name`.
   var releases: Set<String> = []
 
@@ -148,7 +150,7 @@ struct PhaseRecord: Sendable, Hashable {
         helix_releases=$(helix_kubectl get secrets -A -l owner=helm,status=deployed --no-headers \
           --ignore-not-found) &&
         printf '%s\n' "$helix_data" | tr ',' '\n' |
-          sed -n 's/^{*"\(ready\|left\)\.[^"]*":"\([^"]*\)"}*$/\1 \2/p' &&
+          sed -n 's/^{*"\(ready\|left\|done\)\.[^"]*":"\([^"]*\)"}*$/\1 \2/p' &&
         printf '%s\n' "$helix_releases" |
           sed -n 's/^\([^ ]*\)  *sh\.helm\.release\.v1\.\([^ ]*\)\.v[0-9]*  *.*/release \1\/\2/p' &&
         echo whole
@@ -160,7 +162,7 @@ struct PhaseRecord: Sendable, Hashable {
       let lines = FactLines(answer.output)
       guard lines.has("whole") else { throw LiveObject.brokenOff }
       return PhaseRecord(
-        ready: Set(lines.all("ready")), left: Set(lines.all("left")),
+        ready: Set(lines.all("ready")), left: Set(lines.all("left")), done: Set(lines.all("done")),
         releases: Set(lines.all("release")))
     },
     summary: { record in
@@ -194,11 +196,16 @@ struct PhaseRecord: Sendable, Hashable {
     let entries =
       [("ready.\(phase)", phase)]
       + objects.map(AppliedObjects.key).map { ("left.\(shortDigest($0))", $0) }
-    let data = entries.map { "\"\($0)\":\"\($1)\"" }.joined(separator: ",")
+    return patch(entries.map { "\"\($0)\":\"\($1)\"" }.joined(separator: ","))
+  }
+
+  /// POSIX sh that merges JSON members into the record's data, and creates the record if necessary.
+  static func patch(_ data: String) -> String {
     let place = "-n \(AppliedObjects.namespace)"
     return """
       helix_kubectl \(place) get configmap \(name) -o name >/dev/null 2>&1 ||
-        helix_kubectl \(place) create configmap \(name)
+        helix_kubectl \(place) create configmap \(name) ||
+        helix_kubectl \(place) get configmap \(name) -o name
       helix_kubectl \(place) patch configmap \(name) --type merge -p \(shellQuoted("{\"data\":{\(data)}}"))
       """
   }

@@ -1,5 +1,4 @@
 import HelixModel
-import HelixPlan
 
 /// A release of the system-upgrade-controller, and what it knows.
 struct ControllerRelease: Sendable, Hashable, Comparable {
@@ -142,26 +141,5 @@ enum UpgradePlanCRD {
     ]
     return ManifestValue.fields([("spec", spec)]).object(
       "apiextensions.k8s.io/v1", "CustomResourceDefinition", name, at: location)
-  }
-}
-
-/// The definition of UpgradePlans: made when it is missing, and then the controller's own.
-struct UpgradePlanCRDResource: Resource {
-  let object: ClusterObject
-
-  var address: ResourceAddress { object.address }
-  var location: SourceLocation? { object.location }
-  var after: [ResourceAddress] { object.after }
-  var mayDependOn: [ResourceAddress] { object.mayDependOn }
-  var requiredFacts: [FactQuery] { object.requiredFacts }
-
-  /// The controller writes its own over it at every start, so differences mean nothing.
-  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let outcome = try object.compare(&facts)
-    switch outcome {
-    case .change(let change) where change.action != .create:
-      return .unchanged(reason: "it already exists, and the controller manages it")
-    case .unchanged, .change, .deferred, .refused: return outcome
-    }
   }
 }

@@ -76,15 +76,14 @@ package enum SystemUpgradeRole: RoleKind {
       let definition = UpgradePlanCRD.object(at: first.location)
       previous = ClusterObject.address(of: definition)
       resources.append(
-        UpgradePlanCRDResource(
-          object: ClusterObject(api: api, manifest: definition, bundle: ControllerObjects.name)))
+        ClusterObject(
+          api: api, manifest: definition, bundle: ControllerObjects.name, isCreateOnly: true))
     }
     for object in objects {
       let made = ClusterObject(
         api: api, manifest: object, after: [previous].compactMap(\.self),
-        bundle: ControllerObjects.name)
-      resources.append(
-        object.name == UpgradePlanCRD.name ? UpgradePlanCRDResource(object: made) : made)
+        bundle: ControllerObjects.name, isCreateOnly: object.name == UpgradePlanCRD.name)
+      resources.append(made)
       previous = made.address
     }
     return resources

@@ -119,7 +119,7 @@ struct ClusterObjectShellTests {
     "a conflict with a program is none with a hand, even where a hand is in it", arguments: shells)
   func notByHand(shell: String) throws {
     let kubectl = try #require(kubectl)
-    for other in ["hpa", "kubectl", "kubectl-client-side-apply", "kubectl-edit-not"] {
+    for other in ["hpa", "kubectl", "helm", "kubectl-edit-not"] {
       try kubectl.answer(
         "apply", "",
         failing: """
