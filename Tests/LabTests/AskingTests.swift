@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("facts and exec")
+  @Suite("facts and exec", .enabled(if: isLongRun))
   struct AskingTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy

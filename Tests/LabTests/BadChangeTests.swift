@@ -30,9 +30,18 @@ extension OnRealMachines {
         ("server", "kube-scheduler-arg: [profiling=perhaps]"),
       ])
 
-    @Test("wrong settings each reach one node, are taken back, and cost no acknowledged write")
-    func settings() throws {
+    @Test("wrong settings are rolled back and a valid one is rolled out, while clients are served")
+    func rollout() throws {
+      let app = try WebApp(workingCopy)
       let writer = try APIWriter(workingCopy)
+      try rollBackWrongSettings()
+      try restartAllNodes()
+      try writer.expectNothingLost()
+      #expect(try app.expectAlwaysAnswered().count == 3, "a restart of k3s replaced a pod")
+    }
+
+    /// Each setting reaches one node, and is not tried again until it is edited.
+    private func rollBackWrongSettings() throws {
       let cluster = try workingCopy.clusterText()
       let before = try configs()
       for (role, setting) in Self.settings {
@@ -54,7 +63,17 @@ extension OnRealMachines {
       #expect(try self.starts() == starts)
       try workingCopy.editClusterFile { $0 = cluster }
       try workingCopy.expectNothingToDo()
-      try writer.expectNothingLost()
+    }
+
+    /// The etcd leader transfers its leadership first. Otherwise the other servers can lose their leases, and exit.
+    private func restartAllNodes() throws {
+      let before = try starts()
+      try workingCopy.editClusterFile { $0 = $0.replacing("threshold=55", with: "threshold=56") }
+      try workingCopy.apply()
+      try workingCopy.expectAllNodesReady()
+      #expect(try starts().allSatisfy { before[$0.key] != $0.value })
+      let lost = try onEach("journalctl -b -u k3s | grep -ci 'leaderelection lost'")
+      #expect(lost.values.allSatisfy { $0 == "0\n" }, "\(lost)")
     }
 
     @Test(

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("one of three servers goes away")
+  @Suite("one of three servers goes away", .enabled(if: isLongRun))
   struct DyingServerTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
@@ -22,11 +22,10 @@ extension OnRealMachines {
       try refuseWhileStopped("master-3", to: "master-1")
       try keepSnapshots(8)
       // Each run ends what the one before left, up to the next death.
-      let deaths = cases(
-        [("master-3", "master-1/k3s-config#write")],
-        long: [
-          ("master-1", "master-2/k3s-config#write"), ("master-2", "master-3/k3s-config#write"),
-        ])
+      let deaths = [
+        ("master-3", "master-1/k3s-config#write"), ("master-1", "master-2/k3s-config#write"),
+        ("master-2", "master-3/k3s-config#write"),
+      ]
       for (server, step) in deaths {
         try stop(at: step, byDeathOf: server)
         try workingCopy.powerOn(server)

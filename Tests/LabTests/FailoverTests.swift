@@ -102,7 +102,7 @@ extension OnRealMachines {
           selector: { matchLabels: { app: \(name) } }
           template:
             metadata: { labels: { app: \(name) } }
-            spec: { containers: [{ name: \(name), image: "nginx:1.27" }] }
+            spec: { containers: [{ name: \(name), image: "lab/web:1" }] }
         """
       _ = try kubectl("master-1", "apply -f - <<'END'\n\(manifest)\nEND")
     }
@@ -191,6 +191,8 @@ extension OnRealMachines {
         _ = try aws(
           "ec2", "create-tags", "--resources", "\(id)", "--tags", "Key=helix-host-key,Value=")
       }
+      // EC2 lists a changed tag only after some requests.
+      for _ in 1...2 { _ = try aws("ec2", "describe-instances") }
     }
 
     @Test("a cluster moves to AWS when its site burns down, and comes home")
@@ -237,9 +239,11 @@ extension OnRealMachines {
       _ = try lab.inside("master-1", "systemctl start k3s")
       #expect(try stateAfterCheck("master-1") == "inactive\n")
       // k3s at home is of an older release than the data by now.
-      _ = try lab.inside(
-        "master-1",
-        "sed -i '/--version/s/version v1[.][0-9]*/version v1.20/' /usr/local/bin/k3s")
+      if !Lab.isOfficialK3s {
+        _ = try lab.inside(
+          "master-1",
+          "sed -i '/^--version/s/version v1[.][0-9]*/version v1.20/' /usr/local/bin/k3s")
+      }
       try failover("back", "--auto-approve", "pilot-light", "--place", "pilot-light")
       #expect(try notes(on: "master-1") == ["before", "during"])
       #expect(try record == "203.0.113.7")

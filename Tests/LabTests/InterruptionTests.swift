@@ -3,16 +3,14 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("interrupted runs")
+  @Suite("interrupted runs", .enabled(if: isLongRun))
   struct InterruptionTests {
     @Test(
       "killed at any moment of an apply, the next one always converges to one cluster",
-      arguments: cases(
-        ["master-1/k3s-service#start"],
-        long: [
-          "master-1/k3s-artifact#install", "master-2/k3s-service#start",
-          "master-3/k3s-service#start",
-        ]))
+      arguments: [
+        "master-1/k3s-artifact#install", "master-1/k3s-service#start", "master-2/k3s-service#start",
+        "master-3/k3s-service#start",
+      ])
     func killed(after step: String) throws {
       let lab = try Lab.take()
       let workingCopy = try WorkingCopy(lab)

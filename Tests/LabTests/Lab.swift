@@ -10,6 +10,13 @@ final class Lab {
   static let script = repository.appendingPathComponent("Tests/Lab/lab").path
   /// The release that the repository's own cluster.yaml names.
   static let release = "v1.29.4+k3s1"
+  /// Whether the nodes run the official k3s binary, into which no fault can be injected.
+  static let isOfficialK3s = ProcessInfo.processInfo.environment["LAB_K3S"] == "official"
+  /// A later version of the same minor. conda-forge has only one patch version of Kubernetes 1.29.
+  static let patchRelease = isOfficialK3s ? "v1.29.5+k3s1" : "v1.29.4+k3s2"
+  static let nextMinor = "v1.30.3+k3s1"
+  /// The newest version whose components conda-forge has.
+  static let newest = "v1.34.3+k3s1"
   /// The token of all the tests' clusters, a text that stands nowhere else.
   static let token = "canary0f00d5ecre7of-the-labs"
   static let all = repository.appendingPathComponent(".build/lab-test")
@@ -45,21 +52,27 @@ final class Lab {
   deinit { close(lock) }
 
   /// Takes a lab that no test has, as soon as there is one, and makes it if it is not there yet.
-  static func take() throws -> Lab {
+  static func take() throws -> Lab { try take(from: 1...count, suite: "trixie") }
+
+  /// Takes the one lab whose hosts run Debian 12.
+  static func takeDebian12() throws -> Lab { try take(from: 9...9, suite: "bookworm") }
+
+  private static func take(from numbers: ClosedRange<Int>, suite: String) throws -> Lab {
     try FileManager.default.createDirectory(at: all, withIntermediateDirectories: true)
-    let lab = firstFree()
+    let lab = firstFree(of: numbers)
     guard !FileManager.default.fileExists(atPath: lab.folder.appending(path: "nodes").path) else {
       return lab
     }
-    let up = try lab.lab("up", "--servers", "5", "--agents", "4", "--bare", "--off")
+    let up = try lab.lab(
+      "up", "--servers", "5", "--agents", "4", "--bare", "--off", "--suite", suite)
     try #require(up.status == 0, "\(up.all)")
     try lab.offer(release)
     return lab
   }
 
-  private static func firstFree() -> Lab {
+  private static func firstFree(of numbers: ClosedRange<Int>) -> Lab {
     while true {
-      for number in 1...count {
+      for number in numbers {
         if let lab = free(number: number) { return lab }
       }
       Thread.sleep(forTimeInterval: 0.5)

@@ -4,7 +4,7 @@ import Testing
 
 /// Changes after which nobody can log in any more.
 extension OnRealMachines {
-  @Suite("hosts that lock us out come back")
+  @Suite("hosts that lock us out come back", .enabled(if: isLongRun))
   struct LockoutTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
@@ -77,8 +77,7 @@ extension OnRealMachines {
     }
 
     @Test(
-      "a hosts.deny that denies everyone reaches one host, which rolls it back",
-      .enabled(if: isLongRun))
+      "a hosts.deny that denies everyone reaches one host, which rolls it back")
     func hostsDeny() throws {
       try workingCopy.write(
         """

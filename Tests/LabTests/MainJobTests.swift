@@ -26,9 +26,24 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
     }
 
+    @Test("Debian 12 hosts form a cluster that runs pods", .enabled(if: isLongRun))
+    func debian12() throws {
+      let workingCopy = try WorkingCopy(Lab.takeDebian12())
+      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.formCluster()
+      #expect(
+        try workingCopy.lab.inside("worker-1", "cat /etc/debian_version").output.hasPrefix("12."))
+      let app = try WebApp(workingCopy)
+      try workingCopy.expectAllNodesReady()
+      try workingCopy.expectNothingToDo()
+      #expect(try workingCopy.helix("status").status == 0)
+      try app.expectAlwaysAnswered()
+      try workingCopy.lab.install([])
+    }
+
     @Test(
-      "a wiped agent is planned alone; of two runs at once, one lets it join and the other is told who holds the lock"
-    )
+      "a wiped agent is planned alone; of two runs at once, one lets it join and the other is told who holds the lock",
+      .enabled(if: isLongRun))
     func wipedAgent() throws {
       try workingCopy.cluster(servers: 3)
       try workingCopy.wipe("worker-2")
@@ -46,7 +61,9 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
     }
 
-    @Test("a server rebuilt from nothing joins through a living peer, never a second cluster")
+    @Test(
+      "a server rebuilt from nothing joins through a living peer, never a second cluster",
+      .enabled(if: isLongRun))
     func rebuiltServer() throws {
       try workingCopy.cluster(servers: 3)
       let identity = try workingCopy.identity(on: "master-2")
@@ -60,7 +77,9 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
     }
 
-    @Test("an unreachable agent is a warning, an unreachable server a refusal that says why")
+    @Test(
+      "an unreachable agent is a warning, an unreachable server a refusal that says why",
+      .enabled(if: isLongRun))
     func unreachable() throws {
       try workingCopy.cluster(servers: 3)
       try workingCopy.wipe("worker-2")
@@ -78,8 +97,8 @@ extension OnRealMachines {
     }
 
     @Test(
-      "a plan has the same bytes each time; saved, it is applied exactly, or refused naming the fact that moved"
-    )
+      "a plan has the same bytes each time; saved, it is applied exactly, or refused naming the fact that moved",
+      .enabled(if: isLongRun))
     func savedPlan() throws {
       try workingCopy.cluster()
       _ = try lab.inside("worker-1", "hostnamectl set-hostname elsewhere")
@@ -99,7 +118,7 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
     }
 
-    @Test("drift says whether the files or the host changed")
+    @Test("drift says whether the files or the host changed", .enabled(if: isLongRun))
     func drift() throws {
       try workingCopy.cluster()
       try workingCopy.apply()
@@ -121,7 +140,9 @@ extension OnRealMachines {
       #expect(!inFiles.output.contains("changed on the host"), "\(inFiles.all)")
     }
 
-    @Test("asking for a plan costs at most two executions per host after login")
+    @Test(
+      "asking for a plan costs at most two executions per host after login", .enabled(if: isLongRun)
+    )
     func roundTrips() throws {
       try workingCopy.cluster()
       let count = "journalctl -u ssh -o cat | grep -c '^Starting session' || true"
@@ -136,7 +157,7 @@ extension OnRealMachines {
       #expect((1...2).contains(after - before), "\(before) then \(after)")
     }
 
-    @Test("the real kubectl works with the kubeconfig that was fetched")
+    @Test("the real kubectl works with the kubeconfig that was fetched", .enabled(if: isLongRun))
     func kubeconfig() throws {
       try workingCopy.cluster()
       let path = workingCopy.folder.appendingPathComponent(".helix-infra/kubeconfig")

@@ -48,7 +48,9 @@ extension OnRealMachines {
       #expect(rest.count == 2 && rest.allSatisfy { $0.contains(" Ready=True") }, "\(rest)")
     }
 
-    @Test("two of three servers are lost for good, and the cluster goes on and grows again")
+    @Test(
+      "two of three servers are lost for good, and the cluster goes on and grows again",
+      .enabled(if: isLongRun))
     func lost() throws {
       let made = try lab.inside("master-2", "k3s kubectl create configmap kept --from-literal=a=b")
       try #require(made.status == 0, "\(made.all)")

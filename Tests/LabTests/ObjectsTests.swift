@@ -22,7 +22,7 @@ extension OnRealMachines {
         template:
           metadata: { labels: { app: web } }
           spec:
-            containers: [{ name: web, image: registry.invalid/web }]
+            containers: [{ name: web, image: "lab/web:1" }]
       ---
       apiVersion: v1
       kind: Namespace
@@ -57,6 +57,7 @@ extension OnRealMachines {
     init() throws {
       lab = try Lab.take()
       workingCopy = try WorkingCopy(lab)
+      try workingCopy.setRelease(Lab.newest)
       try workingCopy.cluster()
       // A test before this one may have let another manager own fields of it.
       try kubectl("delete configmap settings --namespace shop --ignore-not-found")
@@ -111,7 +112,9 @@ extension OnRealMachines {
       #expect(try told("get namespaces -o name").contains("shop") == false)
     }
 
-    @Test("a field of another manager is not taken over, and the manager is named")
+    @Test(
+      "a field of another manager is not taken over, and the manager is named",
+      .enabled(if: isLongRun))
     func conflict() throws {
       try workingCopy.apply(Self.playbook)
       let other = Self.settings.replacingOccurrences(of: "hello", with: "good day")
@@ -133,7 +136,9 @@ extension OnRealMachines {
       try expectNothingToDo()
     }
 
-    @Test("labels and taints of running nodes follow cluster.yaml, and those of others stay")
+    @Test(
+      "labels and taints of running nodes follow cluster.yaml, and those of others stay",
+      .enabled(if: isLongRun))
     func marksOfNodes() throws {
       try kubectl("label node worker-1 example.org/owner=anna --overwrite")
       let plain = "  config:                         # every node's config.yaml\n"

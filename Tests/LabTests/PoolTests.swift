@@ -4,7 +4,7 @@ import Testing
 
 extension OnRealMachines {
   /// Linodes of the fake API, which boot in the lab with Debian's cloud-init and their user data.
-  @Suite("pools of Linodes")
+  @Suite("pools of Linodes", .enabled(if: isLongRun))
   struct PoolTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
@@ -87,8 +87,7 @@ extension OnRealMachines {
     }
 
     @Test(
-      "helix-infra and the API are killed in the middle: no machine is lost, none is doubled",
-      .enabled(if: isLongRun))
+      "helix-infra and the API are killed in the middle: no machine is lost, none is doubled")
     func killed() throws {
       let running = try workingCopy.begin(
         "/usr/bin/env", linode.environment(["scale", "burst", "2", "--auto-approve"]))

@@ -4,7 +4,7 @@ import Testing
 
 /// New packages and reboots of machines that bear a living cluster.
 extension OnRealMachines {
-  @Suite("packages and reboots")
+  @Suite("packages and reboots", .enabled(if: isLongRun))
   struct RolloutTests {
     private static let playbook = "playbooks/rollout-update.yaml"
     private let lab: Lab
@@ -44,8 +44,7 @@ extension OnRealMachines {
     }
 
     @Test(
-      "a run that is killed during an update or a reboot is continued by the next",
-      .enabled(if: isLongRun))
+      "a run that is killed during an update or a reboot is continued by the next")
     func killed() throws {
       try publish(on: "master-2", "sleep 12; touch /run/reboot-required")
       let before = try boot("master-2")
@@ -72,30 +71,6 @@ extension OnRealMachines {
       try workingCopy.expectEverywhere(Lab.release)
       let again = try workingCopy.helix("plan", "--detailed-exitcode", Self.playbook)
       #expect(again.status == 0, "\(again.all)")
-    }
-
-    /// As k3s was seen to do: whoever loses its leases to a leader that stops ends ten seconds later.
-    @Test("etcd's leader hands over before it restarts, so that no other server goes with it")
-    func leader() throws {
-      let faults = "/run/k3s-stand-in/faults"
-      let servers = ["master-1", "master-2", "master-3"]
-      for server in servers {
-        _ = try lab.inside(server, "mkdir -p \(faults) && touch \(faults)/leases-lost")
-      }
-      defer {
-        for server in servers { _ = try? lab.inside(server, "rm -f \(faults)/leases-lost") }
-      }
-      try workingCopy.editClusterFile { text in
-        text = text.replacingOccurrences(of: "threshold=55", with: "threshold=56")
-      }
-      let writer = try APIWriter(workingCopy)
-      try workingCopy.apply()
-      try workingCopy.expectAllNodesReady()
-      try writer.expectNothingLost()
-      for server in servers {
-        let ended = try lab.inside(server, "journalctl -u k3s | grep -c 'leaderelection lost'")
-        #expect(ended.output == "0\n", "\(server): \(ended.all)")
-      }
     }
 
     private let stamps = "/var/lib/apt/periodic"

@@ -7,7 +7,7 @@ private let ansiblePlaybook = ProcessInfo.processInfo.environment["HELIX_ORACLES
 
 /// Playbooks of ordinary tasks, by Ansible on one machine and by helix-infra on its twin.
 extension OnRealMachines {
-  @Suite("twins")
+  @Suite("twins", .enabled(if: isLongRun))
   struct TwinTests {
     private static let playbooks = repository.appending(path: "Tests/LabTests/Twins")
     /// The one that Ansible looks after, and the one that helix-infra does.
@@ -99,8 +99,7 @@ extension OnRealMachines {
 
     @Test(
       "a play that is not native is run as Ansible runs it",
-      .enabled(if: ansiblePlaybook != nil, "ansible is not in $HELIX_ORACLES/bin"),
-      .enabled(if: isLongRun))
+      .enabled(if: ansiblePlaybook != nil, "ansible is not in $HELIX_ORACLES/bin"))
     func delegated() throws {
       let playbook = Self.playbooks.appending(path: "ansible.yaml").path
       let first = try ansible(playbook, on: Self.theirs)

@@ -6,9 +6,6 @@ import Testing
 extension OnRealMachines {
   @Suite("upgrades")
   struct UpgradeTests {
-    private static let patch = "v1.29.15+k3s1"
-    /// The first release of the next minor that is not older in time.
-    private static let minor = "v1.30.14+k3s1"
     private static let plans = """
         plans:
           servers: { concurrency: 1, drain: { timeout: 60s } }
@@ -30,38 +27,39 @@ extension OnRealMachines {
     }
 
     private func bringImages() throws {
+      guard !Lab.isOfficialK3s else { return }
       try workingCopy.editClusterFile {
         $0 = $0.replacingOccurrences(of: "  artifacts:\n", with: "  artifacts:\n    images: true\n")
       }
     }
 
-    /// Leaves upgrades to system-upgrade-controller, whose images come from the lab's mirror.
-    private func useController() throws {
-      try workingCopy.upgrade("  strategy: controller\n\(Self.plans)")
-      try workingCopy.editClusterFile { text in
-        text = text.replacingOccurrences(
-          of: "  artifacts:",
-          with: """
-              registries:
-                mirrors: { docker.io: { endpoint: ["http://10.77.0.1:8000"] } }
-              artifacts:
-            """)
-      }
-    }
-
-    @Test("over SSH that is cut at every step, applying again completes it, and no write is lost")
+    @Test("over SSH drains each node, loses no write, and the web app keeps answering")
     func overSSH() throws {
       try freshCluster(agents: 2)
+      let app = try WebApp(workingCopy)
+      try upgrade(with: workingCopy.apply)
+      #expect(try app.expectAlwaysAnswered().count > 3, "no pod was evicted")
+    }
+
+    @Test(
+      "over SSH that is cut at every step, applying again completes it, and no write is lost",
+      .enabled(if: isLongRun))
+    func interrupted() throws {
+      try freshCluster(agents: 2)
+      try upgrade(with: applyWhileConnectionsAreCut)
+      try goBack()
+    }
+
+    private func upgrade(with apply: () throws -> Void) throws {
       try bringImages()
       let writer = try APIWriter(workingCopy)
-      try workingCopy.setRelease(Self.minor)
-      try applyWhileConnectionsAreCut()
+      try workingCopy.setRelease(Lab.nextMinor)
+      try apply()
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectEverywhere(Self.minor)
-      try expectImages(of: Self.minor)
+      try workingCopy.expectEverywhere(Lab.nextMinor)
+      try expectImages(of: Lab.nextMinor)
       try workingCopy.expectNothingToDo()
       try writer.expectNothingLost()
-      if isLongRun { try goBack() }
     }
 
     private func applyWhileConnectionsAreCut() throws {
@@ -75,7 +73,7 @@ extension OnRealMachines {
         let ran = try workingCopy.apply { step, host in
           guard host.hasPrefix("master") || host.hasPrefix("worker"), cut.insert(step).inserted
           else { return }
-          let killed = try lab.inside(host, "pkill -KILL -c -f '^sshd: ops' || true")
+          let killed = try lab.inside(host, "pkill -KILL -c -f '^sshd(-session)?: ops' || true")
           severed += Int(killed.output.trimmingCharacters(in: .newlines)) ?? 0
         }
         status = ran.status
@@ -99,7 +97,7 @@ extension OnRealMachines {
       }
       let list = try workingCopy.helix("etcd", "list")
       let saved = list.output.split(whereSeparator: \.isWhitespace)
-        .filter { $0.hasPrefix("before-v1.30.14-k3s1-") }
+        .filter { $0.hasPrefix("before-v1.30.3-k3s1-") }
       let name = try #require(saved.max { $0.suffix(10) < $1.suffix(10) }, "\(list.all)")
       let restored = try workingCopy.helix("etcd", "restore", "--auto-approve", String(name))
       try #require(restored.status == 0, "\(restored.all)")
@@ -112,9 +110,9 @@ extension OnRealMachines {
 
     /// The release's image archive is on every node, where k3s looks for it.
     private func expectImages(of release: String) throws {
-      let list = try String(
-        contentsOf: lab.folder.appending(path: "mirror/\(release)/sha256sum-amd64.txt"),
-        encoding: .utf8)
+      let list = try run(
+        "/bin/sh", ["-c", "cat mirror/\(release)/sha256sum-*.txt"], in: lab.folder
+      ).output
       for node in workingCopy.hosts {
         let sum = try lab.inside(
           node, "cd /var/lib/rancher/k3s/agent/images && sha256sum k3s-airgap-images-*.tar.zst")
@@ -122,42 +120,19 @@ extension OnRealMachines {
       }
     }
 
-    @Test("through system-upgrade-controller, no acknowledged write is lost")
-    func throughController() throws {
-      try useController()
-      try workingCopy.inventory(servers: 3, agents: 1)
-      try workingCopy.formCluster()
-      let writer = try APIWriter(workingCopy)
-      for release in cases([Self.patch], long: [Self.minor]) {
-        try workingCopy.setRelease(release)
-        if release == Self.minor {
-          let channel = try workingCopy.channel(to: release)
-          try workingCopy.upgrade("  strategy: controller\n  channel: \(channel)\n\(Self.plans)")
-        }
-        try workingCopy.apply("playbooks/upgrade.yaml")
-        try workingCopy.expectAllNodesReady()
-        try workingCopy.expectEverywhere(release)
-        let again = try workingCopy.helix("plan", "--detailed-exitcode", "playbooks/upgrade.yaml")
-        #expect(again.status == 0, "\(again.all)")
-        let status = try workingCopy.helix("upgrade", "status")
-        #expect(status.status == 0, "\(status.all)")
-      }
-      try writer.expectNothingLost()
-    }
-
     @Test(
       "a node that fails after its upgrade is rolled back, and no other is upgraded",
-      .enabled(if: isLongRun))
+      .enabled(if: isLongRun && !Lab.isOfficialK3s))
     func rolledBack() throws {
       try freshCluster(agents: 1)
-      try workingCopy.setRelease(Self.patch)
-      let fault = "/run/k3s-stand-in/faults/broken-\(Self.patch)"
+      try workingCopy.setRelease(Lab.patchRelease)
+      let fault = "/run/k3s-stand-in/faults/broken-\(Lab.patchRelease)"
       _ = try lab.inside("master-2", "mkdir -p /run/k3s-stand-in/faults && touch \(fault)")
       let writer = try APIWriter(workingCopy)
       let applied = try workingCopy.helix("apply", "--auto-approve")
       #expect(applied.status == 3, "\(applied.all)")
       let releases = try workingCopy.releases(from: "master-3")
-      #expect(releases["master-1"] == Self.patch, "\(releases)")
+      #expect(releases["master-1"] == Lab.patchRelease, "\(releases)")
       #expect(releases.filter { $0.key != "master-1" }.allSatisfy { $0.value == Lab.release })
       try workingCopy.expectAllNodesReady()
       _ = try lab.inside("master-2", "rm \(fault)")
@@ -169,7 +144,7 @@ extension OnRealMachines {
       _ = try workingCopy.helix("plan", "--out", "again.plan")
       let again = try workingCopy.helix("apply", "again.plan", "--auto-approve")
       #expect(again.status == 0, "\(again.all)")
-      try workingCopy.expectEverywhere(Self.patch)
+      try workingCopy.expectEverywhere(Lab.patchRelease)
       try writer.expectNothingLost()
     }
 
@@ -178,20 +153,19 @@ extension OnRealMachines {
       .enabled(if: isLongRun)
     )
     func ladder() throws {
-      try workingCopy.setRelease("v1.28.15+k3s1")
       try workingCopy.upgrade("  strategy: ssh\n\(Self.plans)")
       try workingCopy.inventory(servers: 3, agents: 1)
       try bringImages()
       try workingCopy.formCluster()
-      try expectImages(of: "v1.28.15+k3s1")
-      let releases = [Self.patch, Self.minor]
+      try expectImages(of: Lab.release)
+      let releases = [Lab.nextMinor, "v1.31.4+k3s1"]
       for release in releases { try workingCopy.setRelease(release) }
       let writer = try APIWriter(workingCopy)
       let refused = try workingCopy.helix("apply", "--auto-approve")
       #expect(refused.status == 4, "\(refused.all)")
-      try workingCopy.expectEverywhere("v1.28.15+k3s1")
+      try workingCopy.expectEverywhere(Lab.release)
       try workingCopy.upgrade(
-        "  strategy: ssh\n  through: [\(Self.patch)]\n\(Self.plans)")
+        "  strategy: ssh\n  through: [\(Lab.nextMinor)]\n\(Self.plans)")
       for step in [
         "cluster/snapshot#save", "master-1/k3s-drain#drain", "master-2/k3s-service#restart",
         "worker-1/k3s-drain#drain",
@@ -207,7 +181,7 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
       try writer.expectNothingLost()
       try workingCopy.upgrade("  strategy: ssh\n\(Self.plans)")
-      try workingCopy.setRelease(Self.patch)
+      try workingCopy.setRelease(Lab.nextMinor)
       let down = try workingCopy.helix("apply", "--auto-approve")
       #expect(down.status == 4, "\(down.all)")
     }

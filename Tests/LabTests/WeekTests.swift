@@ -48,7 +48,7 @@ extension OnRealMachines {
         "\(drift.all)")
       try applied("what somebody has changed", isDrift: true) {}
 
-      let release = "v1.29.15+k3s1"
+      let release = Lab.patchRelease
       try applied("an upgrade") {
         try workingCopy.setRelease(release)
         try workingCopy.upgrade("  strategy: ssh")

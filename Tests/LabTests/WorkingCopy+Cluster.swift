@@ -2,51 +2,6 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What is written through the API while somebody works on the cluster, and what became of it.
-final class APIWriter {
-  private struct Report: Decodable {
-    let acknowledged: Int
-    let missing: [String]
-    let unserved: Int
-    /// Secrets that a server which was up could not give back.
-    let unreadable: [String]
-    let mostAway: Int
-    /// What each server said at which the write was in vain that asked the most of them.
-    let worst: [String]
-    let longestGap: Double
-  }
-
-  private let running: RunningProcess
-  private let report: URL
-
-  /// Begins to write twice a second through some servers' own addresses.
-  init(_ workingCopy: WorkingCopy) throws {
-    report = workingCopy.folder.appendingPathComponent("writer.json")
-    let kubeconfig = workingCopy.folder.appendingPathComponent("writer.kubeconfig")
-    let config = try workingCopy.lab.inside("master-1", "cat /etc/rancher/k3s/k3s.yaml")
-    try Data(config.output.utf8).write(to: kubeconfig)
-    let program = repository.appendingPathComponent("Tests/Lab/programs/writer").path
-    running = try RunningProcess(
-      Lab.script,
-      workingCopy.lab.reaching(
-        program, [kubeconfig.path, "0.5", report.path] + (1...3).map { "10.77.0.1\($0)" }))
-  }
-
-  /// Requires that no acknowledged write is lost, that every write found a server, and that never
-  /// more than one server was away at once.
-  func expectNothingLost() throws {
-    running.signal(SIGTERM)
-    let ran = running.finish()
-    let data = try #require(FileManager.default.contents(atPath: report.path), "\(ran.all)")
-    let report = try JSONDecoder().decode(Report.self, from: data)
-    #expect(report.acknowledged > 0)
-    #expect(report.missing.isEmpty, "\(report.missing)")
-    #expect(report.unreadable.isEmpty, "\(report.unreadable)")
-    #expect(report.unserved == 0, "\(report)")
-    #expect(report.mostAway <= 1, "\(report)")
-  }
-}
-
 extension WorkingCopy {
   private var clusterFile: URL { folder.appendingPathComponent("inventory/cluster.yaml") }
 

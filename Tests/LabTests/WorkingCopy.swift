@@ -13,15 +13,9 @@ final class WorkingCopy {
     self.lab = lab
     folder = FileManager.default.temporaryDirectory
       .appendingPathComponent("helix-working-copy-\(UUID().uuidString)")
-    let files = FileManager.default
-    try files.createDirectory(
-      at: folder.appendingPathComponent("secrets"), withIntermediateDirectories: true)
-    for name in ["inventory", "playbooks"] {
-      try files.copyItem(
-        at: repository.appendingPathComponent(name), to: folder.appendingPathComponent(name))
-    }
-    try files.createSymbolicLink(
-      at: folder.appendingPathComponent(".lab"), withDestinationURL: lab.folder)
+    let copied = try run(
+      repository.appendingPathComponent("Tests/Lab/example").path, [folder.path, lab.folder.path])
+    try #require(copied.status == 0, "\(copied.all)")
     try writeSecret("k3s-token", Lab.token)
     // A minute for the first node of every change would be most of the tests' time.
     try editClusterFile { $0 = "turns: { watch: 5s }\n" + $0 }

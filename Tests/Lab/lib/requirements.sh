@@ -22,7 +22,11 @@ missing_requirement() {
       printf 'the lab needs %s (package %s; Tests/Lab/lab install brings it)' "${entry%%:*}" "${entry##*:}"
       return
     done
-    unshare --mount --net true 2>/dev/null || printf 'the lab needs namespaces, and this machine refuses to make them'
+    if ! unshare --mount --net true 2>/dev/null; then
+      printf 'the lab needs namespaces, and this machine refuses to make them'
+    elif [[ ${LAB_K3S:-} == official ]] && ! grep -qsw memory /sys/fs/cgroup/cgroup.controllers; then
+      printf 'the official k3s needs cgroup v2 with the memory controller on this machine; run without --real-k3s'
+    fi
   fi
 }
 
