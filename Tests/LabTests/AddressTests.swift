@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("an API address that the servers hold", .enabled(if: isLongRun))
+  @Suite("an API address that the servers hold", .long)
   struct AddressTests {
     private static let address = "10.77.0.100"
     private let lab: Lab

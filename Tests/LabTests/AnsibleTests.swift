@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("a cluster that was not described yet", .enabled(if: isLongRun))
+  @Suite("a cluster that was not described yet", .long)
   struct InitTests {
     @Test("init describes a running cluster, and the next plan changes nothing")
     func takenOver() throws {
@@ -26,7 +26,7 @@ extension OnRealMachines {
     }
   }
 
-  @Suite("plays that Ansible runs on servers", .enabled(if: isLongRun))
+  @Suite("plays that Ansible runs on servers", .long)
   struct AnsibleTests {
     @Test("a play that reboots all servers takes one at a time, and no acknowledged write is lost")
     func reboot() throws {

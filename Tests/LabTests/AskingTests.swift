@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("facts and exec", .enabled(if: isLongRun))
+  @Suite("facts and exec", .long)
   struct AskingTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy

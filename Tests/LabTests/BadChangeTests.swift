@@ -65,7 +65,7 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
     }
 
-    /// The etcd leader transfers its leadership first. Otherwise the other servers can lose their leases, and exit.
+    /// The etcd leader transfers its leadership first, so that no other server loses its leases and exits.
     private func restartAllNodes() throws {
       let before = try starts()
       try workingCopy.editClusterFile { $0 = $0.replacing("threshold=55", with: "threshold=56") }
@@ -78,7 +78,7 @@ extension OnRealMachines {
 
     @Test(
       "a run that is killed while a bad change is tried leaves the node healthy with its old files",
-      .enabled(if: isLongRun))
+      .long)
     func killed() throws {
       let cluster = try workingCopy.clusterText()
       let before = try configs()

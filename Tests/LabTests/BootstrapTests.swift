@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("secrets come from the repository to the cluster", .enabled(if: isLongRun))
+  @Suite("secrets come from the repository to the cluster", .long)
   struct BootstrapTests {
     private static let manifest = """
       apiVersion: v1

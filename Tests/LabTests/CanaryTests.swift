@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("secrets are not exposed", .enabled(if: isLongRun))
+  @Suite("secrets are not exposed", .long)
   struct CanaryTests {
     /// What all canaries begin with, as it is and inside of anything that is base64.
     private static let needles: [String] = {

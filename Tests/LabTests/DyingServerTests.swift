@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("one of three servers goes away", .enabled(if: isLongRun))
+  @Suite("one of three servers goes away", .long)
   struct DyingServerTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy

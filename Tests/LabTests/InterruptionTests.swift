@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("interrupted runs", .enabled(if: isLongRun))
+  @Suite("interrupted runs", .long)
   struct InterruptionTests {
     @Test(
       "killed at any moment of an apply, the next one always converges to one cluster",

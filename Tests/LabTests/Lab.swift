@@ -12,7 +12,7 @@ final class Lab {
   static let release = "v1.29.4+k3s1"
   /// Whether the nodes run the official k3s binary, into which no fault can be injected.
   static let isOfficialK3s = ProcessInfo.processInfo.environment["LAB_K3S"] == "official"
-  /// A later version of the same minor. conda-forge has only one patch version of Kubernetes 1.29.
+  /// A later version of the same minor; conda-forge has only one patch version of Kubernetes 1.29.
   static let patchRelease = isOfficialK3s ? "v1.29.5+k3s1" : "v1.29.4+k3s2"
   static let nextMinor = "v1.30.3+k3s1"
   /// The newest version whose components conda-forge has.

@@ -4,7 +4,7 @@ import Testing
 
 /// Changes after which nobody can log in any more.
 extension OnRealMachines {
-  @Suite("hosts that lock us out come back", .enabled(if: isLongRun))
+  @Suite("hosts that lock us out come back", .long)
   struct LockoutTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy

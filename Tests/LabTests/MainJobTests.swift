@@ -26,7 +26,7 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
     }
 
-    @Test("Debian 12 hosts form a cluster that runs pods", .enabled(if: isLongRun))
+    @Test("Debian 12 hosts form a cluster that runs pods", .long)
     func debian12() throws {
       let workingCopy = try WorkingCopy(Lab.takeDebian12())
       try workingCopy.inventory(servers: 3, agents: 1)
@@ -43,7 +43,7 @@ extension OnRealMachines {
 
     @Test(
       "a wiped agent is planned alone; of two runs at once, one lets it join and the other is told who holds the lock",
-      .enabled(if: isLongRun))
+      .long)
     func wipedAgent() throws {
       try workingCopy.cluster(servers: 3)
       try workingCopy.wipe("worker-2")
@@ -63,7 +63,7 @@ extension OnRealMachines {
 
     @Test(
       "a server rebuilt from nothing joins through a living peer, never a second cluster",
-      .enabled(if: isLongRun))
+      .long)
     func rebuiltServer() throws {
       try workingCopy.cluster(servers: 3)
       let identity = try workingCopy.identity(on: "master-2")
@@ -79,7 +79,7 @@ extension OnRealMachines {
 
     @Test(
       "an unreachable agent is a warning, an unreachable server a refusal that says why",
-      .enabled(if: isLongRun))
+      .long)
     func unreachable() throws {
       try workingCopy.cluster(servers: 3)
       try workingCopy.wipe("worker-2")
@@ -98,7 +98,7 @@ extension OnRealMachines {
 
     @Test(
       "a plan has the same bytes each time; saved, it is applied exactly, or refused naming the fact that moved",
-      .enabled(if: isLongRun))
+      .long)
     func savedPlan() throws {
       try workingCopy.cluster()
       _ = try lab.inside("worker-1", "hostnamectl set-hostname elsewhere")
@@ -118,7 +118,7 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
     }
 
-    @Test("drift says whether the files or the host changed", .enabled(if: isLongRun))
+    @Test("drift says whether the files or the host changed", .long)
     func drift() throws {
       try workingCopy.cluster()
       try workingCopy.apply()
@@ -141,7 +141,7 @@ extension OnRealMachines {
     }
 
     @Test(
-      "asking for a plan costs at most two executions per host after login", .enabled(if: isLongRun)
+      "asking for a plan costs at most two executions per host after login", .long
     )
     func roundTrips() throws {
       try workingCopy.cluster()
@@ -157,7 +157,7 @@ extension OnRealMachines {
       #expect((1...2).contains(after - before), "\(before) then \(after)")
     }
 
-    @Test("the real kubectl works with the kubeconfig that was fetched", .enabled(if: isLongRun))
+    @Test("the real kubectl works with the kubeconfig that was fetched", .long)
     func kubeconfig() throws {
       try workingCopy.cluster()
       let path = workingCopy.folder.appendingPathComponent(".helix-infra/kubeconfig")

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("next to other tools", .enabled(if: isLongRun))
+  @Suite("next to other tools", .long)
   struct NeighbourTests {
     private let workingCopy: WorkingCopy
 

@@ -50,7 +50,7 @@ extension OnRealMachines {
 
     @Test(
       "two of three servers are lost for good, and the cluster goes on and grows again",
-      .enabled(if: isLongRun))
+      .long)
     func lost() throws {
       let made = try lab.inside("master-2", "k3s kubectl create configmap kept --from-literal=a=b")
       try #require(made.status == 0, "\(made.all)")

@@ -114,7 +114,7 @@ extension OnRealMachines {
 
     @Test(
       "a field of another manager is not taken over, and the manager is named",
-      .enabled(if: isLongRun))
+      .long)
     func conflict() throws {
       try workingCopy.apply(Self.playbook)
       let other = Self.settings.replacingOccurrences(of: "hello", with: "good day")
@@ -138,7 +138,7 @@ extension OnRealMachines {
 
     @Test(
       "labels and taints of running nodes follow cluster.yaml, and those of others stay",
-      .enabled(if: isLongRun))
+      .long)
     func marksOfNodes() throws {
       try kubectl("label node worker-1 example.org/owner=anna --overwrite")
       let plain = "  config:                         # every node's config.yaml\n"

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Everything that needs a lab.
@@ -6,6 +7,15 @@ import Testing
   "on real machines", .onThreads,
   .disabled(if: Lab.missing != nil, Comment(rawValue: Lab.missing ?? "")))
 struct OnRealMachines {}
+
+extension Trait where Self == ConditionTrait {
+  /// For lab tests that do not fit into the default run (docs/decisions/0016).
+  static var long: Self { .enabled(if: isLongRun, "only with scripts/test --long") }
+
+  static var injectsFault: Self {
+    .disabled(if: Lab.isOfficialK3s, "a fault can be injected only into the stand-in")
+  }
+}
 
 /// Runs each test on a thread of its own, where it may wait for programs: of the threads that tasks
 /// share there are only as many as processors.

@@ -4,7 +4,7 @@ import Testing
 
 extension OnRealMachines {
   /// Linodes of the fake API, which boot in the lab with Debian's cloud-init and their user data.
-  @Suite("pools of Linodes", .enabled(if: isLongRun))
+  @Suite("pools of Linodes", .long)
   struct PoolTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy

@@ -4,7 +4,7 @@ import Testing
 
 /// New packages and reboots of machines that bear a living cluster.
 extension OnRealMachines {
-  @Suite("packages and reboots", .enabled(if: isLongRun))
+  @Suite("packages and reboots", .long)
   struct RolloutTests {
     private static let playbook = "playbooks/rollout-update.yaml"
     private let lab: Lab

@@ -7,7 +7,7 @@ extension OnRealMachines {
   struct SecondAddressTests {
     @Test(
       "form a cluster with an agent token, and are not restarted for a missing certificate name",
-      .enabled(if: isLongRun))
+      .long)
     func cluster() throws {
       let lab = try Lab.take()
       let workingCopy = try WorkingCopy(lab)

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("cluster status", .enabled(if: isLongRun))
+  @Suite("cluster status", .long)
   struct StatusTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy

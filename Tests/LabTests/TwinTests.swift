@@ -7,7 +7,7 @@ private let ansiblePlaybook = ProcessInfo.processInfo.environment["HELIX_ORACLES
 
 /// Playbooks of ordinary tasks, by Ansible on one machine and by helix-infra on its twin.
 extension OnRealMachines {
-  @Suite("twins", .enabled(if: isLongRun))
+  @Suite("twins", .long)
   struct TwinTests {
     private static let playbooks = repository.appending(path: "Tests/LabTests/Twins")
     /// The one that Ansible looks after, and the one that helix-infra does.
@@ -52,7 +52,7 @@ extension OnRealMachines {
     @Test(
       "Ansible and helix-infra apply a playbook alike, and neither changes the other's result",
       .enabled(if: ansiblePlaybook != nil, "ansible is not in $HELIX_ORACLES/bin"),
-      arguments: cases(["systemd"], long: ["files", "packages"]))
+      arguments: ["systemd", "files", "packages"])
     func twins(name: String) throws {
       let playbook = Self.playbooks.appending(path: "\(name).yaml").path
       let first = try ansible(playbook, on: Self.theirs)
@@ -78,7 +78,6 @@ extension OnRealMachines {
     @Test(
       "random tasks for files have the same result",
       .enabled(if: ansiblePlaybook != nil, "ansible is not in $HELIX_ORACLES/bin"),
-      .enabled(if: isLongRun),
       arguments: [1])
     func files(seed: UInt64) throws {
       try folder.write(RandomFiles(seed: seed, count: 40).playbook, to: "random.yaml")

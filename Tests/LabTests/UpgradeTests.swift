@@ -43,7 +43,7 @@ extension OnRealMachines {
 
     @Test(
       "over SSH that is cut at every step, applying again completes it, and no write is lost",
-      .enabled(if: isLongRun))
+      .long)
     func interrupted() throws {
       try freshCluster(agents: 2)
       try upgrade(with: applyWhileConnectionsAreCut)
@@ -122,7 +122,7 @@ extension OnRealMachines {
 
     @Test(
       "a node that fails after its upgrade is rolled back, and no other is upgraded",
-      .enabled(if: isLongRun && !Lab.isOfficialK3s))
+      .long, .injectsFault)
     func rolledBack() throws {
       try freshCluster(agents: 1)
       try workingCopy.setRelease(Lab.patchRelease)
@@ -150,7 +150,7 @@ extension OnRealMachines {
 
     @Test(
       "an upgrade over two minor releases takes one apply for each, goes on where runs were killed, and loses no write",
-      .enabled(if: isLongRun)
+      .long
     )
     func ladder() throws {
       try workingCopy.upgrade("  strategy: ssh\n\(Self.plans)")

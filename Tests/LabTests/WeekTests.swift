@@ -18,7 +18,7 @@ extension OnRealMachines {
     /// Only what happens to machines is done on machines; all work is helix-infra's.
     @Test(
       "is done from the files alone, and each evening there is nothing to do",
-      .enabled(if: isLongRun))
+      .long)
     func week() throws {
       let summary = try workingCopy.helix("apply", "--auto-approve", "--summary")
       #expect(summary.output == "No changes. 5 hosts match.\n", "\(summary.all)")

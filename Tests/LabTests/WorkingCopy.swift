@@ -103,7 +103,7 @@ final class WorkingCopy {
       api() {
         curl -fsS --cacert server-ca.crt --cert client.crt --key client.key -d "$2" "https://127.0.0.1:2382/v3/$1"
       }
-      last=$(api cluster/member/list '{}' | tr '{' '\\n' |
+      last=$(api cluster/member/list '{}' | tr -d ' ' | tr '{' '\\n' |
         sed -n 's/^"ID":"\\([0-9]*\\)","name":"master-\(size.servers)-.*/\\1/p')
       api maintenance/transfer-leadership "{\\"targetID\\":\\"$last\\"}"
       """

@@ -64,6 +64,7 @@ lab_down() {
     for node in $(all_nodes); do
       remove_namespace "$(node_namespace "$node")"
       remove_root "$node"
+      remove_cgroup "$NAME" "$node"
     done
   fi
   stop_services
