@@ -184,9 +184,13 @@ extension LiveUpgradePlan {
     }
   }
 
-  /// Whether its selector takes a node; one without a selector takes all.
+  /// Whether its selector matches a node.
+  ///
+  /// An empty selector matches every node, and a missing one matches none (system-upgrade-controller
+  /// pkg/upgrade/plan/plan.go, through apimachinery's `LabelSelectorAsSelector`).
   func selects(_ node: UpgradeNode) -> Bool {
-    node.label(of: name) != NodeLabels.disabled && selector.selects(node.labels)
+    spec["nodeSelector"]?.mapping != nil && node.label(of: name) != NodeLabels.disabled
+      && selector.selects(node.labels)
   }
 }
 

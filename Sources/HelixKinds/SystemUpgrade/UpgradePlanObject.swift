@@ -144,13 +144,14 @@ extension UpgradePlanObject {
     "monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday",
   ]
 
+  // An image whose tag names no release is taken for a new one. Those read an integer in 32 bits, so
+  // nanoseconds would stop the controller for every UpgradePlan.
+  var takesDurationText: Bool { release?.takesDurationText ?? true }
+
   private var drain: ManifestValue {
     guard let drain = spec.drain else { return .absent }
-    // An image whose tag names no release is taken for a new one. Those read an integer in 32 bits, so
-    // nanoseconds would stop the controller for every UpgradePlan.
-    let takesText = release?.takesDurationText ?? true
     return [
-      "timeout": takesText
+      "timeout": takesDurationText
         ? .text("\(drain.timeout)s") : .number(drain.timeout * 1_000_000_000),
       "gracePeriod": drain.gracePeriod.map(ManifestValue.number) ?? .absent,
       "force": .truth(drain.force),

@@ -42,6 +42,10 @@ struct UpgradePlanSteps {
 
   var live: LiveUpgradePlan? { rollout.view.plan(wanted.name) }
 
+  private var timeoutRepair: DrainTimeoutRepair? {
+    role == .server ? DrainTimeoutRepair(rollout) : nil
+  }
+
   private var isAsWritten: Bool { live.map { specFields($0).isEmpty } ?? false }
 
   private func specFields(_ live: LiveUpgradePlan) -> [FieldChange] {
@@ -87,7 +91,7 @@ struct UpgradePlanSteps {
         after: node.before == .cordoned
           ? "cordoned again" : rollout.isLeftByJob(node) ? "schedulable again" : "taken off")
     }
-    return spec + nodes + jobs + held + givenUp + noted
+    return spec + [timeoutRepair?.field].compactMap(\.self) + nodes + jobs + held + givenUp + noted
   }
 
   var reason: String {
@@ -96,6 +100,9 @@ struct UpgradePlanSteps {
       parts.append("there is no UpgradePlan \(wanted.name)")
     } else if !isAsWritten {
       parts.append("\(wanted.name) differs")
+    }
+    if timeoutRepair != nil {
+      parts.append("the controller cannot read \(UpgradePlanObject.agentsName)")
     }
     if !pending.isEmpty {
       parts.append(
@@ -171,9 +178,10 @@ extension UpgradePlanSteps {
 
   /// Nobody is let go before it is seen where a channel leads, also when it was applied before.
   private var apply: Step? {
-    let applies = !isAsWritten || !retried.isEmpty
+    let applies = !isAsWritten || !retried.isEmpty || timeoutRepair != nil
     guard applies || (wanted.followsChannel && !pending.isEmpty) else { return nil }
     var instructions = isAsWritten ? [] : Self.applying(wanted, over: live)
+    if let timeoutRepair { instructions.append(timeoutRepair.instruction) }
     if !retried.isEmpty { instructions.append(.run(script: scripts.retry(retried.map(\.name)))) }
     if wanted.followsChannel, live != nil { instructions.append(.run(script: scripts.askAnew)) }
     instructions += Self.takenUp(scripts)

@@ -12,7 +12,7 @@ import Testing
 ///     agents concurrency=2 drain=300
 ///     node master-1 v1.29.1+k3s2 server cordoned ours before=open off held disabled done taint=K:E
 ///     strategy ssh
-///     plan server-plan v1.29.1+k3s2  applying=master-1 noted unasked unpolled
+///     plan server-plan v1.29.1+k3s2  applying=master-1 noted unasked unpolled for=v0.13.4
 ///     job apply-1 agent-plan worker-1 failed DeadlineExceeded
 ///     job apply-1 server-plan master-1 running failures=70
 ///     pod apply-1 worker-1 Pending prepare Completed|drain ImagePullBackOff
@@ -20,7 +20,7 @@ import Testing
 ///     log apply-1 WHAT IT WROTE
 ///     budget shop/web
 ///     blocks shop/db worker-1
-///     foreign k3s-server v1.29.9+k3s1 prepare=no selector=LABEL namespace=other hash=HASH
+///     foreign k3s-server v1.29.9+k3s1 prepare=no selector=LABEL|none namespace=other hash=HASH
 ///     process worker-1 812 host there /usr/local/bin/k3s k3s-agent.service     none
 ///     controller absent
 ///     deprecated group="policy",removed_release="1.30",resource="things",version="v1beta1"
@@ -270,8 +270,10 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     let target: UpgradePlanObject.Target =
       words[1].hasPrefix("http")
       ? .channel(words[1]) : .release(try #require(K3sVersion(words[1])))
+    let controller = words.first { $0.hasPrefix("for=") }.map { String($0.dropFirst(4)) }
     let wanted = UpgradeRollout.wanted(
-      role, cluster, upgrade, ControllerRelease(upgrade.controller.version.value), target, taints)
+      role, cluster, upgrade, ControllerRelease(controller ?? upgrade.controller.version.value),
+      target, taints)
     let applying = words.first { $0.hasPrefix("applying=") }.map { [String($0.dropFirst(9))] }
     let latest = words.first { $0.hasPrefix("latest=") }.map { String($0.dropFirst(7)) } ?? words[1]
     let status: ManifestValue = [
@@ -300,14 +302,13 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
 
   private func foreignRow(_ words: [String]) -> String {
     let label = words.first { $0.hasPrefix("selector=") }.map { String($0.dropFirst(9)) }
+    let selector: ManifestValue = [
+      "matchExpressions": [["key": .text(label ?? NodeLabels.controlPlane), "operator": "Exists"]]
+    ]
     let spec: ManifestValue = [
       "version": .text(words[1]), "upgrade": ["image": "rancher/k3s-upgrade"],
       "drain": ["force": true],
-      "nodeSelector": [
-        "matchExpressions": [
-          ["key": .text(label ?? NodeLabels.controlPlane), "operator": "Exists"]
-        ]
-      ],
+      "nodeSelector": label == "none" ? .absent : selector,
     ]
     let value = { (key: String) in
       words.first { $0.hasPrefix("\(key)=") }.map { String($0.dropFirst(key.count + 1)) }
