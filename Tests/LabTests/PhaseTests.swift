@@ -3,38 +3,12 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("a platform in phases")
+  @Suite("a platform in phases", .long)
   struct PhaseTests {
-    /// Does to charts and Kustomizations what k3s's helm-controller and Flux do, as far as anybody can see it.
-    private static let controllers = #"""
+    /// Reports every Kustomization as ready, as Flux does after it has applied one.
+    private static let fluxController = #"""
       k() { k3s kubectl "$@"; }
-      while sleep 1; do
-        k get helmcharts.helm.cattle.io -A -o jsonpath='{range .items[*]}{.metadata.namespace} {.metadata.name} {.metadata.annotations.helmcharts\.helm\.cattle\.io/unmanaged}{"\n"}{end}' 2>/dev/null |
-          while read -r place name left; do
-            [ -z "$left" ] || continue
-            k -n "$place" get job "helm-install-$name" -o name >/dev/null 2>&1 && continue
-            k apply -f - <<END
-      apiVersion: batch/v1
-      kind: Job
-      metadata: { name: helm-install-$name, namespace: $place }
-      spec:
-        backoffLimit: 1
-        template:
-          spec:
-            restartPolicy: Never
-            tolerations: [{ operator: Exists }]
-            containers: [{ name: helm, image: "registry.invalid/$name" }]
-      ---
-      apiVersion: apps/v1
-      kind: Deployment
-      metadata: { name: $name, namespace: $place, annotations: { meta.helm.sh/release-name: $name } }
-      spec:
-        selector: { matchLabels: { app: $name } }
-        template:
-          metadata: { labels: { app: $name } }
-          spec: { containers: [{ name: main, image: "registry.invalid/$name" }] }
-      END
-          done
+      while sleep 2; do
         k get kustomizations.kustomize.toolkit.fluxcd.io -A -o jsonpath='{range .items[*]}{.metadata.namespace} {.metadata.name} {.metadata.generation} {.status.observedGeneration}{"\n"}{end}' 2>/dev/null |
           while read -r place name generation seen; do
             [ "$generation" != "$seen" ] || continue
@@ -44,13 +18,17 @@ extension OnRealMachines {
       done
       """#
 
-    private static let chart = """
+    /// A HelmChart of the lab's chart, with more fields of its spec.
+    private static func chart(_ name: String, _ fields: String) -> String {
+      """
       apiVersion: helm.cattle.io/v1
       kind: HelmChart
-      metadata: { name: NAME, namespace: kube-system }
-      spec: { chart: NAME, version: 1.0.0 }
+      metadata: { name: \(name), namespace: kube-system }
+      spec: { repo: "http://10.77.0.1:8000/charts", chart: web, version: 1.0.0, \(fields) }
 
       """
+    }
+
     private static let flux = """
       apiVersion: v1
       kind: Namespace
@@ -108,7 +86,7 @@ extension OnRealMachines {
 
         """, to: Self.playbook)
       try workingCopy.write(
-        Self.chart.replacing("NAME", with: "cilium"), to: "platform/network/a.yaml")
+        Self.chart("cilium", "bootstrap: true"), to: "platform/network/a.yaml")
       try workingCopy.write(Self.flux, to: "platform/flux/flux.yaml")
       try workingCopy.write(Self.apps, to: "platform/apps/apps.yaml")
     }
@@ -116,15 +94,15 @@ extension OnRealMachines {
     @Test("comes up from bare hosts in one apply, is taken over, and names what fails")
     func platform() throws {
       try lab.install(workingCopy.hosts)
-      let controllers = try RunningProcess(
+      let flux = try RunningProcess(
         Lab.script,
         [
           "exec", "master-1", "--name", lab.name, "--dir", lab.folder.path, "--", "sh", "-c",
-          Self.controllers,
+          Self.fluxController,
         ])
       defer {
-        controllers.signal(SIGTERM)
-        _ = controllers.finish()
+        flux.signal(SIGTERM)
+        _ = flux.finish()
       }
       var order: [String] = []
       let applied = try workingCopy.apply(Self.playbook) { step, _ in order.append(step) }
@@ -141,7 +119,7 @@ extension OnRealMachines {
 
       // What an apply has left to others, a plan from before it must not touch.
       try workingCopy.write(
-        Self.chart.replacing("NAME", with: "dns"), to: "platform/network/b.yaml")
+        Self.chart("dns", "set: { replicas: 2 }"), to: "platform/network/b.yaml")
       let saved = try workingCopy.helix("plan", "--out", "once.plan", Self.playbook)
       try #require(saved.status == 0, "\(saved.all)")
       try workingCopy.apply(Self.playbook)
@@ -155,11 +133,16 @@ extension OnRealMachines {
       )
       try #require(taken.status == 0, "\(taken.all)")
       for _ in 1...tries(10) { try expectNoChanges() }
-      try workingCopy.setRelease("v1.29.15+k3s1")
+      try workingCopy.setRelease(Lab.patchRelease)
       try workingCopy.apply(Self.playbook)
       try expectNoChanges()
+      // helm-controller ignores the chart now: the release stays, and is not upgraded.
+      let image = try lab.inside(
+        "master-1", "k3s kubectl -n kube-system get deployment cilium -o jsonpath='{..image}'")
+      #expect(image.output == "lab/web:1", "\(image.all)")
 
-      try workingCopy.write(Self.chart.replacing("NAME", with: "fails"), to: "platform/apps/b.yaml")
+      try workingCopy.write(
+        Self.chart("fails", "set: { replicas: -1 }, backOffLimit: 1"), to: "platform/apps/b.yaml")
       let failed = try workingCopy.apply(Self.playbook, expecting: 3)
       #expect(failed.errors.contains("HelmChart kube-system/fails"), "\(failed.all)")
       let status = try workingCopy.helix("status")

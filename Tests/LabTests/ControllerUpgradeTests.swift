@@ -1,0 +1,65 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  @Suite("upgrades through system-upgrade-controller", .long)
+  struct ControllerUpgradeTests {
+    private static let playbook = "playbooks/upgrade.yaml"
+
+    private let workingCopy: WorkingCopy
+
+    init() throws {
+      workingCopy = try WorkingCopy(Lab.take())
+    }
+
+    @Test("through system-upgrade-controller, no acknowledged write is lost")
+    func throughController() throws {
+      try configure("controller: { version: v0.13.4 }")
+      try workingCopy.editClusterFile { text in
+        text = text.replacingOccurrences(
+          of: "  artifacts:",
+          with: """
+              registries:
+                mirrors: { docker.io: { endpoint: ["http://10.77.0.1:8000"] } }
+              artifacts:
+            """)
+      }
+      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.formCluster()
+      let writer = try APIWriter(workingCopy)
+
+      try workingCopy.setRelease(Lab.patchRelease)
+      try upgrade(to: Lab.patchRelease)
+
+      // The newest controller cannot decode the drain timeouts that were written for the oldest.
+      try workingCopy.setRelease(Lab.nextMinor)
+      let channel = try workingCopy.channel(to: Lab.nextMinor)
+      try configure("controller: { version: v0.20.1 }\n  channel: \(channel)")
+      try upgrade(to: Lab.nextMinor)
+
+      try writer.expectNothingLost()
+    }
+
+    private func configure(_ settings: String) throws {
+      try workingCopy.upgrade(
+        """
+          strategy: controller
+          \(settings)
+          plans:
+            servers: { concurrency: 1, drain: { timeout: 60s } }
+            agents: { concurrency: 2, drain: { timeout: 60s } }
+        """)
+    }
+
+    private func upgrade(to release: String) throws {
+      try workingCopy.apply(Self.playbook)
+      try workingCopy.expectAllNodesReady()
+      try workingCopy.expectEverywhere(release)
+      let again = try workingCopy.helix("plan", "--detailed-exitcode", Self.playbook)
+      #expect(again.status == 0, "\(again.all)")
+      let status = try workingCopy.helix("upgrade", "status")
+      #expect(status.status == 0, "\(status.all)")
+    }
+  }
+}
