@@ -16,8 +16,11 @@ struct RealAPI {
   /// Skips a test whose programs are not downloaded, except where `scripts/test` has to download them.
   static var required: ConditionTrait {
     let names = ControlPlane.components(versions)
+    let scope = ProcessInfo.processInfo.environment["HELIX_TESTS"]
+    // conda-forge has the server packages only for x86-64.
+    let hasPackages = (try? run("uname", ["-m"]))?.output == "x86_64\n"
     return .enabled(
-      if: ProcessInfo.processInfo.environment["HELIX_TESTS"] != nil
+      if: (scope != nil && scope != "quick" && hasPackages)
         || (try? ControlPlane.directories(of: names)) != nil,
       "needs real Kubernetes; run Tests/Lab/components \(names.joined(separator: " "))")
   }

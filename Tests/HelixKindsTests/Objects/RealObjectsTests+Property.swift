@@ -18,7 +18,9 @@ extension RealObjectsTests {
     var mayConflict: [String] = []
     for tool in ["apply", "apply --server-side", "create", "helm"] {
       let isProgram = ["apply --server-side", "helm"].contains(tool)
-      let created = ["ConfigMap", "Service", random.workloadKind()].enumerated().map {
+      let others =
+        isLongRun ? ["ConfigMap", "Service"] : [random.one(of: ["ConfigMap", "Service"])]
+      let created = (others + [random.workloadKind()]).enumerated().map {
         RandomManifests.Slot(
           kind: $1, name: "o\(slots.count + $0)",
           isForced: isProgram && random.isChosen(4, of: 5))
