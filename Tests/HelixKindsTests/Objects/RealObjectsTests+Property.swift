@@ -14,8 +14,8 @@ extension RealObjectsTests {
     let api = try RealAPI(version)
     var random = RandomManifests(seed: seed)
     var slots: [RandomManifests.Slot] = []
-    // A conflict with another program defers an object that does not force it.
-    var mayConflict: [String] = []
+    // Only an object that another program co-owns may be deferred.
+    var coOwned: [String] = []
     for tool in ["apply", "apply --server-side", "create", "helm"] {
       let isProgram = ["apply --server-side", "helm"].contains(tool)
       let others =
@@ -27,9 +27,9 @@ extension RealObjectsTests {
       }
       try create(created.map { random.manifest($0) }, with: tool, on: api)
       slots += created
-      if isProgram { mayConflict += created.filter { !$0.isForced }.map(\.name) }
+      if isProgram { coOwned += created.map(\.name) }
     }
-    try check(slots.map { try api.object(random.file($0)) }, mayConflict: mayConflict, on: api)
+    try check(slots.map { try api.object(random.file($0)) }, coOwned: coOwned, on: api)
 
     let drifts = ["apply", "replace", "label --overwrite tier=manual", "annotate note=manual"]
     let drifted = slots.map { (slot: $0, command: random.one(of: drifts)) }
@@ -38,7 +38,7 @@ extension RealObjectsTests {
       // The API rejects some random changes, which then are no drift.
       _ = try api.attempt("kubectl \(command) -f -", input: manifests.joined())
     }
-    try check(slots.map { try api.object(random.file($0)) }, mayConflict: mayConflict, on: api)
+    try check(slots.map { try api.object(random.file($0)) }, coOwned: coOwned, on: api)
   }
 
   private func create(_ manifests: [String], with tool: String, on api: RealAPI) throws {
@@ -53,7 +53,7 @@ extension RealObjectsTests {
     try #require(result.status == 0, "\(result.all)")
   }
 
-  private func check(_ objects: [ClusterObject], mayConflict: [String], on api: RealAPI) throws {
+  private func check(_ objects: [ClusterObject], coOwned: [String], on api: RealAPI) throws {
     let read = {
       let list = try api.kubectl("get -o json -f -", input: objects.map(\.manifest.stub).joined())
       return try #require(try JSONReader.read(list).mapping?["items"]?.list).map(Leaves.init)
@@ -65,8 +65,11 @@ extension RealObjectsTests {
     for (index, object) in objects.enumerated() {
       let change = try #require(plan.changes.first { $0.address == object.address })
       if case .deferred(let why) = change.status {
+        let isConflict = why.summary.hasSuffix("manages") && !object.steering.forcesConflicts
+        // The other program's defaults keep a probe whose port has left the manifest.
+        let isIncomplete = why.reason?.contains("httpGet.port: Invalid value: 0") == true
         #expect(
-          mayConflict.contains(object.manifest.name) && why.summary.hasSuffix("manages"),
+          coOwned.contains(object.manifest.name) && (isConflict || isIncomplete),
           "\(why) \(object.json)")
       }
       let actual = before[index].changes(to: after[index])
