@@ -35,7 +35,7 @@ extension OnRealMachines {
           assert host["hostname"] == name
           assert host["login"] == {"user": "ops", "runsAs": "root", "through": "sudo"}
           assert host["system"]["id"] == "debian"
-          assert host["systemd"]["version"].startswith("252")
+          assert host["systemd"]["version"].startswith("257")
           assert host["k3s"]["version"] == "\(Lab.release)"
           unit = "k3s" if server else "k3s-agent"
           assert host["k3s"]["services"] == {unit: {"state": "active", "enabled": True}}

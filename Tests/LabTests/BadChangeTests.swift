@@ -72,6 +72,8 @@ extension OnRealMachines {
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()
       #expect(try starts().allSatisfy { before[$0.key] != $0.value })
+      let transfers = try onEach("journalctl -b -u k3s | grep 'leadership transfer finished'")
+      #expect(transfers["master-3"]?.isEmpty == false, "the leader restarted without a transfer")
       let lost = try onEach("journalctl -b -u k3s | grep -ci 'leaderelection lost'")
       #expect(lost.values.allSatisfy { $0 == "0\n" }, "\(lost)")
     }

@@ -157,7 +157,7 @@ extension OnRealMachines {
       #expect((1...2).contains(after - before), "\(before) then \(after)")
     }
 
-    @Test("the real kubectl works with the kubeconfig that was fetched", .long)
+    @Test("the real kubectl works with the kubeconfig that was fetched", .long, .needsKubectl)
     func kubeconfig() throws {
       try workingCopy.cluster()
       let path = workingCopy.folder.appendingPathComponent(".helix-infra/kubeconfig")

@@ -39,7 +39,7 @@ extension OnRealMachines {
 
     @Test("a server without power is named, and that no other can restart now")
     func serverIsOff() throws {
-      try lab.lab("kill", "master-3")
+      try workingCopy.powerOff("master-3")
       let people = try workingCopy.helix("status")
       try lab.lab("start", "master-3")
       #expect(people.status == 1, "\(people.all)")

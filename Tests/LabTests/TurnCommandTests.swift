@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("commands around nodes' turns", .long)
+  @Suite("commands around nodes' turns", .long, .needsKubectl)
   struct TurnCommandTests {
     @Test("stop further turns when they fail or hang, run for two agents at once, and stay owed")
     func commands() throws {

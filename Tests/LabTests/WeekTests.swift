@@ -56,7 +56,7 @@ extension OnRealMachines {
       try workingCopy.expectEverywhere(release)
       try applied("a worker that is replaced") { try workingCopy.wipe("worker-2") }
 
-      try lab.lab("kill", "master-3")
+      try workingCopy.powerOff("master-3")
       let without = try workingCopy.helix("apply", "--auto-approve", "--lost", "master-3")
       try #require(without.status == 0, "\(without.all)")
       try applied("another machine for a lost server") { try lab.lab("wipe", "master-3") }

@@ -92,6 +92,16 @@ extension WorkingCopy {
     #expect(releases.values.allSatisfy { $0 == release }, "\(releases)")
   }
 
+  /// Cuts a server's power, and waits until the other servers have elected an etcd leader.
+  func powerOff(_ server: String) throws {
+    try lab.lab("kill", server)
+    let others = hosts.filter { $0.hasPrefix("master") && $0 != server }
+    let isHealthy = try waited {
+      try others.allSatisfy { try lab.inside($0, "curl -fsS 127.0.0.1:2381/health").status == 0 }
+    }
+    #expect(isHealthy, "etcd has no leader without \(server)")
+  }
+
   /// Gives a server its power back, and waits until every node is Ready.
   func powerOn(_ server: String) throws {
     try lab.lab("start", server)

@@ -57,8 +57,8 @@ def chart_file(name):
 
 @functools.cache
 def component(name):
-    """Return the directory of a component, which is downloaded if necessary."""
-    return subprocess.check_output([f"{HERE}/../components", name], text=True).strip()
+    """Return the directory of a component. `lab up` and `mirror` have downloaded it: the lab has no route out."""
+    return subprocess.check_output([f"{HERE}/../components", "--cached", name], text=True).strip()
 
 
 def busybox(files=None):

@@ -14,7 +14,7 @@ from standin import settings as config
 CLIENT_PORT, PEER_PORT, METRICS_PORT, JSON_PORT = 2379, 2380, 2381, 2382
 TEMPORARY_PORT = 2399
 # A power cut in the lab loses no written data, and fsync on the shared disk makes etcd report a slow disk.
-COMMON_FLAGS = {"unsafe-no-fsync": "true", "log-level": "warn"}
+COMMON_FLAGS = {"unsafe-no-fsync": "true"}
 
 
 class NotReady(Exception):
