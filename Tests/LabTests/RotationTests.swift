@@ -3,27 +3,26 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  /// The stand-in keeps keys and authorities by server, each of which takes up changes only at its restart.
-  @Suite("keys of the cluster change")
+  @Suite("keys of the cluster change", .long)
   struct RotationTests {
-    /// The first release with which servers do not take old keys from each other.
-    private static let release = "v1.33.4+k3s1"
     private static let servers = ["master-1", "master-2", "master-3"]
 
     private func cluster() throws -> (WorkingCopy, APIWriter) {
       let workingCopy = try WorkingCopy(Lab.take())
       try workingCopy.inventory(servers: 3, agents: 1)
-      try workingCopy.setRelease(Self.release)
+      // Before v1.29.15, servers take old keys from each other, so helix-infra refuses to rotate them.
+      try workingCopy.setRelease(Lab.newest)
       try workingCopy.newCluster()
       return (workingCopy, try APIWriter(workingCopy))
     }
 
     @Test(
-      "that of Secrets, with a server that crashes in its stages, and no Secret is ever unreadable"
+      "that of Secrets, with a server that crashes in its stages, and no Secret is ever unreadable",
+      .injectsFault
     )
     func secretsKey() throws {
       let (workingCopy, writer) = try cluster()
-      let stages = cases(["rotate"], long: ["prepare", "reencrypt_finished"])
+      let stages = ["prepare", "rotate", "reencrypt_finished"]
       // Wherever a stage is begun, it crashes once.
       let fault = { (stage: String) in "/run/k3s-stand-in/faults/secrets-encrypt-crash-\(stage)" }
       let onServers = { (command: String) in
@@ -41,7 +40,7 @@ extension OnRealMachines {
           _ = try onServers("rm -f \(fault(stage))")
         }
         let status = try workingCopy.helix("status")
-        let mayNotHaveBegun = failures == 1 && stages.contains("prepare")
+        let mayNotHaveBegun = failures == 1
         #expect(status.all.contains("secrets-encrypt") || mayNotHaveBegun, "\(status.all)")
         ran = try workingCopy.helix("secrets-encrypt", "rotate-keys", "--auto-approve")
       }
@@ -54,9 +53,7 @@ extension OnRealMachines {
       try writer.expectNothingLost()
     }
 
-    @Test(
-      "the CA, with a run and a server that die in between; then certificates",
-      .enabled(if: isLongRun))
+    @Test("the CA, with a run and a server that die in between; then certificates")
     func authorities() throws {
       let (workingCopy, writer) = try cluster()
       let lab = workingCopy.lab

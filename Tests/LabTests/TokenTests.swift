@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension OnRealMachines {
-  @Suite("the cluster's token changes")
+  @Suite("the cluster's token changes", .long)
   struct TokenTests {
     @Test("on every node, after an interruption too, and none can join with the old one")
     func changes() throws {
