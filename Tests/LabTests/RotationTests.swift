@@ -76,7 +76,7 @@ extension OnRealMachines {
       #expect(try workingCopy.helix("status").all.contains("is being replaced"))
       // It takes the new authorities by itself.
       try workingCopy.expectAllNodesReady()
-      try lab.lab("kill", "master-2")
+      try workingCopy.powerOff("master-2")
       try workingCopy.powerOn("master-2")
       let resumed = try workingCopy.helix("certificate", "rotate-ca", "--auto-approve")
       #expect(resumed.status == 0, "\(resumed.all)")

@@ -49,7 +49,7 @@ extension OnRealMachines {
       try writer.expectNothingLost()
 
       // Its node goes without its member, as when the finalizer of k3s is removed by hand.
-      try lab.lab("kill", "master-3")
+      try workingCopy.powerOff("master-3")
       let gone = try lab.inside(
         "master-1",
         """

@@ -17,10 +17,13 @@ ETCD_GET = (f"/opt/lab-components/etcd/etcdctl --cacert {SERVER}/tls/etcd/server
             f"--key {SERVER}/tls/etcd/client.key --endpoints https://127.0.0.1:2379 get")
 
 
+@unittest.skipIf(os.environ.get("LAB_K3S"), "the lab runs the official k3s")
 class ClusterTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.folder = cls.enterClassContext(tempfile.TemporaryDirectory())
+        folder = tempfile.TemporaryDirectory()
+        cls.folder = folder.name
+        cls.addClassCleanup(folder.cleanup)
         cls.addClassCleanup(cls.lab, "down")
         cls.lab("up", "--servers", "2", "--agents", "1").check_returncode()
         subprocess.run([f"{LAB}/mirror", cls.folder, VERSION], check=True)
@@ -132,7 +135,14 @@ class ClusterTest(unittest.TestCase):
         self.shell(FIRST, "k3s secrets-encrypt prepare")
         self.refuses_stage("rotate", "hash does not match between master-1 and master-2")
 
-    def test_8_a_reset_runs_once_and_a_member_keeps_its_address(self):
+    def test_8_a_removed_server_joins_again_at_its_next_start(self):
+        self.wait(FIRST, f"k3s kubectl get node {SECOND} -o yaml | grep -q MemberNotLearner")
+        self.shell(FIRST, f"k3s kubectl delete node {SECOND} --timeout=5m")
+        self.wait(SECOND, f"test -e {SERVER}/db/etcd/tombstone")
+        self.start(SECOND, SHARED | {"server": URL})
+        self.shell(SECOND, "grep -q 'tombstone file has been detected' /run/k3s.log")
+
+    def test_9_a_reset_runs_once_and_a_member_keeps_its_address(self):
         self.shell(SECOND, "systemctl stop k3s")
         reset = "systemctl stop k3s; k3s server --cluster-reset"
         self.assertIn("restart without --cluster-reset", self.shell(FIRST, reset))

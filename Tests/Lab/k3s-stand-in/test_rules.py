@@ -34,11 +34,13 @@ from standin.paths import Layout
 
 class ConfigTestCase(unittest.TestCase):
     def setUp(self):
-        self.folder = self.enterContext(tempfile.TemporaryDirectory())
-        self.log = self.enterContext(contextlib.redirect_stderr(io.StringIO()))
+        self.contexts = contextlib.ExitStack()
+        self.addCleanup(self.contexts.close)
+        self.folder = self.contexts.enter_context(tempfile.TemporaryDirectory())
+        self.log = self.contexts.enter_context(contextlib.redirect_stderr(io.StringIO()))
 
     def load(self, text="", words=(), env=None, command="server", version="v1.34.3+k3s1"):
-        self.enterContext(unittest.mock.patch.object(settings, "VERSION", version))
+        self.contexts.enter_context(unittest.mock.patch.object(settings, "VERSION", version))
         paths.write(f"{self.folder}/config.yaml", text)
         return settings.load(command, list(words), {
             "K3S_CONFIG_FILE": f"{self.folder}/config.yaml", "K3S_DATA_DIR": self.folder, **(env or {})})
@@ -186,6 +188,17 @@ class TokenTest(unittest.TestCase):
                              ("K10" + "a" * 64 + "::nothing", "invalid token format")):
             with self.assertRaisesRegex(jointoken.TokenError, words):
                 jointoken.parse(token)
+
+
+class BootstrapDataTest(unittest.TestCase):
+    def test_only_the_current_token_replaces_the_data(self):
+        stored = {}
+        etcd = unittest.mock.Mock(keys=lambda _: list(stored), put=stored.__setitem__, delete=stored.pop)
+        vault.save(etcd, "old", {})
+        vault.save(etcd, "new", {}, previous="old")
+        with self.assertRaises(vault.WrongToken):
+            vault.save(etcd, "old", {})
+        self.assertEqual(list(stored), [vault.key("new")])
 
 
 class ClockTest(unittest.TestCase):

@@ -4,11 +4,11 @@ import contextlib
 import random
 import sys
 
-from standin import httpclient, join, log, paths
+from standin import httpclient, join, log, paths, vault
 from standin import settings as config
 from standin.apierror import ApiError
 
-FAILURES = (ApiError, OSError, config.SettingsError, httpclient.HTTPError, httpclient.WireError)
+FAILURES = (ApiError, OSError, config.SettingsError, httpclient.HTTPError, httpclient.WireError, vault.WrongToken)
 
 
 def dispatch(command, arguments, verbs):

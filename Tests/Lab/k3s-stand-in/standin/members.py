@@ -57,7 +57,7 @@ class Manager:
 
     def __init__(self, runtime):
         self.runtime, self.etcd = runtime, runtime.etcd
-        self.is_leader = False
+        self.is_leader, self.errors = False, []
         self.learners = {}  # member ID -> when it was first seen
         self.peers = {}  # peer URL -> client
 
@@ -79,6 +79,7 @@ class Manager:
             status = self.etcd.call("maintenance/status")
         except (HTTPError, WireError):
             return False
+        self.errors = status.get("errors", [])  # every member's status lists the alarms of all members
         return status.get("leader") == status["header"]["member_id"]
 
     def _manage(self):
@@ -122,6 +123,8 @@ class Manager:
             state = NO_MEMBER
         elif not self._answers(member):
             state = UNHEALTHY
+        elif self.errors:  # getETCDStatus
+            state = (*UNHEALTHY[:2], "etcd member has status errors: " + ",".join(self.errors))
         else:
             state = LEARNER if member.get("isLearner") else VOTER
         condition = dict(zip(("type", "status", "reason", "message"), ("EtcdIsVoter", *state), strict=True))

@@ -11,6 +11,3 @@ MEMBER_PERIOD = 3.0          # the etcd leader promotes learners and reports vot
 LEARNER_STALL = 300.0
 SERVER_LIST_PERIOD = 10.0    # an agent refreshes its list of servers; k3s watches the Endpoints
 CONNECT_TIMEOUT = 2.0        # the agent's load balancer tries the next server
-REENCRYPTION = 1.0           # k3s: about five Secrets a second
-ANNOTATION_DELAY = 1.0       # from READY to a server's annotation of its keys: seconds
-S3_TIMEOUT = 10.0            # k3s: 5 minutes

@@ -19,7 +19,7 @@ def serve(runtime, request):
         vault.write_passwd(layout, new, new if is_shared else passwords["node"])
         authority = paths.read(layout.tls_file("server-ca.crt")).encode()
         paths.write(layout.token_file("token"), jointoken.full(authority, "server", new) + "\n")
-        vault.save(runtime.etcd, new, vault.files(layout.server))
+        vault.save(runtime.etcd, new, vault.files(layout.server), previous=passwords["server"])
         runtime.password = new
     return ""
 

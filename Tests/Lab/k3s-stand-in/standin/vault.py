@@ -60,10 +60,13 @@ def load(etcd, password):
     return unlock(value, password) if value else {}
 
 
-def save(etcd, password, data):
-    """Replace the data in etcd, whichever token it was encrypted with."""
+def save(etcd, password, data, previous=None):
+    """Replace the data in etcd, if it is encrypted with this or the previous token (k3s pkg/cluster/storage.go, Save)."""
+    stored = set(etcd.keys(PREFIX))
+    if stored and not stored & {key(password), key(previous or password)}:
+        raise WrongToken()
     etcd.put(key(password), lock(data, password))
-    for other in set(etcd.keys(PREFIX)) - {key(password)}:
+    for other in stored - {key(password)}:
         etcd.delete(other)
 
 
