@@ -21,7 +21,7 @@ final class Lab {
   static let token = "canary0f00d5ecre7of-the-labs"
   static let all = repository.appendingPathComponent(".build/lab-test")
   /// As many as scripts/test runs at once; more would starve on two cores.
-  private static let count = 4
+  private static let count = 3
 
   /// Nil when there can be a lab on this machine; else why not.
   static let missing: String? = {
