@@ -25,7 +25,7 @@ import Testing
 ///     plan system-upgrade agents v1.29.1-k3s2 HASH worker-1
 ///     done worker-2 agents=HASH
 ///     lock master-1 live 12 alice taken=89816 renewed=89997
-///     snapshot SAVED RPO [TIME-OF-A-FAILED-UPLOAD]
+///     snapshot SAVED|unread RPO [TIME-OF-A-FAILED-UPLOAD]
 ///
 /// The word after a host is its profile: a folder of `hosts`, or `silent`. A file of the case
 /// itself, `facts/HOST/FACT.txt`, outweighs the profile's.
@@ -176,6 +176,7 @@ extension StatusCase {
 
   private func answer(_ fact: FactID, of host: CaseHost) throws -> FactAnswer {
     if fact == "k3s-copied-snapshot" {
+      if snapshot?[0] == "unread" { return FactAnswer(status: 0, output: "unread\n") }
       let failed = snapshot?.dropFirst(2).first.map { "failed \($0) Access Denied.\n" } ?? ""
       return FactAnswer(status: 0, output: "saved \(snapshot?[0] ?? "")\n\(failed)")
     }

@@ -19,6 +19,21 @@ struct StatusTests {
     try expectRecorded(document, at: fixture.folder.appending(path: "status.json"))
   }
 
+  @Test(
+    "reports what it could not read, and a chart that is retried",
+    arguments: [
+      ("first-api-times-out", "error: 1 pod of kube-system is not ready"),
+      ("objects-unreadable", "error: cannot read the cluster's objects"),
+      ("pods-unreadable", "error: cannot read the cluster's pods"),
+      ("jobs-unreadable", "warning: cannot list all resource types"),
+      ("snapshots-unreadable", "warning: cannot list the snapshots in S3"),
+      ("installer-retries", "warning: HelmChart shop/web is being retried"),
+    ])
+  func problem(name: String, expected: String) throws {
+    let report = try #require(StatusCase.all.first { $0.testDescription == name }).report()
+    #expect(report.problems.map { "\($0.severity): \($0.summary)" } == [expected])
+  }
+
   @Test("there is a case for every problem")
   func casesAreFound() { #expect(StatusCase.all.count >= 23) }
 

@@ -48,18 +48,21 @@ struct ComponentCausesTests {
       ])
   }
 
-  @Test("a chart whose installer keeps starting has failed")
+  @Test("a chart has failed only when its Job has, however often the installer restarts")
   func charts() throws {
     let rows = [
       row("HelmChart", "good", ready: "", seen: ""), row("HelmChart", "bad", ready: "", seen: ""),
-      row("HelmChart", "new", ready: "", seen: ""),
+      row("HelmChart", "new", ready: "", seen: ""), row("HelmChart", "lost", ready: "", seen: ""),
+      ["installer", "apps", "helm-install-lost", "", "True"],
       ["installer", "apps", "helm-install-good", "True", ""],
       ["installer", "apps", "helm-install-bad", "", ""],
       ["restarts", "apps", "helm-install-bad", "4"],
     ]
     let report = try #require(ComponentCauses(ComponentState.read(rows)).report)
     #expect(
-      report.causes.map { "\($0.name) \($0.state.rawValue)" } == ["bad failed", "new working"])
-    #expect(report.causes[0].message == "its installer was restarted 4 times")
+      report.causes.map { "\($0.name) \($0.state.rawValue)" } == [
+        "lost failed", "bad working", "new working",
+      ])
+    #expect(report.causes[1].message == "its installer was restarted 4 times")
   }
 }

@@ -5,7 +5,7 @@ struct ComponentCauses {
   /// Reasons of Flux for what only waits (fluxcd/pkg apis/meta/conditions.go, kustomize-controller).
   private static let waiting: Set<String> = ["DependencyNotReady", "SourceNotReady"]
   private static let progress: Set<String> = ["Progressing", "ProgressingWithRetry"]
-  /// k3s lets an installer start a thousand times.
+  /// Restarts of a chart's installer that cause a warning; its Job allows a thousand.
   static let manyRestarts = 2
 
   private let states: [String: ComponentState]
@@ -29,7 +29,7 @@ struct ComponentCauses {
         offered: state.kind != "Kustomization"
           ? nil
           : state.needs.compactMap { states[$0] }.first { $0.kind.hasSuffix("Repository") }?
-            .revision, isK3sChart: state.isK3sChart)
+            .revision, isK3sChart: state.isK3sChart, isRetried: state.restarts >= Self.manyRestarts)
     }
     return StatusReport.Components(
       total: order.count, ready: order.count - open.count,
@@ -45,7 +45,7 @@ struct ComponentCauses {
   private func phase(_ state: ComponentState) -> StatusReport.Component.State? {
     if state.isSuspended { return .suspended }
     let isHeldUp = state.needs.contains { $0 != state.key && !isReady($0) }
-    if state.isStalled || state.restarts >= Self.manyRestarts { return isHeldUp ? nil : .failed }
+    if state.isStalled { return isHeldUp ? nil : .failed }
     guard !isHeldUp, !Self.waiting.contains(state.reason) else { return nil }
     // A HelmRelease is tried again until it stalls; others are retried for ever.
     let isRetried = state.isK3sChart || state.kind == "HelmRelease"
@@ -99,6 +99,8 @@ extension StatusReport {
     package var revision: String?
     package var offered: String?
     var isK3sChart = false
+    /// Whether its installer keeps restarting.
+    var isRetried = false
 
     private enum CodingKeys: String, CodingKey {
       case kind, namespace, name, state, message, holdsUp, revision, offered
@@ -110,12 +112,15 @@ extension StatusReport {
 }
 
 extension HealthChecks {
-  /// Only what has failed is wrong; the rest is on its way, or was stopped on purpose.
+  /// An error for each failed component, and a warning for each chart whose installer keeps restarting.
   var components: [Diagnostic] {
-    (report.components?.causes ?? []).filter { $0.state == .failed }.map { cause in
+    (report.components?.causes ?? []).filter { $0.state == .failed || $0.isRetried }.map { cause in
+      let hasFailed = cause.state == .failed
       let others = cause.holdsUp == 0 ? "" : "; \(cause.holdsUp) others wait for it"
       return Diagnostic(
-        "\(cause.title) has failed", reason: cause.message + others, remedy: remedy(cause))
+        "\(cause.title) \(hasFailed ? "has failed" : "is being retried")",
+        reason: cause.message + others, remedy: remedy(cause),
+        severity: hasFailed ? .error : .warning)
     }
   }
 

@@ -12,7 +12,7 @@ struct HealthChecks {
   /// Errors first; causes before what comes of them.
   var problems: [Diagnostic] {
     var all = [status].compactMap(\.self) + report.nodes.flatMap(of) + orphans
-    all += [votes].compactMap(\.self) + unfinished + reach + components + unread
+    all += [votes].compactMap(\.self) + unfinished + reach + components + unlisted + unread
     return all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
   }
 
@@ -139,7 +139,7 @@ extension HealthChecks {
 
   /// What a failover would lose.
   private var recoveryPoint: [Diagnostic] {
-    guard report.status == .running else { return [] }
+    guard report.status == .running, reading.hasListedSnapshots else { return [] }
     return failedUploads
       + reading.query.targets.compactMap { target in
         let name = target.name.value
@@ -178,7 +178,7 @@ extension HealthChecks {
         "helix-infra exec \(apiServer) -- k3s kubectl -n kube-system describe pod \(first.name)")
   }
 
-  private var apiServer: String {
+  var apiServer: String {
     (reading.clusterState?.runningServers ?? reading.cluster.servers).first?.host.rawValue
       ?? "SERVER"
   }

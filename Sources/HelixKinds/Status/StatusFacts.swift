@@ -23,7 +23,7 @@ struct StatusFacts: Sendable {
   private(set) var silent: [HostName: Diagnostic] = [:]
   private(set) var unread: [Diagnostic] = []
   private(set) var clusterState: ClusterState?
-  /// Of the first server whose API says something.
+  /// From the first server with the most complete answer.
   private(set) var clusterMessages: ClusterMessages?
 
   var cluster: K3sCluster { query.cluster }
@@ -55,7 +55,10 @@ struct StatusFacts: Sendable {
     let answering =
       clusterState?.runningServers.compactMap { hosts[$0.host]?.clusterMessages } ?? []
     let others = cluster.servers.compactMap { hosts[$0.host]?.clusterMessages }
-    clusterMessages = (answering + others).first { $0.conditions != nil }
+    let usable = (answering + others).filter { $0.conditions != nil }
+    clusterMessages =
+      usable.first { $0.hasNodesAndPods && $0.listError == nil }
+      ?? usable.first(where: \.hasNodesAndPods) ?? usable.first
   }
 
   private mutating func read(
@@ -85,6 +88,9 @@ struct StatusFacts: Sendable {
 
   /// When the newest snapshot in S3 was saved, as far as a server knows.
   var copiedSnapshot: Int? { hosts.values.compactMap { $0.copiedSnapshot?.saved }.max() }
+
+  /// Whether a server could list the snapshots in S3.
+  var hasListedSnapshots: Bool { hosts.values.contains { $0.copiedSnapshot?.isListed == true } }
 
   /// What all servers say together; a server whose answers make no sense spoils only its own.
   private mutating func surveyed(_ observation: Observation) -> ClusterState? {

@@ -5,7 +5,7 @@ extension StatusQuery {
   /// The next requests for the cluster's objects; empty when the observation is complete.
   ///
   /// All servers have the same objects, so the first healthy one is asked. If there is none, or it does not
-  /// return the nodes, all other running servers are asked at once: their timeouts must not add up.
+  /// return the nodes and pods, all other running servers are asked at once: their timeouts must not add up.
   package func followUp(to observation: Observation) -> [HostName: [FactRequest]] {
     let running = cluster.servers.compactMap { server -> (host: HostName, state: K3sHostState)? in
       guard let state = observation.value(of: K3sHostState.fact, on: server.host),
@@ -17,7 +17,9 @@ extension StatusQuery {
     if let first = running.first(where: { $0.state.isHealthyServer }) {
       if next.contains(where: { $0.host == first.host }) {
         next = [first]
-      } else if (observation.value(of: NodeList.fact, on: first.host) ?? nil) != nil {
+      } else if (observation.value(of: NodeList.fact, on: first.host) ?? nil) != nil,
+        observation.value(of: ClusterMessages.fact, on: first.host)?.hasNodesAndPods == true
+      {
         next = []
       }
     }

@@ -156,6 +156,13 @@ struct SnapshotShellTests {
     #expect(try host.askRaw(CopiedSnapshot.fact).1 == "saved 1\nfailed 3 Access Denied.\n")
   }
 
+  @Test("status does not take a failed list of snapshots for an empty one")
+  func unreadSnapshots() throws {
+    try installK3s()
+    try host.program("k3s", "exit 1")
+    #expect(try host.askRaw(CopiedSnapshot.fact).1 == "unread\n")
+  }
+
   // MARK: - Restoring
 
   /// Runs the reset of a failover on a new machine.

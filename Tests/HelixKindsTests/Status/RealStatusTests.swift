@@ -57,7 +57,7 @@ struct RealStatusTests {
       report.causes.map { "\($0.kind) \($0.name) \($0.state) \($0.holdsUp): \($0.message)" }
         .sorted() == [
           "HelmChart blog failed 1: denied",
-          "HelmChart shop failed 0: its installer was restarted 4 times",
+          "HelmChart shop working 0: its installer was restarted 4 times",
           "HelmRelease shop failed 0: invalid: values",
         ])
   }

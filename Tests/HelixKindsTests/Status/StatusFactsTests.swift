@@ -193,6 +193,32 @@ extension StatusFactsTests {
     #expect(messages.pods?.count == 5 && messages.conditions?.count == 2)
   }
 
+  @Test("a chart is not judged if its Job could not be listed", arguments: [0, 1])
+  func chartWithoutJob(status: Int) throws {
+    let cells = ["component", "HelmChart", "shop", "web", "1"] + Array(repeating: "", count: 12)
+    let chart = (cells + ["helm.cattle.io/v1", "", "", ""]).joined(separator: "\t")
+    try k3s("*jobs*) echo '\(chart)'; exit \(status) ;;")
+    #expect(try ask(ClusterMessages.fact).components.count == 1 - status)
+  }
+
+  @Test(
+    "reports a failed discovery or list, unless only an unrelated API is down",
+    arguments: [
+      ("*api-resources*) echo 'error: timeout' >&2; exit 1 ;;", "error: timeout"),
+      ("*jobs*) echo 'Error from server: webhook' >&2; exit 1 ;;", "Error from server: webhook"),
+      (
+        "*api-resources*) echo nodes; echo 'error: helm.cattle.io/v1: stale' >&2; exit 1 ;;",
+        "error: helm.cattle.io/v1: stale"
+      ),
+      ("*api-resources*) echo nodes; echo 'error: metrics.k8s.io/v1: stale' >&2; exit 1 ;;", ""),
+    ])
+  func unlisted(answer: String, expected: String) throws {
+    try k3s(answer)
+    let output = Fact(
+      "output", command: ClusterMessages.fact.request.command, parse: { $0 }, summary: \.output)
+    #expect(FactLines(try ask(output).output).all("unlisted").joined() == expected)
+  }
+
   @Test("an API that is not ready gives the reason, and is not queried further", arguments: shells)
   func notReady(shell: String) throws {
     let fact = Fact(

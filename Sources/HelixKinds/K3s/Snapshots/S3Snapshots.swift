@@ -10,8 +10,9 @@ enum S3Snapshots {
   static let shell = #"""
     \#(ClusterAPI.shell)
     helix_s3_snapshots() {
-      helix_kubectl get etcdsnapshotfiles.k3s.cattle.io -o jsonpath='{range .items[*]}\#(row)
-    {end}' | awk '($1 == "true" || $1 == "false") && $5 !~ /^[.]file:/' | sort -k 2,2
+      helix_list=$(helix_kubectl get etcdsnapshotfiles.k3s.cattle.io -o jsonpath='{range .items[*]}\#(row)
+    {end}') || return 1
+      printf '%s\n' "$helix_list" | awk '($1 == "true" || $1 == "false") && $5 !~ /^[.]file:/' | sort -k 2,2
     }
     """#
 
@@ -49,6 +50,8 @@ struct CopiedSnapshot: Sendable, Hashable {
   /// In seconds since 1970; nil if there is no snapshot.
   var saved: Int?
   var failure: Failure?
+  /// False if the API did not return the list.
+  var isListed = true
 
   static let fact = Fact<CopiedSnapshot>(
     "k3s-copied-snapshot",
@@ -57,7 +60,7 @@ struct CopiedSnapshot: Sendable, Hashable {
       \#(ShellLibrary.tokenKey)
       helix_served || exit 0
       helix_key=$(helix_snapshot_key <\#(K3sPaths.serverToken) 2>/dev/null)
-      helix_rows=$(helix_s3_snapshots 2>/dev/null)
+      helix_rows=$(helix_s3_snapshots 2>/dev/null) || echo unread
       helix_time=$(printf '%s\n' "$helix_rows" |
         awk -v key=".$helix_key" '$1 == "true" && ($3 "" == key || $3 == ".") { print $2 }' | tail -n 1)
       [ -z "$helix_time" ] || echo "saved $(date -d "$helix_time" +%s)"
@@ -75,7 +78,7 @@ struct CopiedSnapshot: Sendable, Hashable {
       saved: lines.number("saved"),
       failure: failed.first.flatMap { Int($0) }.map {
         Failure(time: $0, message: failed.dropFirst().joined(separator: " "))
-      })
+      }, isListed: !lines.has("unread"))
   }
 }
 

@@ -9,6 +9,11 @@ struct ClusterMessages: Sendable, Hashable {
   /// Nil when the API did not say.
   var pods: PodsNotReady?
   var components: [ComponentState]
+  /// kubectl's error if discovery or the list of a resource type failed, so that objects may be missing.
+  var listError: String?
+
+  /// Whether the nodes and the pods were read, on which the cluster's health depends.
+  var hasNodesAndPods: Bool { conditions != nil && pods != nil }
 
   /// For a server whose API is ready.
   static let fact = Fact<ClusterMessages>(
@@ -17,12 +22,22 @@ struct ClusterMessages: Sendable, Hashable {
 
   // One `kubectl get` lists all resource types. It prints nothing if one of them is unknown, so they are
   // taken from discovery. If the request for one type fails, kubectl prints the others and exits with 1.
+  // Discovery also exits with 1 if an aggregated API such as metrics-server is down, which does not matter here.
   private static let command = #"""
     helix_api() { timeout 30 \#(K3sPaths.binary) kubectl --request-timeout=12s "$@"; }
-    helix_types=$(helix_api api-resources -o name |
+    helix_unlisted() {
+      printf 'unlisted %.300s\n' "$(printf '%s\n' "$1" | grep -iE '^(error|unable|the connection)' | head -n 1)"
+    }
+    helix_resources=$(helix_api api-resources -o name 2>&1) ||
+      printf '%s\n' "$helix_resources" | awk '
+        $0 == "nodes" { listed = 1 }
+        /(fluxcd|cattle)[.a-z]*\// { failed = 1 }
+        END { exit !listed || failed }' || helix_unlisted "$helix_resources"
+    helix_types=$(printf '%s\n' "$helix_resources" |
       grep -xE '\#(ComponentState.types)|\#(UpgradePlanState.type)' | tr '\n' ,)
-    helix_objects=$(helix_api get "nodes,${helix_types}jobs.batch" -A -o jsonpath='\#(template)') &&
-      echo answered objects
+    if helix_objects=$(helix_api get "nodes,${helix_types}jobs.batch" -A -o jsonpath='\#(template)' 2>&1)
+    then echo answered objects
+    else helix_unlisted "$helix_objects"; fi
     \#(NodeSummary.script)
     \#(UpgradePlanState.script)
     \#(PodsNotReady.script)
@@ -50,7 +65,8 @@ struct ClusterMessages: Sendable, Hashable {
       conditions: answered.contains("objects") || !nodes.isEmpty ? nodes : nil,
       plans: UpgradePlanState.read(rows),
       pods: answered.contains("pods") ? PodsNotReady(rows, lines: words) : nil,
-      components: ComponentState.read(rows))
+      components: ComponentState.read(rows, isComplete: answered.contains("objects")),
+      listError: words.has("unlisted") ? words["unlisted"] ?? "kubectl failed or timed out" : nil)
   }
 }
 

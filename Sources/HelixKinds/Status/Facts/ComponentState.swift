@@ -63,7 +63,8 @@ struct ComponentState: Sendable, Hashable {
     + #"{"\n"}{end}{range .items[?(@.metadata.annotations.helmcharts\.helm\.cattle\.io/unmanaged)]}"#
     + #"unmanaged{"\t"}{.metadata.namespace}{"\t"}{.metadata.name}{"\n"}{end}"#
 
-  static func read(_ rows: [[Substring]]) -> [ComponentState] {
+  /// If the list is not complete, a chart without a Job is skipped: its state is unknown.
+  static func read(_ rows: [[Substring]], isComplete: Bool = true) -> [ComponentState] {
     var installers: [String: (isComplete: Bool, hasFailed: Bool, restarts: Int)] = [:]
     for row in rows where row.first == "installer" && row.count == 5 {
       installers["\(row[1])/\(row[2])"] = (row[3] == "True", row[4] == "True", 0)
@@ -83,6 +84,7 @@ struct ComponentState: Sendable, Hashable {
         guard state.isK3sChart else { return state }
         guard !unmanaged.contains(state.key) else { return nil }
         let job = installers["\(state.namespace)/helm-install-\(state.name)"]
+        guard job != nil || isComplete else { return nil }
         state.isReady = job?.isComplete ?? false
         state.isStalled = job?.hasFailed ?? false
         state.restarts = job?.restarts ?? 0

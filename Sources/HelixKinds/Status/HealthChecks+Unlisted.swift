@@ -1,0 +1,44 @@
+import HelixModel
+
+extension HealthChecks {
+  /// Reports what a ready API did not return, because the checks that need it cannot fail.
+  var unlisted: [Diagnostic] {
+    let servers = reading.cluster.servers.compactMap { reading.hosts[$0.host] }
+    guard report.status == .running, servers.contains(where: { $0.state?.apiIsReady == true })
+    else { return [] }
+    let check = { (arguments: String) in
+      "check the API: helix-infra exec \(apiServer) -- k3s kubectl \(arguments)"
+    }
+    guard let messages = reading.clusterMessages else {
+      return [
+        Diagnostic(
+          "cannot read the cluster's objects",
+          reason: servers.compactMap { $0.clusterMessages?.listError }.first
+            ?? "no server returned them", remedy: check("get nodes,jobs -A"))
+      ]
+    }
+    var problems: [Diagnostic] = []
+    if messages.pods == nil {
+      problems.append(
+        Diagnostic(
+          "cannot read the cluster's pods", reason: "the pods of kube-system may not be ready",
+          remedy: check("get pods -A")))
+    }
+    if let error = messages.listError {
+      problems.append(
+        Diagnostic(
+          "cannot list all resource types",
+          reason: "components and UpgradePlans may be missing from this report; \(error)",
+          remedy:
+            "run helix-infra status again; if the error remains, fix the API or webhook that it names",
+          severity: .warning))
+    }
+    if reading.query.readsUploads, !reading.hasListedSnapshots {
+      problems.append(
+        Diagnostic(
+          "cannot list the snapshots in S3", reason: "the age of the newest one is unknown",
+          remedy: check("get etcdsnapshotfiles"), severity: .warning))
+    }
+    return problems
+  }
+}
