@@ -35,9 +35,9 @@ struct CloudStack: Resource {
       if sizes[.server, default: 0] > servers || sizes[.agent, default: 0] > agents {
         return .deferred(
           Diagnostic(
-            "more machines of \(template.name) exist than aws.yaml says, so its stack stays as it is",
-            reason: "smaller groups would end some of them",
-            remedy: "apply again when the cluster is at home"))
+            "cannot update the stack of \(template.name): it has more machines than aws.yaml specifies",
+            reason: "smaller groups would terminate some of them",
+            remedy: "apply again when the cluster runs at its primary site"))
       }
     }
     switch try facts.read(state, on: .aws) {

@@ -156,10 +156,18 @@ struct AppliedObjectsConfigMap: Resource {
 
   var requiredFacts: [FactQuery] {
     let fact = fact
+    let jobs = expiringJobs.map(\.fact)
     return api.requiredFacts
       + api.cluster.servers.flatMap { server in
         [FactQuery(fact, on: server.host), FactQuery(PhaseRecord.fact, on: server.host)]
+          + jobs.map { FactQuery($0, on: server.host) }
       }
+  }
+
+  private var expiringJobs: [(key: String, fact: Fact<LiveObject>)] {
+    objects.filter { ExpiringJob($0) != nil }.map {
+      (AppliedObjects.key(of: $0), LiveObject.fact(ClusterObject(api: api, manifest: $0)))
+    }
   }
 
   /// What is remembered, and where to ask; nil while no server answers.
@@ -187,11 +195,17 @@ struct AppliedObjectsConfigMap: Resource {
     case .available(let host):
       let applied = try known(&facts, on: host)
       var change = change(from: applied, on: host)
-      // A Job that is removed from the files runs again when it is added back.
+      // A Job that is removed from the files runs again when it is added back. So does one whose
+      // namespace is gone; its completion is removed here, before the namespace is created.
+      let jobs = expiringJobs
       let keys = Set(objects.map(AppliedObjects.key))
       for completion in try facts.read(PhaseRecord.fact, on: host).done.sorted() {
         let key = ExpiringJob.key(in: completion)
-        guard !keys.contains(key) else { continue }
+        if keys.contains(key) {
+          guard let job = jobs.first(where: { $0.key == key }),
+            case .absent(.namespace)? = try? facts.read(job.fact, on: host)
+          else { continue }
+        }
         change.fields.append(
           FieldChange("recorded as complete", before: applied.entries[key].map(shown) ?? key))
         change.steps[0].instructions.insert(ExpiringJob.forget(completion), at: 0)

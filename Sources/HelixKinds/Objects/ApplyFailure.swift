@@ -133,18 +133,37 @@ extension ApplyFailure {
 extension ApplyFailure {
   private var immutable: Diagnostic {
     let place = object.manifest.namespace.map { "-n \($0) " } ?? ""
-    let word = object.manifest.kind.lowercased()
-    let loss =
-      switch object.manifest.kind {
-      case "PersistentVolumeClaim": ", which can delete the volume's data,"
-      case "CustomResourceDefinition": ", which deletes all objects of its kind,"
-      default: ""
-      }
+    let group = object.manifest.group
+    let word = object.manifest.kind.lowercased() + (group.isEmpty ? "" : ".\(group)")
+    let loss = lossByDeletion.map { ", which \($0)," } ?? ""
     return Diagnostic(
       "\(object.title) cannot be changed in this way", reason: said,
       remedy: "rename the object, or delete the existing one\(loss) and apply again: kubectl"
         + " \(place)delete \(word) \(object.manifest.name)", at: .source(object.manifest.location))
   }
+
+  private var lossByDeletion: String? {
+    let group = object.manifest.group
+    let retention = live?["spec"]?.mapping?["persistentVolumeClaimRetentionPolicy"]?.mapping
+    switch (group, object.manifest.kind) {
+    case ("", "PersistentVolume"), ("", "PersistentVolumeClaim"):
+      return "can delete the volume's data"
+    case ("apps", "StatefulSet") where retention?["whenDeleted"]?.text == "Delete":
+      return "deletes its volume claims and their data"
+    case ("apiextensions.k8s.io", "CustomResourceDefinition"):
+      return "deletes all objects of its kind"
+    default:
+      let isBuiltIn = !group.contains(".") || Self.builtInGroups.contains(group)
+      return isBuiltIn ? nil : "can make its controller delete data"
+    }
+  }
+
+  /// Other groups below `k8s.io`, such as that of VolumeSnapshots, consist of custom resources.
+  private static let builtInGroups = [
+    "admissionregistration", "apiregistration", "certificates", "coordination", "discovery",
+    "flowcontrol.apiserver", "networking", "node", "rbac.authorization", "resource", "scheduling",
+    "storage",
+  ].map { "\($0).k8s.io" }
 
   private var webhook: Diagnostic {
     Diagnostic(

@@ -6,7 +6,7 @@ import HelixPlan
 /// The controller runs helm in the Job `helm-install-NAME`. When the chart's content changes, it deletes
 /// that Job and creates a new one. Nothing names the generation of the chart that a Job belongs to: the
 /// chart's status has no `observedGeneration`, and the Job's `configHash` covers different inputs in each
-/// release of the controller. So a Job counts only if it is not older than the change.
+/// version of the controller. So a Job counts only if it is not older than the change.
 /// Source: k3s-io/helm-controller pkg/controllers/chart/chart.go; `jobPatcher` and `hashObjects` in v0.15.4,
 /// `reconcileJob` and `hashObjects` in v0.17.7.
 enum ChartRollout {
@@ -20,7 +20,7 @@ enum ChartRollout {
   static func replacesJob(of manifest: ManifestObject, from live: Mapping, to after: Mapping)
     -> Bool
   {
-    guard manifest.group == "helm.cattle.io", manifest.kind == "HelmChart" else { return false }
+    guard HelmChartSpec.describes(manifest) else { return false }
     return content.contains { value(of: $0, in: live) != value(of: $0, in: after) }
   }
 

@@ -60,6 +60,7 @@ struct ClusterObject: Resource {
   static func applied(_ manifest: ManifestObject) -> Mapping {
     var body = ManifestOptions.stripped(manifest.body)
       .replacing(["metadata", "annotations", LiveSecret.lastApplied], with: nil)
+    if HelmChartSpec.describes(manifest) { body = HelmChartSpec.normalized(body) }
     // The aggregation controller owns the rules, and an empty list would conflict with them.
     if manifest.kind == "ClusterRole", body["aggregationRule"]?.mapping != nil,
       body["rules"]?.list?.isEmpty ?? true
@@ -96,6 +97,7 @@ struct ClusterObject: Resource {
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    if let why = HelmChartSpec.invalidTimeout(in: manifest) { return .refused(why) }
     switch try api.availability(&facts) {
     case .unavailable(let why): return .deferred(why)
     case .starting(let host): return .change(creation(.cluster, on: host))
@@ -146,11 +148,6 @@ struct ClusterObject: Resource {
     switch state {
     case .absent(.nothing) where isDone: return expired
     case .there(let live, _, _) where isDone && LiveObject.isGoing(live): return expired
-    case .absent(let lack) where isDone:
-      // What the Job did in its namespace is gone too.
-      var change = creation(lack, on: host)
-      change.steps[0].instructions.insert(ExpiringJob.forget(job.completion), at: 0)
-      return .change(change)
     case .same(unfinished: nil) where !isDone:
       let field = FieldChange("recorded as complete", after: title)
       return .change(
@@ -221,15 +218,21 @@ struct ClusterObject: Resource {
         ObjectDifference.meaning(of: strategy?.patched(after) ?? after)), of: manifest, live: live)
     // Of some objects nothing can be managed; applying them again would not change that.
     let isOurs = LiveObject.isOurs(live) || !LiveObject.isOurs(after)
-    guard !fields.isEmpty || !isOurs else { return asWritten(unfinished, on: host) }
+    if let obstacle = ObjectAdoption.blockedRemoval(in: manifest, live: live, after: after) {
+      return .deferred(obstacle)
+    }
+    let isAdopted = isOurs && ObjectAdoption.sharedFields(of: live).isEmpty
+    guard !fields.isEmpty || !isAdopted else { return asWritten(unfinished, on: host) }
     // The command that created an object has not changed it.
     let creators = ["kubectl-create"] + (isOurs ? [] : ["kubectl-client-side-apply"])
     let hands = LiveObject.hands(on: live, after: after).filter { !creators.contains($0) }
       .joined(separator: " and ")
-    let differs = hands.isEmpty ? "it differs" : "somebody has changed it with \(hands)"
-    let reason = fields.isEmpty ? "not managed yet" : differs
+    let differs = hands.isEmpty ? "it differs" : "it was changed with \(hands)"
+    let reason =
+      !fields.isEmpty
+      ? differs : isOurs ? "kubectl still owns some of its fields" : "not managed yet"
     fields += [ObjectAdoption.lastAppliedRemoval(from: live)].compactMap(\.self)
-    if !isOurs {
+    if !isAdopted {
       let others = LiveObject.managers(of: live).joined(separator: ", ")
       fields.append(
         FieldChange(

@@ -9,9 +9,10 @@ struct ExpiringJob {
   static let ttlPath = ["spec", "ttlSecondsAfterFinished"]
   private let manifest: ManifestObject
 
-  /// Returns nil for any other object.
+  /// Returns nil for any other object, and for a suspended Job, which does not run.
   init?(_ manifest: ManifestObject) {
     guard manifest.group == "batch", manifest.kind == "Job",
+      manifest.body["spec"]?.mapping?["suspend"]?.value != .bool(true),
       case .integer? = manifest.body["spec"]?.mapping?[Self.ttlPath[1]]?.value
     else { return nil }
     self.manifest = manifest
@@ -74,12 +75,7 @@ struct ExpiringJob {
   }
 
   private var readRecord: String {
-    let path = "{.data.\(Self.entry(completion).replacing(".", with: #"\."#))}"
-    return """
-      \(ClusterAPI.shell)
-      helix_recorded=$(helix_kubectl -n \(AppliedObjects.namespace) get configmap \(PhaseRecord.name) \\
-        --ignore-not-found -o jsonpath=\(shellQuoted(path))) || exit 1
-      """
+    "\(ClusterAPI.shell)\n\(PhaseRecord.read([Self.entry(completion)]))"
   }
 
   private static func entry(_ completion: String) -> String {

@@ -35,8 +35,13 @@ enum LiveObject: Sendable, Hashable {
     let sections = try Sections(answer.output)
     if sections["absent"] != nil { return .absent(.nothing) }
     let unfinished = sections["unfinished"]?.first.map(String.init)
-    if sections["same"] != nil { return .same(unfinished: unfinished) }
     let live = try sections["live"].flatMap(object)
+    if sections["same"] != nil {
+      guard let live, !ObjectAdoption.sharedFields(of: live).isEmpty else {
+        return .same(unfinished: unfinished)
+      }
+      return .there(live: live, after: live, unfinished: unfinished)
+    }
     if let message = sections["refused"] {
       let message = message.joined(separator: "\n")
       if live == nil, let lack = lack(message) { return .absent(lack) }
@@ -169,7 +174,7 @@ extension LiveObject {
     return manager == "kubectl" && entry["subresource"]?.text == "scale" ? "kubectl-scale" : manager
   }
 
-  private static func holdings(of object: Mapping) -> [Mapping] {
+  static func holdings(of object: Mapping) -> [Mapping] {
     (object["metadata"]?.mapping?["managedFields"]?.list ?? []).compactMap(\.mapping)
   }
 }

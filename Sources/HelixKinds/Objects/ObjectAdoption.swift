@@ -54,3 +54,64 @@ enum ObjectAdoption {
         """#)
   }
 }
+
+// MARK: - Fields that kubectl still owns
+
+extension ObjectAdoption {
+  /// The paths that both helix-infra and a kubectl command own.
+  ///
+  /// They remain if `releaseManualFields` has not run: after an interrupted run, or an adoption by version 0.1.
+  static func sharedFields(of object: Mapping) -> Set<[String]> {
+    manualFields(of: object).intersection(appliedFields(of: object))
+  }
+
+  /// Reports shared fields that have left the manifest.
+  ///
+  /// The apply would keep them, and no dry run can show their removal.
+  static func blockedRemoval(in manifest: ManifestObject, live: Mapping, after: Mapping)
+    -> Diagnostic?
+  {
+    let applied = appliedFields(of: after)
+    let kept = sharedFields(of: live).intersection(manualFields(of: after)).filter { path in
+      !applied.contains { $0.starts(with: path) }
+    }
+    guard !kept.isEmpty else { return nil }
+    let names = kept.filter { $0.last != "." }.map { path in
+      String(
+        path.map { $0.hasPrefix("f:") ? ".\($0.dropFirst(2))" : "[\($0.dropFirst(2))]" }.joined()
+          .dropFirst())
+    }
+    return Diagnostic(
+      "cannot remove fields of \(manifest.title) that kubectl also owns",
+      reason: "the API would keep \(names.sorted().joined(separator: ", "))",
+      remedy:
+        "restore them in the manifest and apply once, which makes helix-infra their only owner;"
+        + " then remove them again", at: .source(manifest.location))
+  }
+
+  /// The fields of the entries that `releaseManualFields` removes.
+  private static func manualFields(of object: Mapping) -> Set<[String]> {
+    fields(of: object, managers: LiveObject.hands, operation: "Update")
+  }
+
+  private static func appliedFields(of object: Mapping) -> Set<[String]> {
+    fields(of: object, managers: [LiveObject.manager], operation: "Apply")
+  }
+
+  private static func fields(of object: Mapping, managers: [String], operation: String) -> Set<
+    [String]
+  > {
+    let entries = LiveObject.holdings(of: object).filter {
+      managers.contains($0["manager"]?.text ?? "") && $0["operation"]?.text == operation
+        && $0["subresource"] == nil
+    }
+    return Set(entries.compactMap { $0["fieldsV1"]?.mapping }.flatMap(leaves))
+  }
+
+  private static func leaves(of fields: Mapping) -> [[String]] {
+    fields.entries.flatMap { entry -> [[String]] in
+      let below = entry.value.mapping.map(leaves) ?? []
+      return below.isEmpty ? [[entry.key]] : below.map { [entry.key] + $0 }
+    }
+  }
+}

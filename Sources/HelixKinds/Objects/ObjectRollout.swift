@@ -150,7 +150,7 @@ extension ObjectRollout {
   }
 
   /// Of an object that a phase waits for, by its type alone.
-  init(type: String, namespace: String?, name: String) {
+  init(type: String, namespace: String?, name: String, phase: String? = nil) {
     let parts = type.lowercased().split(separator: ".", maxSplits: 1).map(String.init)
     // kubectl takes a version before the group, or the first labels of the group.
     let known = Self.kinds.first {
@@ -169,7 +169,7 @@ extension ObjectRollout {
       : !Self.hasNoStatus(object)
     self =
       ObjectRollout(of: object) ?? (hasCondition ? Self.condition(object) : Self.existence(object))
-    if object.kind == "Job" { inquiry = Self.resultOfDeletedJob(object) }
+    if object.kind == "Job" { inquiry = Self.resultOfDeletedJob(object, in: phase) }
     guard object.kind != "HelmChart" else { return }
     let place = namespace.map { " -n \(shellQuoted($0))" } ?? ""
     query = "\(shellQuoted(type))\(place) --field-selector \(shellQuoted("metadata.name=\(name)"))"
@@ -248,7 +248,11 @@ extension ObjectRollout {
   ///
   /// A ready check can name a Job of a chart or of Flux, which its `ttlSecondsAfterFinished` deletes whether it
   /// completed or failed. Reasons: kubernetes/kubernetes pkg/controller/job/job_controller.go.
-  private static func resultOfDeletedJob(_ job: ManifestObject) -> String {
+  /// Events expire after an hour, so a Job without any counts as complete if its phase has been ready before.
+  private static func resultOfDeletedJob(_ job: ManifestObject, in phase: String?) -> String {
+    let earlier = phase.map {
+      PhaseRecord.readWasReady($0) + #"; [ -z "$helix_recorded" ] || complete=True"#
+    }
     let place = job.namespace.map { " -n \(shellQuoted($0))" } ?? ""
     let selector = "involvedObject.kind=Job,involvedObject.name=\(job.name)"
     return """
@@ -262,7 +266,8 @@ extension ObjectRollout {
           END { print result[job] }')
         case $reason in
         Completed) complete=True ;;
-        "") reason='not found' ;;
+        "") reason='not found'
+          \(earlier ?? "") ;;
         *) failed=True ;;
         esac
       fi

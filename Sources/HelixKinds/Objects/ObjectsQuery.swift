@@ -159,6 +159,8 @@ enum ObjectsQuery {
   /// Prints each object as the cluster has it and as it would be after an apply, or in a word that nothing
   /// would change; blanks at the beginning of lines are left out, for a big CRD has more of them than text.
   ///
+  /// An unchanged object is printed too if kubectl manages fields of it; see `ObjectAdoption.sharedFields`.
+  ///
   /// In kubectl's lists an object stands eight blanks to the right, and one that comes alone at none.
   private static let comparison = """
     function shown(item, line, text) {
@@ -177,7 +179,7 @@ enum ObjectsQuery {
           same = lines[live, line] == lines[after, line]
         printf "\\n%s begin %s\\n", nonce, number[++answered]
         if (!live) print "absent"
-        else if (same) print "same"
+        else if (same) { print "same"; if (live in manual) { print "live"; shown(live) } }
         else { print "live"; shown(live); print "after"; shown(after) }
         if (number[answered] in left) print "unfinished\\n" left[number[answered]]
         printf "whole\\n\\n%s end %s 0\\n", nonce, number[answered]
@@ -198,6 +200,7 @@ enum ObjectsQuery {
       /^            }/ { meta = 0 }
       meta && /^                "uid":/ { uid[items] = $2 }
       meta && /^                "deletionTimestamp":/ { going[items] }
+      meta && /^                        "manager": "kubectl-/ { manual[items] }
       { lines[items, ++size[items]] = $0 }
       END {
         for (; answered < count; answered++)

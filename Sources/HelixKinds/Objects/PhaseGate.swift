@@ -81,7 +81,7 @@ struct PhaseGate: Resource {
     switch check {
     case .object(let type, let namespace, let object):
       let title = "\(type) \(namespace.map { "\($0)/" } ?? "")\(object)"
-      return ObjectRollout(type: type, namespace: namespace, name: object)
+      return ObjectRollout(type: type, namespace: namespace, name: object, phase: name)
         .instructions(title, within: phase.timeout)
     case .answer(let path, let text):
       return [
@@ -166,7 +166,8 @@ struct PhaseRecord: Sendable, Hashable {
         releases: Set(lines.all("release")))
     },
     summary: { record in
-      (record.ready.map { "ready \($0)" } + record.left.map { "left \($0)" }).sorted()
+      (record.ready.map { "ready \($0)" } + record.left.map { "left \($0)" }
+        + record.done.map { "done \($0)" }).sorted()
         .joined(separator: ", ")
     })
 
@@ -179,15 +180,29 @@ struct PhaseRecord: Sendable, Hashable {
       """
   }
 
-  /// POSIX sh that removes the record that a phase is ready.
+  /// POSIX sh that replaces the record that a phase is ready with the record that it was.
   static func reopen(_ phase: String) -> String {
-    let patch = #"{"data":{"ready.\#(phase)":null}}"#
+    let patch = #"{"data":{"ready.\#(phase)":null,"was-ready.\#(phase)":"\#(phase)"}}"#
     return """
       # record that the phase \(phase) is changing
       \(ClusterAPI.shell)
-      helix_error=$(helix_kubectl -n \(AppliedObjects.namespace) patch configmap \(name) --type merge \\
-        -p \(shellQuoted(patch)) 2>&1) ||
-        case $helix_error in *'(NotFound)'*) ;; *) printf '%s\\n' "$helix_error" >&2; exit 1 ;; esac
+      \(read(["ready.\(phase)"]))
+      [ -z "$helix_recorded" ] ||
+        helix_kubectl -n \(AppliedObjects.namespace) patch configmap \(name) --type merge -p \(shellQuoted(patch))
+      """
+  }
+
+  /// POSIX sh that sets `helix_recorded`, which is empty if the phase has never been ready.
+  static func readWasReady(_ phase: String) -> String {
+    read(["ready.\(phase)", "was-ready.\(phase)"])
+  }
+
+  /// POSIX sh that sets `helix_recorded` to the concatenated values of entries.
+  static func read(_ entries: [String]) -> String {
+    let path = entries.map { "{.data.\($0.replacing(".", with: #"\."#))}" }.joined()
+    return """
+      helix_recorded=$(helix_kubectl -n \(AppliedObjects.namespace) get configmap \(name) \\
+        --ignore-not-found -o jsonpath=\(shellQuoted(path))) || exit 1
       """
   }
 

@@ -60,7 +60,8 @@ enum PodDiagnosis {
     [
       errors(
         images, cause: "an image cannot be pulled",
-        remedy: "see that its name is right, and that nodes reach the registry and may read it"),
+        remedy:
+          "check the image's name, and that nodes can reach the registry and have access to it"),
       errors(
         ["OOMKilled"], cause: "a container ran out of memory",
         remedy: "raise its memory limit, or free memory on its node"),
@@ -73,7 +74,7 @@ enum PodDiagnosis {
       errors(
         ["CreateContainerConfigError"],
         cause: "a ConfigMap or Secret that a container needs is missing",
-        remedy: "create what the line names"),
+        remedy: "create the missing object or key; kubectl describe pod names it"),
       errors(
         ["FailedCreatePodSandBox"], cause: "the node cannot create the pod's sandbox",
         remedy: "check the network plugin and the container runtime on that node"),
@@ -82,10 +83,12 @@ enum PodDiagnosis {
         remedy: "correct the pod template, or the policy, quota or account that the event names"),
       errors(
         ["FailedScheduling"], cause: "no node can take a pod",
-        remedy: "see what the line says is lacking"),
+        remedy:
+          "add the capacity that the event names, or change the pod's requests, selectors or tolerations"
+      ),
       errors(
         ["FailedMount", "FailedAttachVolume"], cause: "a volume cannot be mounted",
-        remedy: "see what the line names"),
+        remedy: "check the volume, claim, ConfigMap or Secret that the event names"),
     ].joined())
 
   private static func errors(

@@ -22,7 +22,28 @@ extension RealObjectsTests {
       try api.kubectl("get configmap web -o jsonpath={.data}") == #"{"a":"2","precious":"1"}"#)
   }
 
-  @Test("waiting for a rollout again changes nothing", arguments: RealAPI.versions)
+  @Test("completes an adoption that left kubectl as a co-owner", arguments: RealAPI.versions)
+  func interruptedAdoption(version: String) throws {
+    let api = try RealAPI(version)
+    let both = Self.workload("StatefulSet", "db", container: #""args":["a"],"#)
+    let reduced = try api.object(Self.workload("StatefulSet", "db"))
+    try api.kubectl("create -f -", input: both)
+    try api.kubectl("apply --server-side --field-manager=helix-infra -f -", input: both)
+    #expect(try api.plan([reduced]).deferred.count == 1)
+
+    let plan = try api.plan([api.object(both)])
+    #expect(plan.pending.flatMap(\.fields).map(\.name) == ["managed by"])
+    try api.apply(plan)
+    #expect(try api.kubectl("get statefulset db -o jsonpath={.metadata.generation}") == "1")
+
+    // A field that only kubectl owns is no reason for a change.
+    try api.kubectl("label statefulset db tier=manual")
+    #expect(
+      Self.changedFields(in: try api.plan([reduced])).joined().map(\.name)
+        == ["spec.template.spec.containers[app].args"])
+  }
+
+  @Test("waiting for a rollout again changes nothing", RealAPI.long, arguments: RealAPI.versions)
   func unfinishedRollout(version: String) throws {
     let api = try RealAPI(version)
     let object = try api.object(Self.workload("StatefulSet", "db"))
@@ -36,7 +57,8 @@ extension RealObjectsTests {
     #expect(try api.kubectl("get statefulset db -o json") == before)
   }
 
-  @Test("a workload can leave the rolling update strategy", arguments: RealAPI.versions)
+  @Test(
+    "a workload can leave the rolling update strategy", RealAPI.long, arguments: RealAPI.versions)
   func strategy(version: String) throws {
     let api = try RealAPI(version)
     let before = [Self.workload("Deployment", "web"), Self.workload("StatefulSet", "db")]
@@ -57,6 +79,7 @@ extension RealObjectsTests {
 
   @Test(
     "adopts an upgrade controller that was installed manually and has replaced the Plan CRD",
+    RealAPI.long,
     arguments: RealAPI.versions)
   func upgradeController(version: String) throws {
     let api = try RealAPI(version)
@@ -129,7 +152,9 @@ extension RealObjectsTests {
     #expect(try api.plan([job]).pending.map(\.action) == [.create])
   }
 
-  @Test("a failed Job with a TTL is kept, and does not count as done", arguments: RealAPI.versions)
+  @Test(
+    "a failed Job with a TTL is kept, and does not count as done", RealAPI.long,
+    arguments: RealAPI.versions)
   func failedJobWithTTL(version: String) throws {
     let api = try RealAPI(version)
     let job = try api.object(Self.job(#""activeDeadlineSeconds":1,"parallelism":0"#))
@@ -144,7 +169,48 @@ extension RealObjectsTests {
     #expect(try api.plan([job]).pending.map(\.action) == [.create])
   }
 
-  @Test("an aggregated ClusterRole with empty rules converges", arguments: RealAPI.versions)
+  @Test(
+    "a Job with a TTL runs in a recreated namespace after an interrupted run", RealAPI.long,
+    arguments: RealAPI.versions)
+  func recreatedNamespace(version: String) throws {
+    let api = try RealAPI(version)
+    var manifest = try api.object(Self.job()).manifest
+    manifest.namespace = api.namespace + "-new"
+    let job = ClusterObject(
+      api: api.api, manifest: manifest, phase: ManifestPhase(objects: [manifest]))
+    let completion = try #require(ExpiringJob(manifest)).recordCompletion
+    try #require(try api.server.perform("\(ClusterAPI.shell)\n\(completion)").status == 0)
+    // The run ends after the namespace, which comes after the record.
+    let record = AppliedObjectsConfigMap(
+      api: api.api, objects: [manifest], prune: true, location: nil)
+    try api.apply(api.plan([record]))
+    try api.kubectl("create namespace \(api.namespace)-new")
+    #expect(try api.plan([job]).pending.map(\.action) == [.create])
+  }
+
+  @Test(
+    "a phase that was ready before does not wait for a Job that is gone", RealAPI.long,
+    arguments: RealAPI.versions)
+  func reopenedPhase(version: String) throws {
+    let api = try RealAPI(version)
+    var phase = ManifestPhase(name: api.namespace, objects: [])
+    phase.checks = [.object(type: "job", namespace: api.namespace, name: "gone")]
+    let gate = PhaseGate(api: api.api, phase: phase, objects: [], after: [], location: nil)
+    guard case .wait(let wait)? = try api.plan([gate]).graph.steps.first?.instructions.first else {
+      throw Diagnostic("the phase does not wait")
+    }
+    let reopen = PhaseRecord.reopen(api.namespace)
+    #expect(try api.server.perform(reopen).status == 0)
+    #expect(try api.server.perform(wait.script, stopping: false).status != 0)
+    let note = PhaseRecord.note(api.namespace, left: [])
+    #expect(try api.server.perform("\(ClusterAPI.shell)\n\(note)\n\(reopen)").status == 0)
+    #expect(try api.plan([gate]).pending.count == 1)
+    #expect(try api.server.perform(wait.script, stopping: false).status == 0)
+  }
+
+  @Test(
+    "an aggregated ClusterRole with empty rules converges", RealAPI.long,
+    arguments: RealAPI.versions)
   func aggregatedRole(version: String) throws {
     let api = try RealAPI(version)
     let selector = #"{"matchLabels":{"kubernetes.io/bootstrapping":"rbac-defaults"}}"#
@@ -164,7 +230,9 @@ extension RealObjectsTests {
 // MARK: - What a plan reports
 
 extension RealObjectsTests {
-  @Test("reports an immutable field as such, in a short message", arguments: RealAPI.versions)
+  @Test(
+    "reports an immutable field as such, in a short message", RealAPI.long,
+    arguments: RealAPI.versions)
   func immutableFields(version: String) throws {
     let api = try RealAPI(version)
     let manifests = { (value: Int) -> [String] in
@@ -209,6 +277,8 @@ extension RealObjectsTests {
     let plan = try api.plan([
       unchanged, api.object(Self.manifest("v1 ConfigMap", "web", #""data":{"a":"1"}"#)),
       api.object(Self.workload("Deployment", "web")),
+      // kubectl prints identical warnings once.
+      api.object(Self.workload("Deployment", "twin")),
     ])
     #expect(
       plan.warnings.map(\.summary) == [
@@ -223,6 +293,7 @@ extension RealObjectsTests {
 
   @Test(
     "shows every changed field, without counters and addresses that the server assigns",
+    RealAPI.long,
     arguments: RealAPI.versions)
   func shownFields(version: String) throws {
     let api = try RealAPI(version)

@@ -55,13 +55,29 @@ struct RolloutWaitTests {
     let steps = try WaitCase.steps(
       try WaitCase.manifest(type), live: "absent", phases: "ready apps\n")
     try #require(steps.count == 2)
+    try cluster.answer("record", "apps")
     #expect(try cluster.outcome(of: steps[0].instructions).state == "waiting")
     let calls = try cluster.host.calls
-    let removal = try #require(calls.firstIndex { $0.contains(#"{"ready.apps":null}"#) })
+    let removal = try #require(calls.firstIndex { $0.contains(#""ready.apps":null"#) })
     #expect(removal < (try #require(calls.firstIndex { $0.contains(" apply ") })))
     #expect(steps[1].after.contains(steps[0].id))
     #expect(try cluster.outcome(of: steps[1].instructions).state == "ready")
     #expect(try cluster.host.calls.last?.contains(#"{"ready.apps":"apps"}"#) == true)
+  }
+
+  @Test("a suspended Job with a TTL is not recorded as complete")
+  func suspendedJob() throws {
+    let job = try WaitCase.manifest(
+      "batch/v1 Job", spec: #"{"suspend":true,"ttlSecondsAfterFinished":0}"#)
+    let instructions = try WaitCase.steps(job, live: "absent").flatMap(\.instructions)
+    #expect(try cluster.outcome(of: instructions).state == "ready")
+    #expect(try !cluster.host.calls.contains { $0.contains(#""done."#) })
+  }
+
+  @Test("a saved plan depends on the completions of Jobs")
+  func summary() {
+    #expect(PhaseRecord.fact.summary(PhaseRecord(ready: ["a"], left: ["b"])) == "left b, ready a")
+    #expect(PhaseRecord.fact.summary(PhaseRecord(done: ["job 1"])) == "done job 1")
   }
 
   @Test("a phase that is not ready waits for a rollout that an earlier run left unfinished")

@@ -22,6 +22,7 @@ struct WaitCase {
       *' get pods '*restartCount*) name=restarts ;;
       *' get pods '*) name=pods ;;
       *' get deployments,'*) name=workloads ;;
+      *'{.data.ready'*) name=record ;;
       *managedFields*) name=applied ;;
       *' get '*observedGeneration*) name=state ;;
       *) exit 0 ;;
