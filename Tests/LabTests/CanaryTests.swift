@@ -120,7 +120,7 @@ extension OnRealMachines {
       // Who types the password here has it in its arguments.
       #expect(watch.looks > 3)
       #expect(!watch.seen.isEmpty, "the watch must see it, or it proves nothing")
-      #expect(watch.seen.allSatisfy { $0.contains("pty.fork") })
+      #expect(watch.seen.allSatisfy { $0.contains("pty.fork") }, "\(watch.seen)")
       for needle in Self.needles {
         for one in said { #expect(!one.all.contains(needle), "\(one.all)") }
         let grep = try run(

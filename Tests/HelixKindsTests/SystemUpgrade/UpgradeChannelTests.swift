@@ -126,9 +126,8 @@ struct UpgradeChannelTests {
       "k3s",
       """
       case "$*" in
-      *latestHash*|*labels*) printf %s hash ;;
-      *unschedulable*) printf %s true ;;
-      *before-upgrade*) printf %s '\(before)' ;;
+      *latestHash*labels*unschedulable*before-upgrade*) printf %s 'hash|hash|true|\(before)' ;;
+      *) exit 1 ;;
       esac
       """)
     let result = try host.run(.wait(scripts().isDone("master-1")))
