@@ -19,7 +19,8 @@ extension OnRealMachines {
         try #require(ran.status == 0, "\(ran.all)")
       }
       for number in 1...2 {
-        try inside("master-\(number)", "ip address add 10.77.0.11\(number)/24 dev eth0")
+        // Not on eth0: k3s exits if flannel-iface has several addresses and node-ip is not set.
+        try inside("master-\(number)", "ip address add 10.77.0.11\(number)/32 dev lo")
         let key = try lab.inside(
           "master-\(number)", "cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub")
         try workingCopy.write(
