@@ -8,7 +8,7 @@ import HelixPlan
 enum ObjectsQuery {
   /// The object's line for `script`.
   ///
-  /// What the rollout is asked by stands in it, too: a check, and whose state it reads. The manifest follows,
+  /// The line also has the rollout's check, and the object whose state the check reads. The manifest follows,
   /// and then the substitute of a `StrategySwitch`, if there is one.
   static func line(_ object: ClusterObject) -> String {
     let manifest = object.manifest
