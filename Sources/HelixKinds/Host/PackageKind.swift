@@ -178,8 +178,11 @@ extension PackageKind {
   }
 
   /// Another apt may hold the lock just after boot; waiting for it beats failing.
+  /// The dpkg options are DPKG_OPTIONS of ansible/modules/apt.py. Without `confdef`, the ucf of
+  /// Debian 13 does not update configuration files that the user never edited.
   private static let apt =
-    "\(PackageState.apt) -y -o DPkg::Lock::Timeout=120 -o Dpkg::Options::=--force-confold"
+    "\(PackageState.apt) -y -o DPkg::Lock::Timeout=120"
+    + " -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
   private static let environment = "export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1"
 }
 
