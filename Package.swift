@@ -1,13 +1,16 @@
-// swift-tools-version: 6.1
+// swift-tools-version: 6.2
 
 import PackageDescription
 
-/// Flags every target compiles with; docs/decisions/0003-strict-flags.md says why each is on.
+/// Set by the scripts for the demo, the tests, the benchmarks and the fuzzer. It adds their programs, and
+/// optimises the modules that simulations run through. Without it, the package has no unsafe flags.
+let isDevelopment = Context.environment["HELIX_DEVELOPMENT"] == "1"
+
+/// The settings of every target; docs/decisions/0003-strict-flags.md has the reasons.
 let strict: [SwiftSetting] = [
   .enableUpcomingFeature("ExistentialAny"),
   .enableUpcomingFeature("InternalImportsByDefault"),
   .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
-  .unsafeFlags(["-warnings-as-errors"]),
 ]
 
 let argumentParser: Target.Dependency = .product(
@@ -17,31 +20,43 @@ let cryptoExtras: Target.Dependency = .product(name: "CryptoExtras", package: "s
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
 
-/// A library with the strict flags.
-func module(
-  _ name: String, _ dependencies: [Target.Dependency] = [], resources: [Resource] = []
-) -> Target {
-  // The simulated runs of the tests go through these, so every build optimises them; `-Xfrontend` has the last word.
-  let isSimulated = ["HelixModel", "HelixPlan", "HelixRun"].contains(name)
+/// A library; the files in its `Scripts` directory are embedded as `PackageResources`.
+func module(_ name: String, _ dependencies: [Target.Dependency] = [], hasScripts: Bool = false)
+  -> Target
+{
+  let isOptimised = isDevelopment && ["HelixModel", "HelixPlan", "HelixRun"].contains(name)
   return .target(
-    name: name, dependencies: dependencies, resources: resources,
-    swiftSettings: strict + (isSimulated ? [.unsafeFlags(["-Xfrontend", "-O"])] : []))
+    name: name, dependencies: dependencies, resources: hasScripts ? [.embedInCode("Scripts")] : [],
+    // `-Xfrontend` overrides the optimisation level of the configuration.
+    swiftSettings: strict + (isOptimised ? [.unsafeFlags(["-Xfrontend", "-O"])] : []))
 }
 
-/// The tests of one module; what lies aside is read from the source tree, so nothing is copied.
-func tests(
-  of name: String, _ dependencies: [Target.Dependency] = [], aside: [String] = []
+/// Tests read their excluded directories from the source tree, so nothing is copied.
+func tests(_ name: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [])
+  -> Target
+{
+  .testTarget(name: name, dependencies: dependencies, exclude: exclude, swiftSettings: strict)
+}
+
+/// Code that tests share. A plain build skips test targets, but a program can only link a library.
+func testLibrary(_ name: String, _ dependencies: [Target.Dependency] = [], path: String) -> Target {
+  isDevelopment
+    ? .target(name: name, dependencies: dependencies, path: path, swiftSettings: strict)
+    : .testTarget(name: name, dependencies: dependencies, path: path, swiftSettings: strict)
+}
+
+func program(
+  _ name: String, _ dependencies: [Target.Dependency], path: String? = nil, exclude: [String] = []
 ) -> Target {
-  .testTarget(
-    name: "\(name)Tests", dependencies: [.init(stringLiteral: name)] + dependencies,
-    exclude: aside, swiftSettings: strict)
+  .executableTarget(
+    name: name, dependencies: dependencies, path: path, exclude: exclude, swiftSettings: strict)
 }
 
 let package = Package(
   name: "helix-infra",
   products: [
     .executable(name: "helix-infra", targets: ["helix-infra"]),
-    // For helix-autoscaler, whose package stands in Autoscaler/.
+    // For helix-autoscaler, whose package is in Autoscaler/.
     .library(name: "HelixCloud", targets: ["HelixCloud"]),
   ],
   dependencies: [
@@ -51,90 +66,80 @@ let package = Package(
     .package(url: "https://github.com/jpsim/Yams", exact: "6.2.2"),
   ],
   targets: [
-    .executableTarget(name: "helix-infra", dependencies: ["HelixCLI"], swiftSettings: strict),
+    program("helix-infra", ["HelixCLI"]),
     module(
       "HelixCLI",
       [
-        "HelixAge", "HelixArtifacts", "HelixCloud", "HelixInventory", "HelixKinds", "HelixModel",
-        "HelixPlan",
-        "HelixPlaybooks", "HelixRun", "HelixSecrets", "HelixSOPS", "HelixSSH", "HelixSystem",
-        "HelixYAML", argumentParser, logging,
+        "HelixAge", "HelixAnsible", "HelixApp", "HelixCloud", "HelixFailover", "HelixInventory",
+        "HelixK3s", "HelixK3sOps", "HelixLinode", "HelixManifests", "HelixModel", "HelixPlan",
+        "HelixRun", "HelixSOPS", "HelixSSH", "HelixSecrets", "HelixSpec", "HelixStatus",
+        "HelixSystem", "HelixUpgradeController", argumentParser,
       ]),
-    module("HelixTemplates", ["HelixModel"]),
-    module("HelixRE2", ["CRE2"]),
-    module("HelixYAML", ["HelixModel"]),
-    module("HelixInventory", ["HelixModel", "HelixRE2", "HelixTemplates", "HelixYAML"]),
-    module("HelixPlaybooks", ["HelixModel", "HelixTemplates", "HelixInventory", "HelixYAML"]),
-    module("HelixPlan", ["HelixModel"]),
     module(
-      "HelixKinds", ["HelixModel", "HelixPlan", "HelixYAML"],
-      resources: ["pause", "report", "secrets", "templates"].map {
-        .embedInCode("Ansible/\($0).py")
-      }),
-    module("HelixRun", ["HelixModel", "HelixPlan", "HelixSystem"]),
-    module("HelixSSH", ["HelixModel", "HelixSystem", "CLibSSH2"]),
-    module("HelixAge", ["HelixModel", crypto, cryptoExtras]),
-    module(
-      "HelixSOPS", ["HelixModel", "HelixAge", "HelixRE2", "HelixSystem", "HelixYAML", crypto]),
-    module(
-      "HelixSecrets", ["HelixModel", "HelixAge", "HelixSOPS", "HelixSystem", crypto, cryptoExtras]),
-    module("HelixArtifacts", ["HelixModel", "HelixSystem", crypto]),
-    module("HelixCloud", ["HelixModel", "HelixSystem"]),
-    module("HelixSystem", ["HelixModel", "CHelixSystem"]),
-    module("HelixModel"),
-    tests(
-      of: "HelixAge",
-      ["HelixModel", "HelixSSH", "TestSupport", "FuzzTargets", "age-speed", crypto],
-      aside: ["Fixtures"]),
-    tests(of: "HelixArtifacts", ["HelixModel", "TestSupport", crypto]),
-    tests(
-      of: "HelixCLI",
+      "HelixFailover",
       [
-        "HelixKinds", "HelixModel", "HelixPlan", "HelixRun", "HelixSSH", "TestSupport",
-        "helix-infra", "planner-scale",
-      ],
-      aside: ["Fixtures", "Scripts"]),
-    tests(of: "HelixCloud", ["HelixModel", "TestSupport"]),
-    tests(of: "HelixInventory", ["HelixModel", "HelixYAML", "TestSupport"], aside: ["Fixtures"]),
-    tests(
-      of: "HelixKinds", ["HelixInventory", "HelixModel", "HelixPlan", "HelixRun", "TestSupport"],
-      aside: ["Fixtures"]),
-    tests(of: "HelixPlan", ["HelixModel", "TestSupport"]),
-    tests(
-      of: "HelixPlaybooks",
-      ["HelixModel", "HelixTemplates", "HelixInventory", "HelixKinds", "HelixYAML", "TestSupport"],
-      aside: ["Fixtures"]),
-    tests(of: "HelixRE2"),
-    tests(
-      of: "HelixRun", ["HelixModel", "HelixPlan", "HelixSystem", "TestSupport"], aside: ["Fixtures"]
-    ),
-    tests(of: "HelixSSH", ["HelixModel", "HelixSystem", "TestSupport"], aside: ["Fixtures"]),
-    tests(of: "HelixSecrets", ["HelixModel", "TestSupport"], aside: ["Reference"]),
-    tests(
-      of: "HelixSOPS", ["HelixModel", "HelixAge", "HelixYAML", "TestSupport"],
-      aside: ["Fixtures", "Reference"]),
-    tests(of: "HelixTemplates", ["HelixModel", "TestSupport"], aside: ["Fixtures"]),
-    tests(of: "HelixYAML", ["HelixModel", "TestSupport", yams]),
-    .testTarget(name: "HouseRulesTests", swiftSettings: strict),
-    .testTarget(
-      name: "LabTests", dependencies: ["helix-infra", "TestSupport"], exclude: ["Twins"],
-      swiftSettings: strict),
-    .executableTarget(
-      name: "planner-scale", dependencies: ["HelixCLI", "HelixModel", "HelixPlan", "HelixSecrets"],
-      path: "Benchmarks/PlannerScale", swiftSettings: strict),
-    .executableTarget(
-      name: "age-speed", dependencies: ["HelixAge", "HelixModel"], path: "Benchmarks/AgeSpeed",
-      exclude: ["measure.py"], swiftSettings: strict),
-    .executableTarget(
-      name: "fuzz-secrets", dependencies: ["FuzzTargets"], path: "Tests/Fuzz/FuzzSecrets",
-      swiftSettings: strict),
-    .target(
-      name: "FuzzTargets", dependencies: ["HelixAge", "HelixModel", "HelixSOPS", "TestSupport"],
-      path: "Tests/Fuzz/Targets", swiftSettings: strict),
-    .executableTarget(
-      name: "send-file", dependencies: ["HelixModel", "HelixSSH"], path: "Benchmarks/SendFile",
-      swiftSettings: strict),
-    .target(name: "TestSupport", path: "Tests/TestSupport", swiftSettings: strict),
+        "HelixApp", "HelixArtifacts", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixModel",
+        "HelixPlan", "HelixRun", "HelixSSH", "HelixSpec", "HelixStatus", "HelixSystem",
+      ]),
+    module(
+      "HelixApp",
+      [
+        "HelixAge", "HelixAnsible", "HelixArtifacts", "HelixCloud", "HelixHost", "HelixInventory",
+        "HelixK3s", "HelixK3sOps", "HelixLinode", "HelixManifests", "HelixModel", "HelixPlan",
+        "HelixPlaybooks", "HelixRun", "HelixSOPS", "HelixSSH", "HelixSecrets", "HelixSpec",
+        "HelixSystem", "HelixUpgradeController", "HelixYAML", logging,
+      ]),
+
+    // Features
+    module(
+      "HelixLinode",
+      [
+        "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixManifests", "HelixModel", "HelixPlan",
+        "HelixSpec",
+      ]),
+    module(
+      "HelixStatus",
+      [
+        "HelixHost", "HelixK3s", "HelixManifests", "HelixModel", "HelixPlan", "HelixSpec",
+        "HelixUpgradeController",
+      ]),
+    module(
+      "HelixUpgradeController",
+      ["HelixK3s", "HelixKubernetes", "HelixManifests", "HelixModel", "HelixPlan", "HelixSpec"]),
+    module(
+      "HelixManifests", ["HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"]),
+    module("HelixK3sOps", ["HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"]),
+    module("HelixAnsible", ["HelixK3s", "HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
+    module("HelixK3s", ["HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec", "HelixYAML"]),
+    module("HelixKubernetes", ["HelixModel", "HelixPlan", "HelixSpec"]),
+    module("HelixHost", ["HelixModel", "HelixPlan", "HelixSpec"]),
+
+    // The user's files
+    module(
+      "HelixPlaybooks",
+      ["HelixInventory", "HelixModel", "HelixSpec", "HelixTemplates", "HelixYAML"]),
+    module(
+      "HelixInventory", ["HelixModel", "HelixRE2", "HelixSpec", "HelixTemplates", "HelixYAML"]),
+    module("HelixSpec", ["HelixModel"]),
+    module("HelixTemplates", ["HelixModel"]),
+
+    // Engine
+    module("HelixRun", ["HelixModel", "HelixPlan", "HelixSystem"]),
+    module("HelixPlan", ["HelixModel"]),
+    module("HelixModel"),
+
+    // Support
+    module("HelixCloud", ["HelixModel", "HelixSystem"]),
+    module("HelixArtifacts", ["HelixModel", "HelixSystem", crypto]),
+    module("HelixSSH", ["CLibSSH2", "HelixModel", "HelixSystem"]),
+    module(
+      "HelixSecrets", ["HelixAge", "HelixModel", "HelixSOPS", "HelixSystem", crypto, cryptoExtras]),
+    module(
+      "HelixSOPS", ["HelixAge", "HelixModel", "HelixRE2", "HelixSystem", "HelixYAML", crypto]),
+    module("HelixAge", ["HelixModel", crypto, cryptoExtras]),
+    module("HelixYAML", ["HelixModel"]),
+    module("HelixRE2", ["CRE2"]),
+    module("HelixSystem", ["CHelixSystem", "HelixModel"]),
     // docs/decisions/0015-real-re2.md says why. `:libre2.a` puts it into the program.
     .target(
       name: "CRE2",
@@ -142,7 +147,77 @@ let package = Package(
     .systemLibrary(name: "CHelixSystem"),
     .systemLibrary(
       name: "CLibSSH2", pkgConfig: "libssh2", providers: [.apt(["libssh2-1-dev"])]),
+
+    tests(
+      "FeatureTests",
+      [
+        "HelixAnsible", "HelixApp", "HelixFailover", "HelixHost", "HelixInventory", "HelixK3s",
+        "HelixK3sOps", "HelixKubernetes", "HelixLinode", "HelixManifests", "HelixModel",
+        "HelixPlan", "HelixRun", "HelixSpec", "HelixStatus", "HelixUpgradeController",
+        "TestSupport",
+      ], exclude: ["Fixtures"]),
+    tests(
+      "HelixAgeTests",
+      ["FuzzTargets", "HelixAge", "HelixModel", "HelixSSH", "TestSupport", crypto],
+      exclude: ["Fixtures"]),
+    tests("HelixArtifactsTests", ["HelixArtifacts", "HelixModel", "TestSupport", crypto]),
+    tests(
+      "HelixCLITests",
+      [
+        "HelixApp", "HelixCLI", "HelixFailover", "HelixK3s", "HelixModel", "HelixPlan", "HelixRun",
+        "HelixSSH", "HelixSecrets", "HelixSpec", "HelixStatus", "HelixUpgradeController",
+        "RecordedHosts", "TestSupport", "helix-infra",
+      ], exclude: ["Fixtures", "Scripts"]),
+    tests("HelixCloudTests", ["HelixCloud", "HelixModel", "TestSupport"]),
+    tests(
+      "HelixInventoryTests",
+      ["HelixInventory", "HelixModel", "HelixSpec", "HelixYAML", "TestSupport"],
+      exclude: ["Fixtures"]),
+    tests("HelixPlanTests", ["HelixModel", "HelixPlan", "TestSupport"]),
+    tests(
+      "HelixPlaybooksTests",
+      [
+        "HelixApp", "HelixInventory", "HelixModel", "HelixPlaybooks", "HelixSpec", "HelixTemplates",
+        "HelixYAML", "TestSupport",
+      ], exclude: ["Fixtures"]),
+    tests("HelixRE2Tests", ["HelixRE2"]),
+    tests(
+      "HelixRunTests", ["HelixModel", "HelixPlan", "HelixRun", "HelixSystem", "TestSupport"],
+      exclude: ["Fixtures"]),
+    tests(
+      "HelixSOPSTests", ["HelixAge", "HelixModel", "HelixSOPS", "TestSupport"],
+      exclude: ["Fixtures", "Reference"]),
+    tests(
+      "HelixSSHTests", ["HelixModel", "HelixSSH", "HelixSystem", "TestSupport"],
+      exclude: ["Fixtures"]),
+    tests(
+      "HelixSecretsTests", ["HelixAge", "HelixModel", "HelixSOPS", "HelixSecrets", "TestSupport"],
+      exclude: ["Reference"]),
+    tests(
+      "HelixTemplatesTests", ["HelixModel", "HelixTemplates", "TestSupport"], exclude: ["Fixtures"]),
+    tests("HelixYAMLTests", ["HelixModel", "HelixYAML", "TestSupport", yams]),
+    tests("HouseRulesTests"),
+    tests("LabTests", ["TestSupport", "helix-infra"], exclude: ["Twins"]),
+    testLibrary(
+      "FuzzTargets", ["HelixAge", "HelixSOPS", "TestSupport"], path: "Tests/Fuzz/Targets"),
+    testLibrary(
+      "RecordedHosts", ["HelixModel", "HelixPlan", "HelixSecrets"], path: "Benchmarks/RecordedHosts"
+    ),
+    testLibrary("TestSupport", path: "Tests/TestSupport"),
   ],
   swiftLanguageModes: [.v6],
   cxxLanguageStandard: .cxx17
 )
+
+if isDevelopment {
+  package.targets += [
+    program(
+      "planner-scale",
+      ["HelixApp", "HelixCLI", "HelixModel", "HelixPlan", "HelixSecrets", "RecordedHosts"],
+      path: "Benchmarks/PlannerScale"),
+    program(
+      "age-speed", ["HelixAge", "HelixModel"], path: "Benchmarks/AgeSpeed", exclude: ["measure.py"]),
+    program("send-file", ["HelixModel", "HelixSSH"], path: "Benchmarks/SendFile"),
+    program("fuzz-secrets", ["FuzzTargets"], path: "Tests/Fuzz/FuzzSecrets"),
+  ]
+}

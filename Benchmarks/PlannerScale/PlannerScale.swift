@@ -1,8 +1,10 @@
 import Foundation
+import HelixApp
 import HelixCLI
 import HelixModel
 import HelixPlan
 import HelixSecrets
+import RecordedHosts
 
 /// Plans for many hosts from the recorded answers of a few, and tells what it took.
 ///
@@ -44,7 +46,7 @@ enum PlannerScale {
     let request = PlanRequest(inventory: "inventory", playbooks: ["playbooks/site.yaml"])
 
     let start = clock.now
-    let project = try Project.load(request, reader: inventory)
+    let project = try Project.load(request, catalogue: .all, reader: inventory)
     let loaded = clock.now
     let plan = try Planner.plan(
       project.desired, observation: observation, fingerprints: inventory.fingerprints)

@@ -1,4 +1,5 @@
 import Foundation
+import HelixApp
 import HelixCLI
 import HelixModel
 import HelixPlan
@@ -21,6 +22,7 @@ enum PoolScale {
         let start = clock()
         let project = try Project.load(
           PlanRequest(inventory: "inventory", playbooks: ["playbooks/linode.yaml"]),
+          catalogue: .all,
           reader: inventory)
         let plan = try Planner.plan(
           project.desired, observation: observation, fingerprints: fingerprints)

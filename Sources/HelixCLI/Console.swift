@@ -2,6 +2,7 @@ internal import ArgumentParser
 import Dispatch
 import Foundation
 import Glibc
+import HelixApp
 import HelixModel
 internal import Synchronization
 
@@ -111,15 +112,10 @@ extension Console {
       let value = try await body(self)
       if let failure = loss.failure { throw failure }
       return value
-    } catch let diagnostics as Diagnostics {
-      report(diagnostics.all)
-      throw ExitStatus.invalidInput.exit
-    } catch let failure as Failure {
+    } catch {
+      guard let failure = Failure(classifying: error) else { throw error }
       report(failure.diagnostics)
-      throw failure.status.exit
-    } catch let diagnostic as Diagnostic {
-      report([diagnostic])
-      throw ExitStatus.failed.exit
+      throw ExitCode(failure.status.rawValue)
     }
   }
 }
@@ -156,34 +152,6 @@ extension Console {
     }
     note("\n\(question) Only \"\(word)\" is accepted: ")
   }
-}
-
-/// Diagnostics that end a command with a status of their own.
-struct Failure: Error {
-  var status: ExitStatus
-  var diagnostics: [Diagnostic]
-
-  init(_ status: ExitStatus, _ diagnostics: [Diagnostic]) {
-    self.status = status
-    self.diagnostics = diagnostics
-  }
-
-  init(_ status: ExitStatus, _ diagnostic: Diagnostic) { self.init(status, [diagnostic]) }
-}
-
-/// What the process says to its caller.
-enum ExitStatus: Int32 {
-  case success = 0
-  case failed = 1
-  case changesPending = 2
-  case partlyApplied = 3
-  case refused = 4
-  case locked = 5
-  case invalidInput = 64
-  case interrupted = 130
-
-  /// The error that ends a command with this status, after all words have been said.
-  var exit: ExitCode { ExitCode(rawValue) }
 }
 
 /// Reads a line from the terminal, without blocking the shared threads.

@@ -1,4 +1,5 @@
 package import HelixModel
+package import HelixSpec
 internal import HelixYAML
 
 /// Reads an inventory folder: hosts, variables and the typed documents.

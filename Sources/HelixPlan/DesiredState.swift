@@ -74,7 +74,7 @@ extension DesiredState {
     guard problems.isEmpty else { throw Diagnostics(problems) }
     var waiting = Array(wanted)
     while let address = waiting.popLast() {
-      let dependencies = known[address].map { $0.after + $0.mayDependOn } ?? []
+      let dependencies = known[address]?.dependencies.map(\.target) ?? []
       for dependency in dependencies where wanted.insert(dependency).inserted {
         waiting.append(dependency)
       }

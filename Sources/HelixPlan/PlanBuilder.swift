@@ -13,6 +13,11 @@ struct ResourceComparison {
     if case .change(let change) = outcome { change } else { nil }
   }
 
+  /// Returns the targets of the resource's dependencies, followed by those of its change.
+  func dependencies(_ condition: Dependency.Condition) -> [ResourceAddress] {
+    resource.dependencies.targets(condition) + (change?.dependencies.targets(condition) ?? [])
+  }
+
   func with(_ change: ResourceChange) -> ResourceComparison {
     ResourceComparison(
       resource: resource, outcome: .change(change), relied: relied, isFound: isFound)
@@ -25,7 +30,7 @@ struct ComparedStage {
   let items: [[ResourceComparison]]
 }
 
-/// Verdicts laid out as changes and steps in order.
+/// Orders the results of the comparisons as changes and steps.
 struct PlanBuilder {
   /// In the order of the playbooks.
   private(set) var changes: [Change] = []
@@ -36,10 +41,10 @@ struct PlanBuilder {
   private let refusals: [ResourceAddress: Diagnostic]
   /// For every resource laid out so far, the steps after which it is as it should be.
   private var ends: [ResourceAddress: [StepID]] = [:]
-  /// The last steps of resources that others do not wait for.
-  private var unawaited: [ResourceAddress: [StepID]] = [:]
-  /// Changes that stand around those of a kind.
-  private var around: [ResourceAddress: String] = [:]
+  /// The last steps of detached changes.
+  private var detached: [ResourceAddress: [StepID]] = [:]
+  /// The resource type that each hook surrounds.
+  private var hooks: [ResourceAddress: String] = [:]
   /// Resources that will not be as they should be after this plan, and why.
   private var blocked: [ResourceAddress: Blockage] = [:]
   /// Why changes of the present item are not made, as far as it is known before they are laid out.
@@ -60,7 +65,7 @@ struct PlanBuilder {
     self.refusals = refusals
     self.isUnattended = isUnattended
     for (number, stage) in stages.enumerated() { add(stage, number: number + 1) }
-    leaveOutWhatStandsAroundNothing()
+    pruneUnusedHooks()
   }
 }
 
@@ -79,11 +84,13 @@ extension PlanBuilder {
 
   private mutating func add(_ item: [ResourceComparison], behind barrier: StepID?) {
     obstacles = obstacles(in: item)
-    let item = item.inTurns { obstacles[$0.address] != nil && $0.change?.doubt == nil }
-    // The rollout order passes a host's doubt on to the hosts after it.
+    let item = item.inRolloutOrder {
+      obstacles[$0.address] != nil && $0.change?.confirmationReason == nil
+    }
+    // The rollout order passes a host's confirmation reason on to later hosts.
     if isUnattended { obstacles = obstacles(in: item) }
     var laid: [Change?] = item.map { _ in nil }
-    for place in Turns(of: item).order { laid[place] = lay(item[place], behind: barrier) }
+    for place in ItemOrder(of: item).order { laid[place] = lay(item[place], behind: barrier) }
     changes += laid.compactMap(\.self)
     var onHost: [HostName: [ResourceAddress]] = [:]
     for comparison in item where !comparison.isFound {
@@ -114,8 +121,10 @@ extension PlanBuilder {
       change.reason = wanted.reason
       change.disruption = wanted.disruption
       change.bundle = wanted.bundle
-      let waits = waits + declared(wanted.after, for: comparison.resource)
-      ends[address] = ends(of: waits + wanted.afterIfChanged.filter { blocked[$0] == nil })
+      let waits =
+        waits + declared(wanted.dependencies.targets(.succeeded), for: comparison.resource)
+      let earlier = wanted.dependencies.targets(.succeededIfChanged).filter { blocked[$0] == nil }
+      ends[address] = ends(of: waits + earlier)
       lay(wanted, of: comparison.resource, into: &change, waits: waits, behind: barrier)
     case .deferred(let diagnostic):
       block(&change, .deferred(diagnostic), Blockage(blame: address, diagnostic: diagnostic))
@@ -136,9 +145,10 @@ extension PlanBuilder {
       block(&change, .refused(refusal), blockage)
     } else if let blockage = blockage(among: waits) {
       block(&change, .deferred(deferred("it waits for", blockage)), blockage)
-    } else if isUnattended, let doubt = wanted.doubt {
-      block(&change, .deferred(doubt), Blockage(blame: change.address, diagnostic: doubt))
-    } else if let next = wanted.leadsTo.first(where: { obstacles[$0] != nil }),
+    } else if isUnattended, let reason = wanted.confirmationReason {
+      block(&change, .deferred(reason), Blockage(blame: change.address, diagnostic: reason))
+    } else if let next = wanted.dependencies.targets(.planned).first(where: { obstacles[$0] != nil }
+    ),
       let obstacle = obstacles[next]
     {
       let blockage = Blockage(blame: next, diagnostic: obstacle)
@@ -156,11 +166,13 @@ extension PlanBuilder {
     behind barrier: StepID?
   ) {
     let address = resource.address
-    around[address] = wanted.onlyWith
+    if case .around(let type) = wanted.hook { hooks[address] = type }
     let own = Set(wanted.steps.map(\.id))
-    let waits = (ends[address] ?? []) + wanted.afterAllOf.flatMap { unawaited[$0] ?? [] }
-    let follows = ends(of: wanted.follows)
-    for warning in wanted.warnings + [wanted.doubt].compactMap(\.self)
+    let waits =
+      (ends[address] ?? [])
+      + wanted.dependencies.targets(.succeededIfDetached).flatMap { detached[$0] ?? [] }
+    let follows = ends(of: wanted.dependencies.targets(.finished))
+    for warning in wanted.warnings + [wanted.confirmationReason].compactMap(\.self)
     where !warnings.contains(warning) { warnings.append(warning) }
     var awaited: Set<StepID> = []
     for var step in wanted.steps {
@@ -175,18 +187,18 @@ extension PlanBuilder {
     change.steps = wanted.steps.map(\.id)
     let last = change.steps.filter { !awaited.contains($0) }
     if !last.isEmpty {
-      if wanted.isAwaited { ends[address] = last } else { unawaited[address] = last }
+      if wanted.isDetached { detached[address] = last } else { ends[address] = last }
     }
   }
 }
 
 extension PlanBuilder {
-  private mutating func leaveOutWhatStandsAroundNothing() {
-    let kinds = Set(
+  private mutating func pruneUnusedHooks() {
+    let types = Set(
       changes.filter { $0.action != .none && $0.status == .planned }.map(\.address.kind))
     var left: Set<StepID> = []
     for place in changes.indices {
-      guard let kind = around[changes[place].address], !kinds.contains(kind) else { continue }
+      guard let type = hooks[changes[place].address], !types.contains(type) else { continue }
       left.formUnion(changes[place].steps)
       changes[place] = Change(
         address: changes[place].address, action: .none, reason: "there is nothing to do between",
@@ -211,7 +223,7 @@ extension PlanBuilder {
   /// The resources it waits for: those it names, and the line before it on its host.
   private mutating func waits(of resource: any Resource) -> [ResourceAddress] {
     let onHost = resource.address.host.flatMap { latest[$0] } ?? []
-    return declared(resource.after, for: resource) + onHost
+    return declared(resource.dependencies.targets(.succeeded), for: resource) + onHost
   }
 
   private mutating func declared(_ after: [ResourceAddress], for resource: any Resource)
@@ -231,14 +243,11 @@ extension PlanBuilder {
     var found: [ResourceAddress: Diagnostic] = [:]
     for comparison in item { found[comparison.address] = obstacle(to: comparison) }
     var known = -1
-    // What leads to a change stands before it, and what waits for it behind.
+    // Dependencies point in both directions, so one pass is not enough.
     while found.count > known {
       known = found.count
       for comparison in item where found[comparison.address] == nil {
-        let others =
-          comparison.resource.after + (comparison.change?.after ?? [])
-          + (comparison.change?.leadsTo ?? [])
-        for other in others {
+        for other in comparison.dependencies(.succeeded) + comparison.dependencies(.planned) {
           guard let why = found[other] ?? blocked[other]?.diagnostic else { continue }
           found[comparison.address] = why
           break
@@ -253,7 +262,7 @@ extension PlanBuilder {
     if let refusal = refusals[comparison.address] { return refusal }
     return switch comparison.outcome {
     case .deferred(let why), .refused(let why): why
-    case .change(let wanted): isUnattended ? wanted.doubt : nil
+    case .change(let wanted): isUnattended ? wanted.confirmationReason : nil
     case .unchanged: nil
     }
   }
@@ -285,41 +294,5 @@ extension PlanBuilder {
       reason: "two declarations of one thing would undo each other on every run",
       remedy: "keep one of them",
       at: resource.location.map { .source($0) } ?? .resource(resource.address))
-  }
-}
-
-/// In which order the resources of an item are laid out: as they are declared, but each behind what
-/// its change lets go first, and that behind what it waits for itself.
-private struct Turns {
-  private(set) var order: [Int] = []
-  private let item: [ResourceComparison]
-  private var places: [ResourceAddress: Int] = [:]
-  private var isPlaced: [Bool]
-
-  init(of item: [ResourceComparison]) {
-    self.item = item
-    isPlaced = item.map { _ in false }
-    guard item.contains(where: { $0.change?.afterIfChanged.isEmpty == false }) else {
-      order = Array(item.indices)
-      return
-    }
-    for (place, comparison) in item.enumerated() where places[comparison.address] == nil {
-      places[comparison.address] = place
-    }
-    for place in item.indices { put(place) }
-  }
-
-  private mutating func put(_ place: Int) {
-    guard !isPlaced[place] else { return }
-    isPlaced[place] = true
-    let wanted = item[place].change
-    for address in wanted?.afterIfChanged ?? [] {
-      if let first = places[address] { put(first) }
-    }
-    // What must be declared before is not looked for behind.
-    for address in item[place].resource.after + (wanted?.after ?? []) + (wanted?.follows ?? []) {
-      if let first = places[address], first < place { put(first) }
-    }
-    order.append(place)
   }
 }

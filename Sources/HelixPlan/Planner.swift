@@ -105,7 +105,7 @@ extension Planner {
 
   private mutating func outcome(of resource: any Resource) -> ComparisonOutcome {
     let outcome = compared(resource)
-    guard resource.standsAlone, case .refused(let why) = outcome else { return outcome }
+    guard resource.isRefusalLocal, case .refused(let why) = outcome else { return outcome }
     return .deferred(why)
   }
 

@@ -1,5 +1,6 @@
 internal import HelixInventory
 internal import HelixModel
+import HelixSpec
 
 /// Reads one play, and decides who runs it.
 ///

@@ -1,5 +1,6 @@
 internal import HelixInventory
 package import HelixModel
+package import HelixSpec
 internal import HelixTemplates
 
 /// What the command line adds to the playbooks.

@@ -6,7 +6,11 @@ import Testing
 @testable import HelixAge
 
 /// The benchmark Benchmarks/age-speed does the same with a gigabyte.
-@Suite("large files")
+@Suite(
+  "large files",
+  .enabled(
+    if: FileManager.default.fileExists(atPath: builtProgram("age-speed")),
+    "age-speed is only built with HELIX_DEVELOPMENT=1"))
 struct LargeFileTests {
   private static let size = 128 << 20
   private static let mostKiB = 32 << 10

@@ -4,7 +4,8 @@ import HelixRun
 import Testing
 
 @testable import HelixCLI
-@testable import HelixKinds
+@testable import HelixK3s
+@testable import HelixStatus
 
 @Suite("facts as text and JSON")
 struct FactsTests {

@@ -1,5 +1,4 @@
 import Foundation
-import HelixKinds
 import HelixModel
 import HelixPlan
 import HelixRun
@@ -7,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import HelixCLI
+@testable import HelixFailover
 
 /// What commands make of the record of where the cluster lives: against moto, by the real aws CLI.
 ///

@@ -5,8 +5,8 @@ import HelixRun
 import TestSupport
 import Testing
 
+@testable import HelixApp
 @testable import HelixCLI
-@testable import HelixKinds
 
 /// Each call costs a real server 0.1 to 0.3 s of CPU time.
 @Suite("the number of kubectl calls")
@@ -16,7 +16,8 @@ struct KubectlCallsTests {
     let request = PlanRequest(
       inventory: repository.appending(path: "inventory").path,
       playbooks: [repository.appending(path: "playbooks/site.yaml").path])
-    let requests = try Project.load(request, reader: DiskSourceReader()).desired.requiredFacts
+    let requests = try Project.load(request, catalogue: .all, reader: DiskSourceReader()).desired
+      .requiredFacts
     for server: HostName in ["master-1", "master-2", "master-3"] {
       let calls = try calls(for: try #require(requests[server]))
       #expect((1...3).contains(calls.count), "\(calls)")

@@ -4,6 +4,7 @@ import HelixSSH
 import TestSupport
 import Testing
 
+@testable import HelixApp
 @testable import HelixCLI
 
 @Suite("passwords are asked for once")
@@ -36,7 +37,7 @@ struct PasswordTests {
   private func passwords(
     login: Bool = false, sudo: Bool = false, _ answers: Answers
   ) async throws -> [[SecretValue?]] {
-    var options = ConnectionOptions()
+    var options = ConnectionSettings()
     (options.askPass, options.askBecomePass) = (login, sudo)
     return
       try await options

@@ -1,11 +1,12 @@
 import Foundation
 import HelixModel
 import HelixPlan
+import RecordedHosts
 import TestSupport
 import Testing
 
+@testable import HelixApp
 @testable import HelixCLI
-@testable import planner_scale
 
 @Suite("plans of whole clusters as people read them")
 struct PlanTextTests {
@@ -19,7 +20,8 @@ struct PlanTextTests {
       recorded: try JSONDecoder().decode(Observation.self, from: Data(contentsOf: answers)),
       playbooks: repository.appending(path: "playbooks").path)
     let project = try Project.load(
-      PlanRequest(inventory: "inventory", playbooks: ["playbooks/site.yaml"]), reader: inventory)
+      PlanRequest(inventory: "inventory", playbooks: ["playbooks/site.yaml"]), catalogue: .all,
+      reader: inventory)
     return try Planner.plan(
       project.desired, observation: inventory.observation, fingerprints: inventory.fingerprints)
   }

@@ -3,6 +3,7 @@ import HelixPlan
 import TestSupport
 import Testing
 
+@testable import HelixApp
 @testable import HelixCLI
 
 @Suite("facts that plan queries for the lab's playbook")
@@ -13,6 +14,7 @@ struct PrepareQuestionsTests {
     let project = try Project.load(
       PlanRequest(
         inventory: "\(folder)/inventory", playbooks: ["\(folder)/playbooks/prepare.yaml"]),
+      catalogue: .all,
       vault: .configured())
     #expect(project.hosts.count == 7)
     for host in project.hosts {

@@ -2,8 +2,10 @@ import HelixModel
 import HelixRun
 import Testing
 
+@testable import HelixApp
 @testable import HelixCLI
-@testable import HelixKinds
+@testable import HelixFailover
+@testable import HelixStatus
 
 /// What `--place` does with a missing record, given the status of home and of the target "aws".
 @Suite("repair of the cluster record")

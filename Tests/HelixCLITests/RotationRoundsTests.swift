@@ -1,5 +1,6 @@
 import Testing
 
+@testable import HelixApp
 @testable import HelixCLI
 
 @Suite("rounds of secrets-encrypt rotate-keys")
@@ -7,7 +8,7 @@ struct RotationRoundsTests {
   @Test("ends with the first round that has nothing to change", arguments: [1, 4, 7])
   func finishes(_ last: Int) async throws {
     var rounds = 0
-    try await SecretsEncryptRotateKeysCommand.repeatUntilFinished {
+    try await ApplyRun.repeatUntilFinished {
       rounds += 1
       return rounds == last
     }
@@ -17,7 +18,7 @@ struct RotationRoundsTests {
   @Test("exits as partly applied when the last round still has changes")
   func unfinished() async {
     let failure = await #expect(throws: Failure.self) {
-      try await SecretsEncryptRotateKeysCommand.repeatUntilFinished { false }
+      try await ApplyRun.repeatUntilFinished { false }
     }
     #expect(failure?.status == .partlyApplied)
   }

@@ -3,6 +3,7 @@ import HelixPlan
 import HelixSecrets
 import Testing
 
+@testable import HelixApp
 @testable import HelixCLI
 
 @Suite("a saved plan is applied exactly or refused")

@@ -3,6 +3,7 @@ import HelixPlan
 import HelixRun
 import Testing
 
+@testable import HelixApp
 @testable import HelixCLI
 
 @Suite("simulate: a plan with faults")

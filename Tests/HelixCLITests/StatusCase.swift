@@ -1,10 +1,11 @@
 import Foundation
-import HelixKinds
 import HelixModel
 import HelixPlan
+import HelixSpec
 import Testing
 
 @testable import HelixCLI
+@testable import HelixStatus
 
 /// A fixture folder: a declared cluster, what its hosts answered, and the screen and document that
 /// must come of it.

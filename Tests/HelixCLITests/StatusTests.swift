@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 @testable import HelixCLI
-@testable import HelixKinds
+@testable import HelixStatus
 
 @Suite("cluster status as text and JSON")
 struct StatusTests {

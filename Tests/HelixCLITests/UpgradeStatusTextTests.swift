@@ -1,10 +1,11 @@
 import Foundation
-import HelixKinds
 import HelixModel
 import HelixPlan
+import HelixSpec
 import Testing
 
 @testable import HelixCLI
+@testable import HelixUpgradeController
 
 @Suite("upgrade status as text")
 struct UpgradeStatusTextTests {

@@ -1,4 +1,5 @@
 import HelixModel
+import HelixSpec
 import Testing
 
 @testable import HelixInventory
@@ -17,11 +18,11 @@ struct HostPatternTests {
     return Inventory(
       hosts: hosts,
       groups: [
-        HelixModel.Group(name: "all", children: ["ungrouped", "cluster"]),
-        HelixModel.Group(name: "ungrouped", hosts: ["db.lan"]),
-        HelixModel.Group(name: "cluster", children: ["master", "worker"]),
-        HelixModel.Group(name: "master", hosts: ["master-1", "master-2", "master-3"]),
-        HelixModel.Group(name: "worker", hosts: ["worker-1", "worker-2"]),
+        HelixSpec.Group(name: "all", children: ["ungrouped", "cluster"]),
+        HelixSpec.Group(name: "ungrouped", hosts: ["db.lan"]),
+        HelixSpec.Group(name: "cluster", children: ["master", "worker"]),
+        HelixSpec.Group(name: "master", hosts: ["master-1", "master-2", "master-3"]),
+        HelixSpec.Group(name: "worker", hosts: ["worker-1", "worker-2"]),
       ])
   }()
 

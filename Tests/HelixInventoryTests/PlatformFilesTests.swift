@@ -1,7 +1,8 @@
 import Foundation
 import HelixModel
-import Testing
+import HelixSpec
 import HelixYAML
+import Testing
 
 @testable import HelixInventory
 

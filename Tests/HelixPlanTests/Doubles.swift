@@ -12,6 +12,7 @@ struct PlainFingerprinter: Fingerprinter {
 struct StubResource: Resource {
   var address: ResourceAddress
   var after: [ResourceAddress] = []
+  var dependencies: [Dependency] { Dependency.on(after) }
   var requiredFacts: [FactQuery] = []
   /// The votes that were seen of its cluster; nil where it does not tell of them.
   var seen: QuorumTracker?

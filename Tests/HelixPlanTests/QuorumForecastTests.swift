@@ -30,8 +30,9 @@ struct QuorumForecastTests {
     var step = StubResource.step(address)
     (step.spends, step.brings) = (spends, brings)
     let work = ResourceChange(
-      .update, reason: "differs", afterIfChanged: behind.map(StubResource.address),
-      leadsTo: leadsTo.map(StubResource.address), steps: [step])
+      .update, reason: "differs",
+      dependencies: Dependency.on(behind.map(StubResource.address), .succeededIfChanged)
+        + Dependency.on(leadsTo.map(StubResource.address), .planned), steps: [step])
     return StubResource(address: address, seen: votes) { _ in .change(work) }
   }
 

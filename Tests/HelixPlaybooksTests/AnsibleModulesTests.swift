@@ -1,10 +1,12 @@
 import Foundation
 import HelixInventory
-import HelixKinds
 import HelixModel
 import HelixPlaybooks
+import HelixSpec
 import TestSupport
 import Testing
+
+@testable import HelixApp
 
 /// The real Ansible, where it is installed with the collections that the playbooks name.
 enum Ansible {
@@ -101,7 +103,7 @@ struct AnsibleModulesTests {
 
   @Test("what native plays do not know of an argument is left to Ansible")
   func arguments() throws {
-    let modules = Catalogue.specs.modules.compactMap(\.names.first)
+    let modules = Catalogue.core.specs.modules.compactMap(\.names.first)
     let documentation = try Ansible.documentation(of: modules)
     try #require(documentation.count == Set(modules).count)
     var tasks: [String] = []
@@ -133,7 +135,7 @@ struct AnsibleModulesTests {
       variables: Mapping(), location: SourceLocation(file: "hosts.yaml", line: 1, column: 1))
     let reader = PlaybookReader(
       inventory: Inventory(hosts: [host], groups: [Group(name: "all", hosts: ["web-1"])]),
-      catalogue: Catalogue.specs, sources: Playbook(text: plays.joined()))
+      catalogue: Catalogue.core.specs, sources: Playbook(text: plays.joined()))
     do {
       _ = try reader.read(["site.yaml"])
       return []

@@ -1,4 +1,5 @@
 import HelixModel
+import HelixSpec
 import HelixTemplates
 
 /// Demands as plain text: a line per play, item and argument.

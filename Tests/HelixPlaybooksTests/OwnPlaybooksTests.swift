@@ -2,6 +2,7 @@ import Foundation
 import HelixInventory
 import HelixModel
 import HelixPlaybooks
+import HelixSpec
 import TestSupport
 import Testing
 

@@ -2,9 +2,10 @@ import Foundation
 import HelixInventory
 import HelixModel
 import HelixPlaybooks
+import HelixSpec
+import HelixYAML
 import TestSupport
 import Testing
-import HelixYAML
 
 @Suite("playbooks")
 struct PlaybookFixtureTests {

@@ -1,5 +1,6 @@
 import HelixModel
 import HelixPlaybooks
+import HelixSpec
 import TestSupport
 import Testing
 

@@ -2,6 +2,7 @@ import Foundation
 import HelixInventory
 import HelixModel
 import HelixPlaybooks
+import HelixSpec
 import Testing
 
 /// The folder of this test target's fixtures.
@@ -89,9 +90,7 @@ extension ModuleCatalogue {
     ],
     roles: [
       RoleSpec(name: "helix.infra.k3s"),
-      RoleSpec(
-        name: "helix.infra.linode_pool",
-        unsupportedReason: "it needs the cloud rooms of a later version"),
+      RoleSpec(name: "helix.infra.linode_pool"),
     ])
 
   private static let mountParameters: [ModuleSpec.Parameter] = [

@@ -9,9 +9,9 @@ struct FailureModesTests {
 
   /// Where the cases lie that the page names by their folder.
   private static let cases = [
-    "k3s/": "HelixKindsTests/Fixtures/k3s/",
-    "system-upgrade/": "HelixKindsTests/Fixtures/system-upgrade/",
-    "swap/": "HelixKindsTests/Fixtures/swap/",
+    "k3s/": "FeatureTests/Fixtures/k3s/",
+    "system-upgrade/": "FeatureTests/Fixtures/system-upgrade/",
+    "swap/": "FeatureTests/Fixtures/swap/",
     "inventory/": "HelixInventoryTests/Fixtures/",
     "status/": "HelixCLITests/Fixtures/status/cases/",
   ]

@@ -1,76 +1,38 @@
 import Foundation
 import Testing
 
-/// The modules and what each may import (docs/architecture.md has the same table in words).
-private let importTable: [String: Set<String>] = [
-  "helix-infra": ["HelixCLI", "ArgumentParser"],
-  "HelixCLI": [
-    "HelixAge", "HelixArtifacts", "HelixCloud", "HelixInventory", "HelixKinds", "HelixModel",
-    "HelixPlan", "HelixPlaybooks", "HelixRun", "HelixSecrets", "HelixSOPS", "HelixSSH",
-    "HelixSystem", "HelixYAML", "ArgumentParser", "Logging",
-  ],
-  "HelixTemplates": ["HelixModel"],
-  "HelixRE2": ["CRE2"],
-  "HelixInventory": ["HelixModel", "HelixRE2", "HelixTemplates", "HelixYAML"],
-  "HelixPlaybooks": ["HelixModel", "HelixTemplates", "HelixInventory", "HelixYAML"],
-  "HelixPlan": ["HelixModel"],
-  "HelixKinds": ["HelixModel", "HelixPlan", "HelixYAML"],
-  "HelixRun": ["HelixModel", "HelixPlan", "HelixSystem"],
-  "HelixSSH": ["HelixModel", "HelixSystem", "CLibSSH2"],
-  "HelixAge": ["HelixModel", "Crypto", "CryptoExtras"],
-  "HelixSOPS": ["HelixModel", "HelixAge", "HelixRE2", "HelixSystem", "HelixYAML", "Crypto"],
-  "HelixSecrets": [
-    "HelixModel", "HelixAge", "HelixSOPS", "HelixSystem", "Crypto", "CryptoExtras",
-  ],
-  "HelixArtifacts": ["HelixModel", "HelixSystem", "Crypto"],
-  "HelixCloud": ["HelixModel", "HelixSystem"],
-  "HelixSystem": ["HelixModel", "CHelixSystem"],
-  "HelixYAML": ["HelixModel"],
-  "HelixModel": [],
+/// The Swift modules. Package.swift declares what each may import, and the build enforces it.
+private let modules =
+  ((try? FileManager.default.contentsOfDirectory(atPath: root + "/Sources")) ?? [])
+  .filter { !$0.hasPrefix("C") }.sorted()
+
+/// Pure modules that import nothing from the platform, not even Foundation.
+private let bareModules: Set<String> = [
+  "HelixAnsible", "HelixHost", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinode",
+  "HelixManifests", "HelixModel", "HelixPlan", "HelixRE2", "HelixSpec", "HelixStatus",
+  "HelixTemplates", "HelixUpgradeController", "HelixYAML",
 ]
 
 /// Modules that only compute: no waiting, no clock, no chance, no files, no network.
-private let pureModules: Set<String> = [
-  "HelixModel", "HelixPlan", "HelixKinds", "HelixTemplates", "HelixPlaybooks", "HelixInventory",
-  "HelixRE2", "HelixYAML",
-]
-
-/// Pure modules that do without Foundation altogether.
-private let bareModules: Set<String> = [
-  "HelixModel", "HelixPlan", "HelixKinds", "HelixRE2", "HelixTemplates", "HelixYAML",
-]
-
-/// What comes with the toolchain and every module that is not bare may use.
-private let platform: Set<String> = [
-  "Dispatch", "Foundation", "FoundationEssentials", "FoundationNetworking", "Glibc", "Darwin",
-  "Synchronization",
-]
+private let pureModules = bareModules.union(["HelixInventory", "HelixPlaybooks"])
 
 @Suite("the house keeps its rules")
 struct HouseRulesTests {
-  @Test("every import line is in the table", arguments: importTable.keys.sorted())
+  @Test("bare modules import no platform library", arguments: bareModules.sorted())
   func imports(module: String) throws {
-    let allowed = try #require(importTable[module])
-    let further: Set<String> = bareModules.contains(module) ? [] : platform
     for file in try sources(of: module) {
       for (number, line) in file.lines.enumerated() {
         guard let imported = importedModule(line) else { continue }
         #expect(
-          allowed.contains(imported) || further.contains(imported),
+          imported.hasPrefix("Helix") || imported == "CRE2",
           "\(file.path):\(number + 1) imports \(imported), which \(module) may not")
       }
     }
   }
 
-  @Test("the table names every module there is")
-  func tableIsWhole() throws {
-    let folders = try FileManager.default.contentsOfDirectory(atPath: root + "/Sources")
-    #expect(Set(folders) == Set(importTable.keys).union(["CLibSSH2", "CHelixSystem", "CRE2"]))
-  }
-
   @Test("libssh2 stays behind one door and out of its signatures")
   func oneDoorToC() throws {
-    for module in importTable.keys {
+    for module in modules {
       for file in try sources(of: module) {
         for line in file.lines where importedModule(line) == "CLibSSH2" {
           #expect(module == "HelixSSH", "\(file.path)")
@@ -96,7 +58,7 @@ struct HouseRulesTests {
   /// HelixModel's TextByScalars sees to the rest; a loop over text and a type are what it cannot reach.
   @Test("no text is taken apart by Characters")
   func textIsScalars() throws {
-    for module in importTable.keys {
+    for module in modules {
       for file in try sources(of: module) {
         for (number, line) in file.code.enumerated() {
           let place = "\(file.path):\(number + 1)"
@@ -114,7 +76,7 @@ struct HouseRulesTests {
 
   @Test("only the console prints")
   func nobodyPrints() throws {
-    for module in importTable.keys {
+    for module in modules {
       for file in try sources(of: module) {
         for (number, line) in file.code.enumerated() {
           #expect(!hasWord(line, "print("), "\(file.path):\(number + 1) prints")
@@ -125,7 +87,7 @@ struct HouseRulesTests {
 
   @Test("no crash is written on purpose")
   func noTraps() throws {
-    for module in importTable.keys {
+    for module in modules {
       for file in try sources(of: module) {
         for (number, line) in file.code.enumerated() {
           for word in ["fatalError(", "try!", "as!", "preconditionFailure("] {
@@ -142,7 +104,7 @@ struct HouseRulesTests {
       "package struct ", "package enum ", "package protocol ", "package actor ",
       "package final class ", "package func ",
     ]
-    for module in importTable.keys {
+    for module in modules {
       for file in try sources(of: module) {
         for (number, line) in file.lines.enumerated() where starts.contains(where: line.hasPrefix) {
           var above = number - 1

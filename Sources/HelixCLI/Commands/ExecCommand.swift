@@ -1,5 +1,6 @@
 import ArgumentParser
 import Glibc
+import HelixApp
 import HelixModel
 import HelixRun
 
@@ -60,7 +61,7 @@ struct ExecCommand: AsyncParsableCommand {
     try await Console(common).reportingErrors { console in
       let selection = try HostSelection.read(pattern, in: try inventory.read())
       console.report(selection.inventory.warnings)
-      let connections = try await HostConnections(selection.inventory, connection)
+      let connections = try await HostConnections(selection.inventory, connection.settings())
       let input: CommandInput = stdin ? .secret(try StandardInput.read()) : .nothing
       let orders = selection.names.map { name in
         (host: name, command: order(for: selection.inventory.host(name), input))

@@ -1,8 +1,8 @@
 import ArgumentParser
-import HelixKinds
+import HelixApp
 import HelixModel
 import HelixPlan
-import HelixRun
+import HelixStatus
 
 /// Shows facts about hosts, in the cluster or not.
 struct FactsCommand: AsyncParsableCommand {
@@ -29,7 +29,7 @@ struct FactsCommand: AsyncParsableCommand {
       console.report(selection.inventory.warnings)
       let requests = Dictionary(
         selection.names.map { ($0, HostFacts.requests) }, uniquingKeysWith: { first, _ in first })
-      let observation = try await HostConnections(selection.inventory, connection)
+      let observation = try await HostConnections(selection.inventory, connection.settings())
         .observe(requests, Progress(console))
       let report = FactsReport(observation, of: selection.names)
       console.report(report.unread)
@@ -38,7 +38,7 @@ struct FactsCommand: AsyncParsableCommand {
       } else {
         console.answer(FactsText(style: console.output).render(report))
       }
-      guard report.isWhole else { throw ExitStatus.failed.exit }
+      guard report.isWhole else { throw Failure(.failed) }
     }
   }
 }

@@ -1,8 +1,5 @@
 import ArgumentParser
-import Foundation
-import HelixKinds
-import HelixModel
-import HelixRun
+import HelixFailover
 
 /// Another site for the cluster.
 struct FailoverCommand: AsyncParsableCommand {
@@ -31,46 +28,14 @@ struct FailoverStatusCommand: AsyncParsableCommand {
   @OptionGroup var options: ApplyOptions
 
   func run() async throws {
-    try await Console(options.common).reportingErrors { console in
-      let home = try Site(options.project.inventory, options)
-      let targets = try (name.map { [$0] } ?? (home.inventory.aws?.targets ?? []).map(\.name.value))
-        .map { try FailoverTarget($0, in: home.inventory) }
-      // Without a target the message says what is missing.
-      if targets.isEmpty { _ = try FailoverTarget("", in: home.inventory) }
-      let now = Int(Date().timeIntervalSince1970)
-      let text = FailoverText(style: console.output, now: now)
-      var problems: [Diagnostic] = []
-      var record: ClusterRecord?
-      if let file = try ClusterRecordFile(home.inventory, home.secrets) {
-        try file.refuseOlderCLI()
-        let survey = try await SiteSurvey(home, file)
-        switch survey.record {
-        case .success(let found):
-          record = found
-          problems += survey.straySites(by: found).map(found.stray)
-        case .failure(let problem): problems.append(problem)
-        }
-      } else if let target = targets.first(where: { $0.target.platform == .ec2 }),
-        home.inventory.aws?.version == 1
-      {
-        problems.append(Failover.noVersion(target))
-      }
-      if let record { console.answer(text.place(record)) }
-      let shared = problems
-      for target in targets {
-        var status = try await TargetStatus.read(target, at: home, record, now: now)
-        if target.target.platform == .ec2 { status.problems += shared }
-        console.answer(text.status(status))
-        problems += status.problems.filter { !problems.contains($0) }
-      }
-      guard problems.allSatisfy({ $0.severity != .error }) else { throw Failure(.failed, problems) }
-      console.report(problems)
+    try await options.withInterface { ui in
+      try await Failover.status(of: name, options.settings(), ui)
     }
   }
 }
 
 /// What an operator may decide beside the target of a move.
-struct FailoverChoices: ParsableArguments {
+struct FailoverOptions: ParsableArguments {
   @Option(help: "Restore this snapshot, by its name; what was written after it is lost.")
   var snapshot: String?
 
@@ -82,6 +47,10 @@ struct FailoverChoices: ParsableArguments {
 
   @Flag(help: "With --auto-approve: go on in the place of a run that may still be at work.")
   var takeOver = false
+
+  var choices: FailoverChoices {
+    FailoverChoices(snapshot: snapshot, place: place, takeOver: takeOver)
+  }
 }
 
 /// Shows what a failover would do.
@@ -95,14 +64,14 @@ struct FailoverPlanCommand: AsyncParsableCommand {
   @Flag(help: "Of a cluster that runs at home.")
   var planned = false
 
-  @OptionGroup var choices: FailoverChoices
+  @OptionGroup var failover: FailoverOptions
   @OptionGroup var options: ApplyOptions
 
   func validate() throws { try options.validateWhole("failover plan") }
 
   func run() async throws {
-    try await Console(options.common).reportingErrors { console in
-      try await Failover(name, choices, options, console).plan(isPlanned: planned)
+    try await options.withInterface { ui in
+      try await Failover(name, failover.choices, options.settings(), ui).plan(isPlanned: planned)
     }
   }
 }
@@ -125,14 +94,14 @@ struct FailoverApplyCommand: AsyncParsableCommand {
   @Flag(help: "Move it although it runs at home, after a last snapshot.")
   var planned = false
 
-  @OptionGroup var choices: FailoverChoices
+  @OptionGroup var failover: FailoverOptions
   @OptionGroup var options: ApplyOptions
 
   func validate() throws { try options.validateWhole("failover apply") }
 
   func run() async throws {
-    try await Console(options.common).reportingErrors { console in
-      try await Failover(name, choices, options, console)
+    try await options.withInterface { ui in
+      try await Failover(name, failover.choices, options.settings(), ui)
         .move(to: name, isPlanned: planned)
     }
   }
@@ -152,14 +121,14 @@ struct FailoverDrillCommand: AsyncParsableCommand {
   @Argument(help: "A target of aws.yaml.")
   var name: String
 
-  @OptionGroup var choices: FailoverChoices
+  @OptionGroup var failover: FailoverOptions
   @OptionGroup var options: ApplyOptions
 
   func validate() throws { try options.validateWhole("failover drill") }
 
   func run() async throws {
-    try await Console(options.common).reportingErrors { console in
-      try await Failover(name, choices, options, console).drill()
+    try await options.withInterface { ui in
+      try await Failover(name, failover.choices, options.settings(), ui).drill()
     }
   }
 }
@@ -179,14 +148,15 @@ struct FailoverBackCommand: AsyncParsableCommand {
   @Argument(help: "The target of aws.yaml on which the cluster runs.")
   var name: String
 
-  @OptionGroup var choices: FailoverChoices
+  @OptionGroup var failover: FailoverOptions
   @OptionGroup var options: ApplyOptions
 
   func validate() throws { try options.validateWhole("failover back") }
 
   func run() async throws {
-    try await Console(options.common).reportingErrors { console in
-      try await Failover(name, choices, options, console).move(to: ClusterRecord.home)
+    try await options.withInterface { ui in
+      try await Failover(name, failover.choices, options.settings(), ui).move(
+        to: ClusterRecord.home)
     }
   }
 }

@@ -1,6 +1,6 @@
 package import ArgumentParser
 import Foundation
-import HelixModel
+package import HelixApp
 import HelixSSH
 import HelixSystem
 
@@ -73,4 +73,9 @@ package struct HelixInfra: AsyncParsableCommand {
     fflush(nil)
     _exit(status.rawValue)
   }
+}
+
+extension Catalogue {
+  /// Every feature of helix-infra.
+  package static let all = core.addingFailover()
 }

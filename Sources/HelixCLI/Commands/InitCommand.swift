@@ -1,10 +1,10 @@
 import ArgumentParser
 import Foundation
-import HelixInventory
-import HelixKinds
+import HelixApp
+import HelixK3s
 import HelixModel
-import HelixPlan
 import HelixRun
+import HelixSpec
 
 /// Describes a cluster that runs already.
 struct InitCommand: AsyncParsableCommand {
@@ -54,7 +54,7 @@ struct InitCommand: AsyncParsableCommand {
   private func observe(
     _ inventory: Inventory, _ progress: Progress
   ) async throws -> RunningCluster {
-    let connections = try await HostConnections(inventory, connection)
+    let connections = try await HostConnections(inventory, connection.settings())
     // Nothing is compared with a secret, so there is nothing that a lasting key would be for.
     let observer = Observer(
       shells: connections.shells, key: SecretValue(randomNonce()), events: progress)

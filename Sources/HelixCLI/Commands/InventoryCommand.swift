@@ -2,6 +2,7 @@ import ArgumentParser
 import Foundation
 import HelixInventory
 import HelixModel
+import HelixSpec
 
 /// Shows the inventory as Ansible would.
 struct InventoryCommand: AsyncParsableCommand {

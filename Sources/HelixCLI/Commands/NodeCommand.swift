@@ -1,5 +1,5 @@
 import ArgumentParser
-import HelixKinds
+import HelixK3sOps
 
 /// Nodes of the cluster that playbooks do not speak of.
 struct NodeCommand: AsyncParsableCommand {
@@ -27,6 +27,6 @@ struct NodeRemoveCommand: AsyncParsableCommand {
   func validate() throws { try options.validateWhole("node remove") }
 
   func run() async throws {
-    try await ApplyRunner("node remove", NodeRemovalRole.role, .removeNodes(names), options).run()
+    try await options.apply("node remove", RemoveNodes(names: names, isLost: false))
   }
 }

@@ -1,7 +1,10 @@
 import ArgumentParser
 import Foundation
+import HelixApp
 import HelixModel
 import HelixPlan
+import HelixRun
+import HelixSpec
 
 /// When to use colours.
 enum ColourChoice: String, ExpressibleByArgument, CaseIterable {
@@ -108,6 +111,14 @@ struct PlanOptions: ParsableArguments {
   @OptionGroup(title: "Hosts") var connection: ConnectionOptions
   @OptionGroup var secrets: SecretsOptions
   @OptionGroup var common: CommonOptions
+
+  /// Reads the playbooks, and prepares the connections to their hosts.
+  func context(playbooks: [String], events: any EventSink) async throws -> CommandContext {
+    let loaded = try Project.load(
+      project.request(playbooks: playbooks), catalogue: .all, vault: project.vault.vault())
+    return try await CommandContext(
+      loaded, connection.settings(), secretsDirectory: secrets.secrets, events: events)
+  }
 }
 
 /// How a plan is shown.
@@ -163,6 +174,16 @@ struct ConnectionOptions: ParsableArguments {
 
   func validate() throws { _ = try persistDuration }
 
+  func settings() throws -> ConnectionSettings {
+    var settings = ConnectionSettings()
+    settings.acceptNewHostKeys = acceptNewHostKeys
+    settings.askPass = askPass
+    settings.askBecomePass = askBecomePass
+    settings.logLevel = logLevel
+    settings.keepConnections = try persistDuration?.duration
+    return settings
+  }
+
   /// How long connections are to be kept, from the command line or the environment; nil is silence.
   var persistDuration: PersistDuration? {
     get throws {
@@ -179,6 +200,8 @@ struct ConnectionOptions: ParsableArguments {
     }
   }
 }
+
+extension LogLevel: ExpressibleByArgument {}
 
 /// Where the secrets of a plan are.
 struct SecretsOptions: ParsableArguments {

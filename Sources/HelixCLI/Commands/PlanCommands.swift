@@ -1,5 +1,6 @@
 import ArgumentParser
-import HelixKinds
+import HelixAnsible
+import HelixApp
 import HelixModel
 import HelixPlan
 import HelixRun
@@ -38,12 +39,10 @@ struct PlanCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console(options.common).reportingErrors { console in
-      let project = try Project.load(
-        options.project.request(playbooks: playbooks), vault: options.project.vault.vault())
       let answers = AnswerCount()
-      let session = try await CommandContext(
-        project, options.connection, options.secrets,
-        events: MultiplexEventSink([Progress(console), answers]))
+      let session = try await options.context(
+        playbooks: playbooks, events: MultiplexEventSink([Progress(console), answers]))
+      let project = session.project
       let plan = try await session.plan(keepingAnswersAt: keepAnswers).plan
       await session.close()
       let saved = SavedPlan(
@@ -58,10 +57,10 @@ struct PlanCommand: AsyncParsableCommand {
       }
       // For its owner alone: it names hosts, files and what is on them.
       if let out { try OwnerOnlyFile.write(try saved.jsonDocument(), to: out) }
-      guard plan.refusals.isEmpty else { throw ExitStatus.refused.exit }
+      guard plan.refusals.isEmpty else { throw Failure(.refused) }
       if let silence = await answers.silence { throw Failure(.failed, silence) }
       let isDone = plan.pending.isEmpty && plan.deferred.isEmpty
-      if detailedExitcode, !isDone { throw ExitStatus.changesPending.exit }
+      if detailedExitcode, !isDone { throw Failure(.changesPending) }
     }
   }
 }
@@ -145,7 +144,7 @@ struct DriftCommand: AsyncParsableCommand {
         return "\(change.address)  \(printable(change.reason))  (\(who))\n"
       }
       console.answer(lines.isEmpty ? "No drift.\n" : lines.joined())
-      guard lines.isEmpty else { throw ExitStatus.changesPending.exit }
+      guard lines.isEmpty else { throw Failure(.changesPending) }
     }
   }
 }
@@ -200,7 +199,8 @@ struct ValidateCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console(common).reportingErrors { console in
       let vault = try self.project.vault.vault(isLocked: true)
-      let project = try Project.load(self.project.request(playbooks: playbooks), vault: vault)
+      let project = try Project.load(
+        self.project.request(playbooks: playbooks), catalogue: .all, vault: vault)
       console.report(project.warnings)
       for plays in project.desired.resources.compactMap({ $0 as? AnsiblePlays }) {
         // It needs no password, unless the tasks themselves are encrypted.
@@ -215,5 +215,20 @@ struct ValidateCommand: AsyncParsableCommand {
         "Valid: \(counted(project.inventory.hosts.count, "host")), "
           + "\(counted(project.plays.count, "play")), \(counted(resources.count, "resource")).\n")
     }
+  }
+}
+
+extension Plan {
+  /// The plan in a file, or a new one of some playbooks.
+  static func read(
+    _ plans: [String], _ options: PlanOptions, _ console: Console
+  ) async throws -> Plan {
+    if let first = plans.first, plans.count == 1, !ProjectOptions.isPlaybook(first) {
+      return try SavedPlan.read(path: first).plan
+    }
+    let session = try await options.context(playbooks: plans, events: Progress(console))
+    let plan = try await session.plan().plan
+    await session.close()
+    return plan
   }
 }

@@ -1,9 +1,8 @@
 import ArgumentParser
+import HelixApp
 import HelixCloud
-import HelixKinds
+import HelixLinode
 import HelixModel
-import HelixPlan
-import HelixRun
 
 /// The pools of machines that come and go.
 struct PoolCommand: AsyncParsableCommand {
@@ -39,7 +38,7 @@ struct PoolListCommand: AsyncParsableCommand {
       let store = SecretsContext(inventory).store(folder: secrets.secrets)
       let requests = query.requestsToServers
       let connections = try await HostConnections(
-        inventory.hosts.filter { requests[$0.name] != nil }, connection, secrets: store)
+        inventory.hosts.filter { requests[$0.name] != nil }, connection.settings(), secrets: store)
       async let linode = LinodeClient(spec, secrets: store).observe(query.requestsToLinode)
       var observation = try await connections.observe(requests, Progress(console))
       observation.hosts[.linode] = try await linode
@@ -74,8 +73,6 @@ struct PoolScaleCommand: AsyncParsableCommand {
   func validate() throws { try options.validateWhole("pool scale") }
 
   func run() async throws {
-    try await ApplyRunner(
-      "pool scale", LinodePoolRole.role, .scalePool(name: name, size: count), options
-    ).run()
+    try await options.apply("pool scale", ScalePool(name: name, size: count))
   }
 }

@@ -1,5 +1,7 @@
 import ArgumentParser
-import HelixKinds
+import HelixApp
+import HelixK3sOps
+import HelixLinode
 
 /// Takes a whole cluster down.
 struct ResetCommand: AsyncParsableCommand {
@@ -27,20 +29,16 @@ struct ResetCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    var runner = ApplyRunner(
-      plans: [ClusterResetRole.role.name], options: options, command: "reset",
-      asks: .resetCluster(snapshots: noSnapshot ? nil : copy), asksForClusterName: true)
-    if let limit = options.project.limit {
-      try await Console(options.common).reportingErrors { _ in
-        let inventory = try Project.inventory(
-          options.project.inventory, extraVariables: options.project.extraVars,
-          vault: options.project.vault.vault())
-        let selection = try HostSelection.read(limit, in: inventory)
-        runner.asks = .removeNodes(selection.names.map(\.rawValue))
-      }
-      runner.plans = [NodeRemovalRole.role.name]
-      runner.options.project.limit = nil
+    let reset = ResetCluster(snapshotDirectory: noSnapshot ? nil : copy, pools: LinodePoolCleanup())
+    try await options.apply("reset", reset) { run in
+      run.asksForClusterName = true
+      guard let limit = options.project.limit else { return }
+      let inventory = try Project.inventory(
+        options.project.inventory, extraVariables: options.project.extraVars,
+        vault: run.settings.vault)
+      let selection = try HostSelection.read(limit, in: inventory)
+      run.operation = RemoveNodes(names: selection.names.map(\.rawValue), isLost: false)
+      run.settings.request.limit = nil
     }
-    try await runner.run()
   }
 }

@@ -1,6 +1,6 @@
 import ArgumentParser
-import HelixKinds
-import HelixModel
+import HelixApp
+import HelixK3sOps
 
 /// The token that servers and agents join the cluster with.
 struct TokenCommand: AsyncParsableCommand {
@@ -25,7 +25,7 @@ struct TokenRotateCommand: AsyncParsableCommand {
   func validate() throws { try options.validateWhole("token rotate") }
 
   func run() async throws {
-    try await ApplyRunner("token rotate", K3sRole.role, .rotateToken, options).run()
+    try await options.apply("token rotate", RotateToken())
   }
 }
 
@@ -52,34 +52,10 @@ struct SecretsEncryptRotateKeysCommand: AsyncParsableCommand {
   func validate() throws { try options.validateWhole("secrets-encrypt rotate-keys") }
 
   func run() async throws {
-    var request = RoleRequest.rotateSecretsKey(isNew: true)
-    var runner = ApplyRunner(
-      "secrets-encrypt rotate-keys", K3sRole.role, request, options)
-    try await Console(options.common).reportingErrors { _ in
-      try await Self.repeatUntilFinished {
-        let (plan, digest) = try await runner.run()
-        runner.digest = digest
-        request = request.next(after: plan)
-        runner.asks = request
-        // Approving the first round approves them all.
-        runner.options.autoApprove = true
-        return plan.pending.isEmpty
-      }
+    try await options.withInterface { ui in
+      try await ApplyRun("secrets-encrypt rotate-keys", settings: options.settings(), ui: ui)
+        .rotateSecretsKey()
     }
-  }
-
-  /// Runs rounds until one returns true: three stages, perhaps a repair before each, and a final check.
-  static func repeatUntilFinished(_ round: () async throws -> Bool) async throws {
-    for _ in 1...7 {
-      if try await round() { return }
-    }
-    throw Failure(
-      .partlyApplied,
-      Diagnostic(
-        "the rotation of the encryption key has not finished",
-        reason: "the servers still needed changes in the last of 7 rounds",
-        remedy: "check the servers with helix-infra status, then run: helix-infra secrets-encrypt"
-          + " rotate-keys"))
   }
 }
 
@@ -105,7 +81,7 @@ struct CertificateRotateCommand: AsyncParsableCommand {
   func validate() throws { try options.validateWhole("certificate rotate") }
 
   func run() async throws {
-    try await ApplyRunner("certificate rotate", K3sRole.role, .rotateCertificates, options).run()
+    try await options.apply("certificate rotate", RotateCertificates())
   }
 }
 
@@ -125,6 +101,6 @@ struct CertificateRotateCACommand: AsyncParsableCommand {
   func validate() throws { try options.validateWhole("certificate rotate-ca") }
 
   func run() async throws {
-    try await ApplyRunner("certificate rotate-ca", K3sRole.role, .rotateAuthorities, options).run()
+    try await options.apply("certificate rotate-ca", RotateAuthorities())
   }
 }

@@ -1,6 +1,6 @@
 import ArgumentParser
 import Foundation
-import HelixModel
+import HelixApp
 import HelixPlan
 import HelixRun
 
@@ -64,7 +64,7 @@ struct SimulateCommand: AsyncParsableCommand {
       } else {
         console.answer(SimulationText(style: console.output, tellsWorst: verbose).render(report))
       }
-      guard report.violations.isEmpty else { throw ExitStatus.failed.exit }
+      guard report.violations.isEmpty else { throw Failure(.failed) }
     }
   }
 }

@@ -1,10 +1,9 @@
 import ArgumentParser
 import Foundation
-import HelixInventory
-import HelixKinds
+import HelixApp
 import HelixModel
-import HelixPlan
 import HelixRun
+import HelixStatus
 
 /// Shows the health of the cluster, as text or JSON.
 struct StatusCommand: AsyncParsableCommand {
@@ -39,7 +38,7 @@ struct StatusCommand: AsyncParsableCommand {
       let inquiry = try StatusQuery(
         cluster, inventory: selection.inventory, shown: selection.names)
       let progress = Progress(console)
-      let observation = try await HostConnections(selection.inventory, connection)
+      let observation = try await HostConnections(selection.inventory, connection.settings())
         .observe(
           inquiry.requiredFacts, progress, events: UnreachableHostFilter(progress),
           followUp: inquiry.followUp)
@@ -50,7 +49,7 @@ struct StatusCommand: AsyncParsableCommand {
       } else {
         console.answer(StatusText(style: console.output).render(report))
       }
-      guard report.isHealthy else { throw ExitStatus.failed.exit }
+      guard report.isHealthy else { throw Failure(.failed) }
     }
   }
 

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import HelixApp
 import HelixModel
 import HelixPlan
 import HelixRun
@@ -43,7 +44,7 @@ struct UnlockCommand: AsyncParsableCommand {
               "a run without a cluster only locks its working folder, until it ends"))
       }
       let connections = try await HostConnections(
-        inventory.hosts, connection,
+        inventory.hosts, connection.settings(),
         secrets: SecretsContext(inventory).store(folder: secrets.secrets))
       let lock = ClusterLock(
         cluster: cluster.name.value, servers: cluster.k3s.servers, agents: cluster.k3s.agents,
@@ -72,7 +73,7 @@ struct UnlockCommand: AsyncParsableCommand {
     }
     if !mayRemove, let holder = report.living { throw Failure(.locked, alive(holder)) }
     guard !report.isMajorityUnreachable, !faults.contains(where: { $0.severity == .error }) else {
-      throw ExitStatus.failed.exit
+      throw Failure(.failed)
     }
   }
 

@@ -1,9 +1,10 @@
 import ArgumentParser
 import Foundation
-import HelixKinds
+import HelixApp
 import HelixModel
-import HelixPlan
 import HelixRun
+import HelixSpec
+import HelixUpgradeController
 
 /// Shows the current and the desired release of every node, and what blocks its upgrade.
 struct UpgradeStatusCommand: AsyncParsableCommand {
@@ -40,14 +41,15 @@ struct UpgradeStatusCommand: AsyncParsableCommand {
       let clusterInventory = try inventory.read()
       try Project.checkConnections(of: clusterInventory)
       let servers = Set(clusterInventory.cluster?.k3s.servers ?? [])
-      let connections = try await HostConnections(clusterInventory, only: servers, connection)
+      let connections = try await HostConnections(
+        clusterInventory, only: servers, connection.settings())
       let inquiry: Inquiry = { try await ask(clusterInventory, servers, connections, console) }
       let status = watch ? try await follow(inquiry, console) : try await once(inquiry, console)
       await connections.close()
       switch status.state {
       case .done: return
-      case .underWay: throw ExitStatus.changesPending.exit
-      case .stuck: throw ExitStatus.failed.exit
+      case .underWay: throw Failure(.changesPending)
+      case .stuck: throw Failure(.failed)
       }
     }
   }

@@ -1,9 +1,6 @@
 import ArgumentParser
-import HelixInventory
 import HelixModel
-import HelixSSH
 import HelixSecrets
-import Synchronization
 
 /// Where the passwords of ansible-vault are, beside those that Ansible's settings name.
 struct VaultOptions: ParsableArguments {
@@ -36,33 +33,6 @@ struct VaultOptions: ParsableArguments {
       settings.identities += identities
       settings.identities += passwordFiles.map { "\(settings.defaultLabel)@\($0)" }
       settings.asks = settings.asks || asks
-    }
-  }
-}
-
-extension AnsibleVault {
-  /// One for all that a process reads, so that nobody is asked for a password twice.
-  private static let known = Mutex<[VaultSettings: AnsibleVault]>([:])
-
-  /// What decrypts with the passwords that Ansible's settings name, and others.
-  ///
-  /// - Throws: mistakes in ansible.cfg.
-  static func configured(
-    _ add: (inout VaultSettings) -> Void = { _ in }
-  ) throws(Diagnostics) -> AnsibleVault {
-    var settings: VaultSettings
-    do throws(Diagnostic) {
-      settings = try AnsibleConfiguration(DiskSourceReader()).vault
-    } catch {
-      throw Diagnostics(error)
-    }
-    add(&settings)
-    return known.withLock { known in
-      let vault =
-        known[settings]
-        ?? AnsibleVault(settings) { question in TerminalPrompter().askAndWait(question) }
-      known[settings] = vault
-      return vault
     }
   }
 }

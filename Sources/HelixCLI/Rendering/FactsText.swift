@@ -1,6 +1,6 @@
-import HelixKinds
 import HelixModel
 import HelixRun
+import HelixStatus
 
 /// Hosts' facts for people: a block for each host, a line for each thing.
 struct FactsText {

@@ -1,7 +1,7 @@
-import HelixKinds
-import HelixModel
+import HelixApp
+import HelixFailover
 import HelixPlan
-import HelixRun
+import HelixSpec
 
 /// What failover commands say beside the plans that they apply.
 struct FailoverText {
@@ -167,5 +167,28 @@ struct FailoverText {
       + lines.map { name, text in
         "  \(name)\(String(repeating: " ", count: 10 - name.count))\(printable(text))\n"
       }.joined()
+  }
+}
+
+extension FailoverText {
+  func render(_ notice: FailoverNotice) -> String {
+    switch notice {
+    case .activeSite(let record): place(record)
+    case .targetStatus(let target): status(target)
+    case .repairOutline(let repair): outline(of: repair)
+    case .repaired(let cluster, let site):
+      "The cluster record was repaired: the active site of \(cluster) is \(site).\n"
+    case .machinesPlan(let plan):
+      PlanText(style: style, detail: .changes).render(plan, hostCount: 0) + "\n"
+    case .moveOutline(let target, let destination, let situation, let origin):
+      outline(of: target, to: destination, situation, from: origin)
+    case .recordHeld(let run): holder(run)
+    case .moved(let cluster, let site, let hostsFile, let phases):
+      end("\(cluster) runs on \(site). Work with it there: -i \(hostsFile)", phases)
+    case .failedBack(let cluster, let phases): end("\(cluster) is at home again.", phases)
+    case .drillSnapshot(let restored): snapshot(restored)
+    case .drilled(let target, let restored, let phases):
+      drill(of: target, phases, dataAge: age(of: restored))
+    }
   }
 }

@@ -1,5 +1,5 @@
-import HelixModel
 import HelixSSH
+import HelixSpec
 
 /// A number and its noun: `1 server`, `2 servers`.
 func counted(_ number: Int, _ noun: String) -> String {

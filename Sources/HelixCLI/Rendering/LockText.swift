@@ -1,5 +1,5 @@
+import HelixApp
 import HelixModel
-import HelixPlan
 import HelixRun
 
 /// Who holds a cluster's lock, for people.
@@ -42,14 +42,5 @@ struct LockText {
     return printable(
       "\(holder.description), number \(holder.number), since \(span(holder.held)), "
         + "renewed \(span(holder.renewed)) ago: ") + state
-  }
-}
-
-/// So many seconds in the largest unit that says enough.
-func span(_ seconds: Int) -> String {
-  switch seconds {
-  case ..<120: "\(seconds) s"
-  case ..<7200: "\(seconds / 60) min"
-  default: "\(seconds / 3600) h"
   }
 }

@@ -1,4 +1,4 @@
-import HelixKinds
+import HelixLinode
 
 /// The pools for programs.
 struct PoolsDocument: Encodable {

@@ -1,4 +1,3 @@
-import HelixModel
 import HelixSOPS
 import HelixSecrets
 

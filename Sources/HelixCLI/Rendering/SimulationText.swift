@@ -1,6 +1,4 @@
-import HelixModel
-import HelixPlan
-import HelixRun
+import HelixApp
 
 /// Simulated runs as text: what an operator must know, and the worst of them if somebody asks.
 struct SimulationText {

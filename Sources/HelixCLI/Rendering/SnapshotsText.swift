@@ -1,5 +1,5 @@
 import Foundation
-import HelixKinds
+import HelixK3s
 
 /// The snapshots for programs.
 struct SnapshotsDocument: Encodable {

@@ -1,5 +1,4 @@
-import HelixKinds
-import HelixModel
+import HelixStatus
 
 /// The nodes of a cluster in a table, those that say nothing folded where there are many.
 struct StatusTable {

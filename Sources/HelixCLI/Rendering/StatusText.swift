@@ -1,6 +1,7 @@
-import HelixKinds
+import HelixApp
 import HelixModel
-import HelixPlan
+import HelixStatus
+import HelixUpgradeController
 
 /// Cluster status as text: a headline, the cluster, a line for each node, the pods
 /// that are not ready, and what is wrong.

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 internal import HelixYAML
 
 /// Reads the Ansible part of an inventory folder: the hosts file, group_vars/ and host_vars/.
@@ -31,7 +32,7 @@ struct AnsibleReader {
   }
 
   /// The hosts and groups; nil when a hosts file could not be read at all.
-  mutating func read(names: [String]) -> (hosts: [Host], groups: [HelixModel.Group])? {
+  mutating func read(names: [String]) -> (hosts: [Host], groups: [HelixSpec.Group])? {
     hostsFiles = hostsFiles(among: names).map { "\(folder)/\($0)" }
     guard !hostsFiles.isEmpty else { return nil }
     guard var draft = inventoryDraft() else { return nil }
@@ -51,7 +52,7 @@ struct AnsibleReader {
       draft: draft, groupFiles: groupFiles, hostFiles: hostFiles)
     var hosts = draft.hostNames.compactMap { host($0, in: draft, &precedence) }
     let groups = draft.groupNames.compactMap { draft.groups[$0] }.map {
-      HelixModel.Group(
+      HelixSpec.Group(
         name: $0.name, children: $0.children, hosts: $0.hosts, location: $0.location)
     }
     readConnections(of: &hosts, in: groups)
@@ -70,7 +71,7 @@ struct AnsibleReader {
   }
 
   /// Comes last, because a template may name the variables of every host.
-  private mutating func readConnections(of hosts: inout [Host], in groups: [HelixModel.Group]) {
+  private mutating func readConnections(of hosts: inout [Host], in groups: [HelixSpec.Group]) {
     let names = SharedVariables(
       Inventory(hosts: hosts, groups: groups), folder: folder, extraVariables: extraVariables)
     let templates = ConnectionTemplates(names, reader: reader)

@@ -1,4 +1,5 @@
 package import HelixModel
+package import HelixSpec
 
 /// A host pattern of a play, of `--limit` or of cluster.yaml, in Ansible's syntax.
 ///
@@ -175,9 +176,9 @@ extension HostPattern {
 package struct GroupTree: Sendable {
   /// In the order in which the files name them, `all` and `ungrouped` first.
   package let names: [String]
-  private let groups: [String: HelixModel.Group]
+  private let groups: [String: HelixSpec.Group]
 
-  package init(_ groups: [HelixModel.Group]) {
+  package init(_ groups: [HelixSpec.Group]) {
     names = groups.map(\.name)
     self.groups = Dictionary(groups.map { ($0.name, $0) }) { first, _ in first }
   }

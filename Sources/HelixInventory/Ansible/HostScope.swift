@@ -1,4 +1,5 @@
 package import HelixModel
+package import HelixSpec
 package import HelixTemplates
 
 /// What is the same in the templates of every host of an inventory.

@@ -1,4 +1,5 @@
 package import HelixModel
+package import HelixSpec
 
 /// Answers as `ansible-inventory` gives them: `--list`, `--host` and `--graph`.
 package enum InventoryListing {
@@ -99,7 +100,7 @@ package enum InventoryListing {
   }
 
   private static func lines(
-    of name: String, in groups: [String: HelixModel.Group], depth: Int
+    of name: String, in groups: [String: HelixSpec.Group], depth: Int
   ) -> [String] {
     guard let group = groups[name] else { return [] }
     var lines = [line("@\(name):", depth: depth)]

@@ -1,4 +1,5 @@
 package import HelixModel
+package import HelixSpec
 
 extension InventoryReader {
   /// An inventory as the plays of a playbook see it: group_vars/ and host_vars/ beside the playbook count

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 
 /// aws.yaml: places in AWS that can take over when the machines at home cannot.
 enum AWSDocument {

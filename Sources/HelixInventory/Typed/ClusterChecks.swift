@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 
 /// Checks of cluster.yaml that its schema cannot express.
 struct ClusterChecks {

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 
 /// cluster.yaml: its schema, and what it becomes.
 enum ClusterDocument {

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 internal import HelixTemplates
 
 /// Renders the templates of cluster.yaml with the variables of its nodes.

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 
 /// Checks the keys under config, server-config and agent-config against the flags of the wanted release.
 struct ConfigChecks {

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 
 /// linode.yaml: pools of Linodes that grow and shrink with the cluster's needs.
 enum LinodeDocument {

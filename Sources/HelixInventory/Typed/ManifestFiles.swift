@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 internal import HelixYAML
 
 /// Reads files of Kubernetes objects: which there are, and whether each says what it is.

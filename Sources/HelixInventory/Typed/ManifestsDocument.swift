@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 
 /// The `manifests:` part of cluster.yaml: its schema, and what it becomes.
 enum ManifestsDocument {

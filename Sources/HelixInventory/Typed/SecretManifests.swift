@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 internal import HelixYAML
 
 /// Reads Kubernetes Secrets that SOPS has encrypted: what they are is plain, what they hold stays

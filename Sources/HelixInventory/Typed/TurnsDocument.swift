@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 
 /// The `turns:` part of cluster.yaml: its schema, and what it becomes.
 enum TurnsDocument {
@@ -14,7 +15,7 @@ enum TurnsDocument {
 
   private static let ofNode: [Schema.Field] = [
     .optional(
-      "on", .enumeration(TurnCommand.Place.allCases.map(\.rawValue)),
+      "on", .enumeration(HookCommand.Place.allCases.map(\.rawValue)),
       "where it runs: here, on the machine that runs helix-infra, or on the node, as root"),
     .optional(
       "hosts", .either(.list(of: .text(example: "worker")), .text(example: "worker")),
@@ -33,8 +34,8 @@ enum TurnsDocument {
   }
 
   /// What the part declares.
-  static func spec(_ part: Fields?, in hosts: Inventory) -> TurnsSpec {
-    var spec = TurnsSpec()
+  static func spec(_ part: Fields?, in hosts: Inventory) -> RolloutSpec {
+    var spec = RolloutSpec()
     guard let part else { return spec }
     spec.watch = part.seconds("watch") ?? spec.watch
     spec.before = commands(part, "before", in: hosts)
@@ -46,11 +47,11 @@ enum TurnsDocument {
 
   private static func commands(
     _ part: Fields, _ key: String, in hosts: Inventory
-  ) -> [TurnCommand] {
+  ) -> [HookCommand] {
     nodes(part, key).compactMap { node in
-      guard let fields = Fields(node) else { return node.scalarText.map(TurnCommand.init) }
+      guard let fields = Fields(node) else { return node.scalarText.map(HookCommand.init) }
       guard let script = fields.text("run") else { return nil }
-      var command = TurnCommand(script.value)
+      var command = HookCommand(script.value)
       command.place = fields.text("on").flatMap { .init(rawValue: $0.value) } ?? command.place
       command.timeout = fields.seconds("timeout") ?? command.timeout
       // Bad patterns were reported by `problems`.

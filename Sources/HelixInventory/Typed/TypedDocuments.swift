@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 internal import HelixYAML
 
 /// Reads the typed files of an inventory folder: cluster.yaml, linode.yaml, aws.yaml.

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 
 /// The `upgrade:` part of cluster.yaml: its schema, and what it becomes.
 enum UpgradeDocument {

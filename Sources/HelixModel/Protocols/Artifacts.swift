@@ -63,3 +63,14 @@ package protocol ArtifactStore: Sendable {
   /// A local file with exactly that checksum.
   func file(of artifact: ArtifactReference) async throws -> String
 }
+
+/// Where release artifacts come from.
+package enum ArtifactOrigin: Sendable, Hashable {
+  /// A URL under which `<tag>/<file>` is found, as GitHub's release downloads are laid out.
+  case mirror(String)
+  /// A folder laid out the same way: airgap.
+  case folder(String)
+
+  package static let releases = ArtifactOrigin.mirror(
+    "https://github.com/k3s-io/k3s/releases/download")
+}

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 internal import HelixTemplates
 
 /// Checks a module's arguments against its parameters.

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 internal import HelixTemplates
 
 /// Turns a value into the type a parameter wants, where Ansible would; refuses it where Ansible

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 
 /// What a task copies to a host from beside the playbook: a file, or a folder with all that is in it.
 struct CopySource {

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 internal import HelixTemplates
 
 /// A module with its arguments: what is the same for every host is already checked and filled in.

@@ -1,5 +1,6 @@
 internal import HelixInventory
 internal import HelixModel
+import HelixSpec
 internal import HelixTemplates
 
 /// Turns a play as written into calls of tasks and roles on its hosts.

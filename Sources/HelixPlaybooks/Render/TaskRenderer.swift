@@ -1,5 +1,6 @@
 internal import HelixInventory
 internal import HelixModel
+import HelixSpec
 internal import HelixTemplates
 
 /// Renders one task for each of its hosts.

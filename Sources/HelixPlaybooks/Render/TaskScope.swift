@@ -1,5 +1,6 @@
 internal import HelixInventory
 internal import HelixModel
+import HelixSpec
 internal import HelixTemplates
 
 /// The variables in force for a play, before any host is known.

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 internal import HelixTemplates
 
 /// Checks one play's keys and parses it.
@@ -99,21 +100,6 @@ struct PlayParser {
         if let problem = PlaybookKeywords.role.problem(with: entry) { problems.add(problem) }
       }
       own = KeywordReader(mapping: mapping, context: context).tags()
-    }
-    if let command = role.command {
-      problems.add(
-        Diagnostic(
-          "\(name) cannot be part of a playbook", reason: "it is an action, not a desired state",
-          remedy: "remove it from this play, and run: helix-infra \(command)", at: nameNode.location
-        ))
-      return nil
-    }
-    if let reason = role.unsupportedReason {
-      problems.add(
-        Diagnostic(
-          "the role \"\(name)\" cannot be applied by this version yet", reason: reason,
-          remedy: "remove it from this play", at: nameNode.location))
-      return nil
     }
     return RoleSyntax(role: role, tags: tags.union(own), location: nameNode.location)
   }

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixSpec
 internal import HelixTemplates
 
 /// Checks one task's keys and parses it.

@@ -106,7 +106,7 @@ extension GraphWalk {
   }
 
   /// What may be done now.
-  struct Turn {
+  struct Batch {
     /// Marked as running.
     var begun: [Step] = []
     /// Failed steps to undo now, and why they failed.
@@ -122,8 +122,8 @@ extension GraphWalk {
   /// What has failed may be undone all the same. A count of votes takes a place while it is under
   /// way, so that the step it is made for can begin at once; between two counts a waiting step takes
   /// none.
-  mutating func begin(atMost parallelism: Int, now: Duration = .zero) -> Turn {
-    var turn = Turn()
+  mutating func begin(atMost parallelism: Int, now: Duration = .zero) -> Batch {
+    var turn = Batch()
     beginToUndo(&turn, now)
     guard stopping == nil else { return turn }
     var left: [Int] = []
@@ -299,7 +299,7 @@ extension GraphWalk {
 
 extension GraphWalk {
   /// Begins to undo what costs no vote; for the rest the votes are to be counted.
-  private mutating func beginToUndo(_ turn: inout Turn, _ now: Duration) {
+  private mutating func beginToUndo(_ turn: inout Batch, _ now: Duration) {
     for position in toUndo {
       if let claim = QuorumTracker.Claim(steps[position]) {
         switch votes.ask(for: claim, at: position, now: now) {

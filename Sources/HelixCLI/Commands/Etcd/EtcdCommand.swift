@@ -1,6 +1,5 @@
 import ArgumentParser
-import HelixKinds
-import HelixModel
+import HelixK3sOps
 import HelixSecrets
 import HelixSystem
 
@@ -40,12 +39,10 @@ struct EtcdSaveCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    var options = options
-    // It changes nothing that anybody would want to think about.
-    options.autoApprove = true
-    try await ApplyRunner(
-      "etcd save", EtcdRole.role, .saveSnapshot(name: name, folder: copy), options
-    ).run()
+    try await options.apply("etcd save", SaveSnapshot(name: name, copyDirectory: copy)) {
+      // Saving a snapshot changes nothing that needs approval.
+      $0.settings.autoApprove = true
+    }
   }
 }
 
@@ -75,14 +72,14 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
   func validate() throws { try options.validateWhole("etcd restore") }
 
   func run() async throws {
-    var runner = ApplyRunner(
-      "etcd restore", EtcdRole.role,
-      .restoreSnapshot(name: snapshot, sha256: try checksum(), anyRelease: anyRelease), options)
-    runner.next = { inventory in
-      (inventory.cluster?.k3s.servers.count ?? 0) > 1
-        ? "The other servers are stopped. Let them join again with: helix-infra apply" : nil
+    let restore = RestoreSnapshot(
+      name: snapshot, sha256: try checksum(), allowsNewerVersion: anyRelease)
+    try await options.apply("etcd restore", restore) {
+      $0.nextStep = { inventory in
+        (inventory.cluster?.k3s.servers.count ?? 0) > 1
+          ? "The other servers are stopped. Let them join again with: helix-infra apply" : nil
+      }
     }
-    try await runner.run()
   }
 
   /// Of a file on this machine; nil when the name is one of a snapshot on a server.
@@ -113,7 +110,7 @@ struct EtcdDefragmentCommand: AsyncParsableCommand {
   func validate() throws { try options.validateWhole("etcd defragment") }
 
   func run() async throws {
-    try await ApplyRunner("etcd defragment", EtcdRole.role, .defragment, options).run()
+    try await options.apply("etcd defragment", DefragmentEtcd())
   }
 }
 
@@ -139,9 +136,7 @@ struct EtcdPruneCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    try await ApplyRunner(
-      "etcd prune", EtcdRole.role, .pruneSnapshots(name: name, keep: keep), options
-    ).run()
+    try await options.apply("etcd prune", PruneSnapshots(name: name, keep: keep))
   }
 
   static func isName(_ name: String) -> Bool {

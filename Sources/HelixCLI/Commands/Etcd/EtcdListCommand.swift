@@ -1,8 +1,8 @@
 import ArgumentParser
 import Foundation
-import HelixKinds
+import HelixApp
+import HelixK3s
 import HelixModel
-import HelixRun
 
 /// Shows the snapshots that could be restored.
 struct EtcdListCommand: AsyncParsableCommand {
@@ -33,7 +33,7 @@ struct EtcdListCommand: AsyncParsableCommand {
       let requests = try EtcdSnapshot.requests(spec, inventory)
       let secrets = SecretsContext(inventory).store(folder: self.secrets.secrets)
       let observation = try await HostConnections(
-        inventory.hosts.filter { requests[$0.name] != nil }, connection, secrets: secrets
+        inventory.hosts.filter { requests[$0.name] != nil }, connection.settings(), secrets: secrets
       ).observe(requests, Progress(console))
       var (snapshots, includesS3) = try EtcdSnapshot.read(observation, spec, inventory)
       if !includesS3, let bucket = try SnapshotBucket(spec, inventory) {

@@ -1,5 +1,5 @@
 import ArgumentParser
-import HelixKinds
+import HelixManifests
 
 /// Creates the Secrets that Flux needs for decryption.
 struct BootstrapCommand: AsyncParsableCommand {
@@ -18,8 +18,8 @@ struct BootstrapCommand: AsyncParsableCommand {
   func validate() throws { try options.validateWhole("bootstrap") }
 
   func run() async throws {
-    try await ApplyRunner(
-      plans: [SOPSAgeRole.role.name], options: options, command: "bootstrap"
-    ).run()
+    try await options.apply("bootstrap", nil) {
+      $0.settings.request.playbooks = [SOPSAgeRole.role.name]
+    }
   }
 }

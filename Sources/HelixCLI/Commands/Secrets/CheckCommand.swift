@@ -1,6 +1,5 @@
 import ArgumentParser
-import HelixModel
-import HelixSOPS
+import HelixApp
 import HelixSecrets
 
 /// Finds what must not be committed.
@@ -38,7 +37,7 @@ struct CheckCommand: AsyncParsableCommand {
       console.answer(
         "\(scan.count) files, \(scan.sealed.count) encrypted: "
           + (findings.isEmpty ? "nothing found.\n" : "\(findings.count) found.\n"))
-      guard findings.isEmpty else { throw ExitStatus.failed.exit }
+      guard findings.isEmpty else { throw Failure(.failed) }
     }
   }
 }

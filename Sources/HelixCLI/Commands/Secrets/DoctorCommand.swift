@@ -1,12 +1,11 @@
 import ArgumentParser
 import Foundation
-import HelixAge
-import HelixKinds
+import HelixApp
+import HelixManifests
 import HelixModel
-import HelixPlan
 import HelixRun
-import HelixSOPS
 import HelixSecrets
+import HelixSpec
 
 /// Finds out why something cannot be decrypted, here or in the cluster.
 struct DoctorCommand: AsyncParsableCommand {
@@ -42,7 +41,7 @@ struct DoctorCommand: AsyncParsableCommand {
       console.answer(DoctorText(explained: files).render(reading))
       let problems = search.warnings + reading.problems() + silence
       console.report(problems)
-      guard problems.allSatisfy({ $0.severity != .error }) else { throw ExitStatus.failed.exit }
+      guard problems.allSatisfy({ $0.severity != .error }) else { throw Failure(.failed) }
     }
   }
 
@@ -57,7 +56,8 @@ struct DoctorCommand: AsyncParsableCommand {
     let fingerprints = KeyedFingerprinter(
       // Only compared within this run, so there is nothing that a lasting key would be for.
       key: SecretValue(randomNonce() + randomNonce()), secrets: context.store(folder: ""))
-    let connections = try await HostConnections(clusterInventory, only: servers, connection)
+    let connections = try await HostConnections(
+      clusterInventory, only: servers, connection.settings())
     let observation = try await Observer(
       shells: connections.shells, key: fingerprints.key, events: progress
     ).observe(

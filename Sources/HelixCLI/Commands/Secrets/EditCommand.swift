@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import HelixApp
 import HelixModel
 import HelixSOPS
 import HelixSecrets
@@ -78,7 +79,7 @@ struct EditCommand: AsyncParsableCommand {
     guard isatty(STDIN_FILENO) == 1 else { throw problem }
     console.report(words)
     console.note("Press Enter to return to the editor, Ctrl-D to give up: ")
-    guard readLine() != nil else { throw ExitStatus.failed.exit }
+    guard readLine() != nil else { throw Failure(.failed) }
   }
 
   private func unchanged(_ console: Console) -> ExitCode {

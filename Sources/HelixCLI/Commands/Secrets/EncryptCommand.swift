@@ -1,5 +1,5 @@
 import ArgumentParser
-import HelixModel
+import HelixApp
 import HelixSOPS
 import HelixSecrets
 
@@ -36,9 +36,4 @@ struct EncryptCommand: AsyncParsableCommand {
       if inPlace { try file.replace(with: sealed) } else { console.answer(bytes: sealed) }
     }
   }
-}
-
-/// The recipients in one or more options, separated by commas.
-func recipients(in options: [String]) -> [String] {
-  options.flatMap { $0.split(separator: ",") }.map { String($0.drop { $0 == " " }) }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import HelixApp
 import HelixModel
 import HelixSOPS
 import HelixSecrets

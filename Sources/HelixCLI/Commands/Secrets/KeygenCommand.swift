@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import HelixAge
+import HelixApp
 import HelixInventory
 import HelixModel
 import HelixSecrets

@@ -1,4 +1,5 @@
 import ArgumentParser
+import HelixApp
 import HelixModel
 import HelixSOPS
 import HelixSecrets
@@ -31,7 +32,7 @@ struct RotateCommand: AsyncParsableCommand {
     try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
       let added = try recipients(in: addAge).map(context.ageKey)
       let removed = recipients(in: removeAge).map(MasterKey.age)
-      var rotations: [Turn] = []
+      var rotations: [RotatedFile] = []
       for path in files {
         let file = try AtomicFile.given(path)
         rotations.append(try turn(file, adding: added, removing: removed, context))
@@ -48,7 +49,7 @@ struct RotateCommand: AsyncParsableCommand {
   }
 
   /// One file and its rotation.
-  private struct Turn {
+  private struct RotatedFile {
     let file: AtomicFile
     let document: SOPSDocument
     let rotation: Rotation
@@ -59,14 +60,14 @@ struct RotateCommand: AsyncParsableCommand {
   private func turn(
     _ file: AtomicFile, adding added: [MasterKey], removing removed: [MasterKey],
     _ context: SecretsContext
-  ) throws -> Turn {
+  ) throws -> RotatedFile {
     let document = try context.opener.open(file)
     let groups = document.encrypted.recipients(adding: added, removing: removed)
     guard groups.allSatisfy({ !$0.keys.isEmpty }) else { throw nobodyLeft(file.path) }
     var random = SystemRandomNumberGenerator()
     let rotation = try document.rotated(
       to: groups, threshold: document.encrypted.threshold, tools: context.tools, random: &random)
-    return Turn(file: file, document: document, rotation: rotation)
+    return RotatedFile(file: file, document: document, rotation: rotation)
   }
 
   private func nobodyOfThatName(_ key: MasterKey) -> Diagnostic {

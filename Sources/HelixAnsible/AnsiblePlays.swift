@@ -1,0 +1,197 @@
+import HelixK3s
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// Consecutive plays that one process of `ansible-playbook` runs.
+package struct AnsiblePlays: Resource {
+  static let kind = "ansible"
+
+  private let command: AnsibleCommand
+  /// The cluster whose servers the plays could stop; nil when there is none.
+  private let cluster: K3sCluster?
+  private let hosts: Set<HostName>
+
+  /// - Throws: what is wrong in cluster.yaml.
+  package init(
+    _ plays: [AnsiblePlay], on hosts: [HostName], _ options: AnsibleOptions, inventory: Inventory
+  ) throws(Diagnostics) {
+    self.hosts = Set(hosts)
+    let servers = inventory.cluster?.k3s.servers ?? []
+    command = AnsibleCommand(plays: plays, options: options, servers: servers)
+    guard let spec = inventory.cluster, hosts.contains(where: servers.contains) else {
+      cluster = nil
+      return
+    }
+    cluster = try K3sCluster(spec, inventory: inventory, managed: [], given: [])
+  }
+
+  package var location: SourceLocation? { command.plays.first?.location }
+  package var address: ResourceAddress {
+    ResourceAddress(.cluster, kind: Self.kind, name: location.map { "\($0.file):\($0.line)" } ?? "")
+  }
+  package var requiredFacts: [FactQuery] {
+    [FactQuery(command.check, on: .ansible)] + (cluster?.facts.clusterState ?? [])
+  }
+
+  package func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
+    guard let cluster else { return nil }
+    return try ClusterState.read(cluster, &facts).quorum
+  }
+
+  /// POSIX sh that has Ansible check the syntax of the plays.
+  package var syntaxCheck: String { command.syntaxCheck }
+
+  /// What the syntax check complains about.
+  package func failure(_ output: CommandOutput) -> Diagnostic {
+    let lines = output.output.split(separator: "\n").map(String.init)
+    return AnsibleFailure(lines: lines, status: output.status, command: command).diagnostic
+  }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let check = try facts.read(command.check, on: .ansible)
+    let missing = check.missing
+    // Without some hosts the check may have left out whole plays.
+    guard check.tasks.contains(where: { $0.outcome != .ran }) else {
+      return .unchanged(reason: "ansible-playbook would change nothing")
+    }
+    guard !hosts.isSubset(of: missing) else {
+      return .deferred(Diagnostic("Ansible can work on none of the hosts"))
+    }
+    var change = ResourceChange(
+      .update, reason: "run by ansible-playbook: \(command.reason)",
+      steps: steps(check, without: missing))
+    if !check.gates.isEmpty { change.disruption = "may restart servers, one after the other" }
+    return .change(change)
+  }
+
+  /// A server's turn comes when etcd can do without it, as for any other step.
+  private func steps(_ check: AnsibleCheck, without missing: [HostName]) -> [Step] {
+    let gates = check.gates.filter { !missing.contains($0.host) }
+    let names = command.plays.map(\.name).joined(separator: ", ")
+    var steps = [
+      step(
+        "run", "run \(names) with Ansible", on: .ansible,
+        run: command.begin(without: missing, isLast: gates.isEmpty), timeout: Self.timeout)
+    ]
+    steps[0].question = check.questions.first
+    for (number, gate) in gates.enumerated() {
+      steps.append(
+        step(
+          "\(gate.name)-leader", "let another server than \(gate.host) lead etcd", on: gate.host,
+          after: steps.suffix(1).map(\.id),
+          [.run(script: "\(Self.noteRestarts)\n\(EtcdLeadership.handOver)")]))
+      steps.append(
+        step(
+          gate.name, "run \(gate.play) on \(gate.host) with Ansible", on: .ansible,
+          after: steps.suffix(1).map(\.id),
+          [.run(script: AnsibleCommand.open(gate.name, isLast: number == gates.count - 1))],
+          spends: .voter(gate.host), brings: gate.host, timeout: Self.timeout))
+      steps.append(
+        step(
+          "\(gate.name)-settled",
+          "wait until \(gate.host) is back, and the others are past a change of etcd's leader",
+          on: gate.host, after: steps.suffix(1).map(\.id),
+          [.wait(Self.hasNoRestartAhead), .wait(EtcdLeadership.isSettled)],
+          timeout: Self.hasNoRestartAhead.timeout + 120))
+    }
+    return steps
+  }
+
+  private static let timeout = 24 * 3600
+
+  private static let restarts = "/run/helix-infra-restarts"
+  /// Prints what may restart the host: a scheduled shutdown, commands that have one in their words, and Ansible's jobs
+  /// in their first minute.
+  ///
+  /// `poll: 0` returns before the job has begun its command (ansible/modules/async_wrapper.py, `_run_module`).
+  private static let restartsAhead = """
+    helix_restarts() {
+      cat /run/systemd/shutdown/scheduled 2>/dev/null || true
+      grep -lsaE '(^|[^a-z-])([r]eboot|[s]hutdown|[p]oweroff)([^a-z-]|$)' /proc/[0-9]*/cmdline || true
+      for helix_job in $(grep -lsa '[a]sync_wrapper' /proc/[0-9]*/cmdline); do
+        find "${helix_job%/*}" -maxdepth 0 -mmin -1 2>/dev/null || true
+      done
+    }
+    """
+  /// Notes what was ahead before a server's turn, which is none of its business.
+  private static let noteRestarts = """
+    \(restartsAhead)
+    helix_restarts >\(restarts)
+    """
+  /// A task may leave a restart behind: `shutdown -r +1`, or one that `poll: 0` does not wait for.
+  private static let hasNoRestartAhead = Wait(
+    "it is up, and no restart is ahead",
+    script: """
+      \(restartsAhead)
+      : >>\(restarts)
+      helix_restarts | grep -vxFf \(restarts) && exit 1
+      case $(systemctl is-system-running 2>/dev/null) in
+      initializing | starting | stopping) exit 1 ;;
+      esac
+      """, timeout: 1800, interval: 2)
+
+  /// What the check says of each host.
+  package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+    let check = try facts.read(command.check, on: .ansible)
+    var tasks: [ResourceAddress: AnsibleTask] = [:]
+    var order: [ResourceAddress] = []
+    for task in check.tasks {
+      let one = AnsibleTask(task: task)
+      // A task that is included several times.
+      if tasks[one.address] == nil {
+        order.append(one.address)
+        tasks[one.address] = one
+      } else {
+        tasks[one.address]?.task.diff += task.diff
+      }
+    }
+    return order.compactMap { tasks[$0] }
+  }
+}
+
+/// A task of Ansible on a host, which the run of its play carries out.
+private struct AnsibleTask: Resource {
+  var task: AnsibleCheck.Task
+
+  var address: ResourceAddress {
+    ResourceAddress(host: task.host, kind: "task", name: "\(task.name) (\(task.place))")
+  }
+  var requiredFacts: [FactQuery] { [] }
+
+  func compare(_ facts: inout FactReader) -> ComparisonOutcome {
+    switch task.outcome {
+    case .changed:
+      .change(
+        ResourceChange(
+          .update, fields: task.fields,
+          reason: "Ansible changes it", steps: []))
+    case .ran: .unchanged(reason: "the plan has run it, since it changes nothing")
+    case .runs: .change(ResourceChange(.update, reason: with("will run"), steps: []))
+    case .unknown:
+      .change(ResourceChange(.update, reason: with("decided during the run"), steps: []))
+    case .unreachable:
+      .deferred(
+        Diagnostic(
+          "Ansible cannot reach \(task.host)", reason: task.reason,
+          at: .host(task.host, address: nil)))
+    case .python:
+      .deferred(
+        Diagnostic(
+          "there is no Python on \(task.host)", reason: "Ansible needs it on every host",
+          remedy:
+            "install it: helix-infra exec \(task.host) --become -- apt-get install -y python3",
+          at: .host(task.host, address: nil)))
+    }
+  }
+
+  private func with(_ message: String) -> String {
+    task.reason.isEmpty ? message : "\(message): \(task.reason)"
+  }
+
+  /// Ansible has its own way to the host.
+  func outcome(whenUnreachable silence: Diagnostic, _ facts: inout FactReader) -> ComparisonOutcome
+  {
+    compare(&facts)
+  }
+}

@@ -1,0 +1,29 @@
+package import HelixModel
+package import HelixPlan
+package import HelixRun
+
+/// Shows a run to the user and asks for approval; the CLI implements it.
+package protocol ApplyInterface: Sendable {
+  /// Receives the events of steps instead of the progress display; nil unless the output is JSON.
+  var eventStream: (any EventSink)? { get }
+  func makeProgress() -> any RunProgress
+  func show(_ plan: Plan, hostCount: Int)
+  func show(_ summary: RunSummary, recordPath: String)
+  /// Shows what a run without any step has deferred.
+  func show(deferred: [LeftOut])
+  func note(_ text: String)
+  func report(_ diagnostics: [Diagnostic])
+  /// Returns after the user has typed `word`.
+  ///
+  /// - Throws: a `Failure` for another answer, or with the advice `otherwise` if there is no terminal.
+  func awaitApproval(of question: String, typing word: String, otherwise: String) async throws
+}
+
+/// Displays the progress of one run.
+package protocol RunProgress: EventSink {
+  /// Takes the steps of the run before it begins.
+  func expect(_ graph: StepGraph) async
+  func ask(_ question: Question) async -> SecretValue?
+  /// Clears the display; call it before printing anything else.
+  func finish() async
+}

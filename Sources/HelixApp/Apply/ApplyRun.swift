@@ -1,0 +1,258 @@
+package import HelixK3s
+import HelixModel
+package import HelixPlan
+package import HelixRun
+import HelixSSH
+package import HelixSpec
+
+/// One run that takes the lock, plans, asks for approval and applies.
+package struct ApplyRun: Sendable {
+  /// The command as the user gave it, for the lock and the run record.
+  private let command: String
+  /// The work of the command; nil for the playbooks of the request.
+  package var operation: (any ClusterOperation)?
+  package var settings: RunSettings
+  private let ui: any ApplyInterface
+  /// The plan to apply exactly, whose request replaces that of the settings.
+  package var saved: SavedPlan?
+  /// Whether the cluster's name has to be typed to approve.
+  package var asksForClusterName = false
+  /// Returns the advice to print after a successful run, if any.
+  package var nextStep: (@Sendable (Inventory) -> String?)?
+  /// The operation that this run is a phase of; nil if it is the whole command.
+  package var parent: Parent?
+  /// The digest of the files with which an earlier round was approved.
+  var approvedDigest: String?
+
+  /// What the runs of a longer operation, such as a failover, share.
+  package struct Parent: Sendable {
+    package var record: RunRecord
+    /// Is called before each step, and throws to stop the run.
+    package var permit: @Sendable () async throws -> Void
+    /// Whether the run succeeds without unreachable hosts, and without a lock that they prevent.
+    package var skipsUnreachableHosts = false
+
+    package init(record: RunRecord, permit: @escaping @Sendable () async throws -> Void) {
+      self.record = record
+      self.permit = permit
+    }
+  }
+
+  package init(
+    _ command: String, _ operation: (any ClusterOperation)? = nil, settings: RunSettings,
+    ui: any ApplyInterface
+  ) {
+    self.command = command
+    self.operation = operation
+    self.settings = settings
+    self.ui = ui
+  }
+
+  /// - Returns: The plan that was applied, and a digest of the files that it was made from.
+  @discardableResult
+  package func run() async throws -> (plan: Plan, digest: String) {
+    let project = try Project.load(
+      saved?.request ?? settings.request, operation: operation, catalogue: settings.catalogue,
+      vault: settings.vault)
+    if let approvedDigest, approvedDigest != project.digest {
+      throw Failure(.refused, filesHaveChanged)
+    }
+    do {
+      return try await RunLock.held(for: project.inventory.cluster?.name.value) {
+        try await apply(project)
+      }
+    } catch let taken as RunLock.Taken {
+      throw Failure(.locked, taken.diagnostic)
+    }
+  }
+
+  private func apply(
+    _ project: Project
+  ) async throws -> (plan: Plan, digest: String) {
+    let progress = ui.makeProgress()
+    let session = try await CommandContext(
+      project, settings.connection, secretsDirectory: settings.secretsDirectory, events: progress)
+    if let saved { try saved.refuseChangedSources(now: project.sources) }
+    let cancellation = StopRequest()
+    let signals = StopSignals(cancellation)
+    defer { signals.end() }
+    let run = RunIdentity.here(command)
+    let lock = session.clusterLock(for: run)
+    let held = try await unlessStopped(cancellation) { try await acquire(lock) }
+    let deciding = StopRequest()
+    signals.forward(to: deciding)
+    do {
+      // A signal may have arrived while the handler was being swapped.
+      if cancellation.isRequested { throw Failure(.interrupted) }
+      let (plan, applied) = try await unlessStopped(deciding) {
+        try await approved(session)
+      }
+      if deciding.isRequested { throw Failure(.interrupted) }
+      if !plan.pending.isEmpty {
+        try await execute(plan, applied, session, run, held, progress, signals)
+      } else {
+        await session.remember(plan, applied, nil, fence: held?.fence)
+        try await recordDeferred(plan, session, run)
+      }
+      await held?.release()
+      await session.close()
+      guard plan.deferred.isEmpty || parent?.skipsUnreachableHosts == true else {
+        throw Failure(.partlyApplied)
+      }
+      return (plan, project.digest)
+    } catch {
+      await held?.release()
+      throw error
+    }
+  }
+
+  /// Takes the lock of the cluster, if the project is about one.
+  private func acquire(_ lock: ClusterLock?) async throws -> HeldLock? {
+    do {
+      let held = try await lock?.acquire()
+      for holder in held?.staleHolders ?? [] {
+        ui.note("took over the lock of \(holder.description), whose process is gone\n")
+      }
+      return held
+    } catch let refusal as ClusterLock.AcquireError {
+      switch refusal {
+      case .taken(let diagnostic): throw Failure(.locked, diagnostic)
+      case .unreachable(let diagnostics):
+        if parent?.skipsUnreachableHosts == true { return nil }
+        throw Failure(.refused, diagnostics)
+      }
+    }
+  }
+
+  /// The plan that is to be carried out, shown and approved.
+  private func approved(
+    _ session: CommandContext
+  ) async throws -> (Plan, AppliedState) {
+    let (present, applied) = try await session.plan(
+      isUnattended: settings.autoApprove && saved == nil)
+    if let saved {
+      try saved.refuseApplied(now: present)
+      try saved.refuseChangedFacts(now: present, key: session.fingerprints)
+    }
+    let plan = saved?.plan ?? present
+    ui.report(plan.warnings)
+    ui.show(plan, hostCount: session.project.hosts.count)
+    try refuseUnsafe(plan, isSaved: saved != nil)
+    if let saved {
+      try refuseUnsafe(present, isSaved: true)
+      try saved.refuseDifferingChanges(now: present, key: session.fingerprints)
+    }
+    if let question = plan.graph.steps.lazy.compactMap(\.question).first, !TerminalPrompter().canAsk
+    {
+      throw Failure(
+        .refused,
+        Diagnostic(
+          "this run asks \"\(question)\", and there is no terminal",
+          reason: "a pause without a duration waits for an answer",
+          remedy: "apply it in a terminal, or give the pause its seconds"))
+    }
+    let lost = (session.project.request.lost ?? []).joined(separator: ",")
+    let name = asksForClusterName ? session.project.inventory.cluster?.name.value : nil
+    if !plan.pending.isEmpty, !settings.autoApprove {
+      try await ui.awaitApproval(
+        of: lost.isEmpty
+          ? "Apply this plan?" : "Apply this plan? \(lost) must never start again.",
+        typing: name ?? (lost.isEmpty ? "yes" : lost),
+        otherwise: "apply a saved plan with --auto-approve")
+      // A failover may have begun while the question was open.
+      try await session.runPreflights()
+    }
+    return (plan, applied)
+  }
+
+  private func refuseUnsafe(
+    _ plan: Plan, isSaved: Bool
+  ) throws {
+    guard !plan.refusals.isEmpty else { return }
+    // Other commands do something as a whole, and a saved plan takes no limit.
+    let canLimit = command == "apply" && !isSaved
+    let limit = canLimit ? plan.limitWithoutRefusals(settings.request.limit) : nil
+    let advice = limit.map { " The other hosts can go on with: --limit '\($0)'" }
+    ui.note("Nothing was applied.\(advice ?? "")\n\n")
+    throw Failure(.refused, plan.refusals)
+  }
+
+  private var filesHaveChanged: Diagnostic {
+    Diagnostic(
+      "files of the inventory have changed since \(command) began",
+      reason: "what they change now was not approved",
+      remedy: "run it again: it goes on where it is")
+  }
+
+  private func execute(
+    _ plan: Plan, _ applied: AppliedState, _ session: CommandContext, _ run: RunIdentity,
+    _ held: HeldLock?,
+    _ progress: any RunProgress, _ signals: StopSignals
+  ) async throws {
+    // Another run may have taken the lock while the approval was pending.
+    if let loss = await held?.loss { throw Failure(.locked, loss) }
+    let record = try parent?.record ?? RunRecord()
+    var sinks: [any EventSink] = [record]
+    sinks.append(ui.eventStream ?? progress)
+    await progress.expect(plan.graph)
+    let stop = StopRequest()
+    signals.forward(to: stop)
+    await held?.onLoss { stop.request() }
+    let summary = await session.apply(
+      plan, as: run, fence: held?.fence, parallelism: settings.parallelism, stop: stop,
+      events: MultiplexEventSink(sinks), permit: parent?.permit, ask: progress.ask)
+    await progress.finish()
+    await session.remember(plan, applied, summary, fence: held?.fence)
+    await held?.recheck(after: summary.failures.map(\.diagnostic))
+    // Release the lock before the summary is printed.
+    await held?.release()
+    try await conclude(summary, lost: held?.loss, record)
+    if let next = nextStep?(session.project.inventory) { ui.note("\(next)\n") }
+  }
+
+  /// Reports and records a run in which every change was deferred.
+  private func recordDeferred(
+    _ plan: Plan, _ session: CommandContext, _ run: RunIdentity
+  ) async throws {
+    guard parent == nil, !plan.leftOut.isEmpty else { return }
+    var sinks: [any EventSink] = [try RunRecord()]
+    if let stream = ui.eventStream { sinks.append(stream) }
+    _ = await session.apply(
+      plan, as: run, fence: nil, parallelism: settings.parallelism, stop: StopRequest(),
+      events: MultiplexEventSink(sinks), permit: nil, ask: { _ in nil })
+    ui.show(deferred: plan.leftOut)
+  }
+
+  private func conclude(
+    _ summary: RunSummary, lost: Diagnostic?, _ record: RunRecord
+  ) async throws {
+    if let failure = await record.failure { ui.report([failure]) }
+    ui.show(summary, recordPath: record.path)
+    // The cause is printed last, where users look first.
+    if !summary.failures.isEmpty { ui.note("\n") }
+    ui.report(summary.failures.map(\.diagnostic))
+    if let lost, summary.verdict != .done { throw Failure(.locked, lost) }
+    switch summary.verdict {
+    case .done: return
+    case .failed: throw Failure(.failed)
+    case .partlyDone where summary.failures.isEmpty && parent?.skipsUnreachableHosts == true: return
+    case .partlyDone: throw Failure(.partlyApplied)
+    case .interrupted: throw Failure(.interrupted)
+    }
+  }
+}
+
+extension Plan {
+  /// A limit that leaves out the hosts whose changes are refused; nil when that would not help.
+  func limitWithoutRefusals(_ limit: String?) -> String? {
+    var refused: Set<HostName> = []
+    for change in changes {
+      guard case .refused = change.status else { continue }
+      guard let host = change.address.host else { return nil }
+      refused.insert(host)
+    }
+    let others = pending.contains { $0.address.host.map { !refused.contains($0) } ?? false }
+    guard others, refused.count <= 5 else { return nil }
+    return ([limit ?? "all"] + refused.sorted().map { "!\($0)" }).joined(separator: ",")
+  }
+}

@@ -1,0 +1,201 @@
+import Foundation
+package import HelixModel
+package import HelixPlan
+package import HelixSecrets
+
+/// A plan as `--json` prints it and `--out` keeps it: one document for both.
+package struct SavedPlan: Codable, Sendable {
+  static let formatName = "helix-infra/plan"
+  /// What the key of the plan's fingerprints is called among the sources; no file has the name.
+  private static let fingerprintKey = "fingerprint key"
+
+  var format = SavedPlan.formatName
+  var request: PlanRequest
+  /// Every file that was read, with its SHA-256, so that a change of mind is noticed.
+  var sources: [String: String]
+  package var hosts: [HostName]
+  var summary: Summary
+  package var plan: Plan
+
+  struct Summary: Codable, Sendable {
+    var create: Int
+    var update: Int
+    var replace: Int
+    var delete: Int
+    var heldBack: Int
+    var refused: Int
+  }
+
+  package init(
+    request: PlanRequest, sources: [String: String], hosts: [HostName], plan: Plan,
+    key: KeyedFingerprinter
+  ) {
+    self.request = request
+    self.sources = sources
+    self.sources[Self.fingerprintKey] = Self.mark(of: key)
+    self.hosts = hosts
+    self.plan = plan
+    let counts = plan.counts
+    let (heldBack, refused) = plan.exceptions
+    summary = Summary(
+      create: counts[.create] ?? 0, update: counts[.update] ?? 0,
+      replace: counts[.replace] ?? 0, delete: counts[.delete] ?? 0, heldBack: heldBack,
+      refused: refused)
+  }
+}
+
+extension SavedPlan {
+  /// Reads a saved plan.
+  ///
+  /// - Throws: what is wrong when the file is not a plan, or not one that this version reads.
+  package static func read(path: String) throws -> SavedPlan {
+    guard let data = FileManager.default.contents(atPath: path) else {
+      throw invalid(
+        "there is no plan at \"\(path)\"", reason: "the file is missing or cannot be read",
+        remedy: "make one with: helix-infra plan --out \(path)")
+    }
+    struct Head: Decodable {
+      struct Inner: Decodable { var format: Int }
+      var format: String
+      var plan: Inner
+    }
+    let head = try? JSONDecoder().decode(Head.self, from: data)
+    guard let head, head.format == formatName else {
+      throw invalid(
+        "\"\(path)\" is not a saved plan",
+        reason: "it does not begin with the format \"\(formatName)\"",
+        remedy: "name a file that helix-infra plan --out wrote")
+    }
+    guard head.plan.format == Plan.currentFormat else {
+      throw invalid(
+        "\"\(path)\" was made by another version of helix-infra",
+        reason: "its format is \(head.plan.format); this version reads \(Plan.currentFormat)",
+        remedy: "make the plan again")
+    }
+    do {
+      return try JSONDecoder().decode(SavedPlan.self, from: data)
+    } catch {
+      throw invalid(
+        "\"\(path)\" is damaged", reason: "parts of the saved plan are missing or malformed",
+        remedy: "make the plan again")
+    }
+  }
+
+  private static func invalid(
+    _ summary: String, reason: String, remedy: String
+  ) -> Diagnostics {
+    Diagnostics(Diagnostic(summary, reason: reason, remedy: remedy))
+  }
+
+  /// Which files changed since the plan was made.
+  func changedSources(now: [String: String]) -> [String] {
+    Set(sources.keys).union(now.keys)
+      .filter { $0 != Self.fingerprintKey && sources[$0] != now[$0] }.sorted()
+  }
+
+  /// Why nothing that rests on a secret can be compared; nil when it can, or the plan does not say.
+  func keyMismatch(now key: KeyedFingerprinter) -> Diagnostic? {
+    guard let then = sources[Self.fingerprintKey], then != Self.mark(of: key) else { return nil }
+    return Diagnostic(
+      "the plan was made with another fingerprint key",
+      reason: "so it is unknown here whether the secrets have changed since",
+      remedy: "give both machines the same key file by HELIX_FINGERPRINT_KEY_FILE and plan again,"
+        + " or plan and apply in one checkout")
+  }
+
+  /// Tells one key from another, and nothing else about either.
+  private static func mark(of key: KeyedFingerprinter) -> String {
+    key.fingerprint(ofValue: Array(fingerprintKey.utf8))
+  }
+
+  /// The facts that its changes relied on and that are different now.
+  func changedFacts(now: Plan) -> [ChangedFact] {
+    let present = Dictionary(
+      now.changes.flatMap(\.relied).map { (FactKey($0), $0.summary) },
+      uniquingKeysWith: { first, _ in first })
+    var seen: Set<FactKey> = []
+    return plan.pending.flatMap { change in
+      change.relied.compactMap { usedFact -> ChangedFact? in
+        let key = FactKey(usedFact)
+        guard present[key] != usedFact.summary, seen.insert(key).inserted else { return nil }
+        return ChangedFact(
+          host: usedFact.host, fact: usedFact.fact, address: change.address,
+          before: usedFact.summary, now: present[key])
+      }
+    }
+  }
+
+  /// Pending changes that would be made in another way now, or not at all.
+  ///
+  /// Facts are compared by summary; this sees what a summary leaves out, and what is no fact, such
+  /// as the value of a secret.
+  func differingChanges(now: Plan) -> [ResourceAddress] {
+    let present = Dictionary(
+      now.changes.map { ($0.address, $0) }, uniquingKeysWith: { first, _ in first })
+    let stepsThen = plan.graph.stepWork
+    let stepsNow = now.graph.stepWork
+    return plan.pending.filter { change in
+      guard let other = present[change.address] else { return true }
+      return change.action != other.action || change.status != other.status
+        || change.steps.map { stepsThen[$0] } != other.steps.map { stepsNow[$0] }
+    }.map(\.address)
+  }
+
+  private struct FactKey: Hashable {
+    let host: HostName
+    let fact: FactID
+
+    init(_ usedFact: UsedFact) {
+      host = usedFact.host
+      fact = usedFact.fact
+    }
+  }
+}
+
+/// What a step does and where, whatever it waits for.
+private struct StepWork: Equatable {
+  var host: HostName?
+  var instructions: [Instruction]
+}
+
+extension StepGraph {
+  fileprivate var stepWork: [StepID: StepWork] {
+    Dictionary(
+      steps.map { ($0.id, StepWork(host: $0.host, instructions: $0.instructions)) },
+      uniquingKeysWith: { first, _ in first })
+  }
+}
+
+/// A fact that is not what a saved plan relied on.
+struct ChangedFact: Equatable {
+  var host: HostName
+  var fact: FactID
+  /// The change that relied on it.
+  var address: ResourceAddress
+  var before: String
+  /// Nil when nothing asks for it any more.
+  var now: String?
+
+  var diagnostic: Diagnostic {
+    let (place, then, present) = difference
+    return Diagnostic(
+      "\(fact)\(place) was \(then) when the plan was made and is \(present) now",
+      reason: "\(address) was planned with the earlier value",
+      remedy: "plan again, review the new plan, and apply it", at: .host(host, address: nil))
+  }
+
+  /// The values or, of texts, the first line in which they differ.
+  private var difference: (place: String, then: String, now: String) {
+    let quoted = { (line: Substring?) -> String? in line.map { "\"\($0)\"" } }
+    guard let now else { return ("", "\"\(before)\"", "unknown") }
+    let lines = [before, now].map {
+      $0.split(separator: "\n", omittingEmptySubsequences: false)
+    }
+    guard lines.contains(where: { $0.count > 1 }) else {
+      return ("", "\"\(before)\"", "\"\(now)\"")
+    }
+    let same = zip(lines[0], lines[1]).prefix { $0 == $1 }.count
+    let (then, present) = (lines[0].dropFirst(same).first, lines[1].dropFirst(same).first)
+    return (", line \(same + 1),", quoted(then) ?? "not there", quoted(present) ?? "not there")
+  }
+}

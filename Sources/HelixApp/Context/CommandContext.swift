@@ -1,0 +1,174 @@
+import Foundation
+import HelixArtifacts
+import HelixCloud
+import HelixK3s
+import HelixModel
+package import HelixPlan
+package import HelixRun
+package import HelixSecrets
+import HelixSpec
+import HelixSystem
+
+/// The outside world of one command: hosts, secrets, artifacts.
+package struct CommandContext {
+  package let project: Project
+  package let fingerprints: KeyedFingerprinter
+  private let connections: HostConnections
+  private let secretsContext: SecretsContext
+  private let secrets: CombinedSecretStore
+  private let artifacts: ReleaseArtifactStore
+  /// Nil where the project has nothing to do with Linode.
+  private let linode: LinodeClient?
+  private let events: any EventSink
+
+  /// - Throws: a `Diagnostic` when the fingerprint key cannot be read or made, or a password cannot
+  ///   be asked for.
+  package init(
+    _ project: Project, _ connection: ConnectionSettings, secretsDirectory: String,
+    events: any EventSink
+  ) async throws {
+    let environment = ProcessInfo.processInfo.environment
+    self.project = project
+    self.events = events
+    secretsContext = SecretsContext(project.inventory)
+    self.secrets = secretsContext.store(folder: secretsDirectory)
+    fingerprints = KeyedFingerprinter(
+      key: try FingerprintKeyFile(environment: environment).key(), secrets: self.secrets)
+    connections = try await HostConnections(
+      project.inventory.hosts, connection, changing: project.changed,
+      ansible: try await project.ansibleEnvironment(),
+      secrets: self.secrets)
+    artifacts = try ReleaseArtifactStore(
+      origin: project.inventory.cluster?.k3s.artifacts ?? .releases,
+      cache: ReleaseArtifactStore.defaultCache(environment: environment))
+    if project.desired.requiredFacts[.linode] != nil, let spec = project.inventory.linode {
+      linode = try LinodeClient(spec, secrets: self.secrets)
+    } else {
+      linode = nil
+    }
+  }
+
+  /// Asks every host, and the release lists for what the hosts' machines need.
+  func observe() async throws -> Observation {
+    let observer = Observer(shells: connections.shells, key: fingerprints.key, events: events)
+    var requests = project.desired.requiredFacts
+    let fromLinode = requests.removeValue(forKey: .linode)
+    async let linode = linode?.observe(fromLinode ?? [])
+    var observation = try await observer.observe(
+      Dictionary(
+        uniqueKeysWithValues: requests.map { host, facts in
+          (host, host == .ansible ? facts : facts + [AppliedState.request])
+        }))
+    observation.hosts[.linode] = await linode
+    let needed = project.desired.artifacts(observation, fingerprints: fingerprints)
+    for artifact in needed.sorted(by: { ($0.release, $0.file) < ($1.release, $1.file) }) {
+      do {
+        observation.checksums[artifact] = try await artifacts.checksum(of: artifact)
+      } catch var why as Diagnostic {
+        why.place = why.place ?? project.inventory.cluster?.place(of: artifact.release)
+        throw why
+      }
+    }
+    if project.desired.needsIdentityCheck {
+      observation.identities = try secretsContext.identityCheck(fingerprints)
+    }
+    return observation
+  }
+
+  /// Runs the catalogue's preflight checks, and returns their warnings.
+  @discardableResult
+  func runPreflights(_ observation: Observation? = nil) async throws -> [Diagnostic] {
+    guard project.isAboutCluster else { return [] }
+    var warnings: [Diagnostic] = []
+    for check in project.catalogue.preflights {
+      warnings += try await check(project.inventory, secrets, observation)
+    }
+    return warnings
+  }
+
+  /// The plan of the project as things are now, and what hosts remember of earlier ones; the answers are
+  /// kept in a file if one is named.
+  package func plan(
+    keepingAnswersAt path: String? = nil, isUnattended: Bool = false
+  ) async throws -> (plan: Plan, applied: AppliedState) {
+    let observation = try await observe()
+    let warnings = try await runPreflights(observation)
+    if let path { try OwnerOnlyFile.write(try JSONEncoder().encode(observation), to: path) }
+    var plan = try Planner.plan(
+      project.desired, observation: observation, fingerprints: fingerprints,
+      warnings: warnings + project.warnings, isUnattended: isUnattended)
+    let applied = AppliedState(observation)
+    guard project.operation == nil, project.request.lost == nil else {
+      return (plan, applied)
+    }
+    let steps = Dictionary(
+      plan.graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+    var changedInFiles: Set<ResourceAddress> = []
+    for place in plan.changes.indices
+    where plan.changes[place].action != .none
+      && !Catalogue.changingByThemselves.contains(plan.changes[place].address.kind)
+    {
+      let change = plan.changes[place]
+      let origin = applied.origin(of: change, in: steps, sources: project.digest)
+      if origin == .files { changedInFiles.insert(change.address) }
+      // What comes behind a change of the files, such as a restart, may be its consequence.
+      let isConsequence = change.steps.contains { id in
+        steps[id]?.after.contains { changedInFiles.contains($0.address) } ?? false
+      }
+      plan.changes[place].origin = origin == .host && isConsequence ? nil : origin
+    }
+    return (plan, applied)
+  }
+
+  /// Lets the hosts remember what was applied, so that the next plan can tell who has changed what.
+  func remember(
+    _ plan: Plan, _ applied: AppliedState, _ summary: RunSummary?, fence: Fence?
+  ) async {
+    let done = summary?.ends.filter { $0.outcome == .done }.map(\.step) ?? []
+    if project.operation?.leavesDrift == true {
+      if !done.isEmpty { await applied.forget(connections.shells, fence: fence) }
+      return
+    }
+    let isWhole = plan.deferred.isEmpty && project.request.isWhole && project.operation == nil
+    await applied.remember(
+      plan, done: Set(done),
+      sources: isWhole && (summary?.verdict ?? .done) == .done ? project.digest : nil,
+      connections.shells, fence: fence)
+  }
+
+  /// The lock of the cluster that the project is about; nil when it is about none.
+  func clusterLock(for run: RunIdentity) -> ClusterLock? {
+    guard project.isAboutCluster, let cluster = project.inventory.cluster else { return nil }
+    return ClusterLock(
+      cluster: cluster.name.value, servers: cluster.k3s.servers, agents: cluster.k3s.agents,
+      others: project.hosts, lost: project.request.lost ?? [], shells: connections.shells, run: run)
+  }
+
+  /// Carries a plan out, behind the fence that came with the cluster's lock.
+  func apply(
+    _ plan: Plan, as run: RunIdentity, fence: Fence?, parallelism: Int, stop: StopRequest,
+    events: any EventSink, permit: (@Sendable () async throws -> Void)? = nil,
+    ask: @escaping @Sendable (Question) async -> SecretValue?
+  ) async -> RunSummary {
+    let context = RunContext(
+      shells: connections.shells, secrets: secrets, artifacts: artifacts, linode: linode,
+      kubeconfigs: KubeconfigMerger(),
+      diagnoses: project.catalogue.diagnosesByName, home: HomeDirectory.path,
+      run: run, fence: fence, permit: permit, ask: ask)
+    // A restart writes no secret, and what a host says when it fails may hold one all the same.
+    let confidential = project.confidential
+    return await Executor(
+      context: context, parallelism: parallelism, confidential: confidential, events: events
+    ).run(plan, stop: stop)
+  }
+
+  package func close() async { await connections.close() }
+}
+
+extension ClusterSpec {
+  /// Where a release is written down.
+  func place(of release: String) -> Diagnostic.Place? {
+    let written = [k3s.version] + (upgrade?.through ?? [])
+    return written.first { $0.value.description == release }.map { .source($0.location) }
+  }
+}

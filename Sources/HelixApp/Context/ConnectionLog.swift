@@ -1,0 +1,49 @@
+import HelixModel
+import HelixSSH
+import Logging
+
+/// Logs what the connections do, for troubleshooting.
+struct ConnectionLog: Sendable {
+  private let logger: Logger
+  /// Hosts whose address is a secret.
+  private let hidden: Set<HostName>
+
+  init(level: LogLevel, hiding hidden: Set<HostName> = []) {
+    self.hidden = hidden
+    var logger = Logger(label: "helix.ssh") { StreamLogHandler.standardError(label: $0) }
+    logger.logLevel = Logger.Level(rawValue: level.rawValue) ?? .warning
+    self.logger = logger
+  }
+
+  /// Logs an event: usual ones at level `debug`, others at every level but `error`.
+  func take(_ event: SSHEvent) {
+    switch event {
+    case .connected(let host, let address):
+      logger.debug(
+        "connected",
+        metadata: ["host": "\(host)", "address": hidden.contains(host) ? "secret" : "\(address)"])
+    case .acceptedHostKey(let host, let fingerprint, let file):
+      logger.warning(
+        "trusting a new host key from now on",
+        metadata: ["host": "\(host)", "key": "\(fingerprint)", "file": "\(file)"])
+    case .openSSHFallback(let host, let reason):
+      logger.warning(
+        "connecting with the system's ssh", metadata: ["host": "\(host)", "why": "\(reason)"])
+    case .bulkConnected(let host):
+      logger.debug("connected once more for large files", metadata: ["host": "\(host)"])
+    case .bulkRefused(let host, let reason):
+      logger.debug(
+        "large files stay on the first connection",
+        metadata: ["host": "\(host)", "why": "\(reason)"])
+    case .touchNeeded(let host, let key):
+      logger.warning("touch your security key", metadata: ["host": "\(host)", "key": "\(key)"])
+    case .requested(let host):
+      logger.debug("command sent", metadata: ["host": "\(host)"])
+    }
+  }
+}
+
+/// The log levels of swift-log.
+package enum LogLevel: String, CaseIterable, Sendable {
+  case debug, warning, error
+}

@@ -1,0 +1,46 @@
+import Foundation
+import HelixCloud
+package import HelixModel
+package import HelixPlan
+import HelixSecrets
+package import HelixSpec
+
+extension LinodeClient {
+  /// Linode's API with the token that linode.yaml names.
+  package init(_ spec: LinodeSpec, secrets: any SecretStore) throws {
+    do {
+      try self.init(
+        environment: ProcessInfo.processInfo.environment,
+        token: try secrets.value(of: spec.token.value))
+    } catch var why as Diagnostic {
+      why.place = why.place ?? .source(spec.token.location)
+      throw why
+    }
+  }
+
+  /// Answers facts as a host does.
+  package func observe(_ requests: [FactRequest]) async -> Observation.HostAnswers {
+    do {
+      var answers: [FactID: FactAnswer] = [:]
+      for request in requests {
+        guard let query = LinodeQuery(request.command) else { continue }
+        answers[request.id] = FactAnswer(status: 0, output: try await answer(query))
+      }
+      return .answered(answers)
+    } catch {
+      return .unreachable(error as? Diagnostic ?? Diagnostic("\(error)"))
+    }
+  }
+}
+
+/// The `helix-autoscaler` that lies beside the running helix-infra; nil when there is none.
+func autoscalerProgram() throws(Diagnostics) -> LocalProgram? {
+  let own = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
+  let path = URL(filePath: own).deletingLastPathComponent().appending(path: "helix-autoscaler").path
+  guard FileManager.default.fileExists(atPath: path) else { return nil }
+  guard let data = FileManager.default.contents(atPath: path) else {
+    throw Diagnostics(
+      Diagnostic("\(path) cannot be read", remedy: "let yourself read it: chmod a+r \(path)"))
+  }
+  return LocalProgram(path: path, sha256: sha256(of: Array(data)))
+}

@@ -1,0 +1,189 @@
+import Foundation
+import HelixAge
+import HelixInventory
+package import HelixModel
+package import HelixSOPS
+import HelixSSH
+package import HelixSecrets
+package import HelixSpec
+import HelixSystem
+
+/// What the commands about secrets work with: this machine's keys, the rules, and files.
+package struct SecretsContext {
+  /// What cluster.yaml says, if there is one.
+  package let spec: SecretsSpec?
+  let sources: IdentitySources
+  package let findings: [IdentityFinding]
+  package let opener: SOPSFileDecryptor
+  package let tools: EncryptionTools
+  private let environment: [String: String]
+  private let vaultedValues: (any SecretStore)?
+
+  /// - Throws: a `Diagnostic` when cluster.yaml is there and cannot be read.
+  package init(inventory: String) throws {
+    self.init(try InventoryReader.secrets(folder: inventory, reader: DiskSourceReader()))
+  }
+
+  package init(_ inventory: Inventory) {
+    self.init(inventory.cluster?.secrets, vaultedValues: inventory.vaultedValues)
+  }
+
+  private init(_ spec: SecretsSpec?, vaultedValues: (any SecretStore)? = nil) {
+    CoreDumps.disable()
+    self.spec = spec
+    self.vaultedValues = vaultedValues
+    environment = ProcessInfo.processInfo.environment
+    sources = IdentitySources(
+      environment: environment, home: HomeDirectory.path, configuredFile: spec?.identity?.value,
+      keys: Self.keys, run: Self.run)
+    findings = sources.findings()
+    let pgp = GPGProgram(environment: environment)
+    opener = SOPSFileDecryptor(
+      keyring: Keyring(
+        identities: findings.flatMap(\.identities), pgp: pgp,
+        identitiesOfRecipient: sources.identitiesOfRecipient),
+      findings: findings)
+    tools = EncryptionTools(
+      age: Self.keys, pgp: pgp, now: Timestamp(secondsSince1970: Int(Date().timeIntervalSince1970)))
+  }
+
+  /// The keys of age, and of SSH through libcrypto; a passphrase is asked for on the terminal.
+  private static var keys: AgeKeys {
+    let prompter = TerminalPrompter()
+    return AgeKeys(ssh: EncryptionKeys(), passphrase: { prompter.askAndWait("\($0): ") })
+  }
+
+  private static func run(_ program: IdentitySources.Program) throws(Diagnostic) -> [UInt8] {
+    var environment = ProcessInfo.processInfo.environment
+    if let recipient = program.recipient { environment["SOPS_AGE_RECIPIENT"] = recipient }
+    guard !program.words.isEmpty,
+      let ran = try? Program(
+        program.words, environment: environment.map { "\($0.key)=\($0.value)" },
+        outputLimit: 1 << 20
+      ).run()
+    else { throw Diagnostic("the program of \(program.variable) cannot be started") }
+    guard ran.status == 0 else {
+      throw Diagnostic("the program of \(program.variable) ended with status \(ran.status)")
+    }
+    return ran.output
+  }
+}
+
+extension SecretsContext {
+  /// The rules that hold here: those of `SOPS_CONFIG`, or of the nearest `.sops.yaml`.
+  ///
+  /// - Throws: every mistake in them.
+  package func config() throws(Diagnostics) -> SOPSConfig.Search {
+    try SOPSConfig.find(
+      named: nil, environment: environment, from: workingFolder,
+      reader: DiskSourceReader())
+  }
+
+  /// A look at some files, or at all that git would commit.
+  package func scan(_ files: [String] = [], config: SOPSConfig?, secretsFolder: String = "secrets")
+    -> RepositoryScan
+  {
+    let git = GitWorkingTree()
+    return RepositoryScan(
+      of: files.isEmpty ? git.files() : files, config: config, workingFolder: workingFolder,
+      isRepository: git.isRepository,
+      unencrypted: UnencryptedFiles(
+        secretsFolder: secretsFolder, fingerprintKey: FingerprintKeyFile(environment: environment)))
+  }
+
+  /// What the identities for the cluster were shown to open.
+  ///
+  /// - Throws: `Diagnostics` when the rules have mistakes, a `Diagnostic` when there is no identity.
+  func identityCheck(_ fingerprints: KeyedFingerprinter) throws -> IdentityCheck {
+    let config = try config().config
+    let text = ClusterAgeIdentities(findings)
+    var proof = try IdentityVerification(text, scan: scan(config: config), config: config).proof()
+    proof.fingerprints = Set(
+      text.identities.compactMap {
+        $0.keyText.map { fingerprints.fingerprint(ofValue: $0.reveal()) }
+      })
+    return proof
+  }
+
+  /// The file of identities that cluster.yaml names, and whether git would commit it.
+  package var configuredIdentity: (path: String, isTaken: Bool)? {
+    (spec?.identity?.value).map { ($0, GitWorkingTree().wouldCommit($0)) }
+  }
+
+  /// Where the values of a plan's secrets are.
+  package func store(folder: String) -> CombinedSecretStore {
+    CombinedSecretStore(
+      folder: FolderSecretStore(folder: folder), files: spec?.files.map(\.value) ?? [],
+      sopsSecrets: SOPSSecrets(opener), vaultedValues: vaultedValues,
+      identities: ClusterAgeIdentities(findings))
+  }
+
+  private var workingFolder: String { FileManager.default.currentDirectoryPath }
+
+  /// How a new file is to be encrypted: by its rule, or for recipients that are named.
+  ///
+  /// - Throws: a `Diagnostic` when neither says for whom.
+  package func options(for path: String, recipients: [String]) throws -> EncryptionOptions {
+    let named = recipients.isEmpty ? environmentRecipients : recipients
+    let own = named.isEmpty ? nil : [KeyGroup(try named.map(ageKey))]
+    let found = try config().config
+    guard let config = found,
+      let decision = config.decision(for: path, workingFolder: workingFolder)
+    else {
+      guard let own else { throw nobody(path, found) }
+      return EncryptionOptions(groups: own)
+    }
+    guard let rule = decision.rule else { throw noRule(path, config) }
+    return EncryptionOptions(
+      groups: own ?? rule.keyGroups, threshold: own == nil ? rule.shamirThreshold : nil,
+      rule: rule.selection, macOnlyEncrypted: rule.macOnlyEncrypted)
+  }
+
+  /// The rule of a file that is encrypted already.
+  ///
+  /// - Throws: a `Diagnostic` when there is none.
+  package func rule(for path: String) throws -> CreationRule {
+    let found = try config().config
+    guard let config = found,
+      let decision = config.decision(for: path, workingFolder: workingFolder)
+    else { throw nobody(path, found) }
+    guard let rule = decision.rule else { throw noRule(path, config) }
+    return rule
+  }
+
+  private var environmentRecipients: [String] {
+    HelixApp.recipients(in: [environment["SOPS_AGE_RECIPIENTS"] ?? ""])
+  }
+
+  /// - Throws: a `Diagnostic` when the text is no recipient.
+  package func ageKey(_ text: String) throws(Diagnostic) -> MasterKey {
+    do throws(AgeProblem) {
+      _ = try Self.keys.recipient(text)
+      return .age(text)
+    } catch {
+      throw Diagnostic(
+        "this is not an age recipient", reason: error.reason,
+        remedy: "a recipient is a public key such as age1… or ssh-ed25519 …")
+    }
+  }
+
+  private func nobody(_ path: String, _ config: SOPSConfig?) -> Diagnostic {
+    Diagnostic(
+      "no recipients are configured for \(path)",
+      reason: (config.map { "\($0.file) has no creation_rules" }
+        ?? "there is no .sops.yaml here or above") + ", and no recipient was named",
+      remedy: "write creation_rules into .sops.yaml, or name a recipient: --age age1…")
+  }
+
+  private func noRule(_ path: String, _ config: SOPSConfig) -> Diagnostic {
+    Diagnostic(
+      "no creation rule of \(config.file) matches \(path)",
+      reason: "rules are for paths below the folder of \(config.file), the first that matches",
+      remedy: "add a rule whose path_regex matches the path, or move the file")
+  }
+}
+
+/// The recipients in one or more options, separated by commas.
+package func recipients(in options: [String]) -> [String] {
+  options.flatMap { $0.split(separator: ",") }.map { String($0.drop { $0 == " " }) }
+}

@@ -1,0 +1,49 @@
+package import Foundation
+package import HelixModel
+import HelixSystem
+
+extension Encodable {
+  /// A JSON document for people and programs; equal values give the same bytes.
+  package func jsonDocument() throws -> Data { try json([.prettyPrinted]) }
+
+  /// One line of JSON, with its end.
+  package func jsonLine() throws -> Data { try json([]) }
+
+  private func json(_ layout: JSONEncoder.OutputFormatting) throws -> Data {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = layout.union([.sortedKeys, .withoutEscapingSlashes])
+    return try encoder.encode(self) + Data("\n".utf8)
+  }
+}
+
+/// Files that only their owner may read.
+package enum OwnerOnlyFile {
+  /// Writes a whole file at once, or nothing.
+  ///
+  /// - Throws: a `Diagnostic` when it cannot be written.
+  package static func write(_ data: Data, to path: String) throws(Diagnostic) {
+    // A rename would put the file in the place of a device or a link such as /dev/stdout.
+    let type = try? FileManager.default.attributesOfItem(atPath: path)[.type] as? FileAttributeType
+    guard type == nil || type == .typeRegular else {
+      throw Diagnostic(
+        "cannot write \"\(path)\"", reason: "it is there, and is not a regular file",
+        remedy: "name a file of its own")
+    }
+    do {
+      try LocalFile.replace(path, with: data)
+    } catch {
+      throw Diagnostic(
+        "cannot write \"\(path)\"", reason: error.reason,
+        remedy: "name a file in a folder you may write to")
+    }
+  }
+}
+
+/// So many seconds in the largest unit that says enough.
+package func span(_ seconds: Int) -> String {
+  switch seconds {
+  case ..<120: "\(seconds) s"
+  case ..<7200: "\(seconds / 60) min"
+  default: "\(seconds / 3600) h"
+  }
+}

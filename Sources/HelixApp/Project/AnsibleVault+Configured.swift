@@ -1,0 +1,32 @@
+import HelixInventory
+package import HelixModel
+import HelixSSH
+package import HelixSecrets
+import Synchronization
+
+extension AnsibleVault {
+  /// One for all that a process reads, so that nobody is asked for a password twice.
+  private static let known = Mutex<[VaultSettings: AnsibleVault]>([:])
+
+  /// What decrypts with the passwords that Ansible's settings name, and others.
+  ///
+  /// - Throws: mistakes in ansible.cfg.
+  package static func configured(
+    _ add: (inout VaultSettings) -> Void = { _ in }
+  ) throws(Diagnostics) -> AnsibleVault {
+    var settings: VaultSettings
+    do throws(Diagnostic) {
+      settings = try AnsibleConfiguration(DiskSourceReader()).vault
+    } catch {
+      throw Diagnostics(error)
+    }
+    add(&settings)
+    return known.withLock { known in
+      let vault =
+        known[settings]
+        ?? AnsibleVault(settings) { question in TerminalPrompter().askAndWait(question) }
+      known[settings] = vault
+      return vault
+    }
+  }
+}

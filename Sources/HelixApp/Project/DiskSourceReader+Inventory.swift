@@ -1,0 +1,85 @@
+import Foundation
+package import HelixModel
+import HelixSystem
+import Synchronization
+
+extension DiskSourceReader {
+  /// A cloud with many regions can take minutes.
+  private static let minutes = 15
+
+  /// How the user's own `ansible-inventory` is called.
+  ///
+  /// What the vars plugins of Ansible read is read here, too, and kept secret; without them no password is
+  /// needed for it.
+  private static let settings = [
+    "ANSIBLE_FORCE_COLOR": "false", "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED": "true",
+    "ANSIBLE_NOCOLOR": "true", "ANSIBLE_VARS_ENABLED": "", "LC_ALL": "C.UTF-8",
+  ]
+
+  /// By their command lines; a command asks once, however often it reads the inventory.
+  private static let answers = Mutex<[String: InventoryAnswer]>([:])
+
+  static func answer(from call: String) -> InventoryAnswer? { answers.withLock { $0[call] } }
+
+  package func inventory(of files: [String]) throws(Diagnostic) -> InventoryAnswer {
+    let words =
+      [InventoryAnswer.program, "--list", "--export"] + files.flatMap { ["-i", $0] }
+    let call = words.map(shellQuoted).joined(separator: " ")
+    let known = Self.answer(from: call)
+    let answer = if let known { known } else { try answer(to: words, call, files) }
+    Self.answers.withLock { $0[call] = answer }
+    note(answer)
+    return answer
+  }
+
+  private func answer(
+    to words: [String], _ call: String, _ files: [String]
+  ) throws(Diagnostic) -> InventoryAnswer {
+    let ran = try run(words, call)
+    let lines = plainLines(String(decoding: ran.errors, as: UTF8.self))
+    guard ran.status == 0 else {
+      let culprit = files.first { file in lines.contains { $0.contains("/\(file)") } }
+      throw Diagnostic(
+        "ansible-inventory fails, so it is unknown which hosts there are",
+        reason: Self.cause(in: lines) ?? "its exit status is \(ran.status)",
+        remedy: "correct it until this works: ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=1 \(call)"
+          + (culprit.map { "; if \($0) lists no hosts, move it out of the folder" } ?? ""),
+        at: culprit.map { .source(SourceLocation(file: $0, line: 1, column: 1)) })
+    }
+    let warnings = lines.filter { $0.hasPrefix("[WARNING]: ") }.map { String($0.dropFirst(11)) }
+    return InventoryAnswer(
+      source: call, text: String(decoding: ran.output, as: UTF8.self),
+      warnings: warnings.filter { !$0.hasPrefix("Deprecation warnings can be disabled") })
+  }
+
+  /// The first plugin that fails is the one that is meant; Ansible goes on with others, and says last that
+  /// none could read the file.
+  private static func cause(in lines: [String]) -> String? {
+    guard let first = lines.firstIndex(where: { $0.contains("Failed to parse") }) else {
+      return lines.first { $0.contains("ERROR") } ?? lines.last
+    }
+    // Earlier releases break long lines.
+    let rest = lines[(first + 1)...].prefix { !$0.isEmpty && !$0.hasPrefix("[") }
+    return ([lines[first]] + rest).joined(separator: " ").replacing("[WARNING]: ", with: "")
+  }
+
+  private func run(_ words: [String], _ call: String) throws(Diagnostic) -> Program.Result {
+    let own = try vault?.environment() ?? ExtraEnvironment()
+    do {
+      let environment = try ProgramEnvironment(adding: own, Self.settings)
+      defer { withExtendedLifetime(environment) {} }
+      return try Program(words, environment: environment.variables)
+        .run(until: .now + .seconds(Self.minutes * 60))
+    } catch Program.Failure.timedOut {
+      throw Diagnostic(
+        "ansible-inventory has not ended within \(Self.minutes) minutes",
+        reason: "so it is unknown which hosts there are",
+        remedy: "see what it waits for: \(call)")
+    } catch {
+      throw Diagnostic(
+        "ansible-inventory cannot be run", reason: "it reads inventories that are programs",
+        remedy:
+          "install it, for example: pipx install --include-deps ansible; or: apt install ansible")
+    }
+  }
+}

@@ -1,0 +1,150 @@
+import Foundation
+import Glibc
+package import HelixModel
+package import HelixSecrets
+import HelixSystem
+internal import Synchronization
+
+/// Reads the user's files from disk and remembers what each one was.
+package final class DiskSourceReader: SourceReader {
+  private let read = Mutex<[String: String]>([:])
+  let vault: AnsibleVault?
+  private let unsaved: [String: String]
+
+  /// - Parameters:
+  ///   - vault: What decrypts; nil where nothing can be encrypted.
+  ///   - unsaved: Texts by path, which are read instead of those files.
+  package init(vault: AnsibleVault? = nil, unsaved: [String: String] = [:]) {
+    self.vault = vault
+    self.unsaved = unsaved
+  }
+
+  /// Every file read so far, with its SHA-256.
+  var sources: [String: String] { read.withLock { $0 } }
+
+  /// See https://docs.ansible.com/ansible/latest/reference_appendices/config.html for their order.
+  package var ansibleConfigurations: [String] {
+    let environment = ProcessInfo.processInfo.environment
+    let named = environment["ANSIBLE_CONFIG"].map { path in
+      (try? isFolder(path)) == true ? "\(path)/ansible.cfg" : path
+    }
+    return [named, "ansible.cfg"].compactMap(\.self)
+      + (environment["HOME"].map { ["\($0)/.ansible.cfg"] } ?? []) + ["/etc/ansible/ansible.cfg"]
+  }
+
+  package func environment(_ variable: String) -> String? {
+    ProcessInfo.processInfo.environment[variable]
+  }
+
+  /// Notes an answer among the sources, so that a saved plan notices when it is another.
+  func note(_ answer: InventoryAnswer) {
+    let sum = sha256(of: Array(answer.text.utf8))
+    read.withLock { $0[answer.source] = sum }
+  }
+
+  package func decrypted(
+    _ text: String, at place: SourceLocation, toHide: Bool
+  ) throws(Diagnostic) -> [UInt8]? { try vault?.decrypt(text, at: place, toHide: toHide) }
+
+  package func isExecutable(_ path: String) -> Bool { access(path, X_OK) == 0 }
+
+  package func kustomized(_ folder: String) throws(Diagnostic) -> String {
+    let call = "kubectl kustomize \(folder)"
+    let ran: Program.Result
+    do throws(Program.Failure) {
+      let environment = ProcessInfo.processInfo.environment.map { "\($0.key)=\($0.value)" }
+      ran = try Program(["kubectl", "kustomize", folder], environment: environment)
+        .run(until: .now + .seconds(120))
+    } catch {
+      throw Diagnostic(
+        "\(call) cannot be run", reason: "folders with a kustomization.yaml are built by kubectl",
+        remedy: "install kubectl on this machine, or list the files of the folder")
+    }
+    let complaint = String(decoding: ran.errors, as: UTF8.self)
+      .trimmingCharacters(in: .whitespacesAndNewlines)
+    guard ran.status == 0 else { throw Diagnostic("\(call) fails", reason: complaint) }
+    let text = String(decoding: ran.output, as: UTF8.self)
+    guard text.contains(where: { !$0.isWhitespace }) else {
+      throw Diagnostic(
+        "\(call) prints no object",
+        reason: "generators that are programs of their own do not run there",
+        remedy: "write what it should print into a file, and list that")
+    }
+    // A base may come from elsewhere, and differ though no file here does.
+    let sum = sha256(of: ran.output)
+    read.withLock { $0[call] = sum }
+    return text
+  }
+
+  package func text(of path: String) throws(Diagnostic) -> String? {
+    if let text = unsaved[path] { return text }
+    if path.hasPrefix("\(InventoryAnswer.program) "), let answer = Self.answer(from: path) {
+      return answer.text
+    }
+    guard let bytes = try bytes(of: path) else { return nil }
+    guard let text = String(validating: bytes, as: UTF8.self) else {
+      throw Diagnostic(
+        "\"\(path)\" is not text", reason: "it is not valid UTF-8",
+        remedy: "save it as UTF-8, or name another file")
+    }
+    return text
+  }
+
+  package func bytes(of path: String) throws(Diagnostic) -> [UInt8]? {
+    guard let isFolder = try isFolder(path) else { return nil }
+    guard !isFolder else {
+      throw Diagnostic("\"\(path)\" is a folder", remedy: "name a file, or move the folder away")
+    }
+    guard let data = FileManager.default.contents(atPath: path) else {
+      throw Self.unreadable(path, code: access(path, R_OK) == 0 ? EIO : errno)
+    }
+    let bytes = Array(data)
+    // A machine's own settings are no part of the project: another machine may apply its plan.
+    guard path == "ansible.cfg" || !ansibleConfigurations.contains(path) else { return bytes }
+    let sum = sha256(of: bytes)
+    read.withLock { $0[path] = sum }
+    return bytes
+  }
+
+  package func names(in folder: String) throws(Diagnostic) -> [String]? {
+    guard try isFolder(folder) == true else { return nil }
+    guard let stream = opendir(folder) else { throw Self.unreadable(folder, code: errno) }
+    defer { closedir(stream) }
+    var names: [String] = []
+    errno = 0
+    while let entry = readdir(stream) {
+      let bytes = withUnsafeBytes(of: &entry.pointee.d_name) { Array($0.prefix { $0 != 0 }) }
+      guard let name = String(validating: bytes, as: UTF8.self) else {
+        throw Diagnostic(
+          "a name in \"\(folder)\" is not UTF-8",
+          reason: "\(String(decoding: bytes, as: UTF8.self)) could not be read",
+          remedy: "rename it")
+      }
+      if name != ".", name != ".." { names.append(name) }
+      errno = 0
+    }
+    guard errno == 0 else { throw Self.unreadable(folder, code: errno) }
+    return names.sorted()
+  }
+
+  /// Whether a folder has that name rather than a file; nil when nothing has.
+  private func isFolder(_ path: String) throws(Diagnostic) -> Bool? {
+    var status = stat()
+    if stat(path, &status) == 0 { return status.st_mode & S_IFMT == S_IFDIR }
+    let code = errno
+    guard code == ENOENT || code == ENOTDIR else { throw Self.unreadable(path, code: code) }
+    // A link that leads to nothing is there.
+    guard lstat(path, &status) == 0 else { return nil }
+    let target = try? FileManager.default.destinationOfSymbolicLink(atPath: path)
+    throw Diagnostic(
+      "\"\(path)\" cannot be read",
+      reason: "it is a link to \(target ?? "something"), which is not there",
+      remedy: "restore that file, or remove the link")
+  }
+
+  private static func unreadable(_ path: String, code: Int32) -> Diagnostic {
+    Diagnostic(
+      "\"\(path)\" cannot be read", reason: String(cString: strerror(code)).lowercased(),
+      remedy: "check who owns it and its mode: ls -ld \(shellQuoted(path))")
+  }
+}

@@ -1,0 +1,45 @@
+import HelixModel
+import HelixPlaybooks
+
+/// What to plan; stored in a saved plan, so that it can be planned again.
+package struct PlanRequest: Codable, Sendable, Equatable {
+  package var inventory: String
+  package var playbooks: [String]
+  package var limit: String?
+  /// Address globs; empty means all.
+  var targets: [String]
+  var tags: [String]
+  var skipTags: [String]
+  /// `key=value`, as given.
+  var extraVariables: [String]
+  /// Nodes whose machines never come back; nil for none.
+  var lost: [String]?
+
+  /// Whether it leaves out no part of what playbooks say.
+  var isWhole: Bool {
+    limit == nil && targets.isEmpty && tags.isEmpty && skipTags.isEmpty
+  }
+
+  package init(
+    inventory: String, playbooks: [String], limit: String? = nil, targets: [String] = [],
+    tags: [String] = [], skipTags: [String] = [], extraVariables: [String] = [],
+    lost: [String]? = nil
+  ) {
+    self.inventory = inventory
+    self.playbooks = playbooks
+    self.limit = limit
+    self.targets = targets
+    self.tags = tags
+    self.skipTags = skipTags
+    self.extraVariables = extraVariables
+    self.lost = lost
+  }
+}
+
+extension PlanRequest {
+  func playbookOptions(_ extraVariables: Mapping) -> PlaybookOptions {
+    PlaybookOptions(
+      limit: limit.map { Located($0, at: SourceLocation(file: "--limit", line: 1, column: 1)) },
+      tags: tags, skipTags: skipTags, extraVariables: extraVariables)
+  }
+}

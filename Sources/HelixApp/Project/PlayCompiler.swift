@@ -1,0 +1,174 @@
+import HelixAnsible
+import HelixHost
+import HelixK3sOps
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Turns the plays of playbooks into the desired state.
+struct PlayCompiler {
+  private let catalogue: Catalogue
+  private let inventory: Inventory
+  private let ansible: AnsibleOptions
+  private let lost: [String]
+
+  init(_ request: PlanRequest, _ catalogue: Catalogue, _ inventory: Inventory) {
+    self.catalogue = catalogue
+    self.inventory = inventory
+    lost = request.lost ?? []
+    ansible = AnsibleOptions(
+      inventory: inventory.hostsFiles, playbooks: request.playbooks, limit: request.limit,
+      tags: request.tags, skipTags: request.skipTags, extraVariables: request.extraVariables,
+      builtInRoles: catalogue.specs.roles)
+  }
+
+  /// Returns the desired state, which starts with the removal of the nodes that `--lost` names.
+  func compile(
+    _ plays: [PlayCall]
+  ) throws(Diagnostics) -> (plays: [PlayCall], desired: DesiredState) {
+    var result = try desiredState(of: plays)
+    if !lost.isEmpty {
+      let removal = RemoveNodes(names: lost, isLost: true)
+      result.desired.stages.insert(
+        try catalogue.stage("remove lost nodes", of: removal, inventory), at: 0)
+    }
+    return result
+  }
+
+  /// The desired state, and the plays as they turned out: one with tasks that no native module can do, or that
+  /// contradict others, is left to Ansible, too.
+  private func desiredState(
+    of plays: [PlayCall]
+  ) throws(Diagnostics) -> (plays: [PlayCall], desired: DesiredState) {
+    var plays = plays
+    var items: [[Stage.Item]] = []
+    var given: [String: [HostName]] = [:]
+    var declared = TaskDeclarations()
+    var problems: [Diagnostic] = []
+    var later = plays.flatMap(\.items).compactMap(\.role)
+    let all = Set(later)
+    for number in plays.indices {
+      let before = declared
+      declared.beginPlay()
+      var found: [Diagnostic] = []
+      var own: [Stage.Item] = []
+      for var item in plays[number].items.flatMap(oneByOne) {
+        if case .role(var call) = item {
+          call.earlier = given
+          call.given = all
+          later.removeFirst()
+          call.later = Set(later)
+          given[call.role, default: []] += call.hosts
+          item = .role(call)
+        }
+        do throws(Diagnostics) {
+          own.append(
+            Stage.Item(resources: try resources(of: item, &declared)))
+        } catch {
+          found += error.all
+        }
+      }
+      if let reason = found.reasonForAnsible(), case .tasks = plays[number].items.first,
+        let delegated = plays[number].delegated(because: reason)
+      {
+        (plays[number], own, declared) = (delegated, [], before)
+      } else {
+        problems += found
+      }
+      items.append(own)
+    }
+    let contradictions = problems.isEmpty ? declared.findContradictions() : []
+    for reason in contradictions {
+      guard let number = plays.firstIndex(where: { $0.hasTask(at: reason.location) }),
+        let delegated = plays[number].delegated(because: reason)
+      else { continue }
+      plays[number] = delegated
+      // Only all plays together show a contradiction, and without this one's tasks others may be free of them.
+      return try desiredState(of: plays)
+    }
+    problems += contradictions
+    guard problems.isEmpty else { throw Diagnostics(problems) }
+    let stages = try stages(of: plays, items)
+    return (plays, DesiredState(stages: try declared.joining(stages)))
+  }
+
+  /// One process of Ansible has consecutive plays, so that what they register lives on.
+  private func stages(
+    of plays: [PlayCall], _ items: [[Stage.Item]]
+  ) throws(Diagnostics) -> [Stage] {
+    var stages: [Stage] = []
+    for (number, play) in plays.enumerated() {
+      let row = plays[number...].prefix { $0.ansible != nil }
+      guard !row.isEmpty else {
+        stages.append(Stage(title: play.name, items: items[number]))
+        continue
+      }
+      guard number == 0 || plays[number - 1].ansible == nil else { continue }
+      let resource = try AnsiblePlays(
+        row.compactMap(\.ansible), on: row.flatMap(\.hosts), ansible, inventory: inventory)
+      stages.append(Stage(title: play.name, items: [Stage.Item(resources: [resource])]))
+    }
+    return stages
+  }
+
+  /// A loop's elements as lines of their own: on one host they are done one after the other, since
+  /// they may work on the same file.
+  private func oneByOne(_ item: PlayItem) -> [PlayItem] {
+    guard case .tasks(let calls) = item else { return [item] }
+    var lines: [[TaskCall]] = []
+    var counts: [HostName: Int] = [:]
+    for call in calls {
+      let line = counts[call.host, default: 0]
+      counts[call.host] = line + 1
+      if line == lines.count { lines.append([]) }
+      lines[line].append(call)
+    }
+    return lines.map(PlayItem.tasks)
+  }
+
+  private func resources(
+    of item: PlayItem, _ declared: inout TaskDeclarations
+  ) throws(Diagnostics) -> [any Resource] {
+    switch item {
+    case .ansible: return []
+    case .role(let call): return try catalogue.resources(for: call, inventory: inventory)
+    case .tasks(let calls):
+      var problems: [Diagnostic] = []
+      var resources: [any Resource] = []
+      for call in calls.compactMap({ declared.withEarlierTasks($0) }) {
+        do throws(Diagnostics) {
+          let resource = try NativeModules.resource(for: call)
+          // A list of packages that turned out empty.
+          guard !resource.requiredFacts.isEmpty else { continue }
+          declared.add(call, resource.address)
+          resources.append(resource)
+        } catch {
+          // One task on many hosts is wrong once.
+          problems += error.all.filter { !problems.contains($0) }
+        }
+      }
+      guard problems.isEmpty else { throw Diagnostics(problems) }
+      return resources
+    }
+  }
+}
+
+extension PlayCall {
+  /// The built-in roles that it applies.
+  var roles: [String] { items.compactMap(\.role) }
+
+  /// Itself, where Ansible runs it.
+  fileprivate var ansible: AnsiblePlay? {
+    if case .ansible(let play) = items.first { play } else { nil }
+  }
+
+  fileprivate func hasTask(at location: SourceLocation?) -> Bool {
+    items.contains { item in
+      if case .tasks(let calls) = item { calls.contains { $0.location == location } } else { false }
+    }
+  }
+}
+
+extension PlayItem {
+  fileprivate var role: String? { if case .role(let call) = self { call.role } else { nil } }
+}

@@ -1,0 +1,61 @@
+import ArgumentParser
+import Foundation
+import HelixApp
+import HelixK3s
+
+/// Options of every command that applies a plan.
+struct ApplyOptions: ParsableArguments {
+  @OptionGroup(title: "What") var project: ProjectOptions
+  @OptionGroup(title: "Hosts") var connection: ConnectionOptions
+  @OptionGroup var parallelism: ParallelismOptions
+  @OptionGroup var secrets: SecretsOptions
+  @OptionGroup var common: CommonOptions
+
+  @Flag(help: "Do not ask before applying.")
+  var autoApprove = false
+
+  @OptionGroup var detail: PlanDetailOptions
+
+  @Flag(help: "Print every event as a line of JSON; `helix-infra schema events` describes them.")
+  var json = false
+}
+
+extension ApplyOptions {
+  func settings(playbooks: [String] = []) throws -> RunSettings {
+    RunSettings(
+      request: project.request(playbooks: playbooks), catalogue: .all,
+      vault: try project.vault.vault(), connection: try connection.settings(),
+      secretsDirectory: secrets.secrets, parallelism: parallelism.parallelism,
+      autoApprove: autoApprove)
+  }
+
+  /// Runs the body of a command with the terminal as its interface, and reports its errors.
+  func withInterface(_ body: (TerminalInterface) async throws -> Void) async throws {
+    try await Console(common).reportingErrors { console in
+      try await body(TerminalInterface(console: console, options: self))
+    }
+  }
+
+  /// Plans and applies an operation; `configure` adjusts the run first.
+  func apply(
+    _ command: String, _ operation: (any ClusterOperation)?,
+    configure: (inout ApplyRun) throws -> Void = { _ in }
+  ) async throws {
+    try await withInterface { ui in
+      var run = ApplyRun(command, operation, settings: try settings(), ui: ui)
+      try configure(&run)
+      try await run.run()
+    }
+  }
+
+  /// Refuses options that would leave out a part of what a command does as a whole.
+  func validateWhole(_ command: String) throws {
+    guard project.limit == nil, project.target.isEmpty, project.tags.isEmpty,
+      project.skipTags.isEmpty
+    else {
+      throw ValidationError(
+        "\(command) is done as a whole: it takes no \(project.limit == nil ? "" : "--limit, ")--target or tags"
+      )
+    }
+  }
+}

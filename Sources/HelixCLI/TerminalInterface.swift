@@ -1,0 +1,48 @@
+import Foundation
+import HelixApp
+import HelixFailover
+import HelixModel
+import HelixPlan
+import HelixRun
+
+/// Shows a run on the console, as the command's options ask.
+struct TerminalInterface: ApplyInterface {
+  let console: Console
+  let options: ApplyOptions
+
+  var eventStream: (any EventSink)? { options.json ? EventLines(console) : nil }
+
+  func makeProgress() -> any RunProgress { Progress(console) }
+
+  func show(_ plan: Plan, hostCount: Int) {
+    let text = options.detail.text(
+      of: plan, hostCount: hostCount, style: options.json ? console.errors : console.output)
+    // With --json, stdout belongs to the events.
+    if options.json { console.note(text) } else { console.answer(text) }
+  }
+
+  func show(_ summary: RunSummary, recordPath: String) {
+    console.note(RunText(style: console.errors).summary(summary, record: recordPath))
+  }
+
+  func show(deferred: [LeftOut]) {
+    if let text = RunText.rest(leftOut: deferred, takenBack: []) { console.note("\(text)\n") }
+  }
+
+  func note(_ text: String) { console.note(text) }
+
+  func report(_ diagnostics: [Diagnostic]) { console.report(diagnostics) }
+
+  func awaitApproval(of question: String, typing word: String, otherwise: String) async throws {
+    try await console.awaitApproval(of: question, typing: word, otherwise: otherwise)
+  }
+}
+
+extension TerminalInterface: FailoverInterface {
+  var canAsk: Bool { console.canAsk }
+
+  func show(_ notice: FailoverNotice) {
+    console.answer(
+      FailoverText(style: console.output, now: Int(Date().timeIntervalSince1970)).render(notice))
+  }
+}

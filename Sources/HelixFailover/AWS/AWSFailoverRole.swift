@@ -1,0 +1,75 @@
+import HelixK3s
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The native role that keeps the stacks of failover targets ready, at size 0.
+package enum AWSFailoverRole: BuiltInRole {
+  package static let role = RoleSpec(name: "helix.infra.aws_failover")
+
+  package static func resources(
+    for call: RoleCall, inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    let cluster = try call.clusterSpec(in: inventory, for: role).name.value
+    guard let spec = inventory.aws else { throw Diagnostics(noTargets(call)) }
+    let targets = try spec.targets.map { (target) throws(Diagnostics) in
+      try stack(of: target, cluster, spec)
+    }
+    let buckets = bucketStack(cluster, spec)
+    let regions = Set(spec.targets.map(\.region.value) + [spec.region?.value].compactMap(\.self))
+    let former = regions.sorted().map { region in
+      FormerStacks(
+        region: region, account: spec.account, cluster: cluster,
+        declared: targets.map(\.template.name) + [BucketTemplate.stackName(cluster)])
+    }
+    return buckets + targets + former
+  }
+
+  static func stack(
+    of target: AWSSpec.Target, _ cluster: String, _ spec: AWSSpec
+  ) throws(Diagnostics) -> CloudStack {
+    if target.platform == .ec2 { try refuseUnreachable(target, spec) }
+    let template = TargetTemplate(target: target, spec: spec, cluster: cluster)
+    return CloudStack(
+      template: template.template, machines: target.platform == .ec2 ? template : nil,
+      region: target.region.value, account: spec.account, cluster: cluster,
+      location: target.name.location)
+  }
+
+  private static func bucketStack(_ cluster: String, _ spec: AWSSpec) -> [CloudStack] {
+    guard let first = spec.buckets.first,
+      let region = spec.region ?? spec.targets.first?.region
+    else { return [] }
+    return [
+      CloudStack(
+        template: BucketTemplate(buckets: spec.buckets.map(\.value), cluster: cluster).template,
+        machines: nil, region: region.value, account: spec.account, cluster: cluster,
+        location: first.location)
+    ]
+  }
+
+  /// Machines that nobody can log in to would cost money for nothing.
+  private static func refuseUnreachable(
+    _ target: AWSSpec.Target, _ spec: AWSSpec
+  ) throws(Diagnostics) {
+    let missing =
+      (spec.authorizedKeys.isEmpty
+        ? [("authorized-keys", "[\"ssh-ed25519 AAAA…\"], your public SSH keys")] : [])
+      + (spec.allowedNetworks.isEmpty
+        ? [("allow", "[203.0.113.0/24], the networks that you work from")] : [])
+    guard !missing.isEmpty else { return }
+    throw Diagnostics(
+      missing.map { key, example in
+        Diagnostic(
+          "aws.yaml has no \(key)",
+          reason: "the machines of \(target.name.value) are set up over SSH",
+          remedy: "add \(key): \(example)", at: target.name.location)
+      })
+  }
+
+  private static func noTargets(_ call: RoleCall) -> Diagnostic {
+    Diagnostic(
+      "\(role.name) has no targets", reason: "there is no aws.yaml in the inventory",
+      remedy: "write one, as docs/failover.md shows, or take the role out", at: call.location)
+  }
+}

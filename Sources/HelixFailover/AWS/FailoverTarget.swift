@@ -1,0 +1,141 @@
+import HelixK3s
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// A target that can take the cluster over, by its name.
+package struct FailoverTarget: Sendable {
+  package let target: AWSSpec.Target
+  let template: TargetTemplate
+
+  /// - Throws: a `Diagnostic` when there is none that runs k3s.
+  package init(_ name: String, in inventory: Inventory) throws(Diagnostics) {
+    guard let spec = inventory.aws, let cluster = inventory.cluster else {
+      throw Diagnostics(
+        Diagnostic(
+          "there are no failover targets",
+          reason: "the inventory has no \(inventory.cluster == nil ? "cluster" : "aws").yaml",
+          remedy: "docs/failover.md shows how to write one"))
+    }
+    guard let target = spec.targets.first(where: { $0.name.value == name }) else {
+      throw Diagnostics(
+        Diagnostic(
+          "aws.yaml has no target \"\(name)\"",
+          remedy: suggestion(for: name, among: spec.targets.map(\.name.value))
+            ?? "its targets: \(spec.targets.map(\.name.value).joined(separator: ", "))"))
+    }
+    self.target = target
+    template = TargetTemplate(target: target, spec: spec, cluster: cluster.name.value)
+  }
+
+  /// CloudFormation's template in YAML.
+  package var templateText: String { template.template.text }
+
+  /// The architecture of its machines, as `uname -m` prints it.
+  package var architecture: String { template.isARM ? "aarch64" : "x86_64" }
+
+  /// A server as the target would start it, with a documentation address (RFC 5737).
+  package var exampleServer: TargetMachine {
+    // EC2's public DNS names have another form in its first region.
+    let region = target.region.value
+    let domain = region == "us-east-1" ? "compute-1" : "\(region).compute"
+    return TargetMachine(
+      role: .server, id: "\(target.name.value)-server-1",
+      publicName: "ec2-192-0-2-1.\(domain).amazonaws.com", publicAddress: "192.0.2.1",
+      hostKey: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA")
+  }
+
+  /// - Throws: a `Diagnostic` when its platform cannot take over the state of the cluster.
+  package func refuseOthersThanEC2() throws(Diagnostics) {
+    guard target.platform != .ec2 else { return }
+    throw Diagnostics(
+      Diagnostic(
+        "\(target.name.value) cannot take the cluster over by itself",
+        reason: "only targets of the platform ec2 start from a snapshot of etcd",
+        remedy: "docs/failover.md shows what to do for \(target.platform.rawValue)",
+        at: target.name.location))
+  }
+
+  /// What is asked for its state.
+  package var stateRequests: [FactRequest] {
+    let stack = StackState.fact(template.template, region: target.region.value).request
+    guard target.platform == .ec2 else { return [stack] }
+    return [stack] + machinesRequests + (record.map { [$0.current.request] } ?? [])
+  }
+
+  private var record: DNSRecord? {
+    guard case .route53(let zone, let name, let home) = target.dns else { return nil }
+    return DNSRecord(
+      zone: zone, name: name, addresses: home, region: target.region.value,
+      location: target.name.location)
+  }
+
+  /// What would stop a failover at its last steps: the DNS record, and settings of home that k3s cannot
+  /// have at AWS.
+  package func obstacles(
+    _ inventory: Inventory, _ observation: Observation
+  ) throws(Diagnostic) -> [Diagnostic] {
+    var problems: [Diagnostic] = []
+    if let record,
+      let problem = record.problem(try record.current.value(in: observation, of: .aws))
+    {
+      problems.append(problem)
+    }
+    guard let spec = inventory.cluster,
+      let settings = try? K3sCluster(spec, inventory: inventory, managed: []).serverSettings
+    else { return problems }
+    // k3s ends where the interface is missing, and host-gw needs all nodes in one subnet: the stack has two.
+    if settings["flannel-iface"] != nil {
+      problems.append(unfit("flannel-iface", "machines at AWS have other interfaces"))
+    }
+    if settings["flannel-backend"]?.texts == ["host-gw"] {
+      problems.append(unfit("flannel-backend: host-gw", "machines at AWS are in several subnets"))
+    }
+    if !target.ports.isEmpty, settings["disable"]?.texts.contains("servicelb") == true {
+      var problem = unfit("disable: servicelb", "nothing may answer on the machines' ports there")
+      problem.severity = .warning
+      problems.append(problem)
+    }
+    return problems
+  }
+
+  private func unfit(_ setting: String, _ reason: String) -> Diagnostic {
+    Diagnostic(
+      "\(target.name.value) would get \(setting) from cluster.yaml", reason: reason,
+      remedy: "move it to k3s_config in the variables of the hosts at home",
+      at: .source(target.name.location))
+  }
+
+  /// The stack in words, and why the target is not ready.
+  package func state(
+    _ observation: Observation
+  ) throws(Diagnostic) -> (description: String, problem: Diagnostic?) {
+    let state = try StackState.fact(template.template, region: target.region.value)
+      .value(in: observation, of: .aws)
+    guard state != .current else { return (template.name, nil) }
+    let summary = "\(state)".prefix { $0 != ":" }
+    return (
+      "\(template.name) \(summary)",
+      Diagnostic(
+        "the stack of \(target.name.value) is not as aws.yaml says", reason: "\(state)",
+        remedy: "apply a playbook with the role \(AWSFailoverRole.role.name)",
+        at: .source(target.name.location))
+    )
+  }
+
+  /// What is asked for its running machines.
+  package var machinesRequests: [FactRequest] {
+    [account.request, machinesFact.request]
+  }
+
+  private var account: Fact<String> { AWSAccount.fact(region: target.region.value) }
+
+  var machinesFact: Fact<TargetMachines> { TargetMachines.fact(template) }
+
+  package func machines(_ observation: Observation) throws(Diagnostic) -> TargetMachines {
+    // Another account has no machines, which would pass for a cluster that is not there.
+    let account = try account.value(in: observation, of: .aws)
+    if let why = AWSAccount.refusal(account, wanted: template.spec.account) { throw why }
+    return try machinesFact.value(in: observation, of: .aws)
+  }
+}

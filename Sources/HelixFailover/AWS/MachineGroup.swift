@@ -1,0 +1,201 @@
+import HelixModel
+import HelixPlan
+
+/// The number of running machines in an autoscaling group of a target.
+struct MachineGroup: Resource {
+  /// What its machines are to do.
+  enum Purpose: Sendable, Hashable {
+    /// So many run.
+    case run(Int)
+    /// They stand still and keep their disks, as the cluster goes on elsewhere.
+    case pause
+    case end
+  }
+
+  let name: String
+  let region: String
+  let account: Located<String>?
+  let purpose: Purpose
+  /// The stack that has the group.
+  let after: [ResourceAddress]
+  let location: SourceLocation?
+
+  var address: ResourceAddress { ResourceAddress(.provider("aws"), kind: "group", name: name) }
+  private var owner: Fact<String> { AWSAccount.fact(region: region) }
+  var dependencies: [Dependency] { Dependency.on(after) }
+  var requiredFacts: [FactQuery] { [FactQuery(owner, on: .aws), FactQuery(current, on: .aws)] }
+
+  /// `describe-instances` of the group's machines in some states, separated by commas.
+  private func machines(_ states: String, _ query: String) -> String {
+    "ec2 describe-instances --filters Name=tag:aws:autoscaling:groupName,Values=\(name)"
+      + " Name=instance-state-name,Values=\(states) --query '\(query)'"
+  }
+
+  /// How many machines the group wants, and the states of those that it has; nil where there is no group.
+  private var current: Fact<Machines?> {
+    Fact<Machines?>(
+      "aws-group:\(name)",
+      command: """
+        \(AWSCommand.shell(region: region))
+        helix_aws autoscaling describe-auto-scaling-groups --auto-scaling-group-names \(name) \\
+          --query 'AutoScalingGroups[].DesiredCapacity' || exit
+        helix_aws \(machines("pending,running,stopping,stopped,shutting-down", "Reservations[].Instances[].State.Name"))
+        """,
+      parse: { (answer) throws(Diagnostic) in
+        let answers = try AWSCommand.answers(answer, count: 2)
+        guard let wanted = answers[0].list?.first?.scalarText.flatMap({ Int($0) }) else {
+          return nil
+        }
+        return Machines(wanted: wanted, states: (answers[1].list ?? []).compactMap(\.text))
+      }, summary: { $0.map { "\($0.wanted): \($0.states.joined(separator: " "))" } ?? "absent" })
+  }
+
+  private struct Machines: Sendable, Hashable {
+    var wanted: Int
+    var states: [String]
+
+    var running: Int { states.count { $0 == "running" } }
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    // A group that another account does not have would pass for one without machines.
+    if let why = AWSAccount.refusal(try facts.read(owner, on: .aws), wanted: account) {
+      return .refused(why)
+    }
+    let now = try facts.read(current, on: .aws)
+    let running = now?.running ?? 0
+    switch purpose {
+    case .run(let size):
+      guard now?.wanted != size || running != size else {
+        return .unchanged(reason: "\(size) machines run")
+      }
+      return .change(
+        change(
+          running, size, "its machines are needed", [.run(script: start(size)), isRunning(size)])
+      )
+    case .pause:
+      guard let now, now.states.contains(where: { $0 != "stopped" }) else {
+        return .unchanged(reason: "no machine runs")
+      }
+      return .change(
+        change(running, 0, "the cluster goes on elsewhere", [.run(script: pause), hasStopped]))
+    case .end:
+      guard let now, now.wanted > 0 || !now.states.isEmpty else {
+        return .unchanged(reason: "it has no machines")
+      }
+      return .change(
+        change(
+          now.states.count, 0, "its machines are no longer needed", [.run(script: end), hasEnded]))
+    }
+  }
+
+  private func change(
+    _ before: Int, _ after: Int, _ reason: String, _ instructions: [Instruction]
+  ) -> ResourceChange {
+    ResourceChange(
+      .update, fields: [FieldChange("machines", before: "\(before)", after: "\(after)")],
+      reason: reason,
+      disruption: purpose == .end ? "deletes its machines, with the volumes on their disks" : nil,
+      steps: [
+        step("resize", "bring \(name) to \(after) running machines", on: .aws, instructions)
+      ])
+  }
+
+  /// A machine that AWS replaced by itself would come back without its node, and cost etcd a voter.
+  ///
+  /// The first server has the restored data, and servers are ordered by LaunchTime, which each start sets
+  /// (botocore's description of Instance). So stopped machines start in that order, each in its own second.
+  private func start(_ size: Int) -> String {
+    """
+    set -e
+    \(AWSCommand.shell(region: region))
+    aws autoscaling suspend-processes --auto-scaling-group-name \(name) \\
+      --scaling-processes ReplaceUnhealthy AZRebalance
+    stopped=$(aws \(machines("stopping,stopped", "Reservations[].Instances[].[LaunchTime, InstanceId]")) --output text)
+    for id in $(printf '%s\\n' "$stopped" | LC_ALL=C sort | cut -f 2); do
+      aws ec2 wait instance-stopped --instance-ids "$id"
+      sleep 1
+      aws ec2 start-instances --instance-ids "$id"
+    done
+    aws autoscaling set-desired-capacity --auto-scaling-group-name \(name) --desired-capacity \(size)
+    """
+  }
+
+  /// EC2 refuses to stop a pending machine (cloud-custodian/cloud-custodian#6014), so those come last.
+  private var pause: String {
+    """
+    set -e
+    \(AWSCommand.shell(region: region))
+    listed=$(aws \(machines("pending,running", "Reservations[].Instances[].[State.Name, InstanceId]")) --output text)
+    for machine in $(printf '%s\\n' "$listed" | LC_ALL=C sort -r | tr '\\t' :); do
+      id=${machine#*:}
+      case $machine in pending:*) aws ec2 wait instance-running --instance-ids "$id" ;; esac
+      aws ec2 stop-instances --instance-ids "$id"
+    done
+    """
+  }
+
+  private var end: String {
+    """
+    \(AWSCommand.shell(region: region))
+    aws autoscaling set-desired-capacity --auto-scaling-group-name \(name) --desired-capacity 0
+    """
+  }
+
+  private func isRunning(_ size: Int) -> Instruction {
+    count("running", size, "\(name) has \(size) running machines", diagnosis: Self.diagnosis.name)
+  }
+
+  private var hasStopped: Instruction {
+    count("pending,running,stopping", 0, "the machines of \(name) stand still")
+  }
+
+  private var hasEnded: Instruction {
+    count("pending,running,stopping,stopped,shutting-down", 0, "\(name) has no machines")
+  }
+
+  private func count(
+    _ states: String, _ wanted: Int, _ condition: String, diagnosis: String? = nil
+  ) -> Instruction {
+    .wait(
+      Wait(
+        condition,
+        script: """
+          \(AWSCommand.shell(region: region))
+          [ "$(aws \(machines(states, "length(Reservations[].Instances[])")))" = \(wanted) ]
+          """,
+        timeout: 900, interval: 5, diagnosis: diagnosis, of: [name, region]))
+  }
+
+  /// Why AWS starts no machine: the group's own activities have the reason, in the words of
+  /// docs.aws.amazon.com/autoscaling/ec2/userguide/ts-as-capacity.html and ts-as-launch.html.
+  ///
+  /// One failure is none yet: the group tries its other zones by itself.
+  static let diagnosis = TimeoutDiagnosis(
+    name: "aws-scaling",
+    script: """
+      AWS_PAGER= AWS_REGION=$2 AWS_DEFAULT_REGION=$2
+      export AWS_PAGER AWS_REGION AWS_DEFAULT_REGION
+      # Earlier ones may be of what aws.yaml said before.
+      since=$(date -u -d "@$(($(date +%s) - 300))" +%Y-%m-%dT%H:%M:%S)
+      aws autoscaling describe-scaling-activities --auto-scaling-group-name "$1" --max-items 10 \\
+        --output text --query 'Activities[].[StartTime, StatusCode, StatusMessage]' |
+        awk -F '\\t' -v since="$since" '$1 > since && $2 == "Failed" { last = $3; count++ }
+          END { if (count > 2) print last }'
+      """,
+    knownErrors: [
+      .init(
+        "do not have sufficient", cause: "AWS has no such machine left in the target's zones",
+        remedy: "name another instance-type in aws.yaml, and run the same command again",
+        fatal: true),
+      .init(
+        "vCPU capacity", cause: "the account may not have so many machines of this type",
+        remedy:
+          "have the quota raised, or name a smaller instance-type in aws.yaml; then run the same"
+          + " command again", fatal: true),
+      .init(
+        "not supported", cause: "the target's zones do not have this instance type",
+        remedy: "name another instance-type in aws.yaml, and run the same command again",
+        fatal: true),
+    ])
+}

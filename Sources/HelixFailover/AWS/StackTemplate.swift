@@ -1,0 +1,140 @@
+import HelixModel
+
+/// A CloudFormation template that a person can read, change and use without helix-infra.
+struct StackTemplate: Sendable, Hashable {
+  package struct Resource: Sendable, Hashable {
+    /// Letters and digits.
+    var name: String
+    /// `AWS::EC2::VPC`.
+    var type: String
+    /// Lines beside the type, such as `DeletionPolicy: Retain`.
+    var attributes: [String]
+    /// The YAML below `Properties`, not indented; empty for none.
+    var properties: String
+
+    init(_ name: String, _ type: String, _ attributes: String..., properties: String = "") {
+      self.name = name
+      self.type = type
+      self.attributes = attributes
+      self.properties = properties
+    }
+  }
+
+  var name: String
+  var description: String
+  var resources: [Resource]
+
+  /// A stack's name has letters, digits and dashes, and begins with a letter.
+  static func name(_ cluster: String, _ part: String) -> String {
+    let text = "helix-\(cluster)-\(part)"
+    return String(text.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" }.prefix(128))
+  }
+
+  /// A name as a resource's may be: letters and digits, each word with a capital.
+  static func letters(of name: String) -> String {
+    name.split { !$0.isASCII || !($0.isLetter || $0.isNumber) }
+      .map { $0.prefix(1).uppercased() + $0.dropFirst() }.joined()
+  }
+
+  /// The template in YAML.
+  var text: String {
+    """
+    AWSTemplateFormatVersion: "2010-09-09"
+    Description: \(quoted(description))
+    Resources:
+
+    """ + resources.map(text).joined(separator: "\n")
+  }
+
+  private func text(of resource: Resource) -> String {
+    var lines = ["  \(resource.name):", "    Type: \(resource.type)"]
+    lines += resource.attributes.map { "    \($0)" }
+    if !resource.properties.isEmpty {
+      lines.append("    Properties:")
+      lines += resource.properties.split(separator: "\n", omittingEmptySubsequences: false).map {
+        $0.isEmpty ? "" : "      \($0)"
+      }
+    }
+    return lines.joined(separator: "\n") + "\n"
+  }
+}
+
+/// A text in quotation marks that YAML and JSON both read as that text.
+func quoted(_ text: String) -> String {
+  SecretName.Coding.quotedForYAML.applied(to: text) ?? "\"\""
+}
+
+/// A list of texts on one line of YAML.
+func flowList(_ texts: [String]) -> String { "[\(texts.map(quoted).joined(separator: ", "))]" }
+
+/// Writes the stack of the buckets that helix-infra creates; they outlive it.
+struct BucketTemplate {
+  let buckets: [String]
+  let cluster: String
+
+  var template: StackTemplate {
+    let stores = buckets.map { bucket in
+      StackTemplate.Resource(
+        "Bucket\(StackTemplate.letters(of: bucket))", "AWS::S3::Bucket",
+        "DeletionPolicy: RetainExceptOnCreate",
+        "UpdateReplacePolicy: Retain",
+        properties: """
+          BucketName: \(quoted(bucket))
+          VersioningConfiguration: { Status: Enabled }
+          BucketEncryption:
+            ServerSideEncryptionConfiguration:
+              - ServerSideEncryptionByDefault: { SSEAlgorithm: AES256 }
+          PublicAccessBlockConfiguration:
+            BlockPublicAcls: true
+            BlockPublicPolicy: true
+            IgnorePublicAcls: true
+            RestrictPublicBuckets: true
+          # Nothing expires by its age: k3s and Velero delete what they no longer need themselves.
+          LifecycleConfiguration:
+            Rules:
+              - Status: Enabled
+                NoncurrentVersionExpiration: { NoncurrentDays: 7 }
+                AbortIncompleteMultipartUpload: { DaysAfterInitiation: 7 }
+          """)
+    }
+    let writer = StackTemplate.Resource(
+      "Writer", "AWS::IAM::User",
+      properties: """
+        # For k3s and Velero at home: aws iam create-access-key --user-name \(writerName)
+        UserName: \(writerName)
+        Policies:
+          - PolicyName: buckets
+            PolicyDocument:
+        \(Self.policy(on: buckets).indented(by: 6))
+        """)
+    return StackTemplate(
+      name: Self.stackName(cluster),
+      description: "The buckets of the cluster \(cluster), which stay when this stack is deleted",
+      resources: stores + [writer])
+  }
+
+  static func stackName(_ cluster: String) -> String { StackTemplate.name(cluster, "buckets") }
+
+  private var writerName: String { StackTemplate.name(cluster, "backup") }
+
+  /// What k3s and Velero do in their buckets.
+  static func policy(on buckets: [String]) -> String {
+    let names = { (suffix: String) in
+      buckets.map { "        - !Sub \(quoted("arn:${AWS::Partition}:s3:::\($0)\(suffix)"))" }
+        .joined(separator: "\n")
+    }
+    return """
+      Version: "2012-10-17"
+      Statement:
+        - Effect: Allow
+          Action: [s3:ListBucket, s3:GetBucketLocation]
+          Resource:
+      \(names(""))
+        - Effect: Allow
+          Action:
+            [s3:GetObject, s3:PutObject, s3:DeleteObject, s3:AbortMultipartUpload, s3:ListMultipartUploadParts]
+          Resource:
+      \(names("/*"))
+      """
+  }
+}

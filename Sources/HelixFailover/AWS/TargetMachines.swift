@@ -1,0 +1,255 @@
+import HelixK3s
+package import HelixModel
+import HelixPlan
+
+/// What releases before the cluster's record knew of a failover: a tag of the group of a target's servers.
+package enum TargetStage: Sendable, Hashable {
+  /// A failover was on its way, and the site at home still had the truth.
+  case starting
+  case drill
+  /// The cluster was stopped everywhere, and this snapshot was its state.
+  case moving(snapshot: String)
+  case serving
+  /// The cluster was restored at home, and users were not yet sent there.
+  case returned
+  case idle
+
+  init?(_ text: String) {
+    let moving = "moving "
+    switch text {
+    case "starting": self = .starting
+    case "drill": self = .drill
+    case "serving": self = .serving
+    case "returned": self = .returned
+    case "idle": self = .idle
+    case _ where text.hasPrefix(moving) && text != moving:
+      self = .moving(snapshot: String(text.dropFirst(moving.count)))
+    default: return nil
+    }
+  }
+
+  /// Prints the tag of a group as JSON, or `null`.
+  static func reading(_ group: String) -> String {
+    """
+    helix_aws autoscaling describe-tags --query 'Tags[0].Value' \\
+      --filters Name=auto-scaling-group,Values=\(group) Name=key,Values=helix-infra
+    """
+  }
+}
+
+/// A running machine of a target.
+package struct TargetMachine: Sendable, Hashable {
+  package enum Role: String, Sendable, CaseIterable { case server, agent }
+
+  package var role: Role
+  package var id: String
+  /// Leads to the private address within AWS, and to the public one from elsewhere.
+  package var publicName: String
+  package var publicAddress: String
+  /// Its node's name; nil before it is set up.
+  package var node: String?
+  /// `ssh-ed25519 AAAA…`; nil until the machine has printed it on its console.
+  package var hostKey: String?
+  /// Whether its tags hold both its node's name and its host key.
+  package var isSetUp = false
+}
+
+/// The running machines of a target, in the order in which they were started.
+package struct TargetMachines: Sendable, Hashable {
+  package var stage: TargetStage?
+  package var all: [TargetMachine]
+  /// Machines that were set up and do not run: they are stopping, stopped or starting again.
+  package var stopped = 0
+  /// The number of machines of each role, whether or not they run.
+  var sizes: [TargetMachine.Role: Int] = [:]
+
+  package var exist: Bool { stopped > 0 || !all.isEmpty }
+
+  package init(stage: TargetStage?, all: [TargetMachine], stopped: Int = 0) {
+    self.stage = stage
+    self.all = all
+    self.stopped = stopped
+  }
+
+  static func fact(_ template: TargetTemplate) -> Fact<TargetMachines> {
+    Fact<TargetMachines>(
+      "aws-machines:\(template.name)", command: command(template),
+      parse: { (answer) throws(Diagnostic) in try parse(answer, of: template) },
+      summary: { "\($0.all.map(\.id).joined(separator: " "))" })
+  }
+
+  /// Succeeds when every new machine has printed its host keys.
+  static func haveKeys(_ template: TargetTemplate) -> String {
+    """
+    \(AWSCommand.shell(region: template.target.region.value))
+    \(selecting(template))
+    for id in $(aws ec2 describe-instances "$@" --output text --query \\
+      "\(withoutKey)"); do
+      case $(aws ec2 get-console-output --instance-id "$id" --latest 2>/dev/null ||
+        aws ec2 get-console-output --instance-id "$id" 2>/dev/null) in
+      *'END SSH HOST KEY KEYS'*) ;;
+      *) exit 1 ;;
+      esac
+    done
+    """
+  }
+
+  /// Puts the filters for the target's machines in `$@`.
+  private static func selecting(_ template: TargetTemplate, _ states: String = "running") -> String
+  {
+    """
+    set -- --filters Name=instance-state-name,Values=\(states) \\
+      Name=tag:aws:autoscaling:groupName,Values=\(template.group("servers")),\(template.group("agents"))
+    """
+  }
+
+  private static let nodeTag = "helix-node"
+  fileprivate static let keyTag = "helix-host-key"
+  /// The query for the IDs of machines whose host key tag is absent or empty.
+  private static let withoutKey =
+    "Reservations[].Instances[] | [?!(Tags[?Key=='\(keyTag)' && Value!=''])].InstanceId"
+
+  /// Succeeds when every machine is listed with its host key tag: EC2's API is eventually consistent
+  /// (botocore's description of DescribeInstances).
+  static func haveTags(_ template: TargetTemplate) -> String {
+    """
+    \(AWSCommand.shell(region: template.target.region.value))
+    \(selecting(template))
+    untagged=$(aws ec2 describe-instances "$@" --output text --query "\(withoutKey)") && [ -z "$untagged" ]
+    """
+  }
+
+  /// Only machines of the Nitro kind have newer output than the first, and no output is kept for long
+  /// (GetConsoleOutput), so the host key is noted in a tag.
+  ///
+  /// One call lists all states: a machine that changed its state between two calls would be in neither.
+  private static func command(_ template: TargetTemplate) -> String {
+    """
+    \(AWSCommand.shell(region: template.target.region.value))
+    \(TargetStage.reading(template.group("servers"))) || exit
+    \(selecting(template, "pending,running,stopping,stopped"))
+    helix_aws ec2 describe-instances "$@" --query 'Reservations[].Instances[].{state: State.Name,
+      id: InstanceId, started: LaunchTime, name: PublicDnsName, address: PublicIpAddress, tags: Tags}' || exit
+    \(selecting(template))
+    new=$(helix_aws ec2 describe-instances "$@" --output text --query \\
+      "\(withoutKey)") || { printf '%s\\n' "$new"; exit 1; }
+    for id in $new; do
+      for latest in --latest ''; do
+        console=$(aws ec2 get-console-output --instance-id "$id" $latest \\
+          --query '{id: InstanceId, console: Output}' 2>/dev/null) || continue
+        printf '%s\\n' "$console"
+        case $console in *'END SSH HOST KEY KEYS'*) break ;; esac
+      done
+    done
+    """
+  }
+
+  @Sendable
+  private static func parse(
+    _ answer: FactAnswer, of template: TargetTemplate
+  ) throws(Diagnostic) -> TargetMachines {
+    let answers = try AWSCommand.answers(answer, count: 2)
+    let consoles = answers.dropFirst(2).compactMap(\.mapping)
+    var machines: [(started: String, machine: TargetMachine)] = []
+    var found = TargetMachines(stage: answers[0].text.flatMap(TargetStage.init), all: [])
+    for instance in answers[1].list ?? [] {
+      let tags = AWSTags(instance)
+      guard let id = instance.mapping?["id"]?.text,
+        let role = TargetMachine.Role.allCases.first(where: {
+          tags["aws:autoscaling:groupName"] == template.group("\($0)s")
+        })
+      else { continue }
+      let text = { (key: String) in instance.mapping?[key]?.text ?? "" }
+      found.sizes[role, default: 0] += 1
+      guard text("state") == "running" else {
+        if tags[nodeTag] != nil { found.stopped += 1 }
+        continue
+      }
+      guard !text("name").isEmpty else { throw nameless(id) }
+      let printed = consoles.last { $0["id"]?.text == id && hostKey(on: $0) != nil }
+      let node = try checked(tags, nodeTag, of: id, isNodeName)
+      let key = try checked(tags, keyTag, of: id, isHostKey)
+      let machine = TargetMachine(
+        role: role, id: id, publicName: text("name"), publicAddress: text("address"), node: node,
+        hostKey: key ?? printed.flatMap(hostKey), isSetUp: node != nil && key != nil)
+      machines.append((text("started"), machine))
+    }
+    found.all = TargetMachine.Role.allCases.flatMap { role in
+      machines.filter { $0.machine.role == role }
+        .sorted { ($0.started, $0.machine.id) < ($1.started, $1.machine.id) }.map(\.machine)
+    }
+    return found
+  }
+
+  private static func nameless(_ id: String) -> Diagnostic {
+    Diagnostic(
+      "the machine \(id) has no public name",
+      reason: "its VPC gives none, and nodes find each other by them",
+      remedy: "turn on DNS hostnames for the VPC, and public addresses for its subnets")
+  }
+
+  /// The value of one of our tags, which anybody with rights in the account may have changed.
+  private static func checked(
+    _ tags: AWSTags, _ key: String, of id: String, _ isGood: (String) -> Bool
+  ) throws(Diagnostic) -> String? {
+    guard let value = tags[key], !value.isEmpty else { return nil }
+    guard !isGood(value) else { return value }
+    throw Diagnostic(
+      "the tag \(key) of the machine \(id) has a value that helix-infra does not write",
+      reason: "\(quoted(value))",
+      remedy: "find out who has changed it; without the tag the machine is set up anew")
+  }
+
+  private static func isHostKey(_ text: String) -> Bool { hostKey(in: text) == text }
+
+  /// A key of the form `ssh-ed25519 AAAA…` in a line.
+  private static func hostKey(in line: some StringProtocol) -> String? {
+    let type = "ssh-ed25519 "
+    guard let start = line.firstRange(of: type) else { return nil }
+    let key = String(line[start.upperBound...].prefix { !$0.properties.isWhitespace })
+    return key.isEmpty || Base64.decode(key) == nil ? nil : type + key
+  }
+
+  /// cloud-init prints the host keys between two lines (cloudinit/config/cc_keys_to_console.py).
+  private static func hostKey(on console: Mapping) -> String? {
+    let lines = (console["console"]?.text ?? "").split(whereSeparator: \.isNewline)
+    let start = lines.lastIndex { $0.contains("BEGIN SSH HOST KEY KEYS") } ?? lines.endIndex
+    return lines[start...].prefix { !$0.contains("END SSH HOST KEY KEYS") }
+      .compactMap { hostKey(in: $0) }.last
+  }
+
+  /// Names the nodes of new machines, and keeps their names and host keys where everybody finds them;
+  /// nil when there are none.
+  ///
+  /// - Throws: a `Diagnostic` when the host key of one is not known.
+  mutating func naming(_ target: String, region: String) throws(Diagnostic) -> String? {
+    var calls: [String] = []
+    for place in all.indices where !all[place].isSetUp {
+      let role = all[place].role.rawValue
+      let taken = Set(all.compactMap(\.node))
+      let free = (1...).lazy.map { "\(target)-\(role)-\($0)" }.first { !taken.contains($0) }
+      let name = all[place].node ?? free ?? role
+      all[place].node = name
+      let tags = [(Self.nodeTag, name), (Self.keyTag, try all[place].requiredHostKey())].map {
+        "{\"Key\": \(quoted($0)), \"Value\": \(quoted($1))}"
+      }
+      calls.append(
+        "aws ec2 create-tags --resources \(shellQuoted(all[place].id))"
+          + " --tags \(shellQuoted("[\(tags.joined(separator: ", "))]"))")
+    }
+    guard !calls.isEmpty else { return nil }
+    return (["set -e", AWSCommand.shell(region: region)] + calls).joined(separator: "\n")
+  }
+}
+
+extension TargetMachine {
+  /// Returns the host key, without which no login is attempted.
+  package func requiredHostKey() throws(Diagnostic) -> String {
+    if let hostKey { return hostKey }
+    throw Diagnostic(
+      "the SSH host key of the machine \(id) is not known",
+      reason: "neither its tag \(TargetMachines.keyTag) nor its console output has the key",
+      remedy: "if the machine is still booting, run the command again; otherwise set the tag to the"
+        + " key in its /etc/ssh/ssh_host_ed25519_key.pub, without the comment")
+  }
+}

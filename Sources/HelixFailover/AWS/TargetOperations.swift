@@ -1,0 +1,107 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// An operation on a failover target. It only calls AWS, so it works while no host is reachable.
+protocol TargetOperation: ClusterOperation {}
+
+extension TargetOperation {
+  var involvesHosts: Bool { false }
+}
+
+/// Updates the stack of a target and starts its machines.
+struct StartMachines: TargetOperation {
+  let target: FailoverTarget
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let stack = try AWSFailoverRole.stack(of: target.target, spec.name.value, target.template.spec)
+    return [stack] + target.groups(after: [stack.address]) { .run($0) }
+  }
+}
+
+/// Waits for the host keys on the machines' consoles.
+struct AwaitHostKeys: TargetOperation {
+  let target: FailoverTarget
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    [ConsoleHostKeys(target: target)]
+  }
+}
+
+/// Tags the machines with their node names and host keys.
+struct NameMachines: TargetOperation {
+  let target: FailoverTarget
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    [MachineNames(target: target)]
+  }
+}
+
+/// Stops the machines, which keep their disks.
+struct StopMachines: TargetOperation {
+  let target: FailoverTarget
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    target.groups { _ in .pause }
+  }
+}
+
+/// Terminates the machines and deletes their disks.
+struct TerminateMachines: TargetOperation {
+  let target: FailoverTarget
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    target.groups { _ in .end }
+  }
+}
+
+/// Waits until the checks of a target pass.
+struct CheckTarget: TargetOperation {
+  let target: FailoverTarget
+  let addresses: [String]
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    target.checks(of: addresses)
+  }
+}
+
+/// Waits until the checks pass, then points the DNS record at the addresses.
+struct SwitchTraffic: TargetOperation {
+  let target: FailoverTarget
+  let addresses: [String]
+  let isHome: Bool
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    target.checks(of: addresses) + target.users(to: addresses, isHome: isHome)
+  }
+}
+
+extension FailoverTarget {
+  fileprivate func groups(
+    after: [ResourceAddress] = [],
+    _ purpose: (Int) -> MachineGroup.Purpose
+  ) -> [any Resource] {
+    let sizes = [("servers", target.servers), ("agents", target.agents)]
+    return sizes.filter { $0.1 > 0 }.map { role, size in
+      MachineGroup(
+        name: template.group(role), region: target.region.value,
+        account: template.spec.account, purpose: purpose(size), after: after,
+        location: target.name.location)
+    }
+  }
+}

@@ -1,0 +1,204 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+extension FailoverTarget {
+  /// What must succeed before anybody is sent to the addresses.
+  func checks(of addresses: [String]) -> [any Resource] {
+    target.checks.enumerated().map { number, check in
+      ServiceCheck(target: target, number: number + 1, command: check, addresses: addresses)
+    }
+  }
+
+  /// What sends users to the addresses.
+  func users(to addresses: [String], isHome: Bool) -> [any Resource] {
+    let checks = checks(of: addresses).map(\.address)
+    return switch target.dns {
+    case nil: []
+    case .route53(let zone, let name, _):
+      [
+        DNSRecord(
+          zone: zone, name: name, addresses: addresses, region: target.region.value, after: checks,
+          location: target.name.location)
+      ]
+    case .command(let command):
+      [
+        UsersCommand(
+          target: target, command: command, addresses: addresses,
+          site: isHome ? "home" : target.name.value, after: checks)
+      ]
+    }
+  }
+}
+
+/// Commands of aws.yaml find the addresses that serve in `HELIX_ADDRESSES`, the first in `HELIX_ADDRESS`.
+private func environment(_ addresses: [String]) -> String {
+  "export HELIX_ADDRESS=\(shellQuoted(addresses.first ?? ""))"
+    + " HELIX_ADDRESSES=\(shellQuoted(addresses.joined(separator: " ")))\n"
+}
+
+/// A command that must succeed before users are sent to a place.
+private struct ServiceCheck: Resource {
+  let target: AWSSpec.Target
+  let number: Int
+  let command: Located<String>
+  let addresses: [String]
+
+  var address: ResourceAddress {
+    ResourceAddress(.provider("aws"), kind: "check", name: "\(target.name.value)-\(number)")
+  }
+  var location: SourceLocation? { command.location }
+  var requiredFacts: [FactQuery] { [] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    .change(
+      ResourceChange(
+        .update, fields: [FieldChange("must succeed", after: command.value)],
+        reason: "aws.yaml asks for it",
+        steps: [
+          step(
+            "check", "check: \(command.value)", on: .aws,
+            [
+              .wait(
+                Wait(
+                  "\(command.value) succeeds", script: environment(addresses) + command.value,
+                  timeout: 600, interval: 5))
+            ])
+        ]))
+  }
+}
+
+/// A command that sends users to a place.
+private struct UsersCommand: Resource {
+  let target: AWSSpec.Target
+  let command: String
+  let addresses: [String]
+  let site: String
+  let after: [ResourceAddress]
+
+  var address: ResourceAddress {
+    ResourceAddress(.provider("aws"), kind: "users", name: target.name.value)
+  }
+  var dependencies: [Dependency] { Dependency.on(after) }
+  var requiredFacts: [FactQuery] { [] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    .change(
+      ResourceChange(
+        .update, fields: [FieldChange("users", after: site)], reason: "the cluster is there",
+        steps: [
+          step(
+            "send", command, on: .aws,
+            run: environment(addresses) + "export HELIX_SITE=\(shellQuoted(site))\n\(command)",
+            timeout: 1800)
+        ]))
+  }
+}
+
+/// An A record of Route 53.
+struct DNSRecord: Resource {
+  let zone: String
+  let name: String
+  let addresses: [String]
+  let region: String
+  var after: [ResourceAddress] = []
+  let location: SourceLocation?
+
+  var address: ResourceAddress { ResourceAddress(.provider("aws"), kind: "record", name: name) }
+  var dependencies: [Dependency] { Dependency.on(after) }
+  var requiredFacts: [FactQuery] { [FactQuery(current, on: .aws)] }
+
+  /// What Route 53 answers with for the name.
+  struct Current: Sendable, Hashable {
+    var addresses: [String] = []
+    var seconds = 0
+    /// Why it cannot be pointed elsewhere; nil when it can.
+    var obstacle: String?
+  }
+
+  /// The name as Route 53 lists it: a wildcard is an octal escape (aws/aws-cli#2701).
+  private var listedName: String { name.replacing("*", with: "\\052") }
+
+  /// Names in Route 53 end with a dot, and the list begins with the name that was asked for, or the next.
+  var current: Fact<Current> {
+    Fact<Current>(
+      "aws-record:\(name)",
+      command: """
+        \(AWSCommand.shell(region: region))
+        helix_aws route53 list-resource-record-sets --hosted-zone-id \(shellQuoted(zone)) \\
+          --start-record-name \(shellQuoted(listedName)) --max-items 10 --query ResourceRecordSets
+        """,
+      parse: { (answer) throws(Diagnostic) in
+        let wanted = self.name.hasSuffix(".") ? self.listedName : "\(self.listedName)."
+        let all = (try AWSCommand.answers(answer, count: 1)[0].list ?? []).compactMap(\.mapping)
+          .filter { $0["Name"]?.text?.lowercased() == wanted.lowercased() }
+        var current = Current()
+        for record in all {
+          let type = record["Type"]?.text ?? ""
+          if type == "CNAME" || type == "A" && record["AliasTarget"] != nil {
+            current.obstacle = type == "CNAME" ? "it is a CNAME" : "it is an alias"
+          } else if type == "A", record["SetIdentifier"] != nil {
+            current.obstacle = "it is one of several by weight or place"
+          } else if type == "A" {
+            current.addresses = (record["ResourceRecords"]?.list ?? []).compactMap {
+              $0.mapping?["Value"]?.text
+            }
+            current.seconds = record["TTL"]?.scalarText.flatMap { Int($0) } ?? 0
+          }
+        }
+        return current
+      }, summary: { $0.obstacle ?? $0.addresses.joined(separator: " ") })
+  }
+
+  /// Why Route 53 would refuse the change, or users would not follow it soon.
+  func problem(_ current: Current) -> Diagnostic? {
+    if let obstacle = current.obstacle {
+      return Diagnostic(
+        "\(name) cannot be pointed at other addresses", reason: "\(obstacle) in Route 53",
+        remedy: "make it a plain A record, or write dns: { command: … }",
+        at: location.map { .source($0) })
+    }
+    guard current.seconds > 300 else { return nil }
+    return Diagnostic(
+      "users would go on to \(name)'s old addresses for up to \(current.seconds / 60) minutes",
+      reason: "its TTL in Route 53 is \(current.seconds) s", remedy: "set it to 60",
+      at: location.map { .source($0) }, severity: .warning)
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let current = try facts.read(current, on: .aws)
+    if let problem = problem(current), problem.severity == .error { return .refused(problem) }
+    guard Set(current.addresses) != Set(addresses) else {
+      return .unchanged(reason: "it leads there")
+    }
+    return .change(
+      ResourceChange(
+        current.addresses.isEmpty ? .create : .update,
+        fields: [
+          FieldChange(
+            "addresses",
+            before: current.addresses.isEmpty ? nil : current.addresses.joined(separator: " "),
+            after: addresses.joined(separator: " "))
+        ], reason: "the cluster is there",
+        steps: [
+          step(
+            "point", "point \(name) at \(addresses.joined(separator: ", "))", on: .aws, run: change,
+            timeout: 600)
+        ]))
+  }
+
+  /// Returns when all of AWS's name servers know.
+  var change: String {
+    let records = addresses.map { "{\"Value\":\(quoted($0))}" }.joined(separator: ",")
+    let batch =
+      "{\"Changes\":[{\"Action\":\"UPSERT\",\"ResourceRecordSet\":{\"Name\":\(quoted(name)),"
+      + "\"Type\":\"A\",\"TTL\":60,\"ResourceRecords\":[\(records)]}}]}"
+    return """
+      set -e
+      \(AWSCommand.shell(region: region))
+      change=$(aws route53 change-resource-record-sets --hosted-zone-id \(shellQuoted(zone)) \\
+        --change-batch \(shellQuoted(batch)) --query ChangeInfo.Id --output text)
+      aws route53 wait resource-record-sets-changed --id "$change"
+      """
+  }
+}

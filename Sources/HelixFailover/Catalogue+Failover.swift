@@ -1,0 +1,16 @@
+package import HelixApp
+
+extension Catalogue {
+  /// Returns the catalogue with the role, resources and preflight check of failovers.
+  package func addingFailover() -> Catalogue {
+    var catalogue = self
+    catalogue.roles.append(AWSFailoverRole.self)
+    catalogue.diagnoses.append(MachineGroup.diagnosis)
+    catalogue.nodeAddOns.append(SiteCheck.resources)
+    catalogue.preflights.append { inventory, secrets, observation in
+      try await ClusterRecordFile(inventory, secrets)?
+        .checkActiveSite(inventory.place, seen: observation.flatMap(SeenGeneration.highest)) ?? []
+    }
+    return catalogue
+  }
+}

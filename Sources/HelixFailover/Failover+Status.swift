@@ -1,0 +1,45 @@
+import Foundation
+package import HelixApp
+import HelixModel
+
+extension Failover {
+  /// Shows the active site and whether a target is ready; nil checks every target.
+  ///
+  /// - Throws: a `Failure` if a target is not ready.
+  package static func status(
+    of name: String?, _ settings: RunSettings, _ ui: any FailoverInterface
+  ) async throws {
+    let home = try Site(settings.request.inventory, settings)
+    let targets = try (name.map { [$0] } ?? (home.inventory.aws?.targets ?? []).map(\.name.value))
+      .map { try FailoverTarget($0, in: home.inventory) }
+    // Without a target the message says what is missing.
+    if targets.isEmpty { _ = try FailoverTarget("", in: home.inventory) }
+    let now = Int(Date().timeIntervalSince1970)
+    var problems: [Diagnostic] = []
+    var record: ClusterRecord?
+    if let file = try ClusterRecordFile(home.inventory, home.secrets) {
+      try file.refuseOlderCLI()
+      let survey = try await SiteSurvey(home, file)
+      switch survey.record {
+      case .success(let found):
+        record = found
+        problems += survey.straySites(by: found).map(found.stray)
+      case .failure(let problem): problems.append(problem)
+      }
+    } else if let target = targets.first(where: { $0.target.platform == .ec2 }),
+      home.inventory.aws?.version == 1
+    {
+      problems.append(Failover.noVersion(target))
+    }
+    if let record { ui.show(.activeSite(record)) }
+    let shared = problems
+    for target in targets {
+      var status = try await TargetStatus.read(target, at: home, record, now: now)
+      if target.target.platform == .ec2 { status.problems += shared }
+      ui.show(.targetStatus(status))
+      problems += status.problems.filter { !problems.contains($0) }
+    }
+    guard problems.allSatisfy({ $0.severity != .error }) else { throw Failure(.failed, problems) }
+    ui.report(problems)
+  }
+}

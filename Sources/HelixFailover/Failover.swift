@@ -1,0 +1,196 @@
+import Foundation
+package import HelixApp
+import HelixModel
+
+/// Moves a cluster between its hosts at home and failover targets, and rehearses that.
+package struct Failover {
+  let home: Site
+  let target: FailoverTarget
+  let snapshots: PlaceSnapshots
+  let file: ClusterRecordFile
+  let choices: FailoverChoices
+  private let settings: RunSettings
+  private let ui: any FailoverInterface
+
+  var name: String { target.target.name.value }
+  var cluster: String { file.cluster }
+
+  package init(
+    _ name: String, _ choices: FailoverChoices, _ settings: RunSettings, _ ui: any FailoverInterface
+  ) throws {
+    home = try Site(settings.request.inventory, settings)
+    if let place = home.inventory.target { throw Diagnostics(Self.isTarget(place, home.path)) }
+    target = try FailoverTarget(name, in: home.inventory)
+    try target.refuseOthersThanEC2()
+    snapshots = try PlaceSnapshots(home)
+    guard let file = try ClusterRecordFile(home.inventory, home.secrets) else {
+      throw Diagnostics(Self.noVersion(target))
+    }
+    self.file = file
+    self.choices = choices
+    self.settings = settings
+    self.ui = ui
+    try file.refuseOlderCLI()
+  }
+
+  static func noVersion(_ target: FailoverTarget) -> Diagnostic {
+    Diagnostic(
+      "aws.yaml has no version",
+      reason: "an older helix-infra would move the cluster without the record of where it lives",
+      remedy: "when everybody has this release, add a line: version: 2",
+      at: target.target.name.location)
+  }
+
+  private static func isTarget(_ place: String, _ path: String) -> Diagnostic {
+    Diagnostic(
+      "\(path) has the machines of \(place)",
+      reason: "a failover is decided from the inventory of the hosts at home",
+      remedy: "leave out --inventory, or name the folder of hosts.yaml")
+  }
+
+  // MARK: - Commands
+
+  /// Shows what a move would do.
+  package func plan(isPlanned: Bool) async throws {
+    let survey = try await SiteSurvey(home, file)
+    let repair = try repair(survey)
+    if let repair {
+      ui.show(.repairOutline(repair))
+      ui.report([repair.confirmationReason].compactMap(\.self))
+    }
+    let situation = try situation(survey, repair?.replacement)
+    let origin = try origin(for: name, situation, isPlanned: isPlanned)
+    if case .snapshot(let snapshot) = origin { try snapshots.requireUsable(snapshot) }
+    let project = try Project.load(
+      settings.request, operation: StartMachines(target: target), catalogue: settings.catalogue,
+      vault: settings.vault)
+    let context = try await CommandContext(
+      project, settings.connection, secretsDirectory: settings.secretsDirectory,
+      events: ui.makeProgress())
+    let plan = try await context.plan().plan
+    await context.close()
+    ui.show(.machinesPlan(plan))
+    ui.show(.moveOutline(target, destination: name, situation, origin))
+    guard plan.refusals.isEmpty else { throw Failure(.refused) }
+  }
+
+  /// Moves the cluster, or goes on with a move.
+  ///
+  /// A healthy site at home is given up only where that `isPlanned`.
+  package func move(to destination: String, isPlanned: Bool = false) async throws {
+    let (situation, isRepaired) = try await repairedSituation()
+    let isSettled = situation.record.place == destination && situation.record.destination == nil
+    // At a target, the move also writes the hosts file and the kubeconfig.
+    if isRepaired, isSettled, destination == ClusterRecord.home { return }
+    let origin = try origin(for: destination, situation, isPlanned: isPlanned)
+    if case .snapshot(let snapshot) = origin { try snapshots.requireUsable(snapshot) }
+    ui.show(.moveOutline(target, destination: destination, situation, origin))
+    let name = self.name
+    let way = destination == ClusterRecord.home ? "home from \(name)" : "to \(name)"
+    let phases = try await holding(situation.stored, "Move \(cluster) \(way)?") {
+      $0.destination = destination
+      $0.target = name
+      $0.isPlanned = isPlanned ? true : nil
+    } _: { move in
+      try await move.fence(situation.straySites(except: destination))
+      try await move.bring(to: destination, from: origin)
+    }
+    ui.show(
+      destination == ClusterRecord.home
+        ? .failedBack(cluster: cluster, phases)
+        : .moved(cluster: cluster, to: name, hostsFile: home.hostsFile(of: name).path, phases))
+  }
+
+  /// Brings up a copy of the cluster beside the running one, and takes it down again.
+  package func drill() async throws {
+    let situation = try await repairedSituation().situation
+    guard situation.record.mayRehearse else { throw Failure(.refused, isInUse(situation.record)) }
+    let named = try choices.snapshot.map { try snapshots.named($0, of: [ClusterRecord.home]) }
+    guard let snapshot = named ?? situation.newest else {
+      throw noSnapshot(situation.record.place)
+    }
+    try snapshots.requireUsable(snapshot)
+    // A drill deletes the machines of every target.
+    if let unlisted = situation.survey.unlistedTargets.first { throw unlisted.reason }
+    // What would fail only at the end of a failover is told by its rehearsal.
+    let status = try await TargetStatus.read(
+      target, at: home, situation.record, now: Int(Date().timeIntervalSince1970))
+    ui.report(status.problems)
+    ui.show(.drillSnapshot(snapshot))
+    let name = self.name
+    let phases = try await holding(
+      situation.stored, "Start a copy of \(cluster) on \(name), and delete it again?"
+    ) {
+      $0.drill = name
+    } _: { move in
+      try await move.rehearse(snapshot, at: name)
+    }
+    ui.show(.drilled(target: name, snapshot, phases))
+  }
+
+  /// Reads the situation, after repairing the record if `--place` asks for that.
+  private func repairedSituation() async throws -> (situation: FailoverSituation, isRepaired: Bool)
+  {
+    let survey = try await SiteSurvey(home, file)
+    guard let repair = try repair(survey) else { return (try situation(survey), false) }
+    let site = repair.replacement.record.place
+    ui.show(.repairOutline(repair))
+    for target in repair.sitesToStop where target != ClusterRecord.home {
+      try writeHostsFile(of: target, survey)
+    }
+    _ = try await holding(
+      repair.replacement, "Make \(site) the active site of \(cluster)?",
+      confirming: repair.confirmationReason
+    ) { _ in
+    } _: { move in
+      try await move.completeRepair(stopping: repair.sitesToStop)
+    }
+    ui.show(.repaired(cluster: cluster, site: site))
+    return (try situation(try await SiteSurvey(home, file)), true)
+  }
+
+  /// Asks for approval, and returns the store to write the record to.
+  ///
+  /// `--auto-approve` does not count if there is a reason to confirm, or if the store cannot exclude a
+  /// second operator.
+  private func approve(
+    _ question: String, confirming reason: Diagnostic?
+  ) async throws -> ClusterRecordFile {
+    let conditions = try await file.probeConditionalWrites()
+    var reasons = [reason, conditions == .enforced ? nil : file.unenforcedConditions]
+      .compactMap(\.self)
+    guard reasons.isEmpty || ui.canAsk else {
+      for index in reasons.indices { reasons[index].severity = .error }
+      throw Failure(.refused, reasons)
+    }
+    ui.report(reasons)
+    if !settings.autoApprove || !reasons.isEmpty {
+      try await ui.awaitApproval(of: question, typing: name, otherwise: "use --auto-approve")
+    }
+    var store = file
+    store.sendsConditions = conditions != .rejected
+    return store
+  }
+
+  /// Works with the record in hand, as the operator has seen and approved it.
+  private func holding(
+    _ stored: StoredRecord, _ question: String, confirming reason: Diagnostic? = nil,
+    _ edit: @Sendable (inout ClusterRecord) -> Void,
+    _ work: (ClusterMove<FailoverPlaces>) async throws -> Void
+  ) async throws -> FailoverNotice.Phases {
+    if let run = stored.record.run, !run.isGone {
+      ui.show(.recordHeld(by: run))
+      if settings.autoApprove, !choices.takeOver { throw Failure(.locked, isHeld(by: run)) }
+    }
+    let store = try await approve(question, confirming: reason)
+    let held = try await HeldRecord(taking: stored, for: .here("failover"), store, edit)
+    do {
+      let places = try FailoverPlaces(home, target, snapshots, held, settings, ui)
+      try await work(ClusterMove(places, held))
+      return places.phases
+    } catch {
+      await held.release()
+      throw error
+    }
+  }
+}

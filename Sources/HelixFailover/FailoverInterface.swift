@@ -1,0 +1,45 @@
+package import HelixApp
+package import HelixPlan
+
+/// Shows a failover to the user; the CLI implements it.
+package protocol FailoverInterface: ApplyInterface {
+  /// Whether the user can be asked for approval.
+  var canAsk: Bool { get }
+  func show(_ notice: FailoverNotice)
+}
+
+/// What a failover command reports, in addition to the plans of its phases.
+package enum FailoverNotice {
+  /// The title of each phase that has run, with its duration.
+  package typealias Phases = [(title: String, seconds: Int)]
+
+  case activeSite(ClusterRecord)
+  case targetStatus(TargetStatus)
+  case repairOutline(RecordRepair)
+  case repaired(cluster: String, site: String)
+  /// The plan that starts the target's machines.
+  case machinesPlan(Plan)
+  case moveOutline(FailoverTarget, destination: String, FailoverSituation, ClusterRecord.Origin)
+  /// Another run holds the cluster record.
+  case recordHeld(by: RunIdentity)
+  case moved(cluster: String, to: String, hostsFile: String, Phases)
+  case failedBack(cluster: String, Phases)
+  case drillSnapshot(ClusterRecord.Snapshot)
+  case drilled(target: String, ClusterRecord.Snapshot, Phases)
+}
+
+/// What the user may decide in addition to the destination of a move.
+package struct FailoverChoices: Sendable {
+  /// The snapshot to restore instead of the newest.
+  let snapshot: String?
+  /// The site with the current data, with which the cluster record is repaired.
+  let place: String?
+  /// Whether an unattended run may take the record from a run that may still be running.
+  let takeOver: Bool
+
+  package init(snapshot: String?, place: String?, takeOver: Bool) {
+    self.snapshot = snapshot
+    self.place = place
+    self.takeOver = takeOver
+  }
+}

@@ -1,0 +1,231 @@
+import HelixApp
+import HelixK3s
+import HelixK3sOps
+import HelixModel
+import HelixRun
+
+/// Carries out each phase of a move as a run of one operation; the user has approved the whole move.
+final class FailoverPlaces: ClusterPlaces {
+  private let home: Site
+  /// The target that the command names: its checks and its DNS record are meant.
+  private let target: FailoverTarget
+  private let snapshots: PlaceSnapshots
+  private let held: HeldRecord
+  private let settings: RunSettings
+  private let ui: any ApplyInterface
+  private let parent: ApplyRun.Parent
+  /// What was done, and how many seconds it took.
+  private(set) var phases: FailoverNotice.Phases = []
+
+  init(
+    _ home: Site, _ target: FailoverTarget, _ snapshots: PlaceSnapshots, _ held: HeldRecord,
+    _ settings: RunSettings, _ ui: any ApplyInterface
+  ) throws {
+    self.home = home
+    self.target = target
+    self.snapshots = snapshots
+    self.held = held
+    self.settings = settings
+    self.ui = ui
+    parent = ApplyRun.Parent(
+      record: try RunRecord(), permit: { try await held.check() })
+  }
+
+  /// Applies an operation at a site; nil applies the k3s role.
+  private func apply(
+    _ title: String, _ operation: (any ClusterOperation)?, at site: Site,
+    skipsUnreachableHosts: Bool = false
+  ) async throws {
+    ui.note("\n== \(title)\n")
+    let start = ContinuousClock.now
+    var run = ApplyRun("failover", operation, settings: settings, ui: ui)
+    run.settings.request.inventory = site.path
+    run.settings.request.playbooks = [K3sRole.role.name]
+    run.settings.autoApprove = true
+    // The check of the active site would refuse the move that changes it.
+    run.settings.catalogue.preflights = []
+    run.parent = parent
+    run.parent?.skipsUnreachableHosts = skipsUnreachableHosts
+    do {
+      try await run.run()
+    } catch {
+      // Reported now, because the cleanup after a failure prints its own plans.
+      guard let failure = Failure(classifying: error) else { throw error }
+      ui.report(failure.diagnostics)
+      throw Failure(failure.status)
+    }
+    phases.append((title, Int((ContinuousClock.now - start).components.seconds)))
+  }
+
+  private func site(_ place: String) throws -> Site {
+    place == ClusterRecord.home ? home : try Site(home.hostsFile(of: place).path, settings)
+  }
+
+  private func failoverTarget(_ name: String) throws -> FailoverTarget {
+    try FailoverTarget(name, in: home.inventory)
+  }
+
+  private func startMachines(
+    of place: String, for purpose: TargetHostsFile.Purpose
+  ) async throws {
+    let wereStopped = try await home.machines(of: place).stopped > 0
+    try await apply(
+      "start the machines of \(place)", StartMachines(target: failoverTarget(place)), at: home)
+    var machines = try await home.machines(of: place).all
+    if !machines.allSatisfy(\.isSetUp) {
+      try await apply(
+        "wait for the host keys of \(place)", AwaitHostKeys(target: failoverTarget(place)),
+        at: home)
+      try await apply(
+        "name the machines of \(place)", NameMachines(target: failoverTarget(place)),
+        at: home)
+      machines = try await home.machines(of: place).all
+    }
+    try home.hostsFile(of: place).write(machines, for: purpose)
+    // A new machine has started sshd when it prints its keys. One that was stopped is still booting.
+    try await logIn(to: place, within: wereStopped ? .seconds(300) : .zero)
+  }
+
+  /// Proves that this machine can log in to every server of a site.
+  private func logIn(to place: String, within limit: Duration = .zero) async throws {
+    let deadline = ContinuousClock.now + limit
+    var failures = try await site(place).survey().status.unreachableServers
+    while !failures.isEmpty, ContinuousClock.now < deadline {
+      try await Task.sleep(for: .seconds(5))
+      failures = try await site(place).survey().status.unreachableServers
+    }
+    guard !failures.isEmpty else { return }
+    let advice = Diagnostic(
+      "cannot log in to the servers of \(place), so nothing was stopped",
+      reason: "they accept SSH only from allow in aws.yaml, with the authorized-keys that it had"
+        + " when they were created",
+      remedy: "add this network to allow, or load one of those keys with ssh-add; then run the"
+        + " same command again")
+    throw Failure(.refused, failures + (place == ClusterRecord.home ? [] : [advice]))
+  }
+
+  // MARK: - Steps of a move
+
+  func prepare(_ place: String) async throws {
+    guard place == ClusterRecord.home else {
+      return try await startMachines(of: place, for: .failover)
+    }
+    try await logIn(to: place)
+    let present = await held.record.place
+    // Servers that could not read the record may run what they had.
+    if present != ClusterRecord.home { try await stop(ClusterRecord.home, movedTo: present) }
+  }
+
+  func install(at place: String) async throws {
+    try await apply("install k3s at \(place)", InstallFirstServer(), at: site(place))
+  }
+
+  func verify(_ snapshot: ClusterRecord.Snapshot, at place: String) async throws {
+    guard try !snapshots.requireUsable(snapshot) else { return }
+    try await apply(
+      "check \(snapshot.name)", VerifySnapshot(snapshot: snapshot), at: site(place))
+  }
+
+  func saveLastSnapshot(at place: String) async throws -> ClusterRecord.Snapshot {
+    let before = try snapshots.newest(of: place)
+    let name = place == ClusterRecord.home ? "failover" : "back"
+    try await apply(
+      "save a last snapshot", SaveSnapshot(name: name, copyDirectory: nil),
+      at: site(place))
+    guard let newest = try snapshots.newest(of: place), newest != before,
+      newest.name.hasPrefix("\(name)-")
+    else {
+      throw Diagnostic(
+        "the last snapshot was saved, but k3s has not copied it to S3",
+        reason: "the newest there is \(before?.name ?? "none")",
+        remedy: "see why in the server's journal: journalctl -u k3s; nothing was stopped yet")
+    }
+    return newest
+  }
+
+  func keep(_ snapshot: ClusterRecord.Snapshot) async throws -> ClusterRecord.Snapshot {
+    try snapshots.keep(snapshot)
+  }
+
+  func stop(_ place: String, movedTo destination: String) async throws {
+    if place == ClusterRecord.home {
+      try await apply(
+        "stop k3s at home", FenceSite(movedTo: destination, generation: held.record.number),
+        at: home,
+        skipsUnreachableHosts: true)
+    } else {
+      try await apply(
+        "stop the machines of \(place)", StopMachines(target: failoverTarget(place)), at: home)
+    }
+  }
+
+  func restore(_ snapshot: ClusterRecord.Snapshot, at place: String) async throws {
+    try await apply(
+      "restore \(snapshot.name)", RestoreSiteData(snapshot: snapshot), at: site(place))
+  }
+
+  func start(_ place: String) async throws {
+    try await apply(
+      "let k3s run at \(place)", FenceSite(movedTo: nil, generation: held.record.number),
+      at: site(place),
+      skipsUnreachableHosts: true)
+    try await apply("start k3s", StartRestoredServer(), at: site(place))
+  }
+
+  func join(_ place: String) async throws {
+    try await apply("let all nodes join", nil, at: site(place), skipsUnreachableHosts: true)
+  }
+
+  func sendUsers(to place: String) async throws {
+    let isHome = place == ClusterRecord.home
+    let addresses = try await isHome ? homeAddresses : addresses(of: place)
+    try await apply(
+      "send users to \(place)", SwitchTraffic(target: target, addresses: addresses, isHome: isHome),
+      at: home)
+  }
+
+  func endMachines(exceptOf place: String) async throws {
+    for other in home.inventory.aws?.targets ?? []
+    where other.platform == .ec2 && other.name.value != place {
+      let name = other.name.value
+      try await apply(
+        "end the machines of \(name)", TerminateMachines(target: failoverTarget(name)), at: home)
+      home.hostsFile(of: name).remove()
+    }
+  }
+
+  func rehearse(_ snapshot: ClusterRecord.Snapshot, at place: String) async throws {
+    // What an earlier drill has left.
+    try await endMachines(exceptOf: ClusterRecord.home)
+    phases = []
+    try await startMachines(of: place, for: .quietDrill)
+    try await verify(snapshot, at: place)
+    try await restore(snapshot, at: place)
+    try await apply("start k3s", StartRestoredServer(), at: site(place))
+    try await apply(
+      "stop what would act on production", IsolateCopy(others: target.target.quiet.map(\.value)),
+      at: site(place))
+    try await home.hostsFile(of: place).write(home.machines(of: place).all, for: .drill)
+    try await join(place)
+    try await apply(
+      "check the copy", CheckTarget(target: failoverTarget(place), addresses: addresses(of: place)),
+      at: home)
+  }
+
+  // MARK: - Addresses
+
+  /// Where pods serve: on the agents, or on the servers where there are none.
+  private func addresses(of place: String) async throws -> [String] {
+    let machines = try await home.machines(of: place).all
+    let agents = machines.filter { $0.role == .agent }
+    return (agents.isEmpty ? machines : agents).map(\.publicAddress)
+  }
+
+  private var homeAddresses: [String] {
+    if case .route53(_, _, let home) = target.target.dns { return home }
+    guard let k3s = home.inventory.cluster?.k3s else { return [] }
+    return (k3s.agents.isEmpty ? k3s.servers : k3s.agents).compactMap {
+      home.inventory.host($0)?.connection.address
+    }
+  }
+}

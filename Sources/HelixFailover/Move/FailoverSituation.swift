@@ -1,0 +1,194 @@
+import Foundation
+import HelixApp
+import HelixModel
+import HelixPlan
+
+/// What is known before anything is changed.
+package struct FailoverSituation {
+  var stored: StoredRecord
+  /// Of the place that has the cluster.
+  var state: ClusterRecord.PlaceState
+  /// Whether servers of that place do not even answer SSH.
+  var isCutOff: Bool
+  package var survey: SiteSurvey
+  /// Whether the place that had it before still has its data.
+  var formerHasData: Bool
+  /// The newest snapshot that the place has saved.
+  package var newest: ClusterRecord.Snapshot?
+  /// The newest that each place has saved, whichever token opens it.
+  package var others: [ClusterRecord.Snapshot]
+
+  package var record: ClusterRecord { stored.record }
+
+  /// Returns the sites that a move stops first, because the record does not allow them to run.
+  package func straySites(except destination: String) -> [String] {
+    survey.straySites(by: record).filter { $0 != destination }
+  }
+}
+
+extension Failover {
+  /// Combines a survey with the snapshots; a plan passes the record that a repair would write.
+  ///
+  /// - Throws: a `Failure` when the record cannot be trusted.
+  func situation(
+    _ survey: SiteSurvey, _ replacement: StoredRecord? = nil
+  ) throws -> FailoverSituation {
+    let stored: StoredRecord
+    switch (replacement, survey.record) {
+    case (let replacement?, _): stored = replacement
+    case (nil, .success(let record)): stored = StoredRecord(record, version: survey.version)
+    case (nil, .failure(let problem)): throw Failure(.refused, problem)
+    }
+    let place = stored.record.place
+    if place != ClusterRecord.home { try writeHostsFile(of: place, survey) }
+    return FailoverSituation(
+      stored: stored, state: try survey.state(of: place),
+      isCutOff: survey.report(of: place)?.unreachableServers.isEmpty == false,
+      survey: survey, formerHasData: try hasData(stored.record.former, survey),
+      newest: try snapshots.newest(of: place),
+      others: try snapshots.newestOfEach([ClusterRecord.home] + file.targets))
+  }
+
+  /// Writes the hosts file of a target whose servers run.
+  func writeHostsFile(of target: String, _ survey: SiteSurvey) throws {
+    guard survey.report(of: target) != nil else { return }
+    let machines = try survey.machines(of: target).all.filter { $0.hostKey != nil }
+    try home.hostsFile(of: target).write(machines, for: .failover)
+  }
+
+  private func hasData(_ place: String?, _ survey: SiteSurvey) throws -> Bool {
+    guard let place else { return false }
+    if place == ClusterRecord.home { return survey.home.placeState != .gone }
+    return try survey.machines(of: place).stopped > 0
+  }
+
+  /// Returns the repair that `--place` asks for.
+  func repair(_ survey: SiteSurvey) throws -> RecordRepair? {
+    guard let site = choices.place else { return nil }
+    let request = RecordRepair.Request(
+      cluster: cluster, site: site, target: name,
+      snapshots: try snapshots.newestOfEach([ClusterRecord.home] + file.targets),
+      kept: try snapshots.kept().max { $0.saved < $1.saved })
+    return try RecordRepair(request, survey)
+  }
+
+  /// What the cluster goes on with at its destination.
+  ///
+  /// - Throws: why it cannot, or need not, go there.
+  func origin(
+    for destination: String, _ situation: FailoverSituation, isPlanned: Bool
+  ) throws -> ClusterRecord.Origin {
+    let record = situation.record
+    let isHome = record.place == ClusterRecord.home
+    if destination == ClusterRecord.home {
+      guard !isHome || record.destination != nil || record.stage == .moving else {
+        throw Failure(.refused, isNotThere)
+      }
+      let away = isHome ? record.target ?? record.destination ?? name : record.place
+      guard name == away else { throw Failure(.refused, isElsewhere(away)) }
+    } else if isHome {
+      if situation.state == .running, !isPlanned { throw Failure(.refused, isHealthy(record)) }
+      // A move that stopped it before is gone on with as it was typed.
+      if situation.state != .running, isPlanned, record.stage == .serving {
+        throw Failure(.refused, cannotBePlanned)
+      }
+    }
+    if let name = choices.snapshot {
+      guard name == record.snapshot?.name, let chosen = record.snapshot else {
+        return .snapshot(try snapshots.named(name, of: [ClusterRecord.home] + file.targets))
+      }
+      // An earlier run has restored it there already.
+      return destination == record.place && situation.state != .gone ? .ownData : .snapshot(chosen)
+    }
+    guard
+      let origin = record.origin(
+        for: destination, situation.state, newest: situation.newest,
+        formerHasData: situation.formerHasData)
+    else { throw noSnapshot(record.place) }
+    // Whether it has served there cannot be told.
+    if origin == .ownData, destination == record.former, situation.isCutOff,
+      let snapshot = situation.newest ?? record.snapshot
+    {
+      throw Failure(.refused, doesNotAnswer(record.place, situation, snapshot))
+    }
+    // Its machines run, and users may be served there.
+    if case .snapshot(let snapshot) = origin, !isHome, record.stage == .serving,
+      situation.state == .silent
+    {
+      throw Failure(.refused, doesNotAnswer(record.place, situation, snapshot))
+    }
+    return origin
+  }
+
+  private func isHealthy(_ record: ClusterRecord) -> Diagnostic {
+    Diagnostic(
+      "\(cluster) runs at home", reason: "there would be two of it",
+      remedy: "to move it all the same, after a last snapshot: --planned; "
+        + (record.destination == nil
+          ? "to rehearse: helix-infra failover drill \(name)"
+          : "to end the failover that has begun: \(record.endCommand)"))
+  }
+
+  private var cannotBePlanned: Diagnostic {
+    Diagnostic(
+      "\(cluster) does not answer at home, so no last snapshot can be saved",
+      reason: "--planned moves a healthy cluster",
+      remedy:
+        "see helix-infra status; if the site is lost, leave out --planned: the newest snapshot"
+        + " is restored")
+  }
+
+  private var isNotThere: Diagnostic {
+    Diagnostic(
+      "\(cluster) lives at home", reason: "no failover from there is on its way",
+      remedy: "see where it is with: helix-infra failover status")
+  }
+
+  private func isElsewhere(_ place: String) -> Diagnostic {
+    Diagnostic(
+      "\(cluster) does not come home from \(name)",
+      reason: "it is at \(place), or on its way there",
+      remedy: "helix-infra failover back \(place)")
+  }
+
+  private func doesNotAnswer(
+    _ place: String, _ situation: FailoverSituation, _ newest: ClusterRecord.Snapshot
+  ) -> Diagnostic {
+    let remedy =
+      situation.isCutOff
+      ? "see that aws.yaml allows your network, and apply playbooks/failover.yaml"
+      : "see why: helix-infra status -i \(home.hostsFile(of: place).path)"
+    return Diagnostic(
+      situation.isCutOff
+        ? "\(cluster) lives at \(place), whose servers run and do not answer SSH"
+        : "\(cluster) lives at \(place), where k3s does not answer",
+      reason: "so no last snapshot can be saved",
+      remedy: remedy
+        + "; to lose what was written in the last \(span(max(0, Int(Date().timeIntervalSince1970) - newest.saved))):"
+        + " --snapshot \(newest.name)")
+  }
+
+  func isHeld(by run: RunIdentity) -> Diagnostic {
+    Diagnostic(
+      "\(run.who) decides where \(cluster) lives", reason: "that run may still be at work",
+      remedy: "wait until it has ended; or if it never will, add --take-over")
+  }
+
+  func isInUse(_ record: ClusterRecord) -> Diagnostic {
+    Diagnostic(
+      "\(cluster) lives at \(record.place)\(record.destination.map { ", on its way to \($0)" } ?? "")",
+      reason: "a drill would delete machines that it may need",
+      remedy: record.nextCommand.map { "end that first: \($0)" }
+        ?? "bring it home first: helix-infra failover back \(record.place)")
+  }
+
+  func noSnapshot(_ place: String) -> Diagnostic {
+    let token = snapshots.cluster.k3s.token.value.rawValue
+    return Diagnostic(
+      "there is no snapshot of \(place) in \(snapshots.bucket.name) that the secret \"\(token)\" opens",
+      reason: "a snapshot is worthless without the token that was in force when it was saved",
+      remedy: "check that the secret holds the cluster's token; if it does, save a snapshot:"
+        + " helix-infra etcd save"
+        + (place == ClusterRecord.home ? "" : " -i \(home.hostsFile(of: place).path)"))
+  }
+}

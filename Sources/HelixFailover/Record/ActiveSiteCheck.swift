@@ -1,0 +1,91 @@
+import HelixApp
+import HelixModel
+import HelixSpec
+
+extension ClusterRecordFile {
+  /// Checks that a plan may be applied at a site.
+  ///
+  /// An unreachable record is only a warning: the active site must stay manageable without S3.
+  ///
+  /// - Parameters:
+  ///   - site: The site whose hosts the plan changes.
+  ///   - seen: The highest generation that its servers have seen.
+  /// - Returns: The warnings for the plan.
+  /// - Throws: a `Failure` when the record names another site, or cannot be trusted.
+  func checkActiveSite(_ site: String, seen: Int?) async throws -> [Diagnostic] {
+    let evidence: RecordEvidence
+    let content: Content
+    do {
+      evidence = RecordEvidence(generations: [seen, try await highestGeneration()])
+      content = try await fetch()
+    } catch var why as Diagnostic {
+      why.severity = .warning
+      return [why]
+    }
+    let stored: ClusterRecord?
+    switch content {
+    case .missing: stored = nil
+    case .record(let found): stored = found.record
+    case .undecodable(let reason, _):
+      throw Failure(.refused, diagnostic(.undecodable(reason: reason)))
+    case .newerFormat(let format): throw Failure(.refused, newer(format))
+    }
+    var initial = ClusterRecord(cluster: cluster)
+    initial.place = site
+    switch evidence.verify(stored, initial: initial) {
+    case .success(let record): return try record.warnings(at: site, of: cluster)
+    case .failure(let fault): throw Failure(.refused, diagnostic(fault))
+    }
+  }
+}
+
+extension Inventory {
+  /// The place whose hosts it has.
+  var place: String { target ?? ClusterRecord.home }
+}
+
+extension ClusterRecord {
+  /// The error for a site that runs k3s although the record names another one.
+  func stray(_ site: String) -> Diagnostic {
+    let command =
+      place == Self.home
+      ? "helix-infra failover back \(site)" : "helix-infra failover apply \(place)"
+    return Diagnostic(
+      "k3s runs at \(site), but the active site of \(cluster) is \(place)",
+      reason: "its servers have not read the cluster record, so there may be two live clusters",
+      remedy: "stop it with: \(nextCommand ?? command)")
+  }
+
+  /// What to know before something is applied at a place.
+  ///
+  /// - Throws: a `Failure` when the cluster is not there.
+  fileprivate func warnings(at here: String, of cluster: String) throws -> [Diagnostic] {
+    guard place == here, stage == .serving else {
+      let way = stage == .moving ? "is on its way from \(place)" : "lives at \(place)"
+      throw Failure(
+        .refused,
+        Diagnostic(
+          "\(cluster) \(way) and not \(here == Self.home ? "on these hosts" : "at \(here)")",
+          reason: "started here, old data would act beside it",
+          remedy: nextCommand.map { "go on with: \($0)" }
+            ?? (place == Self.home
+              ? "leave out --inventory"
+              : "work with it there: -i inventory/hosts-\(place).yaml; to bring it home: helix-infra"
+                + " failover back \(place)")))
+    }
+    guard let destination, destination != here else { return [] }
+    guard let run, !run.isGone else {
+      return [
+        Diagnostic(
+          "a failover to \(destination) has begun and not ended",
+          remedy: "go on with it: \(nextCommand ?? ""); or end it: \(endCommand)",
+          severity: .warning)
+      ]
+    }
+    throw Failure(
+      .locked,
+      Diagnostic(
+        "\(run.who) is moving \(cluster) to \(destination)", reason: "since \(run.started)",
+        remedy: "wait until that has ended: helix-infra failover status"))
+  }
+}

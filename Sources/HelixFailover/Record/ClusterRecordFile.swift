@@ -1,0 +1,195 @@
+import Foundation
+import HelixK3s
+import HelixModel
+import HelixRun
+import HelixSpec
+import HelixSystem
+
+/// The record of where a cluster lives, in the bucket of its snapshots.
+///
+/// It lies outside their folder, whose objects k3s takes for snapshots (pkg/etcd/s3/s3.go).
+struct ClusterRecordFile: ClusterRecordStore {
+  let bucket: SnapshotBucket
+  let secrets: any SecretStore
+  let cluster: String
+  /// The failover targets that can be the active site.
+  let targets: [String]
+  /// False for a store that rejects every conditional write.
+  var sendsConditions = true
+
+  /// What the bucket holds under the record's key.
+  enum Content {
+    case missing
+    case record(StoredRecord)
+    case undecodable(reason: String, version: String)
+    case newerFormat(Int)
+
+    /// The ETag of an object that may be replaced.
+    var version: String? {
+      switch self {
+      case .record(let stored): stored.version
+      case .undecodable(_, let version): version
+      case .missing, .newerFormat: nil
+      }
+    }
+  }
+
+  var key: String { ClusterRecordPlace.key(cluster) }
+
+  /// - Throws: a `Diagnostic` when this `aws` cannot write on a condition; S3 is not asked.
+  func refuseOlderCLI() throws {
+    let skeleton = try bucket.ask(["put-object", "--generate-cli-skeleton"], secrets)
+    guard skeleton.status == 0, !skeleton.output.contains("IfMatch") else { return }
+    throw Diagnostic(
+      "the aws CLI is too old for failovers",
+      reason: "it does not know put-object --if-match, by which one of two runs is refused",
+      remedy: "install a release of December 2024 or later")
+  }
+
+  /// - Throws: a `Diagnostic` only when the record cannot be reached.
+  func fetch() async throws -> Content {
+    let file = try SecretFile([])
+    defer { withExtendedLifetime(file) {} }
+    let answer = try await ask(["get-object", "--key", key, file.path])
+    if answer.status != 0 {
+      guard !answer.errors.contains("(NoSuchKey)") else { return .missing }
+      throw unreachable(answer.errors)
+    }
+    guard let version = try JSONReader.read(answer.output).mapping?["ETag"]?.text,
+      let body = FileManager.default.contents(atPath: file.path)
+    else { throw unreachable("the answer of aws cannot be read") }
+    return Self.decode(body, version: version)
+  }
+
+  /// Decodes the format first, because a newer one may have any other fields.
+  private static func decode(_ body: Data, version: String) -> Content {
+    struct Format: Decodable { let version: Int }
+    do {
+      let format = try JSONDecoder().decode(Format.self, from: body).version
+      guard format <= ClusterRecord.currentVersion else { return .newerFormat(format) }
+      let record = try JSONDecoder().decode(ClusterRecord.self, from: body)
+      return .record(StoredRecord(record, version: version))
+    } catch {
+      return .undecodable(reason: "\(error)", version: version)
+    }
+  }
+
+  func read() async throws -> StoredRecord? {
+    switch try await fetch() {
+    case .missing: nil
+    case .record(let stored): stored
+    case .undecodable(let reason, _): throw diagnostic(.undecodable(reason: reason))
+    case .newerFormat(let format): throw newer(format)
+    }
+  }
+
+  func currentVersion() async throws -> String? {
+    let content = try await fetch()
+    if case .newerFormat(let format) = content { throw newer(format) }
+    return content.version
+  }
+
+  func write(_ record: ClusterRecord, over version: String?) async throws -> String? {
+    let encoder = JSONEncoder()
+    // Servers read it by its lines.
+    encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+    let file = try SecretFile(Array(try encoder.encode(record)))
+    defer { withExtendedLifetime(file) {} }
+    let condition = version.map { ["--if-match", $0] } ?? ["--if-none-match", "*"]
+    let answer = try await ask(
+      ["put-object", "--key", key, "--body", file.path] + (sendsConditions ? condition : []))
+    if answer.status == 0 {
+      // The record has changed, whether or not its marker can be written.
+      _ = try? await ask(["put-object", "--key", "\(generationPrefix)\(record.number)"])
+      return try JSONReader.read(answer.output).mapping?["ETag"]?.text
+    }
+    let refusals = Self.failedConditions + ["(NoSuchKey)"]
+    guard refusals.contains(where: answer.errors.contains) else { throw unreachable(answer.errors) }
+    return nil
+  }
+
+  /// Each generation leaves an empty object here, which outlasts the deletion or rollback of the record.
+  private var generationPrefix: String { "\(ClusterRecordPlace.folder(cluster))/generations/" }
+
+  /// Returns the highest generation that the bucket has had; nil if it shows no trace of a record.
+  ///
+  /// Call it before `fetch()`, so that a concurrent write cannot make the record look outdated.
+  func highestGeneration() async throws -> Int? {
+    let folder = "\(ClusterRecordPlace.folder(cluster))/"
+    let answer = try await ask(["list-objects-v2", "--prefix", folder, "--query", "Contents[].Key"])
+    // Credentials that may only read the record are enough for a plan.
+    if answer.errors.contains("(AccessDenied)") { return nil }
+    guard answer.status == 0 else { throw unreachable(answer.errors) }
+    let keys = try JSONReader.readAll(answer.output).flatMap { $0.list ?? [] }.compactMap(\.text)
+    return keys.compactMap { key in
+      if key.hasPrefix(generationPrefix) { return Int(key.dropFirst(generationPrefix.count)) }
+      // Snapshots are copied here only under a record, also by versions that write no markers.
+      return snapshotTime(in: key) == nil || key.dropFirst(folder.count).contains("/") ? nil : 0
+    }.max()
+  }
+
+  /// The CLI takes half a second, in which steps of a run go on.
+  func ask(_ arguments: [String]) async throws -> (status: Int, output: String, errors: String) {
+    do {
+      return try await onOwnThread { try bucket.ask(arguments, secrets) }
+    } catch let why as Diagnostic where why.severity == .warning {
+      throw unreachable(why.reason ?? why.summary)
+    }
+  }
+
+  func unreachable(_ reason: String) -> Diagnostic {
+    let credentials =
+      bucket.hasKeys
+      ? "the keys etcd-s3-access-key and etcd-s3-secret-key of cluster.yaml" : "its credentials"
+    return Diagnostic(
+      "the record of where \(cluster) lives cannot be reached", reason: reason,
+      remedy: "check that the aws CLI is installed, and that \(credentials) can read and write"
+        + " s3://\(bucket.name)/\(key)")
+  }
+
+  /// Describes a fault, with one repair command for each site; only the operator knows the right one.
+  func diagnostic(_ fault: RecordFault) -> Diagnostic {
+    let address = "s3://\(bucket.name)/\(key)"
+    let (summary, reason) =
+      switch fault {
+      case .missing:
+        (
+          "is missing",
+          "\(address) does not exist, but it has existed, or a failover target is in use"
+        )
+      case .undecodable(let reason): ("cannot be decoded", "\(address): \(reason)")
+      case .outdated(let generation, let seen):
+        ("is outdated", "\(address) has generation \(generation), but there has been \(seen)")
+      case .unexplainedMachines(let targets):
+        (
+          "does not explain the machines of \(targets.joined(separator: " and "))",
+          "\(address) names no failover or drill there, so it may be outdated"
+        )
+      }
+    let commands =
+      ["if it is at home: helix-infra failover back \(targets[0]) --place home"]
+      + targets.map { "if it is at \($0): helix-infra failover apply \($0) --place \($0)" }
+    return Diagnostic(
+      "the cluster record of \(cluster) \(summary)", reason: reason,
+      remedy: "find out where the current data is now, and repair the record; "
+        + commands.joined(separator: "; "))
+  }
+
+  func newer(_ version: Int) -> Diagnostic {
+    Diagnostic(
+      "the record of where \(cluster) lives has version \(version)",
+      reason: "this helix-infra reads version \(ClusterRecord.currentVersion)",
+      remedy: "use the release that wrote it, or a later one")
+  }
+}
+
+extension ClusterRecordFile {
+  /// Nil where no failover can have moved the cluster.
+  init?(_ inventory: Inventory, _ secrets: any SecretStore) throws(Diagnostics) {
+    let targets = (inventory.aws?.targets ?? []).filter { $0.platform == .ec2 }.map(\.name.value)
+    guard let aws = inventory.aws, aws.version >= 2, let spec = inventory.cluster, !targets.isEmpty,
+      let bucket = try SnapshotBucket(spec, inventory)
+    else { return nil }
+    self.init(bucket: bucket, secrets: secrets, cluster: spec.name.value, targets: targets)
+  }
+}

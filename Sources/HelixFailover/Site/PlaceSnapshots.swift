@@ -1,0 +1,144 @@
+import HelixApp
+import HelixK3s
+import HelixModel
+import HelixSpec
+
+/// The snapshots of a cluster by the places that have saved them, each in a folder of its own.
+struct PlaceSnapshots {
+  let bucket: SnapshotBucket
+  let secrets: any SecretStore
+  let cluster: ClusterSpec
+
+  /// - Throws: a `Diagnostic` when k3s does not copy them to where the targets look for them.
+  init(_ home: Site) throws {
+    guard let cluster = home.inventory.cluster else { throw Diagnostics([]) }
+    let bucket = try SnapshotBucket(cluster, home.inventory)
+    let wanted = (home.inventory.aws?.targets ?? []).compactMap(\.snapshotBucket).first {
+      $0.value != bucket?.name
+    }
+    guard let bucket, wanted == nil else {
+      throw Diagnostic(
+        "k3s does not copy its snapshots to \(wanted?.value ?? "S3")",
+        reason: "a failover starts from one there",
+        remedy: "set etcd-s3: true and etcd-s3-bucket below k3s.server-config in cluster.yaml, as"
+          + " docs/backup-and-restore.md shows", at: wanted.map { .source($0.location) })
+    }
+    self.bucket = bucket
+    self.cluster = cluster
+    secrets = home.secrets
+  }
+
+  private func bucket(of place: String) -> SnapshotBucket {
+    var own = bucket
+    if place != ClusterRecord.home { own.folder = TargetHostsFile.folder(of: place) }
+    return own
+  }
+
+  private func snapshot(_ snapshot: EtcdSnapshot, of place: String) -> ClusterRecord.Snapshot {
+    ClusterRecord.Snapshot(
+      name: snapshot.name, folder: bucket(of: place).folder, saved: snapshot.savedByName,
+      from: place)
+  }
+
+  /// The newest of a place that the token in force opens.
+  func newest(of place: String) throws -> ClusterRecord.Snapshot? {
+    try bucket(of: place).newest(openedBy: cluster.k3s.token.value, secrets).map {
+      snapshot($0, of: place)
+    }
+  }
+
+  /// Whether the current token opens a snapshot, according to its metadata.
+  ///
+  /// - Throws: a `Diagnostic` when the snapshot does not exist.
+  func token(of snapshot: ClusterRecord.Snapshot) throws -> EtcdSnapshot.Token {
+    var own = bucket
+    own.folder = snapshot.folder
+    return try own.match(of: cluster.k3s.token.value, with: snapshot.name, secrets)
+  }
+
+  /// Returns the reason why no destination could prove that it can restore a snapshot.
+  func obstacle(to snapshot: ClusterRecord.Snapshot, _ token: EtcdSnapshot.Token) -> Diagnostic? {
+    switch token {
+    case .matches: nil
+    case .other:
+      Diagnostic(
+        "the secret \"\(cluster.k3s.token.value.rawValue)\" does not open the snapshot \(snapshot.name)",
+        reason: "k3s saved it with another token",
+        remedy: "recover the cluster's token into the secret; after a token rotation, save a new"
+          + " snapshot: helix-infra etcd save")
+    case .unknown where bucket.hasKeys: nil
+    case .unknown:
+      Diagnostic(
+        "the token of the snapshot \(snapshot.name) cannot be checked",
+        reason: "it has no token hash, and the destination has no keys to download it",
+        remedy: "set etcd-s3-access-key and etcd-s3-secret-key below k3s.server-config, or name"
+          + " another snapshot with --snapshot")
+    }
+  }
+
+  /// Refuses a snapshot that is gone or has an obstacle, and returns whether its token is known to match.
+  @discardableResult
+  func requireUsable(_ snapshot: ClusterRecord.Snapshot) throws -> Bool {
+    let token = try token(of: snapshot)
+    if let obstacle = obstacle(to: snapshot, token) { throw Failure(.refused, obstacle) }
+    return token == .matches
+  }
+
+  /// The copies of the snapshots that moves have chosen.
+  func kept() throws -> [ClusterRecord.Snapshot] {
+    var kept = bucket
+    kept.folder = ClusterRecordPlace.folder(cluster.name.value)
+    return try kept.list(secrets).filter { $0.name != "record.json" }.map {
+      ClusterRecord.Snapshot(
+        name: $0.name, folder: kept.folder, saved: $0.savedByName, from: "an earlier move")
+    }
+  }
+
+  /// The newest of each place, whoever opens them.
+  func newestOfEach(_ places: [String]) throws -> [ClusterRecord.Snapshot] {
+    try places.compactMap { place in
+      try bucket(of: place).list(secrets).max { $0.savedByName < $1.savedByName }.map {
+        snapshot($0, of: place)
+      }
+    }
+  }
+
+  /// - Throws: a `Diagnostic` when no place has saved one of this name.
+  func named(_ name: String, of places: [String]) throws -> ClusterRecord.Snapshot {
+    if let found = try kept().first(where: { $0.name == name }) { return found }
+    var all: [String] = []
+    for place in places {
+      let list = try bucket(of: place).list(secrets)
+      if let found = list.first(where: { $0.name == name }) { return snapshot(found, of: place) }
+      all += list.map(\.name)
+    }
+    throw Diagnostic(
+      "there is no snapshot \"\(name)\" in \(bucket.name)",
+      remedy: suggestion(for: name, among: all)
+        ?? "list them with: aws s3 ls --recursive s3://\(bucket.name)")
+  }
+
+  /// Copies a snapshot to where no k3s deletes it.
+  func keep(_ snapshot: ClusterRecord.Snapshot) throws -> ClusterRecord.Snapshot {
+    var kept = snapshot
+    kept.folder = ClusterRecordPlace.folder(cluster.name.value)
+    guard kept != snapshot else { return snapshot }
+    let folder = snapshot.folder.isEmpty ? "" : "\(snapshot.folder)/"
+    let source = EtcdSnapshot(
+      location: "s3://\(bucket.name)/\(folder)\(snapshot.name)", size: 0, saved: snapshot.saved,
+      token: .unknown)
+    try bucket.copy(source, to: kept.folder, secrets)
+    return kept
+  }
+}
+
+extension EtcdSnapshot {
+  /// The time in its name, which a copy keeps; k3s writes it last (pkg/etcd/snapshot.go).
+  fileprivate var savedByName: Int { snapshotTime(in: name) ?? saved }
+}
+
+/// When a snapshot was saved, by its name.
+func snapshotTime(in name: String) -> Int? {
+  let time = name.split(separator: "-").last?.prefix { $0 != "." } ?? ""
+  return time.count == 10 ? Int(time) : nil
+}

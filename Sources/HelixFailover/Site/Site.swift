@@ -1,0 +1,105 @@
+import Foundation
+import HelixApp
+import HelixModel
+import HelixPlan
+import HelixSpec
+import HelixStatus
+
+/// The hosts of one inventory, for what is asked before there is a plan: also where no cluster runs.
+struct Site {
+  /// The inventory's folder or hosts file.
+  let path: String
+  let inventory: Inventory
+  let settings: RunSettings
+
+  /// - Parameters:
+  ///   - path: The inventory's folder or hosts file.
+  ///   - settings: The command's settings.
+  ///   - text: The content of that hosts file, which is then not read from disk.
+  /// - Throws: the mistakes in the inventory.
+  init(_ path: String, _ settings: RunSettings, text: String? = nil) throws(Diagnostics) {
+    self.path = path
+    self.settings = settings
+    let reader = DiskSourceReader(vault: settings.vault, unsaved: text.map { [path: $0] } ?? [:])
+    inventory = try Project.inventory(path, reader: reader)
+  }
+
+  private var nodes: [HostName] {
+    (inventory.cluster?.k3s.servers ?? []) + (inventory.cluster?.k3s.agents ?? [])
+  }
+
+  var secrets: any SecretStore {
+    SecretsContext(inventory).store(folder: settings.secretsDirectory)
+  }
+
+  private func observe(
+    _ requests: [HostName: [FactRequest]],
+    followUp: (Observation) -> [HostName: [FactRequest]] = { _ in [:] }
+  ) async throws -> Observation {
+    try await HostConnections(inventory.hosts, settings.connection, secrets: secrets)
+      .observe(requests, followUp: followUp)
+  }
+
+  /// Returns the status of the cluster, and the highest generation of its record that a server has seen.
+  ///
+  /// Hosts that do not answer count as down.
+  func survey() async throws -> (status: StatusReport, generation: Int?) {
+    guard let cluster = inventory.cluster else { throw Diagnostics([]) }
+    let query = try StatusQuery(cluster, inventory: inventory, shown: nodes)
+    var requests = query.requiredFacts
+    for server in cluster.k3s.servers {
+      requests[server] = (requests[server, default: []] + [SeenGeneration.request]).uniqued()
+    }
+    let observation = try await observe(requests, followUp: query.followUp)
+    return (
+      query.report(observation, now: Int(Date().timeIntervalSince1970)),
+      SeenGeneration.highest(in: observation)
+    )
+  }
+
+  /// What the aws CLI answers.
+  func askAWS(_ requests: [FactRequest]) async throws -> Observation {
+    try await observe([.aws: requests])
+  }
+
+  /// The hosts file of a failover target, beside this inventory.
+  func hostsFile(of target: String) -> TargetHostsFile {
+    TargetHostsFile(target, beside: path, inventory)
+  }
+
+  /// Returns a target's site with these machines, without writing its hosts file.
+  func site(of target: String, with machines: [TargetMachine]) throws -> Site {
+    let file = hostsFile(of: target)
+    return try Site(file.path, settings, text: file.text(machines, for: .failover))
+  }
+
+  func machines(of target: String) async throws -> TargetMachines {
+    let target = try FailoverTarget(target, in: inventory)
+    return try target.machines(await askAWS(target.machinesRequests))
+  }
+}
+
+extension StatusReport {
+  /// A failover marks empty hosts too, which makes their status unclear rather than new.
+  var placeState: ClusterRecord.PlaceState { mayServe ? .running : hasNoData ? .gone : .silent }
+
+  /// Whether k3s runs on a server, with or without quorum.
+  var runsK3s: Bool {
+    mayServe
+      || nodes.contains {
+        $0.role == .server && ["active", "activating"].contains($0.service?.state)
+      }
+  }
+
+  /// The reasons why servers could not be reached.
+  var unreachableServers: [Diagnostic] {
+    nodes.filter { $0.role == .server }.compactMap(\.unreachable)
+  }
+
+  /// Whether the cluster serves: where servers contradict each other, one that is active may.
+  var mayServe: Bool {
+    status == .running
+      || status == .unclear
+        && nodes.contains { $0.role == .server && $0.service?.state == "active" }
+  }
+}

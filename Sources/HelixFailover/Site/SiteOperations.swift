@@ -1,0 +1,102 @@
+import HelixK3s
+import HelixK3sOps
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Installs k3s on the server that will restore a snapshot, without starting it.
+struct InstallFirstServer: ClusterOperation {
+  let leavesDrift = true
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    try restoringCluster(spec, inventory).installation
+  }
+}
+
+/// Downloads a snapshot on that server, and checks that the token opens it.
+struct VerifySnapshot: ClusterOperation {
+  let snapshot: ClusterRecord.Snapshot
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let (cluster, installation) = try restoringCluster(spec, inventory)
+    return installation + [
+      SnapshotCheck(
+        cluster: cluster, name: snapshot.name, folder: snapshot.folder, location: spec.name.location
+      )
+    ]
+  }
+}
+
+/// Replaces the data of a site with a snapshot from the cluster's bucket, and starts nothing.
+struct RestoreSiteData: ClusterOperation {
+  let snapshot: ClusterRecord.Snapshot
+  let leavesDrift = true
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let (cluster, installation) = try restoringCluster(spec, inventory)
+    return installation + [
+      SnapshotRestore(
+        cluster: cluster, name: snapshot.name, part: .data(folder: snapshot.folder),
+        location: spec.name.location)
+    ]
+  }
+}
+
+/// Starts the server that has restored a snapshot.
+struct StartRestoredServer: ClusterOperation {
+  let leavesDrift = true
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    return [SnapshotRestore(cluster: cluster, name: "", part: .start, location: spec.name.location)]
+  }
+}
+
+/// Stops k3s on every reachable host of a site, or allows it to run again.
+struct FenceSite: ClusterOperation {
+  /// The site that takes over; nil removes the fence.
+  let movedTo: String?
+  /// The generation of the cluster record that decided it, which servers store.
+  let generation: Int?
+  let leavesDrift = true
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    let generations = generation.map { generation in
+      cluster.servers.map { StoredGeneration(host: $0.host, generation: generation) }
+    }
+    return (generations ?? []) + cluster.members.map { K3sStop(host: $0.host, movedTo: movedTo) }
+  }
+}
+
+/// Stops the workloads with which the copy of a drill would act on production.
+struct IsolateCopy: ClusterOperation {
+  /// Further workloads to stop, as `namespace/name`.
+  let others: [String]
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    spec.k3s.servers.prefix(1).map { QuietCopy(host: $0, others: others) }
+  }
+}
+
+/// Returns a cluster that starts from another site's snapshot, and the files of its first server.
+private func restoringCluster(
+  _ spec: ClusterSpec, _ inventory: Inventory
+) throws(Diagnostics) -> (cluster: K3sCluster, installation: [any Resource]) {
+  var cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+  cluster.startsFromSnapshot = true
+  let first = cluster.servers.prefix(1).map { cluster.node($0, .server, at: spec.name.location) }
+  return (cluster, first.flatMap { [K3sPreflight(node: $0)] + K3sService(node: $0).parts })
+}

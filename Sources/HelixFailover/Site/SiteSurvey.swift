@@ -1,0 +1,112 @@
+package import HelixModel
+package import HelixStatus
+
+/// The state of every site and of the cluster record, read before a failover command decides anything.
+package struct SiteSurvey {
+  package let home: StatusReport
+  /// The status of the targets whose servers run and have known host keys.
+  let targets: [String: StatusReport]
+  /// An outage in one target's region must not prevent a failover to another, so errors are thrown on use.
+  let machines: [String: Result<TargetMachines, Diagnostic>]
+  package let evidence: RecordEvidence
+  /// The record, or the reason why it cannot be trusted.
+  let record: Result<ClusterRecord, Diagnostic>
+  /// The ETag of the stored record; nil if there is none.
+  let version: String?
+
+  func machines(of target: String) throws(Diagnostic) -> TargetMachines {
+    guard let found = machines[target] else {
+      throw Diagnostic(
+        "aws.yaml has no ec2 target \"\(target)\"",
+        remedy: "name home, or a target: \(machines.keys.sorted().joined(separator: ", "))")
+    }
+    return try found.get()
+  }
+
+  /// Returns the status of a site's servers; nil for a target where none runs.
+  func report(of site: String) -> StatusReport? {
+    site == ClusterRecord.home ? home : targets[site]
+  }
+
+  /// - Throws: a `Diagnostic` when the site has servers that could not be examined.
+  func state(of site: String) throws(Diagnostic) -> ClusterRecord.PlaceState {
+    if let report = report(of: site) { return report.placeState }
+    let machines = try machines(of: site)
+    for server in machines.all where server.role == .server { _ = try server.requiredHostKey() }
+    // Stopped machines have their data.
+    return machines.stopped > 0 ? .silent : .gone
+  }
+
+  /// Returns the sites where k3s runs although the record names another one, and no drill.
+  func straySites(by record: ClusterRecord) -> [String] {
+    ([ClusterRecord.home] + targets.keys.sorted()).filter { site in
+      site != record.place && site != record.drill && report(of: site)?.runsK3s == true
+    }
+  }
+
+  /// The targets whose machines could not be listed, with the reasons.
+  package var unlistedTargets: [(name: String, reason: Diagnostic)] {
+    machines.sorted { $0.key < $1.key }.compactMap { name, result in
+      if case .failure(let reason) = result { (name, reason) } else { nil }
+    }
+  }
+}
+
+extension SiteSurvey {
+  /// Reads the record last, so that a concurrent run cannot make it look outdated.
+  init(_ site: Site, _ file: ClusterRecordFile) async throws {
+    let (home, seenAtHome) = try await site.survey()
+    var generations = [seenAtHome]
+    var machines: [String: Result<TargetMachines, Diagnostic>] = [:]
+    var targets: [String: StatusReport] = [:]
+    for target in file.targets {
+      let found: TargetMachines
+      do {
+        found = try await site.machines(of: target)
+      } catch let why as Diagnostic {
+        machines[target] = .failure(why)
+        continue
+      }
+      machines[target] = .success(found)
+      let servers = found.all.filter { $0.role == .server }
+      guard !servers.isEmpty, servers.allSatisfy({ $0.hostKey != nil }) else { continue }
+      let (report, seen) = try await site.site(of: target, with: servers).survey()
+      targets[target] = report
+      generations.append(seen)
+    }
+    let evidence = RecordEvidence(
+      generations: generations + [try await file.highestGeneration()],
+      targetsWithMachines: file.targets.filter { (try? machines[$0]?.get())?.exist == true })
+    let content = try await file.fetch()
+    let record: Result<ClusterRecord, Diagnostic>
+    switch content {
+    case .record(let stored):
+      record = evidence.verify(stored.record, initial: nil).mapError(file.diagnostic)
+    case .missing: record = Self.initialRecord(file, machines, home, evidence)
+    case .undecodable(let reason, _):
+      record = .failure(file.diagnostic(.undecodable(reason: reason)))
+    case .newerFormat(let format): throw file.newer(format)
+    }
+    self.init(
+      home: home, targets: targets, machines: machines, evidence: evidence, record: record,
+      version: content.version)
+  }
+
+  /// The first record needs the machines of every target.
+  private static func initialRecord(
+    _ file: ClusterRecordFile, _ machines: [String: Result<TargetMachines, Diagnostic>],
+    _ home: StatusReport, _ evidence: RecordEvidence
+  ) -> Result<ClusterRecord, Diagnostic> {
+    var listed: [String: TargetMachines] = [:]
+    for (target, result) in machines.sorted(by: { $0.key < $1.key }) {
+      switch result {
+      case .success(let found): listed[target] = found
+      case .failure(let why) where evidence.generation == nil: return .failure(why)
+      case .failure: continue
+      }
+    }
+    let initial = ClusterRecord(
+      cluster: file.cluster, listed, homeServes: home.mayServe, folder: file.bucket.folder)
+    return evidence.verify(nil, initial: initial).mapError(file.diagnostic)
+  }
+}

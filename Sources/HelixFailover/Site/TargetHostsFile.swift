@@ -1,0 +1,122 @@
+import Foundation
+import HelixApp
+import HelixModel
+import HelixSpec
+
+/// The hosts file of a failover target, which stands beside the inventory's own: every command takes it
+/// with `-i`.
+struct TargetHostsFile {
+  let path: String
+  /// The site at home, whose groups the machines join.
+  private let inventory: Inventory
+  private let target: String
+
+  init(_ target: String, beside source: String, _ inventory: Inventory) {
+    var isFolder = ObjCBool(false)
+    let isThere = FileManager.default.fileExists(atPath: source, isDirectory: &isFolder)
+    let folder =
+      isThere && !isFolder.boolValue
+      ? URL(fileURLWithPath: source).deletingLastPathComponent().relativePath : source
+    path = "\(folder)/hosts-\(target).yaml"
+    self.inventory = inventory
+    self.target = target
+  }
+
+  /// What the machines run differently than the site at home.
+  enum Purpose {
+    case failover
+    /// A copy that must not act yet: nothing is scheduled.
+    case quietDrill
+    case drill
+  }
+
+  /// - Throws: a `Diagnostic` when it cannot be written, or cluster.yaml does not take the machines for
+  ///   its nodes.
+  func write(_ machines: [TargetMachine], for purpose: Purpose) throws {
+    guard let cluster = inventory.cluster, !machines.isEmpty else { return }
+    try OwnerOnlyFile.write(Data(text(machines, for: purpose).utf8), to: path)
+    let read = try Project.inventory(path, vault: .configured { $0.isLocked = true })
+    let servers = machines.count { $0.role == .server }
+    guard read.cluster?.k3s.servers.count == servers,
+      read.cluster?.k3s.agents.count == machines.count - servers
+    else {
+      throw Diagnostic(
+        "cluster.yaml does not take the machines of \(target) for its servers and agents",
+        reason:
+          "they are in the groups that all servers or all agents of hosts.yaml have in common",
+        remedy: "let k3s.servers and k3s.agents in cluster.yaml name groups",
+        at: .source(cluster.k3s.version.location))
+    }
+  }
+
+  func remove() { try? FileManager.default.removeItem(atPath: path) }
+
+  /// - Throws: a `Diagnostic` when the host key of a machine is not known.
+  func text(_ machines: [TargetMachine], for purpose: Purpose) throws -> String {
+    guard let cluster = inventory.cluster else { throw Diagnostics([]) }
+    let named = machines.map { (name: $0.node ?? $0.id, machine: $0) }
+    let hosts = try named.map { name, machine in
+      // The site's own way to its hosts leads elsewhere.
+      """
+          \(yamlText(name)):
+            ansible_host: \(yamlText(machine.publicName))
+            ansible_port: 22
+            ansible_user: admin
+            ansible_become: true
+            ansible_ssh_common_args: ""
+            host_key: \(yamlText(try machine.requiredHostKey()))
+
+      """
+    }
+    let groups = [(TargetMachine.Role.server, cluster.k3s.servers), (.agent, cluster.k3s.agents)]
+      .flatMap { role, hosts in common(hosts).map { (group: $0, role: role) } }
+    let members = Dictionary(grouping: groups, by: \.group).sorted { $0.key < $1.key }.map {
+      group, roles in
+      let names = named.filter { member in roles.contains { $0.role == member.machine.role } }
+      return
+        "    \(yamlText(group)): { hosts: { \(names.map { "\(yamlText($0.name)): {}" }.joined(separator: ", ")) } }\n"
+    }
+    let endpoint = machines.first { $0.role == .server }?.publicName ?? ""
+    return """
+      # The machines of the failover target \(target), written by helix-infra failover. To work with the
+      # cluster there, name this file: helix-infra status -i \(path)
+      all:
+        vars:
+          # Laid over cluster.yaml.
+          helix_place: \(yamlText([.drill, .quietDrill].contains(purpose) ? "home" : target))
+          helix_cluster: { \(overrides(purpose, endpoint: endpoint, cluster)) }
+        hosts:
+      \(hosts.joined())  children:
+      \(members.joined())
+      """
+  }
+
+  private func overrides(
+    _ purpose: Purpose, endpoint: String, _ cluster: ClusterSpec
+  ) -> String {
+    let kubeconfig =
+      cluster.kubeconfig == nil || purpose == .failover
+      ? "" : ", kubeconfig: .helix-infra/kubeconfig-drill"
+    let settings =
+      switch purpose {
+      case .failover: ", server-config: { etcd-s3-folder: \(Self.folder(of: target)) }"
+      case .quietDrill:
+        ", server-config: { disable-scheduler: true, etcd-disable-snapshots: true }"
+      case .drill: ", server-config: { etcd-s3-folder: \(Self.drillFolder) }"
+      }
+    return "k3s: { endpoint: \(yamlText(endpoint))\(settings) }\(kubeconfig)"
+  }
+
+  /// Where the target's own snapshots go: those of a site at home that comes back meanwhile are the past.
+  static func folder(of target: String) -> String { "helix-\(target)" }
+
+  /// Where snapshots of drills go, so that nobody takes them for those of production.
+  private static let drillFolder = "helix-drill"
+
+  /// The groups that all of some hosts are in.
+  private func common(_ hosts: [HostName]) -> [String] {
+    let groups = hosts.compactMap { inventory.host($0).map { Set($0.groups) } }
+    guard let first = groups.first else { return [] }
+    return groups.reduce(first) { $0.intersection($1) }.subtracting(["all", "ungrouped"]).sorted()
+  }
+}

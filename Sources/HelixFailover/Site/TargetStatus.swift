@@ -1,0 +1,104 @@
+import Foundation
+import HelixApp
+import HelixArtifacts
+package import HelixModel
+import HelixSSH
+import HelixSpec
+
+/// Whether this machine could fail over to a target, as far as that is known without starting a machine.
+package struct TargetStatus {
+  package let target: FailoverTarget
+  /// CloudFormation's stack in words.
+  package var stack = "unknown"
+  /// Those that run.
+  package var machines = 0
+  /// What a failover would begin with.
+  package var snapshot: ClusterRecord.Snapshot?
+  /// Whether that snapshot has no token hash.
+  package var isTokenUnproven = false
+  package var problems: [Diagnostic] = []
+
+  private var location: Diagnostic.Place { .source(target.target.name.location) }
+
+  static func read(
+    _ target: FailoverTarget, at home: Site, _ record: ClusterRecord?, now: Int
+  ) async throws -> TargetStatus {
+    var status = TargetStatus(target: target)
+    try await status.check { try await $0.checkStack(home) }
+    guard target.target.platform == .ec2, let cluster = home.inventory.cluster else {
+      return status
+    }
+    for secret in cluster.k3s.secrets {
+      try await status.check { _ in _ = try home.secrets.value(of: secret) }
+    }
+    try await status.check { try $0.checkSnapshot(home, record, now: now) }
+    try await status.check { try await $0.checkLoginKey(home) }
+    try await status.check { try await $0.checkArtifact(cluster) }
+    return status
+  }
+
+  /// Runs one check and records its error, so that independent problems are reported together.
+  private mutating func check(_ body: (inout TargetStatus) async throws -> Void) async throws {
+    do {
+      try await body(&self)
+    } catch var problem as Diagnostic {
+      problem.severity = .error
+      if !problems.contains(problem) { problems.append(problem) }
+    } catch let errors as Diagnostics {
+      problems += errors.all
+    }
+  }
+
+  /// This also proves the AWS credentials.
+  private mutating func checkStack(_ home: Site) async throws {
+    let observation = try await home.askAWS(target.stateRequests)
+    let state = try target.state(observation)
+    stack = state.description
+    if let problem = state.problem { problems.append(problem) }
+    guard target.target.platform == .ec2 else { return }
+    problems += try target.obstacles(home.inventory, observation)
+    machines = try target.machines(observation).all.count
+  }
+
+  private mutating func checkSnapshot(_ home: Site, _ record: ClusterRecord?, now: Int) throws {
+    let snapshots = try PlaceSnapshots(home)
+    let place = record?.place ?? ClusterRecord.home
+    guard let newest = try snapshots.newestOfEach([place]).first ?? record?.snapshot else {
+      throw Diagnostic(
+        "there is no snapshot to start from", remedy: "save one: helix-infra etcd save",
+        at: location)
+    }
+    let token = try snapshots.token(of: newest)
+    if let obstacle = snapshots.obstacle(to: newest, token) { throw obstacle }
+    snapshot = newest
+    isTokenUnproven = token == .unknown
+    guard let limit = target.target.recoveryPoint, now - newest.saved > limit else { return }
+    throw Diagnostic(
+      "the newest snapshot for \(target.target.name.value) is \(span(now - newest.saved)) old",
+      reason: "aws.yaml allows \(span(limit))",
+      remedy: "save one with: helix-infra etcd save; or let k3s save more often:"
+        + " etcd-snapshot-schedule-cron", at: location)
+  }
+
+  /// Resolves the SSH settings that a server of the target would get from the inventory and ssh's configuration.
+  private func checkLoginKey(_ home: Site) async throws {
+    let name = target.target.name.value
+    let site = try home.site(of: name, with: [target.exampleServer])
+    guard let server = site.inventory.hosts.first,
+      try await !LoginKeys(of: server).mayBeAccepted(by: home.inventory.aws?.authorizedKeys ?? [])
+    else { return }
+    throw Diagnostic(
+      "no SSH key of this machine is in authorized-keys of aws.yaml",
+      reason: "the machines of \(name) accept only those keys",
+      remedy: "load one of them with ssh-add; or add your public key to authorized-keys, and apply"
+        + " a playbook with the role \(AWSFailoverRole.role.name)", at: location)
+  }
+
+  /// Downloads k3s into the cache unless it is there: a cached checksum list does not prove the mirror.
+  private func checkArtifact(_ cluster: ClusterSpec) async throws {
+    guard let k3s = ArtifactReference.k3s(cluster.k3s.version.value, machine: target.architecture)
+    else { return }
+    let cache = ReleaseArtifactStore.defaultCache(environment: ProcessInfo.processInfo.environment)
+    _ = try await ReleaseArtifactStore(origin: cluster.k3s.artifacts, cache: cache).file(of: k3s)
+  }
+}

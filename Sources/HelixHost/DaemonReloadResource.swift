@@ -1,0 +1,62 @@
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// systemd has read its files, whichever unit they are about (`ansible.builtin.systemd` without a name).
+package struct DaemonReloadResource: TaskResource {
+  package static let module = ServiceResource.module
+
+  package let address: ResourceAddress
+  package let location: SourceLocation?
+  private let host: HostName
+
+  package static func handles(_ call: TaskCall) -> Bool { call.arguments["name"] == nil }
+
+  package init(_ call: TaskCall) throws(Diagnostics) {
+    host = call.host
+    // Each has its own place: a service may be started between two of them.
+    let place = call.location
+    address = ResourceAddress(
+      host: host, kind: "daemon-reload", name: "\(place.file):\(place.line)")
+    location = call.location
+    let idle = call.arguments.entries.first { $0.key != "daemon_reload" }
+    guard idle == nil, Arguments(call).bool("daemon_reload") == true else {
+      throw Diagnostics(
+        Diagnostic(
+          "the task names no unit", reason: "without one, only daemon_reload: true has an effect",
+          remedy: "add name", at: call.location))
+    }
+  }
+
+  private static let fact = Fact<[String]>(
+    "outdated-units",
+    command: """
+      units=$(systemctl show -p Id -p NeedDaemonReload '*') || exit
+      printf '%s\\n' "$units" |
+        awk -F= '$1 == "Id" { id = $2 } $0 == "NeedDaemonReload=yes" { print "outdated=" id }'
+      """,
+    parse: { answer throws(Diagnostic) in
+      guard answer.status == 0 else {
+        throw Diagnostic(
+          "systemd does not answer", reason: "systemctl show ended with \(answer.status)",
+          remedy: "helix-infra manages services on hosts that run systemd")
+      }
+      return answer.values(of: "outdated").sorted()
+    },
+    summary: { $0.isEmpty ? "all read" : "\($0.joined(separator: ", ")) changed since" })
+
+  package var requiredFacts: [FactQuery] { [FactQuery(Self.fact, on: host)] }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let outdated = try facts.read(Self.fact, on: host)
+    let changed = outdated.first ?? facts.newUnitFile(on: host)?.name
+    guard let changed else { return .unchanged(reason: "nothing to reload") }
+    return .change(
+      ResourceChange(
+        .update, fields: [FieldChange("definitions", before: "outdated", after: "reloaded")],
+        reason: "\(changed) changes",
+        steps: [
+          step("reload", "reload systemd's unit files", on: host, run: "systemctl daemon-reload")
+        ]))
+  }
+}

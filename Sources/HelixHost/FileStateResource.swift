@@ -1,0 +1,331 @@
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// What stands at a path, or its mode and owner alone (`ansible.builtin.file`).
+package struct FileStateResource: TaskResource {
+  package static let module = ModuleSpec(
+    names: ["ansible.builtin.file", "file"],
+    parameters: [
+      .init("path", .path, required: true, aliases: ["dest", "name"]),
+      .init("state", choices: ["directory", "link", "absent", "file"]),
+      .init("src"),
+      .init("owner"), .init("group"), .init("mode", .mode),
+      .init("recurse", .bool),
+    ],
+    remark:
+      "without `state`, the file or folder stays what it is; the target of a link keeps its owner and mode"
+  )
+
+  private enum State {
+    /// With everything in it, where the task says so.
+    case directory
+    case link(to: String)
+    case absent
+    /// Whatever is there already, and whether it must be a file.
+    case present(asFile: Bool)
+  }
+
+  /// What no host can live without.
+  private static let vital: Set<String> = [
+    "/", "/bin", "/boot", "/dev", "/etc", "/home", "/lib", "/lib64", "/opt", "/proc", "/root",
+    "/run", "/sbin", "/srv", "/sys", "/tmp", "/usr", "/usr/bin", "/usr/lib", "/usr/sbin", "/var",
+    "/var/lib",
+  ]
+
+  package let address: ResourceAddress
+  package let location: SourceLocation?
+  private let host: HostName
+  private let path: String
+  private let state: State
+  private let attributes: FileAttributes
+  private let recurses: Bool
+
+  package init(_ call: TaskCall) throws(Diagnostics) {
+    let arguments = Arguments(call)
+    host = call.host
+    path = try arguments.path("path")
+    attributes = try FileAttributes(arguments)
+    recurses = arguments.bool("recurse") ?? false
+    // Another task may have the file or folder itself, before this one or behind it.
+    let kind = Self.saysPermissionsAlone(call) ? "permissions" : "file"
+    address = ResourceAddress(host: host, kind: recurses ? "permissions-below" : kind, name: path)
+    location = call.location
+    switch arguments.text("state") {
+    case "directory": state = .directory
+    case "link": state = .link(to: try arguments.required("src"))
+    case "absent": state = .absent
+    case "file": state = .present(asFile: true)
+    default: state = recurses ? .directory : .present(asFile: false)
+    }
+    guard isLink || arguments.text("src") == nil else {
+      throw arguments.mistake(
+        in: "src", "src is what a link leads to",
+        remedy: "write state: link, or copy the file instead")
+    }
+    switch state {
+    case .absent where Self.vital.contains(path):
+      throw arguments.mistake(
+        in: "path", "\"\(path)\" must not be removed by a playbook",
+        reason: "the host needs it to work")
+    case .link where !attributes.isEmpty:
+      throw Diagnostics(
+        Diagnostic(
+          "a link has no mode and no owner of its own",
+          reason: "they would be set on what it points to",
+          remedy: "set them where \(path) points, in a task of its own", at: call.location
+        ).delegated())
+    case .directory: break
+    case _ where recurses:
+      throw arguments.mistake(
+        in: "recurse", "recurse is for folders",
+        remedy: "write state: directory, or leave out recurse")
+    default: break
+    }
+  }
+
+  /// Whether the task is about the owner and mode of what is there already.
+  static func saysPermissionsAlone(_ call: TaskCall) -> Bool {
+    let arguments = Arguments(call)
+    return module.names.contains(call.module) && arguments.bool("recurse") != true
+      && [nil, "file"].contains(arguments.text("state"))
+  }
+
+  /// Whether paths below this one lead elsewhere once it has had its turn.
+  var isLink: Bool { if case .link = state { true } else { false } }
+
+  /// Owner and mode are those of what a link leads to.
+  private var fact: Fact<FileState> {
+    switch state {
+    case .link, .absent: .fileAttributes(path)
+    case .directory, .present: .followedAttributes(path)
+    }
+  }
+
+  package var requiredFacts: [FactQuery] {
+    [FactQuery(fact, on: host)]
+      + (recurses ? [FactQuery(FolderContents.fact(path), on: host)] : [])
+  }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    var seen = try facts.read(fact, on: host)
+    var contents = recurses ? try facts.read(FolderContents.fact(path), on: host) : nil
+    // What may bring it although nobody sees it now.
+    var provider = facts.newPackage(for: path, on: host)
+    if let link = facts.newLink(above: path, on: host) {
+      (seen, contents, provider) = (.nothing, nil, link)
+    }
+    switch state {
+    case .directory:
+      let filling = recurses ? facts.change(below: path, on: host) ?? provider : nil
+      return directory(seen, contents, filledBy: filling)
+    case .link(let target): return link(seen, to: target)
+    case .absent: return absence(seen, provider)
+    case .present(let mustBeFile):
+      let file = ResourceAddress(host: host, kind: "file", name: path)
+      return permissions(
+        of: seen, mustBeFile, facts.changing(file) == nil ? provider : file)
+    }
+  }
+
+  // MARK: - Folders
+
+  private func directory(
+    _ seen: FileState, _ contents: FolderContents?, filledBy filling: ResourceAddress?
+  ) -> ComparisonOutcome {
+    guard seen.type == .directory || seen.type == .nothing else { return inTheWay(seen) }
+    let isNew = seen.type == .nothing
+    let folder = FileState(
+      type: .directory, mode: seen.mode, owner: seen.owner, group: seen.group)
+    var fields =
+      (isNew ? [FieldChange("folder", after: path)] : []) + attributes.differences(from: folder)
+    let mode = attributes.mode(of: folder)
+    var lines = isNew ? [making(mode)] : attributes.commands(for: shellQuoted(path), mode: mode)
+    let mismatched = contents.map(attributes.mismatched) ?? 0
+    if !attributes.isEmpty, mismatched > 0 || filling != nil {
+      let before = filling.map { "what \($0.onHost) brings" } ?? "\(mismatched) differ"
+      fields.append(FieldChange("below", before: before, after: "as requested"))
+      lines += attributes.commands(below: path)
+    }
+    guard !fields.isEmpty else { return .unchanged(reason: "already in the desired state") }
+    return change(
+      isNew ? .create : .update, fields: fields,
+      reason: isNew ? "there is no such folder" : "it differs",
+      step("make", "make the folder \(path)", on: host, run: lines.joined(separator: "\n")))
+  }
+
+  /// Makes the folder and those above it, which all get what the task asks for, as with Ansible.
+  ///
+  /// One that cannot get it is not left behind: the next run would take it for whole.
+  private func making(_ mode: String?) -> String {
+    let finishing = attributes.commands(for: "\"$folder\"", mode: mode)
+      .joined(separator: " && ")
+    return """
+      umask \(mode == nil ? "022" : "077")
+      path=\(shellQuoted(path))
+      folder=$path
+      set --
+      while [ -n "$folder" ] && [ ! -d "$folder" ]; do
+        set -- "$folder" "$@"
+        folder=${folder%/*}
+      done
+      [ $# -gt 0 ] || set -- "$path"
+      for folder; do
+        [ -d "$folder" ] && new= || new=$folder
+        [ -z "$new" ] || mkdir "$folder"
+        \(finishing.isEmpty ? ":" : finishing) || { [ -z "$new" ] || rmdir "$folder"; exit 1; }
+      done
+      """
+  }
+
+  // MARK: - Links, absence, and what is there
+
+  private func link(_ seen: FileState, to target: String) -> ComparisonOutcome {
+    guard seen.type == .link || seen.type == .nothing else { return inTheWay(seen) }
+    guard seen.target != target else { return .unchanged(reason: "already links to \(target)") }
+    let isNew = seen.type == .nothing
+    return change(
+      isNew ? .create : .update,
+      fields: [FieldChange("target", before: seen.target, after: target)],
+      reason: isNew ? "there is no such link" : "it points elsewhere",
+      step(
+        "link", "link \(path) to \(target)", on: host,
+        run: """
+          path=\(shellQuoted(path))
+          part=${path%/*}/.${path##*/}.helix
+          if [ -e "$path" ] && [ ! -L "$path" ]; then echo "$path is there, and no link" >&2; exit 1; fi
+          ln -sfn -- \(shellQuoted(target)) "$part"
+          mv -fT "$part" "$path"
+          """))
+  }
+
+  private func absence(_ seen: FileState, _ provider: ResourceAddress?) -> ComparisonOutcome {
+    guard seen.type != .nothing || provider != nil else {
+      return .unchanged(reason: "there is nothing")
+    }
+    let mayCome = "what \(provider?.onHost ?? "") may bring"
+    // What is mounted there or below is not the path's own, and stays.
+    return change(
+      .delete,
+      fields: [FieldChange(seen.type == .nothing ? mayCome : seen.type.rawValue, before: path)],
+      reason: "it should be absent",
+      step(
+        "remove", "remove \(path)", on: host,
+        run: "rm -rf --one-file-system --preserve-root=all \(shellQuoted(path))"))
+  }
+
+  private func permissions(
+    of seen: FileState, _ mustBeFile: Bool, _ provider: ResourceAddress?
+  ) -> ComparisonOutcome {
+    guard seen.type != .nothing || provider != nil else {
+      return .refused(
+        Diagnostic(
+          "there is nothing at \(path)", reason: "the task only sets its mode and owner",
+          remedy: "write state: directory to make a folder, or copy a file there first",
+          at: .resource(address)))
+    }
+    guard seen.type != .link, !mustBeFile || seen.type != .directory else { return inTheWay(seen) }
+    let fields = attributes.differences(from: seen)
+    guard !fields.isEmpty else { return .unchanged(reason: "mode and owner already match") }
+    return change(
+      .update, fields: fields,
+      reason: seen.type == .nothing ? "\(provider?.onHost ?? "") brings it" : "it differs",
+      step(
+        "set", "set mode and owner of \(path)", on: host,
+        run: attributes.commands(for: shellQuoted(path)).joined(separator: "\n")))
+  }
+
+  private func inTheWay(_ seen: FileState) -> ComparisonOutcome {
+    .refused(
+      Diagnostic(
+        "there is already \(seen.type.description) at \(path)",
+        reason: "replacing it could lose what it holds",
+        remedy: "remove it by hand, or name another path", at: .resource(address)))
+  }
+
+  private func change(
+    _ action: Action, fields: [FieldChange], reason: String, _ step: Step
+  ) -> ComparisonOutcome {
+    ConnectionGuard.change(
+      of: path, ResourceChange(action, fields: fields, reason: reason, steps: [step]))
+  }
+}
+
+/// What lies in a folder and below, by sort, mode and owner; for `recurse`.
+struct FolderContents: Sendable {
+  /// How many things have the same sort, mode and owner.
+  struct Group: Sendable {
+    /// Without content and target.
+    var seen: FileState
+    var count: Int
+  }
+
+  let all: [Group]
+
+  static func fact(_ path: String) -> Fact<FolderContents> {
+    Fact(
+      "folder-contents:\(path)",
+      command: """
+        [ -d \(shellQuoted(path)) ] || exit 0
+        all=$(find -H \(shellQuoted(path)) -mindepth 1 -printf '%y %m %U %G %u %g\\n') || exit
+        printf '%s\\n' "$all" | sort | uniq -c
+        """,
+      parse: { answer throws(Diagnostic) in
+        guard answer.status == 0 else {
+          throw Diagnostic(
+            "the contents of \(path) cannot be read", reason: "find ended with \(answer.status)")
+        }
+        return FolderContents(all: answer.lines.compactMap(Group.init))
+      },
+      summary: { contents in
+        contents.all.map { "\($0.count) \($0.seen.summary)" }.joined(separator: ", ")
+      })
+  }
+}
+
+extension FolderContents.Group {
+  fileprivate init?(_ line: Substring) {
+    let words = line.split(separator: " ").map(String.init)
+    guard words.count == 7, let count = Int(words[0]) else { return nil }
+    self.count = count
+    let type: FileState.FileType =
+      switch words[1] {
+      case "d": .directory
+      case "f": .file
+      case "l": .link
+      default: .other
+      }
+    seen = FileState(
+      type: type, mode: words[2].zeroPadded(to: 4),
+      owner: .init(name: words[5], number: words[3]),
+      group: .init(name: words[6], number: words[4]))
+  }
+}
+
+extension FileAttributes {
+  /// How much below a folder is not as asked for.
+  ///
+  /// A link has an owner of its own and no mode; what it points to may lie anywhere, and is left alone.
+  func mismatched(in contents: FolderContents) -> Int {
+    contents.all.filter { group in
+      differences(from: group.seen).contains { group.seen.type != .link || $0.name != "mode" }
+    }.reduce(0) { $0 + $1.count }
+  }
+
+  /// Commands that give them to all that is below a folder, and touch no owner that is right: chown takes
+  /// set-ID bits and capabilities away even then.
+  func commands(below path: String) -> [String] {
+    let all = "find -H \(shellQuoted(path)) -mindepth 1"
+    var lines: [String] = []
+    if let owner = owner.map(shellQuoted) {
+      lines.append("\(all) ! -user \(owner) -exec chown -h \(owner) {} +")
+    }
+    if let group = group.map(shellQuoted) {
+      lines.append("\(all) ! -group \(group) -exec chgrp -h \(group) {} +")
+    }
+    if let permissions {
+      lines.append("\(all) ! -type l -exec chmod \(shellQuoted(permissions.word)) {} +")
+    }
+    return lines
+  }
+}

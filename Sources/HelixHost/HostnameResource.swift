@@ -1,0 +1,85 @@
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The name a host gives itself (`ansible.builtin.hostname`).
+package struct HostnameResource: TaskResource {
+  package static let module = ModuleSpec(
+    names: ["ansible.builtin.hostname", "hostname"],
+    parameters: [.init("name", required: true)])
+
+  package let address: ResourceAddress
+  package let location: SourceLocation?
+  private let host: HostName
+  private let name: String
+
+  package init(_ call: TaskCall) throws(Diagnostics) {
+    let arguments = Arguments(call)
+    host = call.host
+    name = try arguments.required("name")
+    address = ResourceAddress(host: host, kind: "hostname")
+    location = call.location
+    guard isHostname(name) else {
+      throw arguments.mistake(
+        in: "name", "\"\(name)\" is not a hostname",
+        reason: "a hostname has letters, digits, dots and hyphens, and begins with neither")
+    }
+  }
+
+  private struct Names: Sendable {
+    /// The name after a reboot.
+    var kept: String
+    /// The name the kernel goes by, which the kubelet takes for the node's.
+    var running: String
+
+    var description: String { kept == running ? kept : "\(kept), for now \(running)" }
+  }
+
+  private static let fact = Fact<Names>(
+    "hostname",
+    command: """
+      IFS= read -r helix_name </proc/sys/kernel/hostname
+      echo "running=$helix_name"
+      echo "kept=$(sed -n '/^[[:blank:]]*[^#[:blank:]]/{p;q;}' /etc/hostname 2>/dev/null)"
+      """,
+    parse: { answer throws(Diagnostic) in
+      let properties = answer.properties
+      guard let running = properties["running"], let kept = properties["kept"] else {
+        throw Diagnostic("the host did not report its name")
+      }
+      // Without /etc/hostname a host comes up as localhost, whatever it was called by hand.
+      let name = kept.trimmingBlanks
+      return Names(kept: name.isEmpty ? "localhost" : name, running: running.trimmingBlanks)
+    }, summary: \.description)
+
+  package var requiredFacts: [FactQuery] { [FactQuery(Self.fact, on: host)] }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let now = try facts.read(Self.fact, on: host)
+    guard now.kept != name || now.running != name else {
+      return .unchanged(reason: "already \(name)")
+    }
+    let script = """
+      if [ -d /run/systemd/system ]; then
+        hostnamectl set-hostname \(name)
+      else
+        echo \(name) >/etc/hostname
+        hostname \(name)
+      fi
+      """
+    return .change(
+      ResourceChange(
+        .update, fields: [FieldChange("name", before: now.description, after: name)],
+        reason: "the hostname is \(now.description)",
+        steps: [step("set", "set the hostname to \(name)", on: host, run: script)]))
+  }
+}
+
+/// RFC 1123: labels of letters, digits and inner hyphens; Linux keeps 64 bytes of it.
+private func isHostname(_ name: String) -> Bool {
+  guard name.utf8.count <= 64 else { return false }
+  return name.split(separator: ".", omittingEmptySubsequences: false).allSatisfy { label in
+    (1...63).contains(label.utf8.count) && label.first != "-" && label.last != "-"
+      && isPlain(String(label), and: "-")
+  }
+}

@@ -1,0 +1,31 @@
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The Ansible modules that helix-infra implements itself.
+package enum NativeModules {
+  static let resourceTypes: [any TaskResource.Type] = [
+    DaemonReloadResource.self,
+    FileContentResource.self,
+    FileStateResource.self,
+    HostnameResource.self,
+    KernelModuleResource.self,
+    PackageResource.self,
+    ServiceResource.self,
+    SwapResource.self,
+    SysctlResource.self,
+    TemplateFileResource.self,
+    TimezoneResource.self,
+  ]
+
+  /// The names and arguments that playbooks are checked against.
+  package static var specs: [ModuleSpec] { resourceTypes.map { $0.module } }
+
+  package static func resource(for call: TaskCall) throws(Diagnostics) -> any Resource {
+    let meant = resourceTypes.first { $0.module.names.contains(call.module) && $0.handles(call) }
+    guard let type = meant else {
+      throw Diagnostics(Diagnostic("no module \"\(call.module)\"", at: call.location))
+    }
+    return try type.init(call)
+  }
+}

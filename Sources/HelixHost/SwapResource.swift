@@ -1,0 +1,84 @@
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// No swap, now and after a reboot (`ansible.posix.mount` with `fstype: swap, state: absent`).
+///
+/// The kubelet refuses to start on a host that swaps, unless told otherwise.
+package struct SwapResource: TaskResource {
+  package static let module = ModuleSpec(
+    names: ["ansible.posix.mount", "mount"],
+    parameters: [
+      .init("path", aliases: ["name"]), .init("src"),
+      .init("fstype", required: true, choices: ["swap"]),
+      .init("state", required: true, choices: ["absent"]),
+    ], remark: "only for swap")
+
+  package let address: ResourceAddress
+  package let location: SourceLocation?
+  private let host: HostName
+
+  package init(_ call: TaskCall) throws(Diagnostics) {
+    host = call.host
+    address = ResourceAddress(host: host, kind: "swap")
+    location = call.location
+  }
+
+  private struct Swap: Sendable {
+    /// Devices and files swapped to now.
+    var active: [String]
+    /// Lines of /etc/fstab that would swap again.
+    var listed: [String]
+  }
+
+  private static let fact = Fact<Swap>(
+    "swap",
+    command: """
+      awk 'BEGIN {
+        while ((getline < "/proc/swaps") > 0) if (++line > 1) print "active=" $1
+        while ((getline < "/etc/fstab") > 0) if ($1 !~ /^#/ && $3 == "swap") print "listed=" $1
+      }'
+      """,
+    parse: { answer throws(Diagnostic) in
+      Swap(active: answer.values(of: "active"), listed: answer.values(of: "listed"))
+    },
+    summary: {
+      "active \(description($0.active) ?? "none"), in fstab \(description($0.listed) ?? "none")"
+    })
+
+  package var requiredFacts: [FactQuery] { [FactQuery(Self.fact, on: host)] }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let swap = try facts.read(Self.fact, on: host)
+    guard !(swap.active.isEmpty && swap.listed.isEmpty) else {
+      return .unchanged(reason: "there is no swap")
+    }
+    let fields = [("active", swap.active), ("in /etc/fstab", swap.listed)].compactMap { name, all in
+      Self.description(all).map { FieldChange(name, before: $0) }
+    }
+    return .change(
+      ResourceChange(
+        .delete, fields: fields, reason: "the kubelet expects swap to be off",
+        steps: [
+          step(
+            "off", "turn swap off, now and at boot", on: host, run: script(for: swap), timeout: 600)
+        ]))
+  }
+
+  /// What is swapped out must fit back into memory, which may take its time.
+  private func script(for swap: Swap) -> String {
+    var lines: [String] = []
+    if !swap.active.isEmpty { lines.append("swapoff -a") }
+    if !swap.listed.isEmpty {
+      // The lines stay as comments, so that a person can see what was there.
+      lines.append(
+        rewriting(
+          "/etc/fstab", by: ##"$1 !~ /^#/ && $3 == "swap" { print "#" $0; next } { print }"##))
+    }
+    return lines.joined(separator: "\n")
+  }
+
+  private static func description(_ names: [String]) -> String? {
+    names.isEmpty ? nil : names.joined(separator: ", ")
+  }
+}

@@ -1,0 +1,238 @@
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// A kernel parameter, set now and at boot (`ansible.posix.sysctl`).
+package struct SysctlResource: TaskResource {
+  package static let module = ModuleSpec(
+    names: ["ansible.posix.sysctl", "sysctl"],
+    parameters: [
+      .init("name", required: true, aliases: ["key"]),
+      .init("value", aliases: ["val"]),
+      .init("state", choices: ["present", "absent"]),
+      .init("sysctl_file", .path),
+      .init("sysctl_set", .bool),
+      .init("reload", .bool),
+    ])
+
+  package let address: ResourceAddress
+  package let location: SourceLocation?
+  private let host: HostName
+  private let key: KernelParameter
+  /// The name as the task writes it, dots or slashes; Ansible compares it exactly.
+  private let writtenName: String
+  /// As it is written, since Ansible compares a file's line exactly; nil when the file should
+  /// have no line about it.
+  private let value: String?
+  private let file: String
+  /// Whether the running kernel is told too, as Ansible does when asked to.
+  private let setsNow: Bool
+
+  package init(_ call: TaskCall) throws(Diagnostics) {
+    let arguments = Arguments(call)
+    host = call.host
+    let name = try arguments.required("name")
+    guard let key = KernelParameter(name) else {
+      throw arguments.mistake(
+        in: "name", "\"\(name)\" is not a kernel parameter",
+        remedy: "write its name with dots, for example net.ipv4.ip_forward")
+    }
+    self.key = key
+    writtenName = name.trimmingBlanks
+    value =
+      arguments.text("state") == "absent"
+      ? nil
+      : try arguments.required("value").trimmingBlanks
+        .split(whereSeparator: \.isNewline).joined(separator: " ")
+    file =
+      arguments.text("sysctl_file") == nil
+      ? "/etc/sysctl.conf" : try arguments.path("sysctl_file")
+    setsNow = arguments.bool("sysctl_set") ?? false || arguments.bool("reload") ?? true
+    address = ResourceAddress(host: host, kind: "sysctl", name: key.name)
+    location = call.location
+  }
+
+  private struct Setting: Sendable {
+    /// Nil when it cannot be read, or this kernel has no such parameter.
+    var running: String?
+    var isKnown: Bool
+    /// Nil when the file does not set it.
+    var listed: String?
+  }
+
+  private var fact: Fact<Setting> {
+    // awk reads the kernel's value as well: one process for each of what are many parameters.
+    let program = """
+      \(KernelParameter.awkPath)
+      BEGIN {
+        while ((getline < ENVIRON["file"]) > 0)
+          if (/=/ && path($0) == ENVIRON["key"]) { sub(/^[^=]*=/, ""); last = $0; found = 1 }
+        if (found) print "listed=" last
+        # Last, since mawk ends at a parameter that cannot be read.
+        value = ENVIRON["value"]
+        if ((getline line < value) > 0) print "running=" line
+      }
+      """
+    // The kernel separates a parameter's numbers by tabs, and people by what they like.
+    return Fact(
+      "sysctl:\(key.name) in \(file)",
+      command: """
+        key=\(shellQuoted(key.path)) value=\(shellQuoted(key.file)) file=\(shellQuoted(file)) \
+          awk \(shellQuoted(program))
+        [ ! -e \(shellQuoted(key.file)) ] || echo known=yes
+        """,
+      parse: { answer throws(Diagnostic) in
+        let properties = answer.properties
+        return Setting(
+          running: properties["running"].map(singleSpaced),
+          isKnown: properties["running"] != nil || properties["known"] != nil,
+          listed: properties["listed"]?.trimmingBlanks)
+      },
+      summary: { "\($0.running ?? "unknown to the kernel"), in file \($0.listed ?? "nothing")" })
+  }
+
+  package var requiredFacts: [FactQuery] { [FactQuery(fact, on: host)] }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let seen = try facts.read(fact, on: host)
+    guard let value else { return absence(seen) }
+    let mayCome =
+      facts.newPackage(on: host) != nil
+      || ["kernel-module", "service"].contains { !facts.changing($0, on: host).isEmpty }
+    guard seen.isKnown || !setsNow || mayCome else {
+      return .refused(
+        Diagnostic(
+          "the kernel of \(host) has no parameter \(key.name)",
+          reason:
+            "and no earlier task of this run loads a module, installs a package or starts a service",
+          remedy: "correct the name, or load the module that adds it first; see which there are:"
+            + " sysctl -a", at: location.map { .source($0) } ?? .resource(address)))
+    }
+    let mustSet = setsNow && seen.running != singleSpaced(value)
+    let mustList = seen.listed != value
+    guard mustSet || mustList else { return .unchanged(reason: "already \(value)") }
+    let fields = [
+      mustSet ? FieldChange("running", before: seen.running, after: value) : nil,
+      mustList ? FieldChange("in \(file)", before: seen.listed, after: value) : nil,
+    ]
+    // The kernel goes first: what it refuses should not wait in a file for the next boot.
+    let script = [mustSet ? setting(value) : nil, mustList ? listing(value) : nil]
+      .compactMap(\.self).joined(separator: "\n")
+    let title = "set \(key.name) to \(value)"
+    var instructions = [Instruction.run(script: script)]
+    let former = mustSet && key.decidesOnConnections ? seen.running : nil
+    if let former {
+      instructions =
+        ConnectionGuard.keeping(file)
+        + ConnectionGuard.guarding(
+          script, on: host, title: title, files: [file],
+          wayBack: """
+            \(setting(former))
+            # The kernel does not bring back addresses and routes that it has dropped.
+            systemctl try-restart networking systemd-networkd NetworkManager 2>/dev/null || :
+            """)
+    }
+    var change = ResourceChange(
+      seen.listed == nil ? .create : .update, fields: fields.compactMap(\.self),
+      reason: reason(for: seen, value, setting: mustSet),
+      steps: [step("set", title, on: host, instructions)])
+    if former != nil { change.rollout = ConnectionGuard.rollout }
+    return .change(change)
+  }
+
+  private func reason(for seen: Setting, _ value: String, setting: Bool) -> String {
+    guard setting else {
+      return seen.listed.map(singleSpaced) == singleSpaced(value)
+        ? "its line is written differently" : "a reboot would lose it"
+    }
+    return !seen.isKnown
+      ? "the kernel does not know it yet; an earlier task may bring it"
+      : "it differs"
+  }
+
+  /// The running kernel keeps its value until the next boot, as with Ansible.
+  private func absence(_ seen: Setting) -> ComparisonOutcome {
+    guard let listed = seen.listed else { return .unchanged(reason: "\(file) does not set it") }
+    return .change(
+      ResourceChange(
+        .delete, fields: [FieldChange("in \(file)", before: listed)],
+        reason: "the file should not set it; the running value stays until the next boot",
+        steps: [
+          step(
+            "remove", "take \(key.name) out of \(file)", on: host,
+            run: rewriting(
+              file, with: [("key", key.path)],
+              by: """
+                \(KernelParameter.awkPath)
+                !(/=/ && path($0) == ENVIRON["key"])
+                """))
+        ]))
+  }
+
+  private func setting(_ value: String) -> String {
+    "printf '%s\\n' \(shellQuoted(value)) >\(shellQuoted(key.file))"
+  }
+
+  private func listing(_ value: String) -> String {
+    rewriting(
+      file, with: [("key", key.path), ("line", "\(writtenName)=\(value)")],
+      by: """
+        \(KernelParameter.awkPath)
+        /=/ && path($0) == ENVIRON["key"] { if (!done) print ENVIRON["line"]; done = 1; next }
+        { print }
+        END { if (!done) print ENVIRON["line"] }
+        """)
+  }
+}
+
+/// The name of a kernel parameter in both of its forms.
+///
+/// As sysctl.d(5) has it: when the first separator is a dot, dots divide and a slash stands for a
+/// dot within a name (`net.ipv4.conf.eth0/1.rp_filter`); when it is a slash, it is a path.
+struct KernelParameter: Sendable {
+  /// With dots, as people write it.
+  let name: String
+  /// With slashes, below /proc/sys.
+  let path: String
+
+  var file: String { "/proc/sys/\(path)" }
+
+  /// Whether the host may lose its address or its routes by it.
+  var decidesOnConnections: Bool { path.hasPrefix("net/ipv4/conf/") || path.hasPrefix("net/ipv6/") }
+
+  init?(_ text: String) {
+    guard isPlain(text, and: "_-./:@+"), text.first != "-" else { return nil }
+    let isPath = text.first { $0 == "." || $0 == "/" } == "/"
+    path = isPath ? text : Self.exchanged(text)
+    name = isPath ? Self.exchanged(text) : text
+    let parts = path.split(separator: "/", omittingEmptySubsequences: false)
+    guard parts.count > 1, !parts.contains(where: { ["", ".", ".."].contains($0) }) else {
+      return nil
+    }
+  }
+
+  private static func exchanged(_ text: String) -> String {
+    text.map { $0 == "." ? "/" : $0 == "/" ? "." : "\($0)" }.joined()
+  }
+
+  /// The value that a sysctl file gives it, by its last line about it.
+  func value(in file: String) -> String? {
+    let values = file.split(separator: "\n").compactMap { line -> String? in
+      let halves = line.split(separator: "=", maxSplits: 1).map(\.trimmingBlanks)
+      guard halves.count == 2 else { return nil }
+      let name = halves[0].hasPrefix("-") ? String(halves[0].dropFirst()) : halves[0]
+      return KernelParameter(name)?.path == path ? halves[1] : nil
+    }
+    return values.last
+  }
+
+  /// An awk function that tells the path a line of a sysctl file speaks of.
+  static let awkPath = #"""
+    function path(line) {
+      sub(/=.*/, "", line); gsub(/[ \t\r]/, "", line); sub(/^-/, "", line)
+      if (line ~ /^[^.\/]*\//) return line
+      gsub(/\./, "\n", line); gsub(/\//, ".", line); gsub(/\n/, "/", line)
+      return line
+    }
+    """#
+}

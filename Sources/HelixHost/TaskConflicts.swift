@@ -1,0 +1,135 @@
+import HelixModel
+import HelixSpec
+
+/// Tasks that want different things: no state holds both, and they would undo each other on every run.
+struct TaskConflicts {
+  /// By host and path.
+  private var removed: [HostName: [String: TaskCall]] = [:]
+  private var present: [HostName: [String: [TaskCall]]] = [:]
+  /// Tasks about the owner and mode of what others bring.
+  private var permissions: [(path: String, call: TaskCall)] = []
+  private var packages: [HostName: [String: [TaskCall]]] = [:]
+  /// Tasks that keep a line in a file.
+  private var parameters: [TaskCall] = []
+  private(set) var found: [Diagnostic] = []
+
+  mutating func add(_ call: TaskCall, _ address: ResourceAddress) {
+    switch address.kind {
+    case "file", "permissions", "permissions-below": note(path: address.name, call)
+    case "package": note(packages: address.name, call)
+    case "sysctl": parameters.append(call)
+    default: break
+    }
+  }
+
+  /// Looks for what only all tasks together tell.
+  mutating func compareAll(_ calls: [ResourceAddress: TaskCall]) {
+    for call in parameters { checkFile(of: call, among: calls) }
+    for host in removed.keys.sorted() {
+      for (path, calls) in (present[host] ?? [:]).sorted(by: { $0.key < $1.key }) {
+        calls.forEach { checkFolders(above: path, $0) }
+      }
+    }
+    for (path, call) in permissions { checkPermissions(of: path, call) }
+  }
+
+  mutating func refuse(_ call: TaskCall, _ first: TaskCall, _ reason: String) {
+    let place = first.location
+    let diagnostic = Diagnostic(
+      "this task contradicts the one at \(place.file):\(place.line):\(place.column)",
+      reason: "\(reason), so every run would undo one of them",
+      remedy: "keep one of them, or run the play with ansible-playbook", at: call.location
+    ).delegated()
+    // One pair of tasks on many hosts is wrong once.
+    if !found.contains(diagnostic) { found.append(diagnostic) }
+  }
+}
+
+extension TaskConflicts {
+  private mutating func note(path: String, _ call: TaskCall) {
+    let arguments = Arguments(call)
+    if arguments.text("state") == "absent" {
+      removed[call.host, default: [:]][path] = call
+      return
+    }
+    present[call.host, default: [:]][path, default: []].append(call)
+    if arguments.bool("recurse") == true || FileStateResource.saysPermissionsAlone(call) {
+      permissions.append((path, call))
+    }
+  }
+
+  private mutating func note(packages names: String, _ call: TaskCall) {
+    for word in names.split(separator: ",") {
+      guard let package = WantedPackage(String(word)) else { continue }
+      for first in packages[call.host]?[package.name] ?? [] {
+        guard let reason = Self.difference(of: package.name, call, first) else { continue }
+        refuse(call, first, reason)
+        break
+      }
+      packages[call.host, default: [:]][package.name, default: []].append(call)
+    }
+  }
+
+  private static func difference(
+    of package: String, _ call: TaskCall, _ first: TaskCall
+  ) -> String? {
+    let states = [call, first].map { $0.arguments["state"]?.text ?? "present" }
+    if states.contains("absent") {
+      return states[0] == states[1] ? nil : "one installs \(package), and one removes it"
+    }
+    let versions = zip([call, first], states).compactMap { task, state in
+      state == "latest"
+        ? state
+        : Arguments(task).texts("name").flatMap { $0.split(separator: ",") }
+          .compactMap { WantedPackage($0.trimmingBlanks) }.first { $0.name == package }?.version
+    }
+    return Set(versions).count > 1 ? "they want different versions of \(package)" : nil
+  }
+
+  private mutating func checkFolders(above path: String, _ call: TaskCall) {
+    for folder in folders(above: path) {
+      guard let removal = removed[call.host]?[folder] else { continue }
+      return refuse(call, removal, "\(folder) is to be absent, and \(path) lies in it")
+    }
+  }
+
+  /// What one task gives to a file, and another to everything in its folder or to the same file.
+  private mutating func checkPermissions(of path: String, _ call: TaskCall) {
+    let all = present[call.host] ?? [:]
+    var others = [path: all[path] ?? []]
+    if Arguments(call).bool("recurse") == true {
+      others.merge(all.filter { $0.key.hasPrefix("\(path)/") }) { $1 }
+    }
+    for (other, tasks) in others.sorted(by: { $0.key < $1.key }) {
+      for first in tasks where first.location != call.location {
+        guard let argument = Self.difference(between: call, first) else { continue }
+        refuse(call, first, "they give \(other) another \(argument)")
+      }
+    }
+  }
+
+  private static func difference(between all: TaskCall, _ one: TaskCall) -> String? {
+    for name in ["owner", "group"] {
+      if let text = all.arguments[name]?.text, let own = one.arguments[name]?.text, text != own {
+        return name
+      }
+    }
+    let isFolder = one.arguments["state"]?.text == "directory"
+    guard let own = try? Arguments(one).permissions("mode")?.applied(to: nil, isFolder: isFolder),
+      let mode = try? Arguments(all).permissions("mode")?.applied(to: own, isFolder: isFolder)
+    else { return nil }
+    return mode == own ? nil : "mode"
+  }
+
+  /// A parameter whose line another task's file has not would be taken out of it by every run.
+  private mutating func checkFile(of call: TaskCall, among calls: [ResourceAddress: TaskCall]) {
+    let path = call.arguments["sysctl_file"]?.text ?? "/etc/sysctl.conf"
+    guard let parameter = call.arguments["name"]?.text.flatMap(KernelParameter.init),
+      let value = Arguments(call).text("value"),
+      let file = calls[ResourceAddress(host: call.host, kind: "file", name: path)],
+      let content = file.arguments["content"]?.text,
+      parameter.value(in: content) != value.trimmingBlanks
+    else { return }
+    refuse(call, file, "one writes \(path) whole, without the line of the other")
+  }
+}

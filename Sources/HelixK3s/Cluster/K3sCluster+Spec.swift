@@ -1,0 +1,202 @@
+package import HelixModel
+import HelixPlan
+package import HelixSpec
+
+extension K3sCluster {
+  /// - Throws: every setting and host that cannot be part of a cluster.
+  package init(
+    _ spec: ClusterSpec, inventory: Inventory, managed: Set<HostName>, given: Set<String> = []
+  ) throws(Diagnostics) {
+    let addresses = Dictionary(
+      inventory.hosts.map { ($0.name, $0.connection.address) },
+      uniquingKeysWith: { first, _ in first }
+    )
+    let members = { (hosts: [HostName]) in
+      hosts.map { Member(host: $0, address: addresses[$0] ?? $0.rawValue) }
+    }
+    var problems: [Diagnostic] = []
+    let common = K3sSettings().overlaid(by: Self.settings(spec.k3s.config, &problems))
+    let server = common.overlaid(by: Self.settings(spec.k3s.serverConfig, &problems))
+    let agent = common.overlaid(by: Self.settings(spec.k3s.agentConfig, &problems))
+    let hostSettings = Self.hostSettings(spec.k3s, inventory, &problems)
+    let registries = spec.k3s.registries.map { RegistriesFile($0, &problems) }
+    for host in spec.k3s.servers + spec.k3s.agents where !isNodeName(host.rawValue.lowercased()) {
+      problems.append(Self.notANodeName(host, inventory))
+    }
+    if spec.k3s.servers.isEmpty {
+      problems.append(
+        Diagnostic(
+          "the cluster has no servers", reason: "k3s.servers selects no host of the inventory",
+          at: spec.location))
+    }
+    let hidden = spec.k3s.servers.first { inventory.host($0)?.connection.secrets[.address] != nil }
+    if spec.k3s.endpoint == nil, let hidden {
+      problems.append(
+        Diagnostic(
+          "\(hidden)'s address is a secret, and nodes join the cluster there",
+          remedy: "set k3s.endpoint to a name or an address that nodes may know", at: spec.location)
+      )
+    }
+    guard problems.isEmpty else { throw Diagnostics(problems) }
+    name = spec.name.value
+    version = spec.k3s.version
+    token = spec.k3s.token.value
+    endpoint = spec.k3s.endpoint.map { Self.host(of: $0.value) }
+    apiPort = server["https-listen-port"]?.texts.first.flatMap { Int($0) } ?? 6443
+    servers = members(spec.k3s.servers)
+    agents = members(spec.k3s.agents)
+    self.managed = managed
+    lost = inventory.lost
+    serverSettings = server
+    agentSettings = agent
+    self.hostSettings = hostSettings
+    upgrade = spec.upgrade
+    turns = spec.turns
+    kubeconfig = spec.kubeconfig
+    givenRoles = given
+    images = spec.k3s.images
+    self.registries = registries
+    facts = Facts(served: EndpointProbe.fact([]), ports: [:], clusterState: [])
+    facts = Self.facts(of: self)
+  }
+
+  private static func facts(of cluster: K3sCluster) -> Facts {
+    let served = EndpointProbe.fact(cluster.targets)
+    let clusterState = cluster.servers.flatMap { server in
+      [
+        FactQuery(K3sHostState.fact, on: server.host), FactQuery(NodeList.fact, on: server.host),
+        FactQuery(served, on: server.host), FactQuery(InstalledBinary.fact, on: server.host),
+      ]
+    }
+    return Facts(
+      served: served,
+      ports: [
+        .server: TakenPort.fact([cluster.apiPort, 2379, 2380, 10250]),
+        .agent: TakenPort.fact([10250]),
+      ],
+      clusterState: clusterState)
+  }
+
+  /// The registration address without a port that someone may have written.
+  private static func host(of endpoint: String) -> String {
+    let parts = endpoint.split(separator: ":", omittingEmptySubsequences: false)
+    return parts.count == 2 ? String(parts[0]) : endpoint
+  }
+
+  private static func notANodeName(_ host: HostName, _ inventory: Inventory) -> Diagnostic {
+    Diagnostic(
+      "\"\(host)\" cannot be the name of a node",
+      reason: "Kubernetes allows letters, digits, - and . in node names",
+      remedy: "give the host another name and set ansible_host to its address",
+      at: inventory.host(host).map { .source($0.location) })
+  }
+}
+
+/// Whether Kubernetes takes a text for the name of a node.
+package func isNodeName(_ name: String) -> Bool {
+  let separators = ["-", "."]
+  return (1...253).contains(name.utf8.count) && name == name.lowercased()
+    && isPlain(name, and: "-.")
+    && !separators.contains { name.hasPrefix($0) || name.hasSuffix($0) }
+}
+
+// MARK: - Settings from the inventory
+
+extension K3sCluster {
+  /// The variable `k3s_config` of hosts, by Ansible's precedence.
+  private static func hostSettings(
+    _ spec: K3sSpec, _ inventory: Inventory, _ problems: inout [Diagnostic]
+  ) -> [HostName: K3sSettings] {
+    let shared = Set(ConfigRules.immutableKeys.map(\.key) + ["disable"])
+    var settings: [HostName: K3sSettings] = [:]
+    for host in spec.servers + spec.agents {
+      guard let own = inventory.host(host)?.variables["k3s_config"]?.mapping else { continue }
+      var found: [Diagnostic] = []
+      settings[host] = Self.settings(own, &found)
+      if spec.servers.contains(host) {
+        found += own.entries.filter { entry in
+          shared.contains(entry.key.hasSuffix("+") ? String(entry.key.dropLast()) : entry.key)
+        }.map(mustBeShared)
+      }
+      // What a group says is wrong once.
+      problems += found.filter { !problems.contains($0) }
+    }
+    return settings
+  }
+
+  private static func mustBeShared(_ entry: Mapping.Entry) -> Diagnostic {
+    Diagnostic(
+      "\"\(entry.key)\" must be the same on all servers",
+      reason: "a server that differs from the others would not join them",
+      remedy: "move it to k3s.server-config in cluster.yaml", at: entry.keyLocation)
+  }
+
+  private static func settings(
+    _ mapping: Mapping, _ problems: inout [Diagnostic]
+  ) -> K3sSettings {
+    var settings = K3sSettings()
+    for entry in mapping.entries {
+      if let problem = unwelcome(entry) {
+        problems.append(problem)
+      } else if let value = value(entry, &problems) {
+        settings[entry.key] = value
+      }
+    }
+    return settings
+  }
+
+  private static func unwelcome(_ entry: Mapping.Entry) -> Diagnostic? {
+    if let why = ConfigRules.managedKeys[entry.key] {
+      return Diagnostic(
+        "\"\(entry.key)\" is written by helix-infra", reason: why, remedy: "take it out",
+        at: entry.keyLocation)
+    }
+    return ConfigRules.unsupportedKeys[entry.key].map { why in
+      Diagnostic(
+        "\"\(entry.key)\" is not supported", reason: why, remedy: "take it out",
+        at: entry.keyLocation)
+    }
+  }
+
+  private static func value(
+    _ entry: Mapping.Entry, _ problems: inout [Diagnostic]
+  ) -> K3sConfigValue? {
+    if let secret = entry.value.namedSecret {
+      return K3sConfigValue(words: [.secret(secret)], isList: false)
+    }
+    if ConfigRules.secretKeys.contains(entry.key) {
+      problems.append(
+        Diagnostic(
+          "\"\(entry.key)\" is a secret in plain text",
+          reason: "it would appear in plans and on every user's disk",
+          remedy: "move it to the secrets and write { secret: NAME }", at: entry.value.location))
+      return nil
+    }
+    if let list = entry.value.list {
+      let texts = list.compactMap { word($0, of: entry.key, &problems) }
+      return .list(texts)
+    }
+    return word(entry.value, of: entry.key, &problems).map(K3sConfigValue.text)
+  }
+
+  private static func word(
+    _ node: YAMLNode, of key: String, _ problems: inout [Diagnostic]
+  ) -> String? {
+    switch node.value {
+    // k3s knows no yes for its own flags; but a region or a folder may be called that.
+    case .bool(let truth):
+      let written = K3sFlags.type(of: key) == .flag ? nil : node.written
+      return written ?? (truth ? "true" : "false")
+    // As they were written: a mode is octal to k3s, and a folder 1.10 is not 1.1.
+    case .text(let text): return node.written ?? text
+    case .integer(let number): return node.written ?? String(number)
+    case .number(let number): return node.written ?? number.description
+    case .null, .sensitive, .list, .mapping:
+      problems.append(
+        Diagnostic(
+          "\"\(key)\" holds \(node.value.typeName)",
+          reason: "k3s takes values and lists of values in its config", at: node.location))
+      return nil
+    }
+  }
+}

@@ -1,0 +1,153 @@
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The declared cluster as the k3s kinds see it, with what only needs working out once.
+package struct K3sCluster: Sendable {
+  package struct Member: Sendable, Hashable {
+    package var host: HostName
+    /// What the host is reached by: a name or an IP address.
+    package var address: String
+
+    package init(host: HostName, address: String) {
+      self.host = host
+      self.address = address
+    }
+    package var nodeName: String { host.rawValue.lowercased() }
+    package var place: Diagnostic.Place { .host(host, address: address) }
+  }
+
+  package var name: String
+  package var version: Located<K3sVersion>
+  package var token: SecretName
+  /// The registration address, without a port.
+  package var endpoint: String?
+  package var apiPort: Int
+  /// In inventory order.
+  package var servers: [Member]
+  package var agents: [Member]
+  /// The hosts that this plan may change; the others are only looked at.
+  package var managed: Set<HostName>
+  package var serverSettings: K3sSettings
+  package var agentSettings: K3sSettings
+  /// What the variable `k3s_config` says of single hosts.
+  var hostSettings: [HostName: K3sSettings] = [:]
+  /// How members come to another release; nil when cluster.yaml says nothing of it.
+  package var upgrade: UpgradeSpec?
+  /// How a change goes from node to node.
+  package var turns = RolloutSpec()
+  var kubeconfig: KubeconfigSpec?
+  /// Image archives beside those of k3s itself; nil when nodes get none.
+  package var images: [String]?
+  /// What every node's registries.yaml says; nil when the file is not ours.
+  package var registries: RegistriesFile?
+  /// Every role that the run gives to anybody.
+  var givenRoles: Set<String> = []
+  /// The rotation that this run performs, if any.
+  package var rotation: (any KeyRotation)?
+  /// Whether a snapshot of elsewhere is all that counts: what its servers have is set aside.
+  package var startsFromSnapshot = false
+  /// Nodes whose machines never come back.
+  package var lost = LostNodes()
+  package var facts: Facts
+
+  /// The facts whose commands depend on the cluster.
+  package struct Facts: Sendable {
+    package var served: Fact<[String: EndpointProbe]>
+    var ports: [K3sNodeRole: Fact<[TakenPort]>]
+    /// What every server is asked for the cluster's state.
+    package var clusterState: [FactQuery]
+  }
+
+  package static func recoversFirst(_ node: String) -> Diagnostic {
+    Diagnostic(
+      "\(node) waits until etcd has its quorum again",
+      reason: "no server answers for the cluster now",
+      remedy: "apply this plan, then apply again")
+  }
+
+  package func url(_ server: Member) -> String { "https://\(authority(server.address))" }
+
+  package var endpointURL: String? { endpoint.map { "https://\(authority($0))" } }
+
+  package func authority(_ address: String) -> String {
+    let isBare = address.contains(":") && !address.hasPrefix("[")
+    return "\(isBare ? "[\(address)]" : address):\(apiPort)"
+  }
+
+  /// Every `address:port` where the cluster may be served.
+  var targets: [String] {
+    ([endpoint].compactMap(\.self) + servers.map(\.address)).map(authority).uniqued()
+  }
+
+  /// Servers, then agents.
+  package var members: [Member] { servers + agents }
+
+  package func members(_ role: K3sNodeRole) -> [Member] { role == .server ? servers : agents }
+
+  package func node(_ member: Member, _ role: K3sNodeRole, at location: SourceLocation) -> K3sNode {
+    K3sNode(cluster: self, member: member, role: role, location: location)
+  }
+
+  /// The members as nodes, servers first.
+  package func nodes(at location: SourceLocation) -> [K3sNode] {
+    K3sNodeRole.allCases.flatMap { role in
+      members(role).map { node($0, role, at: location) }
+    }
+  }
+
+  /// The servers that the plan may change, in order.
+  package var managedServers: [Member] { servers.filter { managed.contains($0.host) } }
+
+  /// What a node's config says, beside what depends on how it takes part in the cluster.
+  package func settings(of host: HostName, _ role: K3sNodeRole) -> K3sSettings {
+    (role == .server ? serverSettings : agentSettings)
+      .overlaid(by: hostSettings[host] ?? K3sSettings())
+  }
+
+  /// The secret that agents join with, if it is not the cluster's token.
+  var agentToken: SecretName? {
+    if case .secret(let name) = serverSettings["agent-token"]?.words.first { name } else { nil }
+  }
+
+  /// Without a network plugin of its own, k3s leaves nodes not ready until one is installed.
+  package var bringsNetwork: Bool { serverSettings["flannel-backend"]?.texts != ["none"] }
+
+  /// How etcd's votes are counted just before a step that may cost one.
+  var quorumCheck: QuorumCheck {
+    QuorumCheck(
+      seats: servers.map { QuorumCheck.Server(host: $0.host, node: $0.nodeName) },
+      script: K3sQuorum.script)
+  }
+}
+
+// MARK: - Upgrades
+
+extension K3sCluster {
+  /// Whether members are brought to another release from here; without an `upgrade` part they are,
+  /// each restarted in place.
+  package var upgradesOverSSH: Bool { upgrade.map { $0.strategy == .ssh } ?? true }
+
+  /// How nodes of a role are upgraded from here, when cluster.yaml says so.
+  func upgradePlan(for role: K3sNodeRole) -> UpgradeSpec.PlanSpec? {
+    upgrade.flatMap { $0.strategy == .ssh ? $0.plan(for: role) : nil }
+  }
+
+  var agentsAtOnce: Int { upgrade?.agents.concurrency ?? 10 }
+
+  /// What stands last in the turn of a host.
+  func rolloutEnd(of host: HostName, _ role: K3sNodeRole) -> [ResourceAddress] {
+    [ClusterState.service(host)]
+      + (cordons(role) ? [ResourceAddress(host: host, kind: K3sUncordon.kind)] : [])
+      + (turns.hasCommands ? [NodeHooks.after(host, .restart)] : [])
+  }
+
+  /// Whether nodes of a role take no new pods while they are upgraded.
+  func cordons(_ role: K3sNodeRole) -> Bool {
+    upgradePlan(for: role).map { $0.cordon || $0.drain != nil } ?? false
+  }
+}
+
+extension UpgradeSpec {
+  package func plan(for role: K3sNodeRole) -> PlanSpec { role == .server ? servers : agents }
+}

@@ -1,0 +1,210 @@
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// A cluster that runs already, as cluster.yaml would describe it.
+package struct RunningCluster {
+  private struct Node {
+    let host: Host
+    let role: K3sNodeRole
+    let version: K3sVersion?
+    /// Without what helix-infra sets itself.
+    var settings: K3sSettings
+    /// Where it has joined.
+    let url: String?
+  }
+
+  private let inventory: Inventory
+  private let nodes: [Node]
+  /// What cluster.yaml does not say, and how to add it.
+  package private(set) var notes: [Diagnostic]
+
+  /// What to ask first: it tells which hosts are servers and which are agents.
+  package static let requests = [
+    K3sHostState.fact.request, InstalledConfig.fact.request, InstalledBinary.fact.request,
+  ]
+
+  /// What to ask next of each node, given the first answers.
+  package static func unitRequests(
+    _ observation: Observation, of inventory: Inventory
+  ) -> [HostName: [FactRequest]] {
+    let roles = inventory.hosts.compactMap { host in
+      role(of: host.name, observation).map { (host.name, [InstalledUnit.fact($0).request]) }
+    }
+    return Dictionary(roles, uniquingKeysWith: { first, _ in first })
+  }
+
+  private static func role(of host: HostName, _ observation: Observation) -> K3sNodeRole? {
+    guard let state = observation.value(of: K3sHostState.fact, on: host) else { return nil }
+    return K3sNodeRole.allCases.first { state.unit($0).isActive || state.unit($0).isEnabled }
+  }
+
+  /// - Throws: a `Diagnostic` when no host runs k3s.
+  package init(
+    _ inventory: Inventory, _ observation: Observation, units: Observation
+  ) throws(Diagnostic) {
+    self.inventory = inventory
+    var nodes: [Node] = []
+    var notes: [Diagnostic] = []
+    for host in inventory.hosts {
+      if let silence = observation.unreachableReason(of: host.name) {
+        notes.append(
+          Diagnostic(
+            "\(host.name) does not answer", reason: silence.summary,
+            remedy: "if it is a node, add it to servers or agents", at: silence.place))
+        continue
+      }
+      guard let role = Self.role(of: host.name, observation) else { continue }
+      let config = try InstalledConfig.fact.value(in: observation, of: host.name)
+      let flags = try InstalledUnit.fact(role).value(in: units, of: host.name).flags
+      var settings = K3sSettings()
+      if let text = config.text {
+        if let known = K3sConfigReader.read(text) {
+          settings = known
+        } else {
+          notes.append(Self.unreadable(host))
+        }
+      }
+      // k3s lets flags override the file.
+      settings = settings.overlaid(by: flags)
+      let url = settings["server"]?.plain ?? settings["s"]?.plain
+      settings = settings.without(Set(ConfigRules.managedKeys.keys))
+      if settings["node-ip"]?.plain == host.connection.address { settings["node-ip"] = nil }
+      nodes.append(
+        Node(
+          host: host, role: role,
+          version: try InstalledBinary.fact.value(in: observation, of: host.name)?.version,
+          settings: settings, url: url))
+    }
+    guard nodes.contains(where: { $0.role == .server }) else {
+      throw Diagnostic(
+        "no host of the inventory is a server of k3s",
+        reason: nodes.isEmpty ? "k3s runs on none" : "only agents were found",
+        remedy: "add the servers to hosts.yaml; for a new cluster, write cluster.yaml as"
+          + " docs/inventory.md shows")
+    }
+    self.nodes = nodes
+    self.notes = notes
+  }
+
+  private static func unreadable(_ host: Host) -> Diagnostic {
+    Diagnostic(
+      "\(K3sPaths.config) of \(host.name) is written in a way that is not understood",
+      remedy: "copy its settings to config, server-config or agent-config",
+      at: .host(host.name, address: host.connection.address))
+  }
+}
+
+// MARK: - cluster.yaml
+
+extension RunningCluster {
+  /// The file's text; `notes` gains what it cannot say.
+  package mutating func clusterFile(named name: String) -> String {
+    let versions = Set(nodes.compactMap(\.version)).sorted()
+    if versions.count > 1 {
+      notes.append(
+        Diagnostic(
+          "the nodes run \(versions.map(\.description).joined(separator: " and "))",
+          remedy: "apply brings all to \(versions.last?.description ?? "the newest")"))
+    }
+    let servers = common(nodes.filter { $0.role == .server })
+    let agents = common(nodes.filter { $0.role == .agent })
+    let hasAgents = nodes.contains { $0.role == .agent }
+    let all = hasAgents ? servers.filter { agents[$0.key] == $0.value } : [:]
+    for node in nodes { noteOwn(of: node, node.role == .server ? servers : agents) }
+    let parts = [
+      ("config", all), ("server-config", servers.filter { all[$0.key] == nil }),
+      ("agent-config", agents.filter { all[$0.key] == nil }),
+    ]
+    var lines = [
+      "cluster: \(yamlText(name))", "k3s:", "  version: \(versions.last?.description ?? "")",
+      "  servers: \(pattern(.server))",
+    ]
+    if hasAgents { lines.append("  agents: \(pattern(.agent))") }
+    if let endpoint { lines.append("  endpoint: \(yamlText(endpoint))") }
+    lines.append("  token: { secret: k3s-token }")
+    for (key, values) in parts where !values.isEmpty {
+      lines.append("  \(key):")
+      lines += text(values).map { "    \($0)" }
+    }
+    notes.append(
+      Diagnostic(
+        "the secret k3s-token is the cluster's token, which was not read",
+        remedy: "store what stands behind ::server: in \(K3sPaths.serverToken) of a server, as"
+          + " docs/secrets.md shows"))
+    return lines.joined(separator: "\n") + "\n"
+  }
+
+  /// A playbook for all nodes.
+  package var playbook: String {
+    let hosts = nodes.contains { $0.role == .agent } ? [.server, .agent] : [K3sNodeRole.server]
+    return """
+      - hosts: \(hosts.map(pattern).joined(separator: ":"))
+        become: true
+        roles: [\(K3sRole.role.name)]
+
+      """
+  }
+
+  private func common(_ nodes: [Node]) -> [String: K3sConfigValue] {
+    guard let first = nodes.first else { return [:] }
+    return first.settings.values.filter { key, value in
+      ConfigRules.unsupportedKeys[key] == nil && nodes.allSatisfy { $0.settings[key] == value }
+    }
+  }
+
+  private mutating func noteOwn(of node: Node, _ common: [String: K3sConfigValue]) {
+    let place = Diagnostic.Place.host(node.host.name, address: node.host.connection.address)
+    for (key, value) in node.settings.values.sorted(by: { $0.key < $1.key })
+    where common[key] == nil {
+      if let why = ConfigRules.unsupportedKeys[key] {
+        notes.append(
+          Diagnostic("\(key) is set, which helix-infra does not support", reason: why, at: place))
+        continue
+      }
+      notes.append(
+        Diagnostic(
+          "\(key): \(value.plain) is set on this node alone",
+          remedy: "write into host_vars/\(node.host.name).yaml: k3s_config: {"
+            + " \(text([key: value]).joined(separator: " ")) }", at: place))
+    }
+  }
+
+  /// A secret keeps its key's name, and its value stays where it is.
+  private mutating func text(_ values: [String: K3sConfigValue]) -> [String] {
+    var lines: [String] = []
+    for (key, value) in values.sorted(by: { $0.key < $1.key }) {
+      guard !value.words.contains(where: { if case .hidden = $0 { true } else { false } }) else {
+        lines.append("\(key): { secret: \(key) }")
+        notes.append(
+          Diagnostic("the secret \(key) was not read", remedy: "store it, as docs/secrets.md shows")
+        )
+        continue
+      }
+      let words = value.texts.map(yamlScalar)
+      lines.append(
+        "\(key): " + (value.isList ? "[\(words.joined(separator: ", "))]" : words.joined()))
+    }
+    return lines
+  }
+
+  /// The group that has exactly the nodes of a role, or their names.
+  private func pattern(_ role: K3sNodeRole) -> String {
+    let members = nodes.filter { $0.role == role }.map(\.host.name)
+    let group = inventory.groups.map(\.name).first { name in
+      name != "all"
+        && inventory.hosts.filter { $0.groups.contains(name) }.map(\.name) == members
+    }
+    return group ?? members.map(\.rawValue).joined(separator: ":")
+  }
+
+  /// Where nodes join, if that is no server's own address.
+  private var endpoint: String? {
+    let servers = nodes.filter { $0.role == .server }.map(\.host)
+    let own = Set(servers.flatMap { [$0.name.rawValue, $0.connection.address] })
+    return nodes.compactMap(\.url).compactMap { url in
+      let address = url.split(separator: "/").last.map(String.init) ?? ""
+      return address.hasSuffix(":6443") ? String(address.dropLast(5)) : address
+    }.first { !$0.isEmpty && !own.contains($0) }
+  }
+}

@@ -1,0 +1,19 @@
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The work of one command, such as `etcd restore`: an action that no playbook can declare.
+package protocol ClusterOperation: Sendable {
+  /// Whether it connects to the hosts of the inventory, and so takes the cluster's lock.
+  var involvesHosts: Bool { get }
+  /// Whether hosts may differ from the inventory afterwards.
+  var leavesDrift: Bool { get }
+  /// Returns its resources, each after its dependencies.
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+}
+
+extension ClusterOperation {
+  package var involvesHosts: Bool { true }
+  package var leavesDrift: Bool { false }
+}

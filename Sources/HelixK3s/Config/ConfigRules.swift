@@ -1,0 +1,193 @@
+import HelixModel
+import HelixSpec
+
+/// What k3s allows to be changed in its config, and when.
+enum ConfigRules {
+  /// Keys whose values are secrets; a host shows only their fingerprints.
+  static let secretKeys = [
+    "token", "t", "agent-token", "datastore-endpoint", "etcd-s3-access-key",
+    "etcd-s3-secret-key", "etcd-s3-session-token", "vpn-auth",
+  ]
+
+  /// Keys that helix-infra writes itself, and what to say instead of them.
+  static let managedKeys = [
+    "token": "the token is named by k3s.token", "t": "the token is named by k3s.token",
+    "token-file": "the token is named by k3s.token",
+    "server": "the join address is chosen from the running servers",
+    "s": "the join address is chosen from the running servers",
+    "cluster-init": "the server that starts a new cluster is chosen at plan time",
+    "node-name": "a node has the name of its host in the inventory",
+  ]
+
+  /// Keys of clusters that this version does not manage.
+  static let unsupportedKeys = [
+    "data-dir": "k3s is expected in \(K3sPaths.data)",
+    "d": "k3s is expected in \(K3sPaths.data)",
+    "datastore-endpoint": "servers are joined through their embedded etcd",
+    "cluster-reset": "k3s server --cluster-reset is a one-time action, not a desired state",
+    "cluster-reset-restore-path": "a restore is a one-time action, not a desired state",
+    "disable-etcd": "every server is a member of etcd",
+    "disable-apiserver": "every server is queried through its own API",
+    "disable-agent": "every server is queried through its own node",
+    "rootless": "k3s runs as root",
+  ]
+
+  /// A key whose value cannot be changed in a running cluster.
+  struct ImmutableKey: Sendable {
+    let key: String
+    let standard: String
+    /// What changing it takes.
+    let remedy: String
+  }
+
+  // k3s compares these when a server joins: "critical configuration value mismatch". The first
+  // ones are baked into certificates, addresses or stored objects as well.
+  static let immutableKeys: [ImmutableKey] =
+    [
+      ("cluster-cidr", "10.42.0.0/16"), ("service-cidr", "10.43.0.0/16"),
+      ("cluster-dns", "10.43.0.10"), ("cluster-domain", "cluster.local"),
+    ].map { ImmutableKey(key: $0.0, standard: $0.1, remedy: rebuild) }
+    + [ImmutableKey(key: "flannel-backend", standard: "vxlan", remedy: migration)]
+    + [
+      ImmutableKey(key: "secrets-encryption", standard: "false", remedy: encryption),
+      ImmutableKey(key: "secrets-encryption-provider", standard: "aescbc", remedy: encryption),
+    ]
+    + [ImmutableKey(key: "https-listen-port", standard: "6443", remedy: port)]
+    + [
+      ("disable-cloud-controller", "false"), ("disable-helm-controller", "false"),
+      ("disable-network-policy", "false"), ("egress-selector-mode", "agent"),
+      ("embedded-registry", "false"), ("flannel-external-ip", "false"),
+      ("flannel-ipv6-masq", "false"),
+    ].map { ImmutableKey(key: $0.0, standard: $0.1, remedy: outage) }
+    + [ImmutableKey(key: "agent-token", standard: "", remedy: agentTokenChange)]
+
+  /// The one packaged component that all servers must agree on.
+  static let sharedComponent = "servicelb"
+
+  static let outage =
+    "all servers must be stopped, changed and started together, which needs a planned outage"
+  /// The manual procedure for a new `agent-token`.
+  ///
+  /// A server writes a new `agent-token` to cred/passwd but not to its datastore, and exits at its next start because
+  /// the file is newer (k3s issue 8066; pkg/cluster/bootstrap.go). Rotating the server token stores the file
+  /// (pkg/server/token.go, `tokenRotate`).
+  static let agentTokenChange =
+    "edit agent-token in \(K3sPaths.config) on every server and restart each exactly once, one at a"
+    + " time; then update cluster.yaml and its secrets, give k3s.token a new value and run helix-infra"
+    + " token rotate, without which the servers fail at their next start"
+  private static let rebuild =
+    "a new cluster is needed: its addresses and certificates were made for the old value"
+  private static let migration =
+    "pod networks must be moved node by node, which needs a planned outage"
+  private static let port =
+    "the server address of every node must be changed, which needs a planned outage"
+  private static let encryption =
+    "switch it by hand (https://docs.k3s.io/cli/secrets-encrypt), then write the new value"
+}
+
+/// Finds the keys that a member's config may not change any more.
+struct ImmutableKeys {
+  private let node: K3sNode
+  private let machine: MachineFacts
+
+  /// The cluster's node of this name, if it has one.
+  private let known: LiveNode?
+
+  /// The fingerprint of the agent token in effect, wherever it is configured.
+  private let agentPassword: String?
+
+  init(_ node: K3sNode, _ machine: MachineFacts, _ context: NodeContext) {
+    self.node = node
+    self.machine = machine
+    known = context.clusterState.nodes[node.name]
+    agentPassword = context.state.agentPassword
+  }
+
+  /// Why the change must not be made; nil when it may.
+  func changed(
+    from has: K3sSettings, to wanted: K3sSettings, _ fingerprints: any Fingerprinter
+  ) throws(Diagnostic) -> Diagnostic? {
+    if let renamed = renamed(from: has) { return renamed }
+    guard node.role == .server else { return nil }
+    if let readdressed = readdressed(from: has, to: wanted) { return readdressed }
+    var changes: [(told: String, remedy: String)] = []
+    for frozen in ConfigRules.immutableKeys {
+      let before = has[frozen.key] ?? .text(frozen.standard)
+      let after = wanted[frozen.key] ?? .text(frozen.standard)
+      guard try differ(before, after, fingerprints), mattersAlone(frozen) else { continue }
+      if frozen.key == "agent-token", let agentPassword,
+        try !differ(
+          K3sConfigValue(words: [.hidden(agentPassword)], isList: false), after, fingerprints)
+      {
+        continue
+      }
+      changes.append(("\(frozen.key) from \(word(before)) to \(word(after))", frozen.remedy))
+    }
+    if node.cluster.servers.count > 1, servesLoadBalancers(has) != servesLoadBalancers(wanted) {
+      changes.append(("\(ConfigRules.sharedComponent) in disable", ConfigRules.outage))
+    }
+    guard !changes.isEmpty else { return nil }
+    return Diagnostic(
+      "\(node.cluster.name) is up, and would change \(changes.map(\.told).joined(separator: ", "))",
+      reason: "a running cluster keeps the values its servers were started with, or they would not"
+        + " start again",
+      remedy: "put the old value into server-config; to change it, "
+        + changes.map(\.remedy).uniqued().joined(separator: "; and "),
+      at: node.location)
+  }
+
+  /// etcd knows a member by the first address of `node-ip`, or by the one that k3s chose without it
+  /// (k3s pkg/cli/server/server.go, `PrivateIP`).
+  private func readdressed(
+    from has: K3sSettings, to wanted: K3sSettings
+  ) -> Diagnostic? {
+    let chosen = known?.etcd == nil ? nil : known?.addresses.first
+    guard let before = has["node-ip"]?.items.first ?? chosen,
+      let after = wanted["node-ip"]?.items.first, before != after
+    else { return nil }
+    return Diagnostic(
+      "\(node.host) is in etcd as \(before), and would become \(after)",
+      reason: "etcd rejects a member that comes back with another address",
+      remedy: "keep \(before) on the host and as its node-ip; to change it, take the server out of"
+        + " the cluster and let it rejoin", at: node.place)
+  }
+
+  /// A single server has nobody to agree with, but what is baked in stays baked in.
+  private func mattersAlone(_ frozen: ConfigRules.ImmutableKey) -> Bool {
+    node.cluster.servers.count > 1 || frozen.remedy != ConfigRules.outage
+  }
+
+  private func servesLoadBalancers(_ settings: K3sSettings) -> Bool {
+    let disabled = (settings["disable"]?.texts ?? []).flatMap { $0.split(separator: ",") }
+    return !disabled.contains { $0 == ConfigRules.sharedComponent }
+  }
+
+  private func differ(
+    _ before: K3sConfigValue, _ after: K3sConfigValue, _ fingerprints: any Fingerprinter
+  ) throws(Diagnostic) -> Bool {
+    if case .hidden(let fingerprint) = before.words.first,
+      case .secret(let name) = after.words.first
+    {
+      let secret: TemplateText = "\(secret: name)"
+      return try fingerprints.fingerprint(of: secret) != fingerprint
+    }
+    return before.plain != after.plain
+  }
+
+  private func word(_ value: K3sConfigValue) -> String {
+    value.plain.isEmpty ? "none" : value.plain
+  }
+
+  /// A node that is called otherwise is another node, and the old one stays behind.
+  private func renamed(from has: K3sSettings) -> Diagnostic? {
+    // A config that was lost says nothing; the cluster still knows what the machine is called.
+    if has["node-name"] == nil, let known, known.machineID == machine.machineID { return nil }
+    let old = (has["node-name"]?.texts.first ?? machine.hostname).lowercased()
+    guard old != node.name, !old.isEmpty else { return nil }
+    return Diagnostic(
+      "\(node.host) is the node \"\(old)\" in \(node.cluster.name)",
+      reason: "a node has the name of its host in the inventory, and a running node keeps its name",
+      remedy: "name the host \(old) in the inventory and set ansible_host to its address",
+      at: node.place)
+  }
+}

@@ -1,0 +1,148 @@
+package import HelixModel
+import HelixYAML
+
+/// One value of k3s's config file; k3s turns each into the words of a flag, so only words count.
+package struct K3sConfigValue: Sendable, Hashable {
+  package enum Word: Sendable, Hashable {
+    case text(String)
+    /// Looked up where the file is written.
+    case secret(SecretName)
+    /// On a host: the keyed fingerprint of a value that stayed there.
+    case hidden(String)
+  }
+
+  package var words: [Word]
+  var isList: Bool
+
+  package init(words: [Word], isList: Bool) {
+    self.words = words
+    self.isList = isList
+  }
+
+  package static func text(_ text: String) -> K3sConfigValue {
+    K3sConfigValue(words: [.text(text)], isList: false)
+  }
+
+  static func list(_ texts: [String]) -> K3sConfigValue {
+    K3sConfigValue(words: texts.map(Word.text), isList: true)
+  }
+
+  /// The words that are text, joined for people and for comparing.
+  package var plain: String {
+    words.map { word in
+      switch word {
+      case .text(let text): text
+      case .secret(let name): "‹secret \(name.rawValue)›"
+      case .hidden: "‹another value›"
+      }
+    }.joined(separator: ",")
+  }
+
+  mutating func add(_ other: K3sConfigValue) {
+    words += other.words
+    isList = true
+  }
+
+  package var texts: [String] {
+    words.compactMap { if case .text(let text) = $0 { text } else { nil } }
+  }
+
+  /// The items of a list of addresses, which k3s also splits at commas.
+  package var items: [String] {
+    texts.flatMap { $0.split(separator: ",") }.map { String($0).trimmingBlanks }
+  }
+}
+
+/// The settings of k3s's config file by key.
+package struct K3sSettings: Sendable, Hashable {
+  var values: [String: K3sConfigValue]
+
+  init(_ values: [String: K3sConfigValue] = [:]) { self.values = values }
+
+  package subscript(key: String) -> K3sConfigValue? {
+    get { values[key] }
+    set { values[key] = newValue }
+  }
+
+  func without(_ keys: Set<String>) -> K3sSettings {
+    K3sSettings(values.filter { !keys.contains($0.key) })
+  }
+
+  /// These settings with others laid over them, key by key; `key+` adds to a list
+  /// (k3s pkg/configfilearg/parser.go).
+  func overlaid(by other: K3sSettings) -> K3sSettings {
+    var values = values
+    for (key, value) in other.values where !key.hasSuffix("+") { values[key] = value }
+    for (key, value) in other.values where key.hasSuffix("+") {
+      values[String(key.dropLast()), default: K3sConfigValue(words: [], isList: true)].add(value)
+    }
+    return K3sSettings(values)
+  }
+
+  /// The settings as a canonical YAML file: keys sorted, every word quoted that could be misread.
+  package var rendered: TemplateText {
+    var parts: [TemplateText.Part] = []
+    for (key, value) in values.sorted(by: { $0.key < $1.key }) {
+      if value.isList {
+        parts.append(.literal(value.words.isEmpty ? "\(key): []\n" : "\(key):\n"))
+        for word in value.words {
+          parts += [.literal("  - ")] + Self.rendered(word) + [.literal("\n")]
+        }
+      } else if let word = value.words.first {
+        parts += [.literal("\(key): ")] + Self.rendered(word) + [.literal("\n")]
+      }
+    }
+    return TemplateText(joining: parts)
+  }
+
+  private static func rendered(_ word: K3sConfigValue.Word) -> [TemplateText.Part] {
+    switch word {
+    case .text(let text): [.literal(yamlScalar(text))]
+    // Single quotes read everything but themselves as it is; tokens hold none.
+    case .secret(let name): [.literal("'"), .secret(name), .literal("'")]
+    case .hidden: [.literal("‹another value›")]
+    }
+  }
+}
+
+/// Reads k3s's config file: keys with a scalar or a list of scalars.
+package enum K3sConfigReader {
+  /// The settings in a file; nil where there is anything beyond that, and nobody can tell.
+  package static func read(_ text: String) -> K3sSettings? {
+    guard let documents = try? YAMLReader.read(text, file: "config.yaml", keepingTimes: true),
+      documents.count < 2
+    else { return nil }
+    guard let document = documents.first, document.value != .null else { return K3sSettings() }
+    guard let mapping = document.mapping else { return nil }
+    var settings = K3sSettings()
+    for entry in mapping.entries {
+      guard let value = value(entry.value) else { return nil }
+      settings[entry.key] = value
+    }
+    return K3sSettings().overlaid(by: settings)
+  }
+
+  private static func value(_ node: YAMLNode) -> K3sConfigValue? {
+    if node.value == .null, node.written?.isEmpty != false {
+      return K3sConfigValue(words: [], isList: true)
+    }
+    guard let elements = node.list else {
+      return word(node).map { K3sConfigValue(words: [$0], isList: false) }
+    }
+    let words = elements.compactMap(word)
+    return words.count == elements.count ? K3sConfigValue(words: words, isList: true) : nil
+  }
+
+  private static func word(_ node: YAMLNode) -> K3sConfigValue.Word? {
+    switch node.value {
+    case .text(let text) where text.hasPrefix(InstalledConfig.hiddenMark):
+      .hidden(String(text.dropFirst(InstalledConfig.hiddenMark.count)))
+    case .text(let text): .text(text)
+    case .bool(let truth): .text(truth ? "true" : "false")
+    // k3s writes octal numbers anew, and all others as they stand.
+    case .integer(let number) where node.written?.hasPrefix("0") == true: .text(String(number))
+    case .integer, .number, .null: .text(node.written ?? "")
+    case .sensitive, .list, .mapping: nil
+    }
+  }
+}

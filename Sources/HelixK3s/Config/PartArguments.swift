@@ -1,0 +1,181 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// What k3s hands on to its parts: `kubelet-arg`, `kube-apiserver-arg` and their like.
+///
+/// A part that does not know an argument ends, and k3s with it (k3s pkg/daemons/executor/embed.go).
+struct PartArguments {
+  let node: K3sNode
+  private let settings: K3sSettings
+
+  init(_ node: K3sNode) {
+    self.node = node
+    settings = node.cluster.settings(of: node.host, node.role)
+  }
+
+  /// The names that it uses, each once.
+  private var names: [String] {
+    let words = settings.values.filter { $0.key.hasSuffix("-arg") }.flatMap(\.value.texts)
+    return Set(words.map { Self.halves($0).name }).filter(Self.isName).sorted()
+  }
+
+  /// The API server builds these names at run time (k8s.io/apiserver pkg/server/options/audit.go).
+  private static func isGenerated(_ name: String) -> Bool {
+    ["log", "webhook"].contains { backend in
+      name == "audit-\(backend)-mode" || name.hasPrefix("audit-\(backend)-batch-")
+        || name.hasPrefix("audit-\(backend)-truncate-")
+    }
+  }
+
+  private static func halves(_ word: String) -> (name: String, value: String) {
+    let word = word.drop { $0 == "-" }
+    let halves = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+    // `name+=value` adds to what k3s itself gives.
+    let name = halves[0].hasSuffix("+") ? halves[0].dropLast() : halves[0]
+    return (String(name), halves.count > 1 ? String(halves[1]) : "")
+  }
+
+  private static func isName(_ name: String) -> Bool {
+    !name.isEmpty
+      && name.unicodeScalars.allSatisfy {
+        $0 == "-" || ("a"..."z").contains($0) || ("0"..."9").contains($0)
+      }
+  }
+}
+
+// MARK: - Names that k3s does not know
+
+extension PartArguments {
+  /// Names that are not in the program that k3s has unpacked on the host, with the nearest one that is.
+  ///
+  /// What k3s runs with already is not looked up: the program is large. Some flags are registered
+  /// with underscores, and accepted with hyphens (k8s.io/component-base/cli/flag, `WordSepNormalizeFunc`).
+  var unknown: Fact<[String: String]>? {
+    let names = names.filter { !Self.isGenerated($0) }
+    guard !names.isEmpty else { return nil }
+    return Fact<[String: String]>(
+      "k3s-arguments",
+      command: """
+        helix_program=\(K3sPaths.data)/data/current/bin/k3s
+        helix_near() {
+          awk -v name="$1" 'BEGIN { letters = "abcdefghijklmnopqrstuvwxyz0123456789-"
+            for (i = 0; i <= length(name); i++) {
+              head = substr(name, 1, i); tail = substr(name, i + 1)
+              if (tail != "") print head substr(tail, 2)
+              if (length(tail) > 1) print head substr(tail, 2, 1) substr(tail, 1, 1) substr(tail, 3)
+              for (k = 1; k <= length(letters); k++) {
+                letter = substr(letters, k, 1)
+                print head letter tail
+                if (tail != "") print head letter substr(tail, 2)
+              }
+            } }' | grep -v -e '^-' -e '-$' | grep -aoF -f - "$helix_program" |
+            awk '{ if (length($0) > length(best)) best = $0 } END { print best }'
+        }
+        [ ! -f "$helix_program" ] || for helix_name in \(names.joined(separator: " ")); do
+          grep -q -- "[^a-z-]\\(--\\)*$helix_name+*=" \(K3sPaths.config) 2>/dev/null ||
+            grep -qaF -e "$helix_name" -e "$(echo "$helix_name" | tr - _)" "$helix_program" ||
+            echo "unknown $helix_name $(helix_near "$helix_name")"
+        done
+        echo end
+        """,
+      parse: { (answer) throws(Diagnostic) in
+        let lines = FactLines(answer.output)
+        guard lines.has("end") else {
+          throw Diagnostic("the program that k3s has unpacked cannot be read")
+        }
+        let pairs = lines.all("unknown").map(words).map { ($0[0], $0.count > 1 ? $0[1] : "") }
+        return Dictionary(pairs) { first, _ in first }
+      }, summary: { $0.isEmpty ? "known" : "unknown: \($0.keys.sorted().joined(separator: ", "))" })
+  }
+
+  /// The warning for names that were not found.
+  ///
+  /// It is not a refusal, because a flag's name need not appear in the binary.
+  func warning(_ unknown: [String: String]) -> Diagnostic? {
+    guard !unknown.isEmpty else { return nil }
+    let names = unknown.keys.sorted()
+    let near = names.compactMap { unknown[$0] }.filter { !$0.isEmpty }
+    return Diagnostic(
+      "k3s on \(node.host) may not support \(names.joined(separator: " and "))",
+      reason: "the name was not found in its binary; k3s exits on an unknown component flag, and"
+        + " the change is then rolled back",
+      remedy: near.isEmpty
+        ? "check the spelling in config, server-config, agent-config or the host's k3s_config"
+        : "did you mean \(near.joined(separator: " and "))?", at: node.location, severity: .warning)
+  }
+}
+
+// MARK: - Arguments that servers must agree on
+
+extension PartArguments {
+  private static func values(_ name: String, in settings: K3sSettings) -> [String] {
+    (settings["kube-apiserver-arg"]?.texts ?? []).map(halves).filter { $0.name == name }
+      .map(\.value)
+  }
+
+  /// Why an argument of the API server must not be changed at once: servers get it one after the other.
+  func needsStages(from has: K3sSettings) -> Diagnostic? {
+    guard node.role == .server, node.cluster.servers.count > 1 else { return nil }
+    return issuers(from: has) ?? encryption(from: has)
+  }
+
+  /// The first one signs, and all are accepted (kubernetes.io/docs/reference/command-line-tools-reference/kube-apiserver).
+  private func issuers(from has: K3sSettings) -> Diagnostic? {
+    let name = "service-account-issuer"
+    let domain = settings["cluster-domain"]?.plain ?? "cluster.local"
+    let standard = "https://kubernetes.default.svc.\(domain)"
+    let accepted = { (settings: K3sSettings) in
+      let values = Self.values(name, in: settings)
+      return values.isEmpty ? [standard] : values
+    }
+    let (old, new) = (accepted(has), accepted(settings))
+    guard !old.contains(new[0]) || !new.contains(old[0]) else { return nil }
+    return Diagnostic(
+      "\(name) of \(node.cluster.name) would go from \(old[0]) to \(new[0]) at once",
+      reason: "servers that do not know an issuer yet refuse the tokens of pods that it has signed",
+      remedy:
+        "write both, \(old[0]) first, and apply; then \(new[0]) first, and apply; take the old one out"
+        + " when its tokens have expired", at: node.location)
+  }
+
+  private func encryption(from has: K3sSettings) -> Diagnostic? {
+    let name = "encryption-provider-config"
+    let (old, new) = (Self.values(name, in: has), Self.values(name, in: settings))
+    guard old != new else { return nil }
+    return Diagnostic(
+      "\(name) of \(node.cluster.name) would change from \(old.first ?? "none") to \(new.first ?? "none")",
+      reason: "servers that do not have a key cannot read the Secrets that others write with it",
+      remedy: "keep the file's name, and change keys in it by Kubernetes' steps:"
+        + " kubernetes.io/docs/tasks/administer-cluster/encrypt-data/#rotating-a-decryption-key",
+      at: node.location)
+  }
+}
+
+// MARK: - What cannot go back
+
+extension PartArguments {
+  /// Policies for which the kubelet keeps a state, and does not start with that of another
+  /// (kubernetes.io/docs/tasks/administer-cluster/cpu-management-policies).
+  private static let policies = [
+    "cpu-manager-policy": "/var/lib/kubelet/cpu_manager_state",
+    "memory-manager-policy": "/var/lib/kubelet/memory_manager_state",
+  ]
+
+  /// What a change takes that the node cannot do by itself, nor take back.
+  func warnings(from has: K3sSettings) -> [Diagnostic] {
+    Self.policies.sorted { $0.key < $1.key }.compactMap { name, file in
+      let value = { (settings: K3sSettings) in
+        (settings["kubelet-arg"]?.texts ?? []).map(Self.halves).last { $0.name == name }?.value
+      }
+      guard value(has) != value(settings) else { return nil }
+      return Diagnostic(
+        "\(name) of \(node.host) changes, which takes more than a restart",
+        reason:
+          "the kubelet does not start while \(file) is of another policy, and neither does it go back then",
+        remedy:
+          "before you apply: drain \(node.name), stop \(node.role.service) and delete \(file) there",
+        at: node.place, severity: .warning)
+    }
+  }
+}

@@ -1,0 +1,109 @@
+import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// When a certificate on a host ends.
+package struct CertificateExpiry: Sendable, Hashable {
+  /// Below k3s's data folder: `server/tls/client-admin.crt`.
+  package var file: String
+  /// Seconds since 1970.
+  package var ends: Int
+
+  /// `2027-01-31`.
+  var day: String {
+    let date = CalendarDate(daysSince1970: ends / 86_400)
+    return [date.year, date.month, date.day].map { String($0).zeroPadded(to: 2) }
+      .joined(separator: "-")
+  }
+}
+
+/// When the certificates that k3s made on a host end; certificates are no secrets, keys stay.
+package struct CertificateExpiries: Sendable, Hashable {
+  /// By file.
+  var ends: [CertificateExpiry]
+  /// Files that hold no certificate that can be read.
+  var unreadable: [String]
+  /// The host's clock, in seconds since 1970.
+  var now: Int?
+
+  /// The one that expires first.
+  package var first: CertificateExpiry? { ends.min { ($0.ends, $0.file) < ($1.ends, $1.file) } }
+
+  package static let fact = Fact<CertificateExpiries>(
+    "certificates", command: command(places.map { "\($0)/*.crt" }), parse: parse,
+    summary: { $0.first.map { "\($0.file) ends first" } ?? "none" })
+
+  /// Some that k3s makes and renews with all others: a plan need not carry the rest of them.
+  static let renewed = Fact<CertificateExpiries>(
+    "k3s-certificates",
+    command: command([
+      "server/tls/client-admin.crt", "server/tls/serving-kube-apiserver.crt",
+      "agent/client-kubelet.crt",
+    ]), parse: parse,
+    summary: { $0.first.map { "end on \($0.day)" } ?? "none" })
+
+  // The first certificate of a file is its own, those behind it are the ones that vouch for it. They
+  // travel as they are: openssl is not on every host, and one awk reads all files.
+  private static func command(_ files: [String]) -> String {
+    """
+    set --
+    for helix_file in \(files.map { "\(K3sPaths.data)/\($0)" }.joined(separator: " ")); do
+      [ ! -f "$helix_file" ] || set -- "$@" "$helix_file"
+    done
+    [ $# -eq 0 ] || awk '
+      FNR == 1 {
+        if (NR > 1) print ""
+        printf "certificate %s ", FILENAME; taken = inside = 0
+      }
+      /-BEGIN CERT/ { inside = !taken; taken = 1; next }
+      /-END CERT/ { inside = 0; next }
+      inside { sub(/\\r$/, ""); printf "%s", $0 }
+      END { if (NR) print "" }' "$@"
+    date '+now %s'
+    echo asked
+    """
+  }
+
+  private static let places = [
+    "server/tls", "server/tls/etcd", "server/tls/kube-controller-manager",
+    "server/tls/kube-scheduler", "agent",
+  ]
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> CertificateExpiries {
+    let lines = FactLines(answer.output)
+    guard lines.has("asked") else {
+      throw Diagnostic(
+        "the host did not report when its certificates expire", reason: "incomplete answer")
+    }
+    var read = CertificateExpiries(ends: [], unreadable: [])
+    for line in lines.all("certificate") {
+      let cells = words(of: line)
+      guard let path = cells.first else { continue }
+      let file =
+        path.hasPrefix(K3sPaths.data + "/") ? path.dropFirst(K3sPaths.data.count + 1) : path[...]
+      if cells.count > 1, let ends = Base64.decode(cells[1]).flatMap(X509.notAfter) {
+        read.ends.append(CertificateExpiry(file: String(file), ends: ends))
+      } else {
+        read.unreadable.append(String(file))
+      }
+    }
+    read.dropLeftovers()
+    read.now = lines.number("now")
+    return read
+  }
+
+  /// Files under names that k3s has given up are renewed by nobody, and nobody reads them.
+  private mutating func dropLeftovers() {
+    // Unused from v1.29.13 on, and deleted only since k3s commit db778faaf. Older versions copy them to
+    // agent/, which is checked.
+    let unused = ["server/tls/client-kube-proxy.crt", "server/tls/client-k3s-controller.crt"]
+    ends.removeAll { unused.contains($0.file) }
+    let names = [
+      "server/tls/client-cloud-controller.crt": "server/tls/client-k3s-cloud-controller.crt"
+    ]
+    for (old, new) in names where ends.contains(where: { $0.file == new }) {
+      ends.removeAll { $0.file == old }
+    }
+  }
+}

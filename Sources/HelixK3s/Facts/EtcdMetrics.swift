@@ -1,0 +1,106 @@
+import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// What the etcd on a server counts of itself, from its plain listener on the loopback address.
+package struct EtcdMetrics: Sendable, Hashable {
+  /// Whether it knows a leader; without one nothing can be written.
+  package var hasLeader: Bool?
+  package var isLeader: Bool
+  package var isLearner: Bool
+  /// Since the process started, as all that is counted here.
+  package var leaderChanges: Int?
+  package var databaseBytes: Int?
+  package var usedBytes: Int?
+  package var quotaBytes: Int?
+  /// The seconds within which 99 of 100 writes of the log were on the disk.
+  package var fsync99: Double?
+
+  /// Nil where no etcd answers.
+  package static let fact = Fact<EtcdMetrics?>(
+    "etcd-metrics",
+    command: """
+      \(ShellLibrary.http)
+      [ ! -d \(K3sPaths.etcdMember) ] || helix_http 127.0.0.1 2381 /metrics | grep -E '\(wanted)'
+      echo asked
+      """,
+    parse: parse, summary: { $0.map(\.summary) ?? "no answer" })
+
+  // The whole page has some thousand lines.
+  private static let wanted =
+    "^etcd_(server_(has_leader|is_leader|is_learner|leader_changes_seen_total"
+    + "|quota_backend_bytes)|mvcc_db_total_size_in_(use_in_)?bytes"
+    + "|disk_wal_fsync_duration_seconds_bucket)[ {]"
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> EtcdMetrics? {
+    guard answer.output.split(separator: "\n").last == "asked" else {
+      throw Diagnostic("the host did not report the state of its etcd", reason: "incomplete answer")
+    }
+    let page = MetricsPage(answer.output)
+    guard page["etcd_server_has_leader"] != nil || page["etcd_server_is_leader"] != nil else {
+      return nil
+    }
+    return EtcdMetrics(
+      hasLeader: page["etcd_server_has_leader"].map { $0 == 1 },
+      isLeader: page["etcd_server_is_leader"] == 1,
+      isLearner: page["etcd_server_is_learner"] == 1,
+      leaderChanges: page.count("etcd_server_leader_changes_seen_total"),
+      databaseBytes: page.count("etcd_mvcc_db_total_size_in_bytes"),
+      usedBytes: page.count("etcd_mvcc_db_total_size_in_use_in_bytes"),
+      quotaBytes: page.count("etcd_server_quota_backend_bytes"),
+      fsync99: page.quantile(0.99, of: "etcd_disk_wal_fsync_duration_seconds"))
+  }
+
+  // What is measured is never the same twice.
+  private var summary: String {
+    let part = isLearner ? "learner" : isLeader ? "leader" : "follower"
+    return hasLeader == false ? "\(part) without a leader" : part
+  }
+}
+
+/// The samples of a page in Prometheus's text form, as etcd writes it: one a line, without times.
+private struct MetricsPage {
+  /// `name{le="0.001"}` and its value.
+  private typealias Sample = (series: Substring, value: Double)
+  private let samples: [Sample]
+
+  init(_ text: String) {
+    samples = text.split(separator: "\n").compactMap { line -> Sample? in
+      guard let blank = line.lastIndex(of: " "), let value = Double(line[blank...].dropFirst())
+      else { return nil }
+      return (line[..<blank], value)
+    }
+  }
+
+  subscript(name: String) -> Double? { samples.first { $0.series == name }?.value }
+
+  /// The same as a whole number; nil where it is none.
+  func count(_ name: String) -> Int? { self[name].flatMap { Int(exactly: $0.rounded()) } }
+
+  /// The seconds within which a part of all was done, by the histogram `name`; nil when nothing was counted.
+  ///
+  /// Within a bucket all are taken to lie evenly. What took longer than the last bound counts as that bound.
+  func quantile(_ part: Double, of name: String) -> Double? {
+    // Each bucket counts all that took no longer than its bound.
+    let beginning = "\(name)_bucket{le=\""
+    let buckets = samples.compactMap { series, count -> (bound: Double, count: Double)? in
+      guard series.hasPrefix(beginning), count >= 0,
+        let bound = Double(series.dropFirst(beginning.count).prefix { $0 != "\"" })
+      else { return nil }
+      return (bound, count)
+    }.sorted { $0.bound < $1.bound }
+    guard let total = buckets.last?.count, total > 0 else { return nil }
+    let rank = part * total
+    var below = (bound: 0.0, count: 0.0)
+    for bucket in buckets {
+      if bucket.count >= rank {
+        guard bucket.bound.isFinite else { return below.bound }
+        let share = (rank - below.count) / max(bucket.count - below.count, 1)
+        return below.bound + (bucket.bound - below.bound) * share
+      }
+      below = bucket
+    }
+    return below.bound
+  }
+}

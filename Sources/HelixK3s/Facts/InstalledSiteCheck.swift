@@ -1,0 +1,57 @@
+import HelixModel
+package import HelixPlan
+
+/// The check on a server, and what it has found.
+package struct InstalledSiteCheck: Sendable, Hashable {
+  /// Of all its files; nil where there are none.
+  package var fingerprint: String?
+  /// Why the last check could not read where the cluster lives.
+  package var failure: String?
+  /// Whether this curl can sign a request to S3.
+  package var canSign: Bool
+  /// The highest generation of the record that the server has seen.
+  package var generation: Int?
+  /// Whether its script still obeys a missing or older record.
+  package var isOutdated: Bool
+
+  // Before 7.87 curl does not sign the headers that S3 wants (curl's CHANGES, aws_sigv4).
+  package static let fact = Fact<InstalledSiteCheck>(
+    "k3s-place-check",
+    command: """
+      if [ -e \(SiteCheckFiles.timer) ]; then
+        printf 'fingerprint %s\\n' "$(cat \(SiteCheckFiles.all.joined(separator: " ")) 2>/dev/null | helix_fingerprint)"
+        sed -n 's/^unknown /failure /p' \(SiteCheckFiles.answer) 2>/dev/null
+        grep -qF \(SiteCheckFiles.generation) \(SiteCheckFiles.script) 2>/dev/null || echo outdated
+      fi
+      sed -n 's/^/generation /p' \(SiteCheckFiles.generation) 2>/dev/null
+      helix_curl=$(curl --version 2>/dev/null | sed -n 's/^curl \\([0-9]*\\)[.]\\([0-9]*\\).*/\\1 \\2/p')
+      set -- ${helix_curl:-0 0}
+      if [ $(($1 * 1000 + $2)) -ge 7087 ]; then echo signs; fi
+      """,
+    parse: { (answer) throws(Diagnostic) in
+      let lines = FactLines(answer.output)
+      return InstalledSiteCheck(
+        fingerprint: lines["fingerprint"], failure: lines["failure"], canSign: lines.has("signs"),
+        generation: lines.number("generation"), isOutdated: lines.has("outdated"))
+    }, summary: { $0.fingerprint.map(short) ?? "absent" })
+}
+
+/// The files of the check with which a server detects that its site is not the active one.
+package enum SiteCheckFiles {
+  package static let script = "\(HostPaths.state)/place-check"
+  package static let request = "\(HostPaths.state)/place-request"
+  /// What the last check found: `here`, `moved PLACE`, or `unknown REASON`.
+  package static let answer = "\(HostPaths.state)/place"
+  /// The highest generation of the record that this server has seen.
+  package static let generation = "\(HostPaths.state)/place-generation"
+  package static let dropIn = "/etc/systemd/system/k3s.service.d/helix-place.conf"
+  package static let service = "/etc/systemd/system/helix-place.service"
+  package static let timer = "/etc/systemd/system/helix-place.timer"
+
+  static let all = [request, script, dropIn, service, timer]
+
+  static let removal = """
+    systemctl disable --quiet --now helix-place.timer 2>/dev/null || true
+    rm -f \(all.joined(separator: " ")) \(answer) \(generation)
+    """
+}

@@ -1,0 +1,176 @@
+package import HelixKubernetes
+package import HelixModel
+import HelixPlan
+
+/// Labels and taints of a node: those that are asked for, or those of them that it has.
+struct LabelsAndTaints: Sendable, Hashable {
+  /// What tells a taint from the others of its node.
+  struct TaintKey: Sendable, Hashable, Comparable, CustomStringConvertible {
+    var key: String
+    var effect: String
+
+    var description: String { "\(key):\(effect)" }
+
+    static func < (left: TaintKey, right: TaintKey) -> Bool {
+      (left.key, left.effect) < (right.key, right.effect)
+    }
+  }
+
+  var labels: [String: String] = [:]
+  var taints: [TaintKey: String] = [:]
+
+  var isEmpty: Bool { labels.isEmpty && taints.isEmpty }
+
+  /// What `node-label` and `node-taint` say.
+  init(_ settings: K3sSettings) {
+    for word in Self.words(settings["node-label"]) {
+      let (key, value) = Self.halves(word)
+      labels[key] = value
+    }
+    for taint in Self.words(settings["node-taint"]).compactMap({ NodeTaint(flag: $0) }) {
+      taints[TaintKey(key: taint.key, effect: taint.effect)] = taint.value
+    }
+  }
+
+  init() {}
+
+  private static func words(_ value: K3sConfigValue?) -> [String] {
+    (value?.texts ?? []).flatMap { $0.split(separator: ",") }.map(String.init)
+  }
+
+  private static func halves(_ word: String) -> (String, String) {
+    let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+    return (String(parts[0]), parts.count == 2 ? String(parts[1]) : "")
+  }
+
+  /// The names alone, as the node's annotation remembers them.
+  var names: Set<String> {
+    Set(labels.keys.map { "label/\($0)" } + taints.keys.map { "taint/\($0)" })
+  }
+}
+
+/// A node's marks as the cluster has them, as far as they are helix-infra's business.
+struct LiveLabelsAndTaints: Sendable, Hashable {
+  /// Names which marks of a node helix-infra has set.
+  static let annotation = "helix.infra/marks"
+
+  /// Those that are asked for or were set earlier; the others are somebody else's.
+  var marks: LabelsAndTaints
+  var remembered: Set<String>
+
+  /// By node, of the nodes that are asked for; nil when the API does not answer.
+  static func fact(_ wanted: [String: LabelsAndTaints]) -> Fact<[String: LiveLabelsAndTaints]?> {
+    Fact<[String: LiveLabelsAndTaints]?>(
+      "k3s-node-marks", command: template, together: NodeQuery.program,
+      parse: { (answer) throws(Diagnostic) in try parse(answer, wanted) },
+      summary: { $0.map(summary) ?? "no answer" })
+  }
+
+  private static let template =
+    #"{range .items[*]}node{"\t"}{.metadata.name}{"\t"}{.metadata.annotations.helix\.infra/marks}"#
+    + #"{"\t"}{.metadata.labels}{"\t"}{.spec.taints}{"\n"}{end}"#
+
+  private static func parse(
+    _ answer: FactAnswer, _ wanted: [String: LabelsAndTaints]
+  ) throws(Diagnostic) -> [String: LiveLabelsAndTaints]? {
+    var nodes: [String: LiveLabelsAndTaints] = [:]
+    var ending: Substring?
+    for line in answer.output.split(separator: "\n") {
+      let cells = line.split(separator: "\t", omittingEmptySubsequences: false)
+      guard cells.count == 5, cells[0] == "node" else {
+        ending = line
+        continue
+      }
+      let name = String(cells[1])
+      guard let wanted = wanted[name] else { continue }
+      let remembered = Set(cells[2].split(separator: ",").map(String.init))
+      nodes[name] = LiveLabelsAndTaints(
+        marks: try marks(labels: cells[3], taints: cells[4], of: wanted.names.union(remembered)),
+        remembered: remembered)
+    }
+    switch ending {
+    case "answered": return nodes
+    case "silent": return nil
+    default: throw Diagnostic("the list of nodes is incomplete", reason: "its last line is missing")
+    }
+  }
+
+  private static func marks(
+    labels: Substring, taints: Substring, of names: Set<String>
+  ) throws(Diagnostic) -> LabelsAndTaints {
+    var marks = LabelsAndTaints()
+    marks.labels = texts(try json(labels)).filter { names.contains("label/\($0.key)") }
+    for taint in (try json(taints)?.list ?? []).compactMap({ NodeTaint($0) }) {
+      let name = LabelsAndTaints.TaintKey(key: taint.key, effect: taint.effect)
+      if names.contains("taint/\(name)") { marks.taints[name] = taint.value }
+    }
+    return marks
+  }
+
+  private static func summary(_ nodes: [String: LiveLabelsAndTaints]) -> String {
+    let told = nodes.sorted { $0.key < $1.key }.map { name, live in
+      let labels = live.marks.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+      let taints = live.marks.taints.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+      return "\(name) \((labels + taints + live.remembered.sorted()).joined(separator: " "))"
+    }
+    let text = told.joined(separator: ", ")
+    return text.utf8.count > 400 ? "\(nodes.count) nodes, \(shortDigest(text))" : text
+  }
+}
+
+/// A taint of a node, or one that k3s is told to give it.
+package struct NodeTaint: Sendable, Hashable, Comparable {
+  package var key: String
+  var value: String
+  package var effect: String
+
+  /// Those that Kubernetes puts on nodes and takes away by itself; the controller's jobs tolerate a
+  /// cordon, and on an unhealthy node they should wait.
+  package var isPassing: Bool { key.hasPrefix("node.kubernetes.io/") }
+
+  /// Taints that an operator has given, each key and effect once.
+  ///
+  /// Whatever the value is: another one on the next server must not keep the upgrade off it.
+  package static func tolerations(of taints: [NodeTaint]) -> [ManifestValue] {
+    var seen: Set<[String]> = []
+    return taints.sorted().filter {
+      !$0.isPassing && $0.effect != "PreferNoSchedule" && seen.insert([$0.key, $0.effect]).inserted
+    }.map { taint in
+      ["key": .text(taint.key), "operator": "Exists", "effect": .text(taint.effect)]
+    }
+  }
+
+  /// Whether a toleration lets pods onto a node with the taint.
+  package func isTolerated(by toleration: YAMLNode) -> Bool {
+    guard let fields = toleration.mapping else { return false }
+    if let effect = fields["effect"]?.text, !effect.isEmpty, effect != self.effect { return false }
+    let key = fields["key"]?.text ?? ""
+    if fields["operator"]?.text == "Exists" { return key.isEmpty || key == self.key }
+    return key == self.key && (fields["value"]?.scalarText ?? "") == value
+  }
+
+  package var description: String { "\(key)\(value.isEmpty ? "" : "=\(value)"):\(effect)" }
+
+  package static func < (left: NodeTaint, right: NodeTaint) -> Bool {
+    (left.key, left.effect, left.value) < (right.key, right.effect, right.value)
+  }
+}
+
+extension NodeTaint {
+  /// `key=value:effect`, as k3s's `node-taint` has it.
+  package init?(flag: String) {
+    guard let colon = flag.lastIndex(of: ":") else { return nil }
+    let front = flag[..<colon].split(separator: "=", maxSplits: 1).map(String.init)
+    guard let key = front.first, !key.isEmpty else { return nil }
+    self.init(
+      key: key, value: front.count > 1 ? front[1] : "",
+      effect: String(flag[flag.index(after: colon)...]))
+  }
+
+  package init?(_ node: YAMLNode) {
+    guard let fields = node.mapping, let key = fields["key"]?.text,
+      let effect = fields["effect"]?.text
+    else { return nil }
+    self.init(key: key, value: fields["value"]?.text ?? "", effect: effect)
+  }
+}

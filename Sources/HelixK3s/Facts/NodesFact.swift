@@ -1,0 +1,102 @@
+package import HelixModel
+package import HelixPlan
+
+/// A node as the cluster knows it.
+package struct LiveNode: Sendable, Hashable {
+  package var machineID: String
+  package var version: K3sVersion?
+  package var isReady: Bool
+  /// Whether its kubelet speaks to the cluster: a node that waits for a network plugin does, and is
+  /// not ready.
+  package var isHeard: Bool
+  /// Nil for a node that is no member of etcd.
+  package var etcd: EtcdMember?
+  package var isVoter: Bool? { etcd?.isVoter }
+  var isCordoned = false
+  /// What it was cordoned for by helix-infra; nil when it was not, or by somebody else.
+  var cordonedFor: String?
+  var isCordonedByOthers: Bool { isCordoned && cordonedFor == nil }
+  /// The pool whose machine it is; nil for a host.
+  package var pool: String?
+  /// How a cloud knows its machine: `linode://123`.
+  package var providerID: String?
+  /// What helix-infra has taken it away for; nil when its turn is over.
+  package var turn: String?
+  /// Whether a run has left its last commands owed.
+  package var owesAfterAll = false
+  /// Of a server, how far the rotation of the key of Secrets is there, and a hash of its keys: `rotate-2c26b4…`.
+  package var secretsKeys: String?
+  /// Its InternalIP addresses.
+  var addresses: [String] = []
+}
+
+/// What a server's API says of the cluster's nodes; nil when it does not answer.
+package struct NodeList: Sendable, Hashable {
+  /// By name.
+  package var nodes: [String: LiveNode]
+
+  package static let fact = Fact<NodeList?>(
+    "k3s-nodes", command: template, together: NodeQuery.program,
+    parse: parse, summary: { $0.map(\.summary) ?? "no answer" })
+
+  // The whole objects of a large cluster would be hundreds of megabytes.
+  private static let template =
+    #"{range .items[*]}node{"\t"}{.metadata.name}{"\t"}{.status.nodeInfo.machineID}{"\t"}"#
+    + #"{.status.nodeInfo.kubeletVersion}{"\t"}"#
+    + #"{.status.conditions[?(@.type=="Ready")].status}{"\t"}"#
+    + EtcdMember.cell + #"{"\t"}"#
+    + #"{.spec.unschedulable}{"\t"}{.metadata.annotations.\#(NodeDrain.annotationPath)}{"\t"}"#
+    + #"{.metadata.labels.helix\.infra/pool}{"\t"}{.spec.providerID}{"\t"}"#
+    + #"{.metadata.annotations.\#(HookMark.node.path)}{"\t"}"#
+    + #"{.metadata.annotations.\#(HookMark.all.path)}{"\t"}"#
+    + #"{.metadata.annotations.k3s\.io/encryption-config-hash}{"\t"}"#
+    + #"{.status.addresses[?(@.type=="InternalIP")].address}{"\n"}{end}"#
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> NodeList? {
+    var nodes: [String: LiveNode] = [:]
+    var ending: Substring?
+    for line in answer.output.split(separator: "\n") {
+      let cells = line.split(separator: "\t", omittingEmptySubsequences: false)
+      guard cells.count >= 6, cells[0] == "node" else {
+        ending = line
+        continue
+      }
+      nodes[String(cells[1])] = LiveNode(
+        machineID: String(cells[2]), version: K3sVersion(cells[3]), isReady: cells[4] == "True",
+        isHeard: cells[4] == "True" || cells[4] == "False",
+        etcd: EtcdMember(cell: cells[5]),
+        isCordoned: cells.count > 6 && cells[6] == "true", cordonedFor: text(cells, 7),
+        pool: text(cells, 8), providerID: text(cells, 9), turn: text(cells, 10),
+        owesAfterAll: text(cells, 11) != nil, secretsKeys: text(cells, 12),
+        addresses: words(of: text(cells, 13) ?? ""))
+    }
+    switch ending {
+    case "answered": return NodeList(nodes: nodes)
+    case "silent": return nil
+    default: throw Diagnostic("the list of nodes is incomplete", reason: "its last line is missing")
+    }
+  }
+
+  /// A cell that recordings may lack.
+  private static func text(_ cells: [Substring], _ place: Int) -> String? {
+    cells.count > place && !cells[place].isEmpty ? String(cells[place]) : nil
+  }
+
+  // Agents come and go by the hour where a pool grows and shrinks: only the members of etcd are told.
+  private var summary: String {
+    let members = nodes.filter { $0.value.etcd != nil }.sorted { $0.key < $1.key }
+    let told = members.map { name, node in
+      "\(name) \(node.isVoter == true ? "voter" : "learner") \(node.isReady ? "ready" : "not ready")"
+        + (node.version.map { " \($0)" } ?? "")
+    }
+    let ours = nodes.sorted { $0.key < $1.key }.flatMap { name, node in
+      [
+        node.cordonedFor.map { _ in "\(name) cordoned" },
+        node.turn.map { "\(name) away for \($0)" },
+        node.owesAfterAll ? "\(name) owes after-all" : nil,
+      ].compactMap(\.self)
+    }
+    return (["answers"] + told + ours).joined(separator: ", ")
+  }
+}

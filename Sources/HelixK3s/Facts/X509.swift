@@ -1,0 +1,64 @@
+import HelixModel
+
+/// As much of X.509 as it takes to learn when a certificate ends.
+enum X509 {
+  /// The end of a certificate in DER, in seconds since 1970; nil when it is none.
+  static func notAfter(_ der: [UInt8]) -> Int? {
+    var outer = DERReader(der[...])
+    guard var certificate = outer.enter(0x30), var body = certificate.enter(0x30) else {
+      return nil
+    }
+    _ = body.enter(0xA0)  // the version, which the oldest do not have
+    // Serial number, algorithm and issuer stand before the two times.
+    guard body.enter(0x02) != nil, body.enter(0x30) != nil, body.enter(0x30) != nil,
+      var validity = body.enter(0x30), validity.time() != nil
+    else { return nil }
+    return validity.time()
+  }
+}
+
+/// Walks through values in DER.
+private struct DERReader {
+  private var rest: ArraySlice<UInt8>
+
+  init(_ bytes: ArraySlice<UInt8>) { rest = bytes }
+
+  /// What is inside of the next value if it has the tag; goes on behind it.
+  mutating func enter(_ tag: UInt8) -> DERReader? {
+    guard rest.first == tag else { return nil }
+    var after = rest.dropFirst()
+    guard let first = after.popFirst() else { return nil }
+    var length = Int(first)
+    if first >= 0x80 {
+      let count = Int(first & 0x7F)
+      guard (1...3).contains(count), after.count >= count else { return nil }
+      length = after.prefix(count).reduce(0) { $0 << 8 | Int($1) }
+      after = after.dropFirst(count)
+    }
+    guard after.count >= length else { return nil }
+    rest = after.dropFirst(length)
+    return DERReader(after.prefix(length))
+  }
+
+  /// The next value as a time, in seconds since 1970.
+  mutating func time() -> Int? {
+    if let short = enter(0x17) { return short.seconds(yearDigits: 2) }
+    return enter(0x18)?.seconds(yearDigits: 4)
+  }
+
+  /// `YYMMDDhhmmssZ` or `YYYYMMDDhhmmssZ`.
+  private func seconds(yearDigits: Int) -> Int? {
+    let digits: [Int] = rest.dropLast().map { Int($0) - 0x30 }
+    guard rest.last == UInt8(ascii: "Z"), digits.count == yearDigits + 10,
+      digits.allSatisfy({ (0...9).contains($0) })
+    else { return nil }
+    var year = digits.prefix(yearDigits).reduce(0) { $0 * 10 + $1 }
+    if yearDigits == 2 { year += year < 50 ? 2000 : 1900 }
+    let pairs = stride(from: yearDigits, to: digits.count, by: 2).map {
+      digits[$0] * 10 + digits[$0 + 1]
+    }
+    let days = CalendarDate(year: year, month: pairs[0], day: pairs[1]).daysSince1970
+    let minutes: Int = pairs[2] * 60 + pairs[3]
+    return days * 86_400 + minutes * 60 + pairs[4]
+  }
+}

@@ -1,0 +1,193 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The admin's kubeconfig on the machine that runs helix-infra.
+///
+/// Every server has its own admin certificate, so the file is right when it holds what any living
+/// server would give. In a merged file only the four values that make the membership work are compared.
+struct ClusterKubeconfig: Resource {
+  let cluster: K3sCluster
+  let spec: KubeconfigSpec
+
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: "kubeconfig") }
+  var location: SourceLocation? { spec.path.location }
+
+  var dependencies: [Dependency] {
+    Dependency.on(cluster.managedServers.map { ClusterState.service($0.host) }, .selected)
+  }
+
+  private var rewrite: KubeconfigRewrite? {
+    (cluster.endpointURL ?? cluster.servers.first.map(cluster.url)).map {
+      KubeconfigRewrite(server: $0, name: cluster.name)
+    }
+  }
+
+  private var kept: Fact<KubeconfigContent?> {
+    KubeconfigContent.kept(at: spec.path.value, name: cluster.name)
+  }
+
+  var requiredFacts: [FactQuery] {
+    let served = rewrite.map { rewrite in
+      cluster.servers.map { FactQuery(KubeconfigContent.served(rewrite), on: $0.host) }
+    }
+    return cluster.facts.clusterState + (served ?? []) + [FactQuery(kept, on: .controller)]
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let local = try facts.read(kept, on: .controller)
+    guard let rewrite, let source = source(clusterState) else {
+      return .deferred(
+        Diagnostic("no server of \(cluster.name) has a kubeconfig yet", at: spec.path.location)
+      )
+    }
+    if let local, !spec.merge, local.clusters > 1 || !local.namesOurs {
+      return .refused(holdsOthers)
+    }
+    let renews = [.certificates, .authorities].contains(cluster.rotation?.subject)
+    let isRenewed = renews && facts.changing(ClusterState.service(source)) != nil
+    if !isRenewed, let local, try isCurrent(local, rewrite, clusterState, &facts) {
+      return .unchanged(reason: "\(spec.path.value) leads to \(cluster.name)")
+    }
+    if clusterState.isStopped, local?.mode == "600" {
+      return .unchanged(reason: "no server runs that it could be compared with")
+    }
+    var change = change(local, rewrite, source, isRenewed ? "its certificates are made anew" : nil)
+    if let local, try replacesAnotherCluster(local, rewrite, source, &facts) {
+      addBackup(to: &change, of: local)
+    }
+    return .change(change)
+  }
+
+  /// Where the file is taken from: a server that lives, or the one that begins the cluster.
+  private func source(_ clusterState: ClusterState) -> HostName? {
+    switch clusterState.status {
+    case .running: clusterState.runningServers.first?.host
+    case .stopped: clusterState.serversWithData.first?.host
+    case .new: cluster.servers.first?.host
+    case .unseen, .unclear: nil
+    }
+  }
+
+  private func isCurrent(
+    _ local: KubeconfigContent, _ rewrite: KubeconfigRewrite, _ clusterState: ClusterState,
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> Bool {
+    guard local.mode == "600" else { return false }
+    for server in clusterState.runningServers {
+      let served = try facts.read(KubeconfigContent.served(rewrite), on: server.host)
+      guard let served, !served.values.isEmpty else { continue }
+      if merges(into: local)
+        ? served.values.isSubset(of: local.values) : served.values == local.values
+      {
+        return true
+      }
+    }
+    return false
+  }
+
+  /// Merging also preserves a namespace that the user set in a file with this cluster alone.
+  private func merges(into local: KubeconfigContent?) -> Bool {
+    spec.merge || local?.hasNamespace == true
+  }
+
+  /// Whether the file has entries of this cluster's name with neither its address nor its CA.
+  ///
+  /// A rebuilt cluster keeps its address, and a cluster that failed over keeps its CA.
+  private func replacesAnotherCluster(
+    _ local: KubeconfigContent, _ rewrite: KubeconfigRewrite, _ source: HostName,
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> Bool {
+    guard local.namesOurs, local.entryServer != rewrite.server else { return false }
+    guard let ca = local.entryCA else { return true }
+    return try facts.read(KubeconfigContent.served(rewrite), on: source)?.values.contains(ca)
+      != true
+  }
+
+  private func addBackup(to change: inout ResourceChange, of local: KubeconfigContent) {
+    let path = spec.path.value
+    let backup = step(
+      "backup", "back up \(path)", on: .controller,
+      [
+        .run(
+          script: """
+            # back up \(path)
+            \(KubeconfigContent.locating(path))
+            helix_copy=$helix_path.backup-$(date -u +%Y%m%dT%H%M%SZ)
+            (umask 077; set -C; cat <"$helix_path" >"$helix_copy")
+            printf '\(Command.notePrefix)copied to %s\\n' "$helix_copy"
+            """)
+      ])
+    for index in change.steps.indices { change.steps[index].after.append(backup.id) }
+    change.steps.insert(backup, at: 0)
+    change.reason = "\(path) has another cluster named \(cluster.name)"
+    change.fields[0].before = "another cluster" + (local.entryServer.map { " at \($0)" } ?? "")
+    change.warnings.append(
+      Diagnostic(
+        "the entries named \"\(cluster.name)\" in \(path) will be replaced",
+        reason: "they have neither the CA nor the address of this cluster; the file is first copied"
+          + " to \(path).backup-TIME",
+        remedy: "to keep using them, rename that cluster, user and context in the file, or choose"
+          + " another kubeconfig path",
+        at: spec.path.location, severity: .warning))
+  }
+
+  private func change(
+    _ local: KubeconfigContent?, _ rewrite: KubeconfigRewrite, _ source: HostName, _ reason: String?
+  ) -> ResourceChange {
+    let fetch = Fetch(
+      script: rewrite.script, localPath: spec.path.value,
+      disposal: merges(into: local) ? .mergeKubeconfig : .replace)
+    let waits = cluster.managed.contains(source) ? [ClusterState.service(source)] : []
+    return ResourceChange(
+      local == nil ? .create : .update,
+      fields: [
+        FieldChange(
+          spec.path.value, before: local.map { _ in "another certificate, address or mode" },
+          after: "\(cluster.name) at \(rewrite.server)")
+      ],
+      reason: reason
+        ?? (local == nil
+          ? "there is no \(spec.path.value)" : "\(spec.path.value) holds other values"),
+      dependencies: Dependency.on(waits),
+      steps: [step("fetch", "fetch the kubeconfig from \(source)", on: source, [.fetch(fetch)])])
+  }
+
+  private var holdsOthers: Diagnostic {
+    Diagnostic(
+      "\(spec.path.value) holds other clusters",
+      reason: "it would be replaced by a file with \(cluster.name) alone",
+      remedy: "set merge: true under kubeconfig, or choose another path", at: spec.path.location)
+  }
+}
+
+/// How the admin's kubeconfig of a server becomes one for people elsewhere: with the address and the
+/// names it has outside.
+struct KubeconfigRewrite: Sendable, Hashable {
+  /// The API's address outside: `https://192.0.2.1:6443`.
+  var server: String
+  /// What cluster, context and user are called.
+  var name: String
+
+  /// Prints the rewritten file.
+  ///
+  /// Its entries are called `default`, or what `write-kubeconfig-name` sets (k3s 469d009fb,
+  /// pkg/clientaccess/kubeconfig.go).
+  var script: String {
+    let quoted = Self.escaped(yamlText(name))
+    let expressions =
+      [#"s|^\( *server:\) .*|\1 \#(Self.escaped(server))|"#]
+      + ["name", "cluster", "user", "current-context"].map { key in
+        #"s|^\([ -]*\#(key):\) [^{].*|\1 \#(quoted)|"#
+      }
+    return "sed "
+      + expressions.map { "-e " + shellQuoted($0) }.joined(separator: " \\\n  ")
+      + " \(K3sPaths.kubeconfig)"
+  }
+
+  /// For the right side of sed's `s|…|…|`.
+  private static func escaped(_ text: String) -> String {
+    text.map { #"\|&"#.contains($0) ? "\\\($0)" : "\($0)" }.joined()
+  }
+}

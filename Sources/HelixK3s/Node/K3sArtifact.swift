@@ -1,0 +1,99 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The k3s binary of the wanted release, verified against the release's checksum list.
+struct K3sArtifact: K3sResource {
+  static let kind = "k3s-artifact"
+  let node: K3sNode
+
+  var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
+  private var release: ReleaseObstacles { ReleaseObstacles(node: node) }
+
+  var ownFacts: [FactQuery] {
+    [FactQuery(MachineFacts.fact, on: node.host), FactQuery(InstalledBinary.fact, on: node.host)]
+  }
+
+  func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    guard let machine = try? facts.read(MachineFacts.fact, on: node.host).machine,
+      let round = try? UpgradeRound.read(node.cluster, &facts)
+    else { return [] }
+    return [ArtifactReference.k3s(round.target, machine: machine)].compactMap(\.self)
+  }
+
+  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    if let outcome = try release.byController(&facts) { return outcome }
+    guard let artifact = artifacts(&facts).first else {
+      // The host's own check names the machine.
+      return .deferred(Diagnostic("no k3s release runs on \(node.host)"))
+    }
+    let installed = try facts.read(InstalledBinary.fact, on: node.host)
+    guard let sha256 = facts.observation.checksums[artifact] else {
+      return .refused(node.unknownChecksum(artifact))
+    }
+    let round = try UpgradeRound.read(node.cluster, &facts)
+    if installed?.sha256 == sha256, round.refusal == nil {
+      return .unchanged(reason: "already \(round.target)")
+    }
+    return try node.judge(&facts) { (facts, context) throws(Diagnostic) in
+      if let refusal = self.release.refusal(installed?.version, context) {
+        return .refused(refusal)
+      }
+      if let outcome = self.release.whileStopped(installed, context) { return outcome }
+      if context.membership.isMember, let obstacle = try self.obstacle(&facts) { return obstacle }
+      return self.inTurn(self.change(artifact, sha256, installed, context.round), context)
+    }
+  }
+
+  private func change(
+    _ artifact: ArtifactReference, _ sha256: String, _ installed: InstalledBinary?,
+    _ round: UpgradeRound
+  ) -> ResourceChange {
+    let wanted = round.target
+    let before = installed.map { $0.version?.description ?? "another file" }
+    let isRelease = installed?.version != nil && installed?.version != wanted
+    return ResourceChange(
+      installed == nil ? .create : .update,
+      fields: [
+        isRelease || installed == nil
+          ? FieldChange("version", before: before, after: wanted.description)
+          : FieldChange("sha256", before: installed.map { short($0.sha256) }, after: short(sha256))
+      ],
+      reason: reason(installed, round),
+      steps: [
+        step(
+          "install", "install k3s \(wanted) on \(node.host)", on: node.host,
+          [.install(ArtifactInstall(artifact: artifact, sha256: sha256, path: K3sPaths.binary))],
+          timeout: 900)
+      ])
+  }
+
+  private func reason(_ installed: InstalledBinary?, _ round: UpgradeRound) -> String {
+    switch installed?.version {
+    case nil where installed == nil: return "k3s is not installed"
+    case nil: return "the file at \(K3sPaths.binary) is no k3s release"
+    case round.target: return "the file at \(K3sPaths.binary) is not the released one"
+    case .some(let version):
+      let hop = round.hop.flatMap { $0.isLast ? nil : $0 }
+      return "\(version) is installed" + (hop.map { "; \($0.description)" } ?? "")
+    }
+  }
+
+  /// A disk that cannot take another release; of an agent it is nobody else's trouble.
+  private func obstacle(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
+    let machine = try facts.read(MachineFacts.fact, on: node.host)
+    return node.obstacle(to: .upgrade, on: machine).map {
+      node.role == .server ? .refused($0) : .deferred($0)
+    }
+  }
+}
+
+extension K3sNode {
+  func unknownChecksum(_ artifact: ArtifactReference) -> Diagnostic {
+    Diagnostic(
+      "the checksum of \(artifact.file) in \(artifact.release) is not known",
+      reason: "nothing is installed that cannot be verified",
+      remedy: "see that \(artifact.checksums) of the release can be read",
+      at: cluster.version.location)
+  }
+}

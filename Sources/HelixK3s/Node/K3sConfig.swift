@@ -1,0 +1,232 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// k3s's config file, compared by what it says rather than by how it is written.
+struct K3sConfig: CorrectableResource {
+  static let kind = "k3s-config"
+  let node: K3sNode
+
+  var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
+
+  var mayNeedCorrections: Bool { true }
+
+  var ownFacts: [FactQuery] {
+    let arguments = PartArguments(node).unknown.map { FactQuery($0, on: node.host) }
+    let certificate = CertificateName(node).map { FactQuery($0.isValid, on: node.host) }
+    return NodeSettings.facts(of: node) + [arguments, certificate].compactMap(\.self)
+  }
+
+  func outcome(
+    _ corrections: Corrections, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    let installed = try facts.read(InstalledConfig.fact, on: node.host)
+    let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
+    let machine = try facts.read(MachineFacts.fact, on: node.host)
+    let fingerprints = facts.fingerprints
+    let arguments = PartArguments(node)
+    var unknown: [String: String] = [:]
+    if let fact = arguments.unknown { unknown = try facts.read(fact, on: node.host) }
+    return try node.judge(&facts) { [unknown] (facts, context) throws(Diagnostic) in
+      let settings = try NodeSettings(self.node, context.membership.joinConfig, &facts)
+      let wanted = settings.settings(corrections)
+      let has = installed.text.map { K3sConfigReader.read($0) } ?? K3sSettings()
+      if context.membership.isMember {
+        guard let has else { return .refused(self.unreadable()) }
+        let frozen = try ImmutableKeys(self.node, machine, context)
+          .changed(from: has.overlaid(by: unit.flags), to: wanted, fingerprints)
+        if let refusal = frozen ?? arguments.needsStages(from: has) { return .refused(refusal) }
+      }
+      let comparison = K3sConfigComparison(
+        node: self.node, context: context, fingerprints: fingerprints)
+      let agrees =
+        try has.map { has throws(Diagnostic) in
+          try comparison.agree(has, wanted)
+        } ?? false
+      let mayBeginAgain = agrees && comparison.mayBeginAgain(has, wanted)
+      let fields = self.fields(installed, wanted, differs: !agrees || mayBeginAgain)
+      var postponed: Diagnostic?
+      if corrections == .postponed {
+        postponed =
+          try CertificateName(self.node)?.warning(settings, &facts)
+          ?? settings.kubeconfigModeWarning
+      }
+      guard !fields.isEmpty else {
+        return .unchanged(reason: "already up to date", warning: postponed)
+      }
+      let need = try self.need(has, wanted, agrees: agrees, comparison)
+      var change = self.change(installed, wanted, fields, need)
+      // The installed binary does not have the flags of another version.
+      let unknownFlags = context.release == nil ? arguments.warning(unknown) : nil
+      change.warnings = [postponed, unknownFlags].compactMap(\.self)
+      if context.membership.isMember, let has { change.warnings += arguments.warnings(from: has) }
+      return self.inTurn(change, context)
+    }
+  }
+
+  private func need(
+    _ has: K3sSettings?, _ wanted: K3sSettings, agrees: Bool, _ comparison: K3sConfigComparison
+  ) throws(Diagnostic) -> Need {
+    if agrees { return comparison.mayBeginAgain(has, wanted) ? .joinConfig : .mode }
+    let context = comparison.context
+    // A file that waits for its restart must go on looking as if it did.
+    guard let has, context.membership.isMember, !context.state.newerFiles.contains(K3sPaths.config),
+      try comparison.agree(has.without(readOnce), wanted.without(readOnce))
+    else { return .other }
+    return .marks
+  }
+
+  private func fields(
+    _ installed: InstalledConfig, _ wanted: K3sSettings, differs: Bool
+  ) -> [FieldChange] {
+    let shown = wanted.rendered.shown
+    guard let text = installed.text else {
+      return [FieldChange(K3sPaths.config, diff: unifiedDiff(from: "", to: shown))]
+    }
+    var fields: [FieldChange] = []
+    if differs {
+      fields.append(
+        FieldChange(K3sPaths.config, diff: unifiedDiff(from: Self.forPeople(text), to: shown)))
+    }
+    if installed.mode != "600 root" {
+      fields.append(FieldChange("mode", before: installed.mode, after: "600 root"))
+    }
+    return fields
+  }
+
+  private func change(
+    _ installed: InstalledConfig, _ wanted: K3sSettings, _ fields: [FieldChange],
+    _ need: Need
+  ) -> ResourceChange {
+    let overlaid =
+      installed.overlays.isEmpty
+      ? "" : "; overridden by config.yaml.d: \(installed.overlays.joined(separator: ", "))"
+    return ResourceChange(
+      installed.text == nil ? .create : .update, fields: fields,
+      reason: reason(installed, need) + overlaid, needsRestart: need == .other,
+      steps: [
+        step(
+          "write", "write k3s's config on \(node.host)", on: node.host, instructions(need, wanted))
+      ])
+  }
+
+  /// What k3s reads only when a node registers, and `K3sLabelsAndTaints` tells a running one; and where an
+  /// agent joins: one that runs knows all servers.
+  private var readOnce: Set<String> {
+    let marks: Set<String> = ["node-label", "node-taint"]
+    return node.role == .agent ? marks.union(["server"]) : marks
+  }
+
+  /// How much of the file is not as it should be.
+  private enum Need {
+    case other
+    /// Only the way into the cluster, which a running member does not look at.
+    case joinConfig
+    /// Only what a running member does not look at either.
+    case marks
+    case mode
+  }
+
+  private func instructions(_ need: Need, _ wanted: K3sSettings) -> [Instruction] {
+    switch need {
+    case .other: [Self.write(wanted)]
+    case .joinConfig, .marks: Self.quietly(wanted, on: node.role)
+    case .mode: [keepToRoot(K3sPaths.config)]
+    }
+  }
+
+  private func reason(_ installed: InstalledConfig, _ need: Need) -> String {
+    switch need {
+    case .other: installed.text == nil ? "there is no config" : "the config differs"
+    case .joinConfig: "with cluster-init it would start a second cluster if its data were lost"
+    case .marks: "only what k3s reads when it joins differs, so it is not restarted"
+    case .mode: "its mode differs"
+    }
+  }
+
+  private static func write(_ settings: K3sSettings) -> Instruction {
+    .write(FileWrite(path: K3sPaths.config, content: settings.rendered, mode: "0600"))
+  }
+
+  /// Writes the config with an old date, so that it does not look as if k3s had yet to take it up.
+  static func quietly(_ settings: K3sSettings, on role: K3sNodeRole) -> [Instruction] {
+    [write(settings), .run(script: "touch -r \(K3sPaths.unit(role)) \(K3sPaths.config)")]
+  }
+
+  /// The host's file with fingerprints made words.
+  private static func forPeople(_ text: String) -> String {
+    text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
+      guard let mark = line.firstRange(of: InstalledConfig.hiddenMark) else { return String(line) }
+      return line[..<mark.lowerBound] + "‹a value that stays on the host›"
+    }.joined(separator: "\n")
+  }
+
+  private func unreadable() -> Diagnostic {
+    Diagnostic(
+      "\(K3sPaths.config) on \(node.host) is written in a way that cannot be compared",
+      reason: "it is more than keys with values and lists, so its changes cannot be shown",
+      remedy: "write it as plain keys and lists, or move it away and apply again", at: node.place)
+  }
+}
+
+/// Whether two settings mean the same for a node, secrets compared by fingerprint.
+struct K3sConfigComparison {
+  let node: K3sNode
+  let context: NodeContext
+  let fingerprints: any Fingerprinter
+
+  /// With data on disk, k3s ignores `cluster-init` and `server` on servers; a difference there is
+  /// none until the file is written for another reason.
+  func agree(_ has: K3sSettings, _ wanted: K3sSettings) throws(Diagnostic) -> Bool {
+    var has = has
+    var wanted = wanted
+    if node.role == .server, context.membership.isMember {
+      has = has.without(["cluster-init", "server"])
+      wanted = wanted.without(["cluster-init", "server"])
+    } else if leadsToCluster(has["server"]), wanted["server"] != nil {
+      has["server"] = wanted["server"]
+    }
+    guard Set(has.values.keys) == Set(wanted.values.keys) else { return false }
+    for (key, value) in wanted.values {
+      guard let other = has[key], try same(other, value) else { return false }
+    }
+    return true
+  }
+
+  /// Whether a member's file would let it begin a cluster of its own, though it has peers.
+  func mayBeginAgain(_ has: K3sSettings?, _ wanted: K3sSettings) -> Bool {
+    guard node.role == .server, context.membership.isMember, wanted["server"] != nil else {
+      return false
+    }
+    return has?["cluster-init"]?.texts == ["true"]
+  }
+
+  /// Whether the address leads a member into the cluster, or a running server one that joins.
+  ///
+  /// Rewriting every agent because one server is away for a while would restart them all for nothing.
+  private func leadsToCluster(_ value: K3sConfigValue?) -> Bool {
+    guard var url = value?.texts.first else { return false }
+    if url.hasSuffix("/") { url.removeLast() }
+    let cluster = node.cluster
+    let state = context.clusterState
+    let needsOne = !context.membership.isMember && !state.runningServers.isEmpty
+    let servers = (needsOne ? state.runningServers : cluster.servers)
+      .filter { $0.host != node.host }.map(cluster.url)
+    return url == cluster.endpointURL && (!needsOne || state.endpointServes)
+      || servers.contains(url)
+  }
+
+  private func same(_ has: K3sConfigValue, _ wanted: K3sConfigValue) throws(Diagnostic) -> Bool {
+    guard has.words.count == wanted.words.count else { return false }
+    for (one, other) in zip(has.words, wanted.words) {
+      switch (one, other) {
+      case (.hidden(let fingerprint), .secret(let name)):
+        let secret: TemplateText = "\(secret: name)"
+        guard try fingerprints.fingerprint(of: secret) == fingerprint else { return false }
+      default:
+        guard one == other else { return false }
+      }
+    }
+    return true
+  }
+}

@@ -1,0 +1,131 @@
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+
+/// Cordons a node for its upgrade, and drains it if cluster.yaml says so.
+struct K3sDrain: K3sResource {
+  static let kind = "k3s-drain"
+  let node: K3sNode
+
+  var dependencies: [Dependency] { dependencies(on: node.prerequisites.filter { $0 != address }) }
+
+  private var drain: NodeDrain {
+    NodeDrain(
+      node: node, purpose: "upgrade", drain: node.cluster.upgradePlan(for: node.role)?.drain)
+  }
+
+  var ownFacts: [FactQuery] {
+    let evictions =
+      drain.drain?.respectsBudgets == true
+      ? node.cluster.servers.map { FactQuery(DisruptionBudgets.fact, on: $0.host) } : []
+    return K3sService(node: node).ownFacts + evictions
+  }
+
+  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let round = try UpgradeRound.read(node.cluster, &facts)
+    guard round.changes[node.host] != nil else {
+      return .unchanged(reason: "its release does not change")
+    }
+    if let obstacle = try obstacle(&facts) { return obstacle }
+    return try node.judge(&facts) { (facts, context) throws(Diagnostic) in
+      guard let kubectlHost = self.kubectlHost(context.clusterState) else {
+        return .unchanged(reason: "no server answers that could cordon it")
+      }
+      if let blocked = try self.blocked(by: kubectlHost, &facts) { return .deferred(blocked) }
+      return .change(self.change(kubectlHost, context))
+    }
+  }
+
+  /// A node is not emptied for an upgrade that is deferred or refused.
+  private func obstacle(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
+    let service = K3sService(node: node)
+    for part in service.parts + [service] {
+      let outcome = try part.compare(&facts)
+      switch outcome {
+      case .deferred, .refused: return outcome
+      case .unchanged, .change: continue
+      }
+    }
+    return nil
+  }
+
+  private func blocked(
+    by kubectlHost: HostName, _ facts: inout FactReader
+  ) throws(Diagnostic) -> Diagnostic? {
+    guard drain.drain?.respectsBudgets == true else { return nil }
+    return drain.obstacle(try facts.read(DisruptionBudgets.fact, on: kubectlHost))
+  }
+
+  private func change(_ kubectlHost: HostName, _ context: NodeContext) -> ResourceChange {
+    let verb = drain.drain == nil ? "cordon" : "drain"
+    let release = context.release.map { "\($0.from) goes to \($0.to)" } ?? "its release changes"
+    var change = ResourceChange(
+      .update, fields: [drain.field(context.clusterState.nodes[node.name])], reason: release,
+      disruption: drain.disruption,
+      dependencies: Dependency.on([ClusterState.service(node.host)], .planned),
+      steps: [
+        step(
+          verb, "\(verb) \(node.name), on \(kubectlHost)", on: kubectlHost, drain.away,
+          undo: [drain.back])
+      ])
+    change.wait(for: context.clusterState.turn(of: node))
+    return change
+  }
+}
+
+extension K3sResource {
+  /// Who is told about the node: another server, or itself where there is no other.
+  func kubectlHost(_ clusterState: ClusterState) -> HostName? {
+    clusterState.apiServer(for: node)?.host ?? clusterState.runningServers.first?.host
+  }
+}
+
+/// Uncordons a node once its upgrade has ended, successful or not.
+struct K3sUncordon: K3sResource {
+  static let kind = "k3s-uncordon"
+  let node: K3sNode
+
+  /// Its own service stands before it in every plan that does something.
+  var dependencies: [Dependency] {
+    dependencies(on: [node.address(K3sDrain.kind)])
+      + Dependency.on([ClusterState.service(node.host)], .selected)
+  }
+
+  var ownFacts: [FactQuery] { K3sDrain(node: node).ownFacts }
+
+  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    var drains = false
+    if case .change = try K3sDrain(node: node).compare(&facts) { drains = true }
+    return try node.judge(&facts) { [drains] (facts, context) throws(Diagnostic) in
+      let live = context.clusterState.nodes[self.node.name]
+      guard drains || live?.cordonedFor != nil,
+        let kubectlHost = self.kubectlHost(context.clusterState)
+      else {
+        return .unchanged(reason: "not cordoned by helix-infra")
+      }
+      guard live?.isCordonedByOthers != true else {
+        return .unchanged(reason: "cordoned by somebody else, left as it is")
+      }
+      var change = self.change(kubectlHost, drains: drains)
+      if drains { change.rollout = context.clusterState.turn(of: self.node).position }
+      return .change(change)
+    }
+  }
+
+  /// After a restart that failed, too: with the kept binary the node is healthy again.
+  private func change(_ kubectlHost: HostName, drains: Bool) -> ResourceChange {
+    let service = [ClusterState.service(node.host)]
+    let drain = NodeDrain(node: node, purpose: "upgrade", drain: nil)
+    var isReady = HealthGate(node: node).isReady
+    isReady.timeout = 60
+    return ResourceChange(
+      .update, fields: [FieldChange("node", before: "cordoned", after: "schedulable")],
+      reason: drains ? "the upgrade is over" : "an earlier run cordoned it and was interrupted",
+      dependencies: Dependency.on(service, drains ? .finished : .succeeded),
+      steps: [
+        step(
+          "uncordon", "uncordon \(node.name), on \(kubectlHost)", on: kubectlHost,
+          [.wait(isReady), drain.back])
+      ])
+  }
+}

@@ -1,0 +1,105 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Image archives of the release, for clusters without a registry.
+///
+/// k3s imports them when it starts, and newer releases also while it runs (k3s
+/// pkg/agent/containerd/watcher.go), so nothing is restarted for them.
+struct K3sImages: K3sResource {
+  static let kind = "k3s-images"
+  let node: K3sNode
+
+  var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
+
+  var ownFacts: [FactQuery] {
+    [FactQuery(MachineFacts.fact, on: node.host), FactQuery(archives, on: node.host)]
+  }
+
+  private var archives: Fact<InstalledImages> {
+    InstalledImages.fact(more: node.cluster.images ?? [])
+  }
+
+  func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    guard let more = node.cluster.images,
+      let machine = try? facts.read(MachineFacts.fact, on: node.host).machine,
+      let round = try? UpgradeRound.read(node.cluster, &facts)
+    else { return [] }
+    return ArtifactReference.images(round.target, machine: machine, more: more)
+  }
+
+  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let installed = try facts.read(archives, on: node.host)
+    var installs: [ArtifactInstall] = []
+    for artifact in artifacts(&facts) {
+      guard let sha256 = facts.observation.checksums[artifact] else {
+        return .refused(node.unknownChecksum(artifact))
+      }
+      guard installed.sums[artifact.file] != sha256 else { continue }
+      installs.append(
+        ArtifactInstall(
+          artifact: artifact, sha256: sha256, path: "\(K3sPaths.images)/\(artifact.file)",
+          mode: "0644"))
+    }
+    guard !installs.isEmpty else { return .unchanged(reason: "all archives are there") }
+    return try node.judge(&facts) { (_, context) throws(Diagnostic) in
+      .change(self.change(installs, installed, context))
+    }
+  }
+
+  private func change(
+    _ installs: [ArtifactInstall], _ installed: InstalledImages, _ context: NodeContext
+  ) -> ResourceChange {
+    let fields = installs.map { install in
+      FieldChange(
+        install.artifact.file, before: installed.sums[install.artifact.file].map(short),
+        after: short(install.sha256))
+    }
+    return ResourceChange(
+      fields.allSatisfy { $0.before == nil } ? .create : .update, fields: fields,
+      reason: "image archives of \(context.round.target)", needsRestart: false,
+      steps: [
+        step(
+          "write", "put image archives on \(node.host)", on: node.host,
+          [.run(script: "mkdir -p \(K3sPaths.images)")] + installs.map { .install($0) },
+          timeout: 3600)
+      ])
+  }
+}
+
+/// The image archives that a host has, by their names.
+struct InstalledImages: Sendable, Hashable {
+  var sums: [String: String]
+
+  /// Of those of k3s and of `more` alone: others may be large.
+  static func fact(more: [String]) -> Fact<InstalledImages> {
+    let others = more.map { " " + shellQuoted("\(K3sPaths.images)/\($0)") }.joined()
+    return Fact<InstalledImages>(
+      "k3s-images",
+      command: """
+        for helix_file in \(K3sPaths.images)/k3s-airgap-images-*.tar.zst\(others); do
+          [ ! -f "$helix_file" ] ||
+            printf 'sum %s %s\\n' "$(sha256sum <"$helix_file" | cut -c1-64)" "${helix_file##*/}"
+        done
+        echo end
+        """,
+      parse: parse,
+      summary: {
+        $0.sums.sorted { $0.key < $1.key }.map { "\($0) \(short($1))" }.joined(separator: ", ")
+      })
+  }
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> InstalledImages {
+    let lines = FactLines(answer.output)
+    guard lines.has("end") else {
+      throw Diagnostic("\(K3sPaths.images) cannot be read", reason: "incomplete answer")
+    }
+    var sums: [String: String] = [:]
+    for line in lines.all("sum") {
+      let cells = line.split(separator: " ", maxSplits: 1).map(String.init)
+      if cells.count == 2 { sums[cells[1]] = cells[0] }
+    }
+    return InstalledImages(sums: sums)
+  }
+}

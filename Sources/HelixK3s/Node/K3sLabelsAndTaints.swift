@@ -1,0 +1,192 @@
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+
+/// A node's labels and taints as `node-label` and `node-taint` say.
+///
+/// k3s sets them when a node registers and never again, so they are changed through the API.
+/// What helix-infra has set is remembered in an annotation of the node, and taken away when it is
+/// no longer said; labels and taints of others stay as they are.
+struct K3sLabelsAndTaints: Resource {
+  static let kind = "k3s-node"
+  let node: K3sNode
+  /// Of all nodes of the cluster.
+  let fact: Fact<[String: LiveLabelsAndTaints]?>
+
+  var address: ResourceAddress { node.address(Self.kind) }
+  var location: SourceLocation? { node.location }
+  /// A server is told through its own API, so that no other has to be up for it.
+  var dependencies: [Dependency] {
+    Dependency.on([node.address(K3sService.kind)])
+      + Dependency.on(node.role == .server ? [] : api.waits, .selected)
+  }
+
+  private var api: ClusterAPI { ClusterAPI(cluster: node.cluster) }
+  private var wanted: LabelsAndTaints { Self.wanted(node) }
+
+  static func wanted(_ node: K3sNode) -> LabelsAndTaints {
+    LabelsAndTaints(node.cluster.settings(of: node.host, node.role))
+  }
+
+  /// The question that all nodes of a cluster share.
+  static func fact(of cluster: K3sCluster) -> Fact<[String: LiveLabelsAndTaints]?> {
+    let wanted = cluster.nodes(at: cluster.version.location).map { ($0.name, Self.wanted($0)) }
+    return LiveLabelsAndTaints.fact(Dictionary(wanted, uniquingKeysWith: { first, _ in first }))
+  }
+
+  var requiredFacts: [FactQuery] {
+    api.requiredFacts + [FactQuery(K3sHostState.fact, on: node.host)]
+      + node.cluster.servers.map { FactQuery(fact, on: $0.host) }
+  }
+
+  /// What the cluster says of all its nodes' marks; read once for all of them.
+  private struct View: Sendable {
+    var nodes: [String: LiveLabelsAndTaints]
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let wanted = wanted
+    let nothing = ComparisonOutcome.unchanged(reason: "no labels or taints are configured")
+    switch try api.availability(&facts) {
+    case .unavailable(let why): return wanted.isEmpty ? nothing : .deferred(why)
+    case .starting(let host):
+      guard !wanted.isEmpty else { return nothing }
+      let isNew = try ClusterState.read(node.cluster, &facts).isNew
+      return isNew ? .change(registered(wanted, on: host)) : .deferred(comparedLater)
+    case .available(let host):
+      let context = try facts.shared(View.self) { (facts) throws(Diagnostic) in
+        guard let nodes = try facts.read(fact, on: host) else {
+          throw Diagnostic("the cluster's API did not return its nodes")
+        }
+        return View(nodes: nodes)
+      }
+      guard let live = context.nodes[node.name], try isMember(&facts) else {
+        return wanted.isEmpty ? nothing : .change(registered(wanted, on: host))
+      }
+      let fields = fields(from: live, to: wanted)
+      guard !fields.isEmpty else {
+        return wanted.isEmpty ? nothing : .unchanged(reason: "its labels and taints already match")
+      }
+      return .change(
+        change(.update, fields, reason: "its labels or taints differ", live, wanted, on: host))
+    }
+  }
+
+  /// Otherwise what has its name is left of an earlier machine, and goes before the node joins.
+  private func isMember(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
+    let state = try facts.read(K3sHostState.fact, on: node.host)
+    return try ClusterState.read(node.cluster, &facts).isMember(node.role, state)
+  }
+
+  /// It bears them from its registration on; only the memory of it is missing.
+  private func registered(_ wanted: LabelsAndTaints, on host: HostName) -> ResourceChange {
+    let none = LiveLabelsAndTaints(marks: LabelsAndTaints(), remembered: [])
+    return change(
+      .create, fields(from: none, to: wanted).filter { $0.name != Self.memory },
+      reason: "the node is not in the cluster yet", none, wanted, on: host)
+  }
+}
+
+// MARK: - Difference
+
+extension K3sLabelsAndTaints {
+  private var comparedLater: Diagnostic {
+    Diagnostic(
+      "the labels and taints of \(node.name) are compared when \(node.cluster.name) answers again",
+      reason: "its current ones are not known now", remedy: "apply this plan, then apply again",
+      at: .resource(address))
+  }
+
+  private static let memory = "remembered"
+
+  private func fields(from live: LiveLabelsAndTaints, to wanted: LabelsAndTaints) -> [FieldChange] {
+    var fields: [FieldChange] = []
+    let shown = { (value: String?) in value == "" ? "set" : value }
+    func add<Key: Comparable>(_ sort: String, _ before: [Key: String], _ after: [Key: String]) {
+      for key in Set(before.keys).union(after.keys).sorted() where before[key] != after[key] {
+        fields.append(
+          FieldChange("\(sort) \(key)", before: shown(before[key]), after: shown(after[key])))
+      }
+    }
+    add("label", live.marks.labels, wanted.labels)
+    add("taint", live.marks.taints, wanted.taints)
+    if fields.isEmpty, live.remembered != wanted.names {
+      fields.append(
+        FieldChange(
+          Self.memory, before: Self.words(live.remembered), after: Self.words(wanted.names)))
+    }
+    return fields
+  }
+
+  private static func words(_ names: Set<String>) -> String? {
+    names.isEmpty ? nil : names.sorted().joined(separator: ",")
+  }
+
+  private func disruption(_ live: LiveLabelsAndTaints, _ wanted: LabelsAndTaints) -> String? {
+    let evicts = wanted.taints.contains { key, value in
+      key.effect == "NoExecute" && live.marks.taints[key] != value
+    }
+    return evicts ? "evicts the pods on \(node.name) that do not tolerate the new taint" : nil
+  }
+}
+
+// MARK: - Steps
+
+extension K3sLabelsAndTaints {
+  private func change(
+    _ action: Action, _ fields: [FieldChange], reason: String, _ live: LiveLabelsAndTaints,
+    _ wanted: LabelsAndTaints, on host: HostName
+  ) -> ResourceChange {
+    let host = node.role == .server ? node.host : host
+    return ResourceChange(
+      action, fields: fields, reason: reason,
+      disruption: action == .create ? nil : disruption(live, wanted),
+      dependencies: Dependency.on(dependencies.targets(.selected).filter { $0.host == host }),
+      steps: [step("mark", "label and taint \(node.name)", on: host, run: script(live, wanted))])
+  }
+
+  /// Remembered first, so that a run that breaks off leaves no mark that nobody knows of.
+  private func script(_ live: LiveLabelsAndTaints, _ wanted: LabelsAndTaints) -> String {
+    let name = shellQuoted(node.name)
+    let labels = wanted.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+    let taints = wanted.taints.sorted { $0.key < $1.key }.map { taint, value in
+      value.isEmpty ? "\(taint)" : "\(taint.key)=\(value):\(taint.effect)"
+    }
+    let goneLabels = live.marks.labels.keys.filter { wanted.labels[$0] == nil }.sorted()
+    let goneTaints = live.marks.taints.keys.filter { wanted.taints[$0] == nil }.sorted()
+    var lines = ["# label and taint \(node.name)", Kubectl.shell]
+    let lasting = live.remembered.union(wanted.names)
+    if lasting != wanted.names, lasting != live.remembered { lines.append(remember(lasting)) }
+    if lasting == wanted.names { lines.append(remember(wanted.names)) }
+    let marks = labels + goneLabels.map { "\($0)-" }
+    if !marks.isEmpty {
+      lines.append("helix_kubectl label node \(name) --overwrite \(quoted(marks)) >/dev/null")
+    }
+    if !taints.isEmpty {
+      lines.append("helix_kubectl taint node \(name) --overwrite \(quoted(taints)) >/dev/null")
+    }
+    // A taint that is not there any more is refused by kubectl.
+    lines += goneTaints.map { taint in
+      """
+      if helix_kubectl get node \(name) -o jsonpath='{range .spec.taints[*]}{.key}:{.effect}{"\\n"}{end}' |
+        grep -qxF \(shellQuoted("\(taint)"))
+      then
+        helix_kubectl taint node \(name) \(shellQuoted("\(taint)-")) >/dev/null
+      fi
+      """
+    }
+    if lasting != wanted.names { lines.append(remember(wanted.names)) }
+    return lines.joined(separator: "\n")
+  }
+
+  private func remember(_ names: Set<String>) -> String {
+    let words = Self.words(names)
+    let mark =
+      words.map { "\(LiveLabelsAndTaints.annotation)=\($0)" }
+      ?? "\(LiveLabelsAndTaints.annotation)-"
+    return "helix_kubectl annotate node \(shellQuoted(node.name)) --overwrite \(shellQuoted(mark))"
+      + " >/dev/null"
+  }
+
+  private func quoted(_ words: [String]) -> String { words.map(shellQuoted).joined(separator: " ") }
+}

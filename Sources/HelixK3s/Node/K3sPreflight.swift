@@ -1,0 +1,214 @@
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// Checks that a host can run k3s and belongs to this cluster; it never changes anything.
+package struct K3sPreflight: K3sResource {
+  package static let kind = "k3s-host"
+  package let node: K3sNode
+
+  package init(node: K3sNode) {
+    self.node = node
+  }
+
+  private var ports: Fact<[TakenPort]>? { node.cluster.facts.ports[node.role] }
+
+  package var ownFacts: [FactQuery] {
+    [FactQuery(MachineFacts.fact, on: node.host), FactQuery(ClockReading.fact, on: node.host)]
+      + (ports.map { [FactQuery($0, on: node.host)] } ?? [])
+  }
+
+  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let machine = try facts.read(MachineFacts.fact, on: node.host)
+    let state = try facts.read(K3sHostState.fact, on: node.host)
+    let clusterState = try ClusterState.read(node.cluster, &facts)
+    if let layout = clusterState.unsupportedLayout(for: node.member, node.role, state) {
+      return .refused(layout)
+    }
+    if case .unclear(let diagnostic) = clusterState.status { return .refused(diagnostic) }
+    let isMember = clusterState.isMember(node.role, state)
+    let problems = [
+      belonging(state, clusterState), unfit(machine),
+      clones(machine, try ClusterPeers.read(node.cluster, &facts)), try skew(&facts),
+      isMember ? nil : node.obstacle(to: .install, on: machine), try taken(&facts),
+    ]
+    if let problem = problems.compactMap(\.self).first { return .refused(problem) }
+    return .unchanged(reason: "\(machine.machine), \(machine.system), in time, ports free")
+  }
+
+  /// Asked of the first server alone, since it is the same for all.
+  package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+    let cluster = node.cluster
+    guard node.host == cluster.servers.first?.host else { return [] }
+    let undeclared = UndeclaredNodes(cluster: cluster)
+    return try undeclared.names(&facts).isEmpty ? [] : [undeclared]
+  }
+
+  private func refusal(_ summary: String, _ reason: String, _ remedy: String) -> Diagnostic {
+    Diagnostic(
+      summary, reason: reason, remedy: remedy, at: node.place)
+  }
+}
+
+// MARK: - The machine
+
+extension K3sPreflight {
+  private func unfit(_ machine: MachineFacts) -> Diagnostic? {
+    if ArtifactReference.k3s(node.cluster.version.value, machine: machine.machine) == nil {
+      return refusal(
+        "no k3s release runs on \(node.host)", "it is a \(machine.machine) machine",
+        "use a host with x86_64, aarch64, or 32-bit ARM from ARMv7 on")
+    }
+    if !machine.hasSystemd {
+      return refusal(
+        "\(node.host) is not run by systemd", "k3s is kept running by a systemd unit",
+        "use a distribution with systemd")
+    }
+    if !machine.hasMemoryController {
+      return refusal(
+        "\(node.host) has no memory cgroup", "the kubelet cannot limit memory without it",
+        "add cgroup_memory=1 cgroup_enable=memory to the kernel's command line and reboot")
+    }
+    let arguments = node.cluster.settings(of: node.host, node.role)["kubelet-arg"]?.texts ?? []
+    if machine.hasOldCgroups, node.cluster.version.value.minor >= 35,
+      !arguments.contains("fail-cgroupv1=false")
+    {
+      return refusal(
+        "\(node.host) uses cgroup v1",
+        "the kubelet of \(node.cluster.version.value) does not start there",
+        "boot it with systemd.unified_cgroup_hierarchy=1, or add fail-cgroupv1=false to kubelet-arg"
+      )
+    }
+    return nil
+  }
+
+  private func clones(_ machine: MachineFacts, _ peers: ClusterPeers) -> Diagnostic? {
+    let twins = (peers.byMachineID[machine.machineID] ?? []).filter { $0 != node.host }
+    guard !twins.isEmpty else { return nil }
+    let all = ([node.host] + twins).sorted().map(\.rawValue).joined(separator: ", ")
+    return Diagnostic(
+      "\(all) have one machine-id", reason: "they are clones: nodes and leases would be mixed up",
+      remedy: "on all but one: rm /etc/machine-id; systemd-machine-id-setup; reboot")
+  }
+
+  private func skew(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+    let clock = try facts.read(ClockReading.fact, on: node.host)
+    guard let median = try ClusterPeers.read(node.cluster, &facts).medianClock else { return nil }
+    let apart = clock.offset - median
+    guard abs(apart) > ClockReading.tolerance else { return nil }
+    return refusal(
+      "the clock of \(node.host) is \(abs(apart)) s \(apart > 0 ? "ahead" : "behind")",
+      "certificates made by other nodes would not be valid there",
+      "synchronise it with the others, for example with systemd-timesyncd")
+  }
+
+  private func taken(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+    guard let ports, let port = try facts.read(ports, on: node.host).first else { return nil }
+    return refusal(
+      "port \(port.port) is taken on \(node.host)",
+      "\(port.process ?? "a process") listens there, so k3s cannot",
+      "stop \(port.process ?? "it") on \(node.host)")
+  }
+}
+
+// MARK: - The cluster
+
+extension K3sPreflight {
+  /// Whether what the host holds already belongs to the cluster, in the role it is to have.
+  private func belonging(_ state: K3sHostState, _ clusterState: ClusterState) -> Diagnostic? {
+    let otherRole: K3sNodeRole = node.role == .server ? .agent : .server
+    let other = state.unit(otherRole)
+    if other.isActive || other.isStarting || other.isEnabled {
+      return refusal(
+        "\(node.host) runs k3s as \(otherRole.rawValue), not as \(node.role.rawValue)",
+        "a node does not change its role in place",
+        "drain it, delete its node, and \(NodeScripts.uninstalling(otherRole))")
+    }
+    guard node.role == .agent, let own = state.agentCA else { return nil }
+    guard !clusterState.isOurs(own) else { return nil }
+    switch clusterState.status {
+    case .unseen: return nil
+    case .running(let ca), .stopped(let ca):
+      return foreign("its CA hash is \(short(own)), that of \(node.cluster.name) is \(short(ca))")
+    case .new, .unclear:
+      return foreign("its CA hash is \(short(own)), and \(node.cluster.name) does not exist yet")
+    }
+  }
+
+  private func foreign(_ reason: String) -> Diagnostic {
+    refusal(
+      "\(node.host) belongs to another cluster", reason,
+      "check the inventory; if it may leave, \(NodeScripts.uninstalling(.agent))")
+  }
+}
+
+/// Nodes that are in the cluster and in no inventory; they are named, and never removed by a plan.
+struct UndeclaredNodes: Resource {
+  let cluster: K3sCluster
+
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: "undeclared-nodes") }
+  var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  func names(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
+    let declared = cluster.lost.names.union(cluster.members.map(\.nodeName))
+    return try ClusterState.read(cluster, &facts).nodes
+      .filter { !declared.contains($0.key) && $0.value.pool == nil }.keys.sorted()
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let names = try names(&facts)
+    let told = shortList(names)
+    let are = names.count == 1 ? "is" : "are"
+    return .unchanged(
+      reason: "plans leave \(told) alone",
+      warning: Diagnostic(
+        "\(told) \(are) in \(cluster.name) and in no inventory",
+        reason: "nothing of it is compared or changed",
+        remedy: "add it to the inventory, or remove it: helix-infra node remove \(names[0])",
+        severity: .warning))
+  }
+}
+
+/// What tells the hosts of the cluster from each other.
+///
+/// It looks at the answers themselves: were every host's facts a reliance of every other's, a plan
+/// would grow with the square of the hosts.
+struct ClusterPeers: Sendable {
+  var byMachineID: [String: [HostName]] = [:]
+  var medianClock: Int?
+
+  static func read(
+    _ cluster: K3sCluster, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ClusterPeers {
+    try facts.shared(ClusterPeers.self) { (facts) throws(Diagnostic) in
+      ClusterPeers(cluster, facts.observation)
+    }
+  }
+
+  private init(_ cluster: K3sCluster, _ observation: Observation) {
+    var offsets: [Int] = []
+    for host in cluster.members.map(\.host) {
+      if let machine = observation.value(of: MachineFacts.fact, on: host),
+        !machine.machineID.isEmpty
+      {
+        byMachineID[machine.machineID, default: []].append(host)
+      }
+      if let clock = observation.value(of: ClockReading.fact, on: host) {
+        offsets.append(clock.offset)
+      }
+    }
+    offsets.sort()
+    medianClock = offsets.isEmpty ? nil : offsets[offsets.count / 2]
+  }
+}
+
+extension K3sNode {
+  /// Why its disks cannot take what k3s brings; looked at before anything is taken off the node.
+  package func obstacle(to purpose: MachineFacts.Purpose, on machine: MachineFacts) -> Diagnostic? {
+    machine.obstacle(to: purpose).map { obstacle in
+      Diagnostic(
+        "\(host) \(obstacle.summary)", reason: obstacle.reason, remedy: obstacle.remedy,
+        at: .host(host, address: member.address))
+    }
+  }
+}

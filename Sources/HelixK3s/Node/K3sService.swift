@@ -1,0 +1,151 @@
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// k3s enabled and running with the files that are there, its node taking part in the cluster.
+package struct K3sService: K3sResource {
+  package static let kind = "k3s-service"
+  package let node: K3sNode
+
+  package init(node: K3sNode) {
+    self.node = node
+  }
+
+  /// What k3s runs with; a running one takes up most changes of it only by a restart.
+  package var parts: [any K3sResource] {
+    [
+      K3sArtifact(node: node), K3sToken(node: node), K3sConfig(node: node), K3sUnit(node: node),
+    ] + (node.cluster.registries == nil ? [] : [K3sRegistries(node: node)])
+      + (node.cluster.images == nil ? [] : [K3sImages(node: node)])
+  }
+
+  package var dependencies: [Dependency] {
+    // Every server gets a new token before any node restarts.
+    let servers = node.cluster.rotation?.subject == .token ? node.cluster.managedServers : []
+    let tokens = servers.filter { $0.host != node.host }.map {
+      ResourceAddress(host: $0.host, kind: K3sToken.kind)
+    }
+    return dependencies(on: parts.map(\.address) + [node.address(K3sStaleNode.kind)] + tokens)
+  }
+
+  package var ownFacts: [FactQuery] {
+    parts.flatMap(\.ownFacts) + [FactQuery(CertificateExpiries.renewed, on: node.host)]
+      + (firstServer.map(NodeSettings.facts) ?? [])
+      + (node.cluster.rotation?.requiredFacts(of: node) ?? [])
+  }
+
+  /// The server that begins the cluster, for the one that joins it first.
+  private var firstServer: K3sNode? {
+    let servers = node.cluster.managedServers
+    guard servers.count > 1, servers[1].host == node.host else { return nil }
+    return node.cluster.node(servers[0], .server, at: node.location)
+  }
+
+  package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    K3sArtifact(node: node).artifacts(&facts)
+  }
+
+  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let changes = try changes(&facts)
+    let changing = changes.map(\.reason) + (try maintenance(&facts))
+    return try node.judge(&facts) { (facts, context) throws(Diagnostic) in
+      guard let need = RestartDecision(self.node, context, changing: changing) else {
+        return .unchanged(reason: "running, and part of the cluster")
+      }
+      if let why = self.upgradeWhileStopped(context) { return .deferred(why) }
+      if need.isRestart, let why = context.clusterState.jobAtWork(on: self.node) {
+        return .deferred(why)
+      }
+      var steps = ServiceSteps(
+        service: self, need: need, context: context, files: changes.flatMap(\.files))
+      if context.membership.joinPoint?.identity == .learned, let server = self.firstServer {
+        let url = self.node.cluster.url(self.node.member)
+        steps.firstConfig = try NodeSettings(server, .joins(url: url), &facts).settings(.written)
+      }
+      let token = K3sToken(node: self.node)
+      if token.mayNeedCorrections {
+        steps.oldTokenSuffices = try !token.outcome(.postponed, &facts).needsRestart
+      }
+      return .change(self.change(steps))
+    }
+  }
+
+  /// The reasons for a restart that changes none of the parts.
+  func maintenance(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
+    try renewal(&facts) + [node.rotationRestartReason(&facts)].compactMap(\.self)
+  }
+
+  /// What this plan changes of the parts; asking them keeps both of one mind.
+  private func changes(
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> [(reason: String, files: [NextFile])] {
+    var changes: [(reason: String, files: [NextFile])] = []
+    for part in parts {
+      guard case .change(let change) = try part.compare(&facts), change.needsRestart else {
+        continue
+      }
+      var files: [NextFile] = []
+      for instruction in change.steps.flatMap(\.instructions) {
+        if let file = try instruction.next(facts.fingerprints) { files.append(file) }
+      }
+      let word = part.address.kind.dropFirst("k3s-".count)
+      changes.append(("the \(word) change\(word.hasSuffix("s") ? "" : "s")", files))
+    }
+    return changes
+  }
+
+  /// Why k3s should be restarted although nothing of it changes: it renews certificates when it starts,
+  /// from 90 days before they end on (k3s pkg/daemons/control/deps; docs.k3s.io/cli/certificate).
+  private func renewal(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
+    let day = 86_400
+    let certificates = try facts.read(CertificateExpiries.renewed, on: node.host)
+    guard let first = certificates.first, let now = certificates.now, first.ends - now < 30 * day,
+      let started = try facts.read(K3sHostState.fact, on: node.host).started,
+      // Otherwise it has had its chance, and another restart would change nothing.
+      started < first.ends - 90 * day
+    else { return [] }
+    return ["its certificates end on \(first.day), and k3s renews them when it starts"]
+  }
+
+  /// Why k3s must not take up another release now that an interrupted run has put there: nobody answers for
+  /// the cluster.
+  private func upgradeWhileStopped(_ context: NodeContext) -> Diagnostic? {
+    guard context.clusterState.isStopped, context.state.isOnTrial,
+      context.state.newerFiles.contains(K3sPaths.binary)
+    else { return nil }
+    return Diagnostic(
+      "\(node.host) would change its release while no server of \(node.cluster.name) answers",
+      reason: "a run that was interrupted installed another one, and k3s still runs with the old",
+      remedy: "bring the servers back, then apply again; or restart \(node.role.service) yourself",
+      at: node.place)
+  }
+
+  private func noWayBack(_ context: NodeContext) -> Diagnostic? {
+    guard let release = context.release, context.isPointOfNoReturn(for: node) else { return nil }
+    return Diagnostic(
+      "\(release.to) on \(node.host) is not taken back to \(release.from)",
+      reason: "it is the last server to get a new etcd, which then converts the data",
+      remedy: "the way back is the snapshot that this run saves first: helix-infra etcd restore",
+      severity: .warning)
+  }
+
+  private func change(_ steps: ServiceSteps) -> ResourceChange {
+    var steps = steps
+    let (need, context, files) = (steps.need, steps.context, steps.files)
+    var change = ResourceChange(
+      need.action, fields: [need.field], reason: need.reason,
+      disruption: need.isRestart ? context.clusterState.restartDescription(node) : nil,
+      warnings: noWayBack(context).map { [$0] } ?? [],
+      steps: steps.all)
+    if need.isRestart {
+      steps.watch = node.cluster.turns.watch
+      change.canarySteps = steps.all
+      change.confirmationReason = context.state.takenBack?.doubt(of: files, on: node)
+    }
+    // An agent that is stopped waits for nobody.
+    if node.role == .server || need.kind != .resume {
+      change.wait(for: context.clusterState.waitsForService(of: node, context.membership))
+    }
+    return change
+  }
+}

@@ -1,0 +1,190 @@
+import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// Prepares a node to rejoin: removes what an earlier machine of its name left in the cluster,
+/// which would block it.
+struct K3sStaleNode: K3sResource {
+  static let kind = "k3s-member"
+  let node: K3sNode
+
+  /// Last before the join, so that nothing is taken out for a node that cannot be prepared.
+  var dependencies: [Dependency] {
+    let required =
+      ([K3sArtifact.kind, K3sToken.kind, K3sConfig.kind, K3sUnit.kind]
+      + (node.cluster.images == nil ? [] : [K3sImages.kind])).map(node.address)
+    return dependencies(on: required)
+  }
+
+  var ownFacts: [FactQuery] { [FactQuery(MachineFacts.fact, on: node.host)] }
+
+  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let machine = try facts.read(MachineFacts.fact, on: node.host)
+    return try node.judge(&facts) { (_, context) throws(Diagnostic) in
+      if context.membership.isMember { return self.asMember(context, machine) }
+      guard let stale = context.clusterState.nodes[self.node.name] else {
+        guard context.clusterState.orphans.contains(self.node.name),
+          let apiServer = context.clusterState.apiServer(for: self.node)
+        else { return .unchanged(reason: "the cluster knows no node of this name") }
+        return .change(self.removalOfMember(apiServer, context))
+      }
+      if stale.isHeard, !stale.machineID.isEmpty, stale.machineID != machine.machineID {
+        return .refused(self.nameIsTaken(stale))
+      }
+      let unit = context.state.unit(self.node.role)
+      let isThisHost = stale.machineID.isEmpty || stale.machineID == machine.machineID
+      // A k3s that lost its data and cannot rejoin stays "activating", and sends no heartbeat.
+      if isThisHost, unit.isActive || unit.isStarting && stale.isHeard {
+        return .refused(self.runsWithoutData)
+      }
+      guard let apiServer = context.clusterState.apiServer(for: self.node) else {
+        return .deferred(Diagnostic("no server answers for \(self.node.cluster.name)"))
+      }
+      return .change(self.change(stale, apiServer, context))
+    }
+  }
+
+  /// A member is in its place, unless the cluster holds on to the password of a machine before it.
+  private func asMember(_ context: NodeContext, _ machine: MachineFacts) -> ComparisonOutcome {
+    // What k3s said of it when it started may be mended by now.
+    let live = context.clusterState.nodes[node.name]
+    let isKnown = live?.isReady == true && live?.machineID == machine.machineID
+    guard context.state.passwordIsRejected, !isKnown,
+      let apiServer = context.clusterState.apiServer(for: node)
+    else {
+      return .unchanged(reason: "a member of the cluster")
+    }
+    let title = "remove the old password of \(node.name) from the cluster, on \(apiServer.host)"
+    return .change(
+      ResourceChange(
+        .replace,
+        fields: [
+          FieldChange("\(node.name).node-password.k3s", before: "of another machine")
+        ],
+        reason: "the cluster knows \(node.name) with another password than the host has",
+        dependencies: Dependency.on(
+          context.clusterState.waitsForRestart(of: apiServer, before: node), .succeededIfChanged),
+        steps: [
+          step(
+            "forget", title, on: apiServer.host, run: NodeDeletion(name: node.name).deletePassword)
+        ]))
+  }
+
+  private func change(
+    _ stale: LiveNode, _ apiServer: K3sCluster.Member, _ context: NodeContext
+  ) -> ResourceChange {
+    let isVoter = stale.isVoter != nil
+    let votes = context.clusterState.votes(around: node)
+    let arithmetic =
+      isVoter
+      ? "; without it \(votes.voters - 1) voters are left, \(votes.wellOthers) of them healthy" : ""
+    let title = "remove the old \(node.name) from the cluster, on \(apiServer.host)"
+    let waits = context.clusterState.waitsForService(of: node, context.membership)
+    return ResourceChange(
+      .replace,
+      fields: [
+        FieldChange("node", before: "of machine \(short(stale.machineID))", after: "rejoins"),
+        FieldChange("\(node.name).node-password.k3s", before: "of the old machine"),
+      ],
+      reason: "\(node.host) has no data of the cluster, which still has a node \(node.name)"
+        + arithmetic,
+      disruption: isVoter ? "removes the etcd member of the old \(node.name)" : nil,
+      dependencies: waits.dependencies
+        + Dependency.on(
+          context.clusterState.waitsForRestart(of: apiServer, before: node), .succeededIfChanged),
+      steps: [
+        step(
+          "forget", title, on: apiServer.host,
+          NodeDeletion(name: node.name).deletion(machineID: stale.machineID),
+          spends: isVoter ? .membership : nil, timeout: 180)
+      ])
+  }
+
+  /// A server is refused as long as etcd has a member of its name.
+  private func removalOfMember(
+    _ apiServer: K3sCluster.Member, _ context: NodeContext
+  ) -> ResourceChange {
+    ResourceChange(
+      .replace, fields: [FieldChange("etcd", before: "voter without a node", after: "rejoins")],
+      reason: "etcd still counts the old \(node.name), which is no node of the cluster any more",
+      disruption: "removes the etcd member of the old \(node.name)",
+      dependencies: Dependency.on(
+        context.clusterState.waitsForRestart(of: apiServer, before: node), .succeededIfChanged),
+      steps: [
+        step(
+          "forget", "remove the old member of \(node.name) from etcd, on \(apiServer.host)",
+          on: apiServer.host, [.run(script: EtcdAPI.removal(ofMember: node.name))], spends: .removal
+        )
+      ])
+  }
+
+  private var runsWithoutData: Diagnostic {
+    let data = node.role == .server ? K3sPaths.database : K3sPaths.nodePassword
+    return Diagnostic(
+      "k3s runs on \(node.host) as the node \(node.name), but its data was not found",
+      reason: "\(data) or the cluster's CA is missing there, and rejoining would delete the Node"
+        + " of a running host",
+      remedy: "if the data is in another directory, mount it at the default path; if it is lost,"
+        + " run systemctl stop \(node.role.service) there and apply again", at: node.place)
+  }
+
+  private func nameIsTaken(_ stale: LiveNode) -> Diagnostic {
+    Diagnostic(
+      "a running node \(node.name) runs on another machine",
+      reason:
+        "the cluster still gets status from \(node.name), whose machine-id begins with \(short(stale.machineID)); two nodes cannot have one name",
+      remedy:
+        "rename one of them; if it is the same host, reinstalled, wait a minute until the old one is unreachable",
+      at: node.place)
+  }
+}
+
+/// What the cluster keeps of a node, and how it is deleted on a server.
+package struct NodeDeletion {
+  let name: String
+
+  package init(name: String) {
+    self.name = name
+  }
+
+  /// k3s takes the member out of etcd before the node goes (pkg/etcd/member_controller.go).
+  package func deletion(machineID: String) -> [Instruction] {
+    [
+      .run(script: delete(machineID)),
+      .wait(Wait("\(name) is gone", script: isGone, timeout: 120, interval: 2)),
+    ]
+  }
+
+  private var machineIDOfNode: String {
+    "timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) --ignore-not-found"
+      + #" -o jsonpath='{.status.nodeInfo.machineID}'"#
+  }
+
+  /// Only the node that was seen is deleted: one that joined meanwhile has another machine-id, or
+  /// holds a password that is in use.
+  private func delete(_ machineID: String) -> String {
+    """
+    set -e
+    found=$(\(machineIDOfNode))
+    case $found in
+    \(shellQuoted(machineID)))
+      timeout 100 \(K3sPaths.binary) kubectl delete node \(shellQuoted(name)) --ignore-not-found ;;
+    '') ;;
+    *) echo \(shellQuoted("another machine is \(name) now")) >&2; exit 1 ;;
+    esac
+    \(deletePassword)
+    """
+  }
+
+  package var deletePassword: String {
+    "timeout 20 \(K3sPaths.binary) kubectl -n kube-system delete secret "
+      + "\(shellQuoted("\(name).node-password.k3s")) --ignore-not-found --wait=false"
+  }
+
+  private var isGone: String {
+    """
+    found=$(timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) \\
+      --ignore-not-found -o jsonpath='{.metadata.name}') && [ -z "$found" ]
+    """
+  }
+}

@@ -1,0 +1,255 @@
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// The token file: the short form where a cluster begins, the form that pins the cluster's CA for all who join.
+package struct K3sToken: CorrectableResource {
+  package static let kind = "k3s-token"
+  package let node: K3sNode
+
+  package init(node: K3sNode) {
+    self.node = node
+  }
+
+  package var dependencies: [Dependency] {
+    dependencies(
+      on: changesToken ? [node.cluster.rotation?.address].compactMap(\.self) : node.prerequisites)
+  }
+  package var ownFacts: [FactQuery] { [FactQuery(TokenFile.fact, on: node.host)] }
+  private var changesToken: Bool { node.cluster.rotation?.subject == .token }
+  package var mayNeedCorrections: Bool { agentToken != nil }
+
+  /// An agent authenticates as `node`, whose only password is `agent-token` if that is set (k3s
+  /// pkg/agent/run.go; pkg/daemons/control/deps/deps.go, `getNodePass`).
+  private var agentToken: SecretName? { node.role == .agent ? node.cluster.agentToken : nil }
+
+  /// A user and password in a token.
+  private struct Credentials {
+    let user: String
+    let secret: SecretName
+    let fingerprint: String?
+  }
+
+  package func outcome(
+    _ corrections: Corrections, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    let server = try credentials("server", node.cluster.token, &facts)
+    var own = server
+    if let agentToken { own = try credentials("node", agentToken, &facts) }
+    let installed = try facts.read(TokenFile.fact, on: node.host)
+    let isNewCA = try node.cluster.rotation?.createsAuthorities(of: node.cluster, &facts) ?? false
+    // A member that was given the servers' token authenticates with its client certificate.
+    let keepsPassword =
+      corrections == .postponed && mayNeedCorrections && installed?.isAgentToken == false
+    return try node.judge(&facts) { [own] (facts, context) throws(Diagnostic) in
+      if !self.changesToken,
+        let other = context.clusterState.holder(ofAnotherTokenThan: server.fingerprint)
+      {
+        return .refused(self.anotherToken(other))
+      }
+      if !self.changesToken, context.state.tokenIsProved, self.node.role == .server,
+        let installed, installed.password != server.fingerprint
+      {
+        return .refused(self.isHalfChanged)
+      }
+      if let obstacle = self.agentCannotJoin(with: own, context) { return .refused(obstacle) }
+      let content = self.content(own, context, isNewCA: isNewCA)
+      let fields =
+        installed.map { self.fields($0, keepsPassword ? nil : own, context, isNewCA: isNewCA) }
+        ?? [FieldChange("token", after: content.shown.trimmingBlanks)]
+      guard !fields.isEmpty else {
+        return .unchanged(
+          reason: keepsPassword
+            ? "it gets the agent token at its next restart" : "the token is the same")
+      }
+      var change = self.change(fields, content, context, isNew: installed == nil)
+      guard self.changesToken, self.node.role == .server else {
+        return self.inTurn(change, context)
+      }
+      // Now: a server that starts with the old token, by a crash too, would end.
+      change.dependencies += Dependency.on([ClusterState.service(self.node.host)], .planned)
+      return .change(change)
+    }
+  }
+
+  private func credentials(
+    _ user: String, _ name: SecretName, _ facts: inout FactReader
+  ) throws(Diagnostic) -> Credentials {
+    do throws(Diagnostic) {
+      let secret = try facts.fingerprints.trimmed(name)
+      let fingerprint = try facts.fingerprints.fingerprint(of: "\(secret: secret)")
+      return Credentials(user: user, secret: secret, fingerprint: fingerprint)
+    } catch {
+      guard facts.fingerprints.isMissing(name) else { throw error }
+      let clusterState = try ClusterState.read(node.cluster, &facts)
+      guard clusterState.isNew, node.cluster.rotation == nil, !node.cluster.startsFromSnapshot
+      else {
+        throw missing(error, user: user, clusterState.serversWithData.first)
+      }
+      var new = error
+      new.remedy =
+        "for a new cluster, generate it: (umask 077; mkdir -p secrets; openssl rand -hex 32 >"
+        + " \(shellQuoted("secrets/\(name.rawValue)"))), or with SOPS: helix-infra secrets generate"
+        + " \(shellQuoted(name.rawValue)); to restore a snapshot, use the token of the cluster that saved it"
+      throw new
+    }
+  }
+
+  /// The differences of the file; without credentials, its password is not compared.
+  private func fields(
+    _ installed: TokenFile, _ wanted: Credentials?, _ context: NodeContext, isNewCA: Bool
+  ) -> [FieldChange] {
+    var fields: [FieldChange] = []
+    if let wanted, installed.password != wanted.fingerprint {
+      fields.append(
+        FieldChange(
+          "token", before: "‹another value›", after: "‹secret \(wanted.secret.bare.rawValue)›"))
+    }
+    let wantedHash = isNewCA ? "known after apply" : caHash(context)
+    if !accepts(installed.caHash, context) || isNewCA && installed.caHash != nil {
+      fields.append(FieldChange("cluster", before: installed.caHash.map(short), after: wantedHash))
+    }
+    if installed.mode != "600 root" {
+      fields.append(FieldChange("mode", before: installed.mode, after: "600 root"))
+    }
+    return fields
+  }
+
+  /// A member needs no pin any more, for it holds the CA itself.
+  private func accepts(_ caHash: String?, _ context: NodeContext) -> Bool {
+    switch context.membership {
+    case .initialise: caHash == nil
+    case .member: caHash == nil || caHash == context.clusterState.ca
+    case .join(let point): caHash.map { point.identity == .known($0) } ?? false
+    }
+  }
+
+  private func caHash(_ context: NodeContext) -> String? {
+    switch context.membership {
+    case .initialise: nil
+    case .member: context.clusterState.ca.map(short)
+    case .join(let point):
+      switch point.identity {
+      case .known(let hash): short(hash)
+      case .learned: "known after apply"
+      }
+    }
+  }
+
+  private func content(
+    _ credentials: Credentials, _ context: NodeContext, isNewCA: Bool
+  ) -> TemplateText {
+    let (user, secret) = ("::\(credentials.user):", credentials.secret)
+    switch isNewCA ? JoinPoint.Identity.learned : context.membership.joinPoint?.identity {
+    case .learned: return "K10\(learned: JoinPoint.Identity.name)\(user)\(secret: secret)\n"
+    case .known(let hash): return "K10\(hash)\(user)\(secret: secret)\n"
+    case nil:
+      guard let ca = context.clusterState.ca else { return "\(secret: secret)\n" }
+      return "K10\(ca)\(user)\(secret: secret)\n"
+    }
+  }
+
+  private func change(
+    _ fields: [FieldChange], _ content: TemplateText, _ context: NodeContext, isNew: Bool
+  ) -> ResourceChange {
+    let point = context.membership.joinPoint
+    let after = point?.identity == .learned ? point.map { [ClusterState.service($0.server)] } : nil
+    let write = FileWrite(path: K3sPaths.token, content: content, mode: "0600")
+    let title = "write the token on \(node.host)"
+    let isSame = fields.allSatisfy { $0.name == "mode" }
+    return ResourceChange(
+      isNew ? .create : .update, fields: fields,
+      reason: isNew ? "there is no token file" : "the token file differs",
+      dependencies: Dependency.on(after ?? []),
+      needsRestart: !isSame,
+      steps: [
+        step("write", title, on: node.host, [isSame ? keepToRoot(K3sPaths.token) : .write(write)])
+      ])
+  }
+}
+
+// MARK: - A cluster with another token
+
+extension K3sToken {
+  /// Where there is a cluster, its token is there as well, and a new one would be another.
+  private func missing(_ why: Diagnostic, user: String, _ holder: K3sCluster.Member?) -> Diagnostic
+  {
+    let exists =
+      holder == nil
+      ? "a newly generated value would not open an existing \(node.cluster.name) or its snapshots"
+      : "\(node.cluster.name) has its token already"
+    let server = holder?.host.rawValue ?? "a server, or restore the secret from your backup"
+    return Diagnostic(
+      why.summary, reason: [why.reason, exists].compactMap(\.self).joined(separator: "; "),
+      remedy: "\(valueOfCluster(user: user)) on \(server)", at: holder?.place)
+  }
+
+  private func valueOfCluster(user: String) -> String {
+    let file = user == "server" ? K3sPaths.serverToken : K3sPaths.agentToken
+    return "give the secret the value in \(file) after \"::\(user):\""
+  }
+
+  /// The refusal for a new agent that the servers would reject.
+  private func agentCannotJoin(with own: Credentials, _ context: NodeContext) -> Diagnostic? {
+    guard node.role == .agent, !context.membership.isMember else { return nil }
+    if let agentToken {
+      guard own.secret != agentToken else { return nil }
+      return Diagnostic(
+        "the secret \"\(agentToken.rawValue)\" begins or ends with whitespace",
+        reason: "servers keep the whitespace of agent-token, but agents trim their token file",
+        remedy: "remove the whitespace from the secret; if servers already run with it, "
+          + ConfigRules.agentTokenChange, at: node.location)
+    }
+    let holder = context.clusterState.serversWithData.first { server in
+      let state = context.clusterState.states[server.host]
+      return state?.agentPassword != nil && state?.agentPassword != state?.tokenPassword
+    }
+    return holder.map { holder in
+      Diagnostic(
+        "\(holder.host) requires an agent token that cluster.yaml does not name",
+        reason: "new agents cannot join with the cluster's token",
+        remedy: "add agent-token: { secret: agent-token } to k3s.server-config, and "
+          + valueOfCluster(user: "node"), at: holder.place)
+    }
+  }
+
+  /// Only that command writes all files before it restarts anybody.
+  private var isHalfChanged: Diagnostic {
+    Diagnostic(
+      "the token of \(node.cluster.name) has changed, and \(node.host) does not have the new one yet",
+      reason: "k3s would not start there any more", remedy: "go on with: helix-infra token rotate",
+      at: node.place)
+  }
+
+  private func anotherToken(_ holder: K3sCluster.Member) -> Diagnostic {
+    Diagnostic(
+      "\(node.cluster.name) uses another token than the secret \"\(node.cluster.token.rawValue)\"",
+      reason:
+        "\(holder.host) holds it; the token also encrypts the cluster's own keys, so a new one in a file locks servers out",
+      remedy: valueOfCluster(user: "server")
+        + "; or give the cluster the new one: helix-infra token rotate",
+      at: holder.place)
+  }
+}
+
+extension ClusterState {
+  /// A server that lives with another token than one with this fingerprint.
+  ///
+  /// What etcd has proved counts more than the file of a server that has yet to be restarted with the new token.
+  package func holder(ofAnotherTokenThan password: String?) -> K3sCluster.Member? {
+    guard let password else { return nil }
+    let told = serversWithData.filter { states[$0.host]?.tokenPassword != nil }
+    let proved = told.filter { states[$0.host]?.tokenIsProved == true }
+    return (proved.isEmpty ? told : proved).first { states[$0.host]?.tokenPassword != password }
+  }
+}
+
+extension Fingerprinter {
+  /// The name of a secret's value without surrounding whitespace, which k3s removes from a token file
+  /// (pkg/util/file.go, `ReadFile`); the same name if the value has none.
+  package func trimmed(_ name: SecretName) throws(Diagnostic) -> SecretName {
+    let trimmed = name.coded(.trimmed)
+    let whole = try fingerprint(of: "\(secret: name)")
+    return try fingerprint(of: "\(secret: trimmed)") == whole ? name : trimmed
+  }
+}

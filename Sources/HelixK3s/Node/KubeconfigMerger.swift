@@ -1,0 +1,62 @@
+import HelixKubernetes
+package import HelixModel
+import HelixYAML
+
+/// Merges one kubeconfig into another, as `kubectl config view --flatten` would.
+package struct KubeconfigMerger: KubeconfigMerging {
+  package init() {}
+
+  /// Entries of the incoming file replace those of the same name; all others stay, and so does the
+  /// namespace of a replaced context.
+  ///
+  /// - Throws: a `Diagnostic` when either text is no kubeconfig; neither is quoted, since both hold
+  ///   private keys.
+  package func merge(
+    _ incoming: String, into existing: String?
+  ) throws(Diagnostic) -> String {
+    let new = try config(incoming, called: "the cluster's kubeconfig")
+    guard let existing, existing.contains(where: { !$0.isWhitespace }) else { return incoming }
+    var merged = try config(existing, called: "the existing kubeconfig")
+    for list in ["clusters", "contexts", "users"] {
+      let added = (new[list]?.list ?? []).map { keepingNamespace($0, of: merged[list]?.list ?? []) }
+      let names = Set(added.compactMap { $0.mapping?["name"]?.scalarText })
+      let kept = (merged[list]?.list ?? []).filter { entry in
+        entry.mapping?["name"]?.scalarText.map { !names.contains($0) } ?? true
+      }
+      merged.set(entry(list, .list(kept + added)))
+    }
+    if merged["current-context"]?.scalarText?.isEmpty ?? true,
+      let context = new.entry("current-context")
+    {
+      merged.set(context)
+    }
+    return ManifestText.write(merged)
+  }
+
+  private func keepingNamespace(_ added: YAMLNode, of existing: [YAMLNode]) -> YAMLNode {
+    let name = added.mapping?["name"]?.scalarText
+    let old = existing.first { $0.mapping?["name"]?.scalarText == name }
+    guard let namespace = old?.mapping?["context"]?.mapping?.entry("namespace") else {
+      return added
+    }
+    let kept = Mapping([entry("context", .mapping(Mapping([namespace])))])
+    return added.overlaid(by: YAMLNode(.mapping(kept), at: added.location))
+  }
+
+  private func entry(_ key: String, _ value: Value) -> Mapping.Entry {
+    let nowhere = SourceLocation(file: "", line: 1, column: 1)
+    return Mapping.Entry(key: key, keyLocation: nowhere, value: YAMLNode(value, at: nowhere))
+  }
+
+  private func config(_ text: String, called name: String) throws(Diagnostic) -> Mapping {
+    guard
+      let mapping = (try? YAMLReader.read(text, file: name, keepingTimes: true))?.first?.mapping,
+      mapping["kind"]?.text == "Config"
+    else {
+      throw Diagnostic(
+        "\(name) is not a kubeconfig", reason: "it is not a YAML mapping of kind Config",
+        remedy: "move the file away, or name another one under kubeconfig.path")
+    }
+    return mapping
+  }
+}

@@ -1,0 +1,105 @@
+import HelixPlan
+import HelixSpec
+
+/// Whether k3s on a node is started or restarted, and why.
+struct RestartDecision {
+  enum Kind {
+    /// It has never run here.
+    case start
+    /// A member that is stopped.
+    case resume
+    /// It runs with files that are changed, or are about to be.
+    case restart
+    /// It runs, and is not yet what it should be in the cluster.
+    case wait
+  }
+
+  let kind: Kind
+  let reason: String
+  let field: FieldChange
+
+  private init(_ kind: Kind, _ reason: String, _ field: FieldChange) {
+    self.kind = kind
+    self.reason = reason
+    self.field = field
+  }
+
+  /// Nil when nothing is needed.
+  init?(_ node: K3sNode, _ context: NodeContext, changing: [String]) {
+    let unit = context.state.unit(node.role)
+    if unit.isActive || unit.isStarting {
+      let reasons = Self.reasons(node, context.state, context.clusterState, changing: changing)
+      if !reasons.isEmpty {
+        self.init(
+          .restart, reasons.joined(separator: "; "),
+          FieldChange("process", before: "running", after: "restarted"))
+      } else if let lack = Self.lack(unit, node, context) {
+        self.init(.wait, lack, FieldChange("node", before: "not ready", after: "ready"))
+      } else if context.state.isOnTrial {
+        self.init(
+          .wait, "a run was interrupted before it was seen healthy with its new files",
+          FieldChange("files", before: "on trial", after: "proven"))
+      } else {
+        return nil
+      }
+    } else {
+      let field = FieldChange("state", before: unit.activity, after: "active")
+      self.init(
+        context.membership.isMember ? .resume : .start, Self.whyStart(unit, node, context), field)
+    }
+  }
+
+  /// The reasons to restart a running k3s.
+  static func reasons(
+    _ node: K3sNode, _ state: K3sHostState, _ clusterState: ClusterState, changing: [String]
+  ) -> [String] {
+    // Without registries in cluster.yaml the file is somebody else's, and so is its restart.
+    let newer = state.newerFiles
+      .filter { $0 != K3sPaths.registries || node.cluster.registries != nil }
+      .map { "\($0) is newer than the process" }
+    let reasons = changing + newer
+    guard state.isOnTrial, reasons.isEmpty, !clusterState.isWell(node, state) else {
+      return reasons
+    }
+    return ["a run was interrupted that has changed it, and it is unhealthy"]
+  }
+
+  private static func whyStart(
+    _ unit: K3sHostState.Unit, _ node: K3sNode, _ context: NodeContext
+  ) -> String {
+    switch context.membership {
+    case .initialise: "no server has a cluster, so this one starts it"
+    case .join(let point): "joins through \(point.server)"
+    case .member:
+      "a member of the cluster, and \(node.role.service) is \(unit.activity)"
+        + (context.clusterState.runningServers.isEmpty
+          ? "; no server answers, so members are only started" : "")
+    }
+  }
+
+  /// What a running node lacks.
+  private static func lack(
+    _ unit: K3sHostState.Unit, _ node: K3sNode, _ context: NodeContext
+  ) -> String? {
+    if unit.isStarting { return "\(node.role.service) is still starting" }
+    if !unit.isEnabled {
+      return "\(node.role.service) is not enabled, so it would not survive a reboot"
+    }
+    if context.state.etcdIsLearner { return "its etcd is not a voter yet" }
+    if node.role == .server,
+      context.clusterState.runningServers.first(where: { $0.host == node.host }) == nil
+    {
+      return "k3s runs, and its API or etcd does not answer"
+    }
+    guard !context.clusterState.runningServers.isEmpty else { return nil }
+    guard let live = context.clusterState.nodes[node.name] else {
+      return "the cluster has no such node yet"
+    }
+    if live.isVoter == false { return "its etcd is not a voter yet" }
+    return live.isReady || !node.cluster.bringsNetwork ? nil : "its node is not ready"
+  }
+
+  var isRestart: Bool { kind == .restart }
+
+  var action: Action { kind == .start ? .create : .update }
+}

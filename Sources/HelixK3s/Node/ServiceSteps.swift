@@ -1,0 +1,186 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The steps that start or restart k3s on a node.
+package struct ServiceSteps {
+  let service: K3sService
+  let need: RestartDecision
+  let context: NodeContext
+  /// What k3s is restarted with.
+  let files: [NextFile]
+  /// The config of the server that begins the cluster, once this one has joined as its first peer.
+  var firstConfig: K3sSettings?
+  /// Whether the node could keep running with its old token file, which is only corrected.
+  var oldTokenSuffices = false
+  /// Seconds for which a restarted node must stay healthy.
+  var watch = 0
+
+  private var node: K3sNode { service.node }
+  private var role: K3sNodeRole { node.role }
+  private var unit: String { "\(role.service).service" }
+
+  private var gate: HealthGate { HealthGate(node: node, release: context.release?.to) }
+
+  var all: [Step] {
+    switch role {
+    case .server: [serverStep] + [joinConfigStep].compactMap(\.self)
+    case .agent: [agentStep] + [nodeStep].compactMap(\.self)
+    }
+  }
+
+  private var verb: String {
+    switch need.kind {
+    case .start, .resume: "start"
+    case .restart: "restart"
+    case .wait: "wait"
+    }
+  }
+
+  /// Starts k3s and waits for it, for a server until it takes part.
+  private var start: [Instruction] {
+    if need.isRestart { return [restart.instruction] }
+    // Never waiting, because a k3s that cannot join would block for ever. What an agent that joins lacks is seen
+    // better from a server, which knows it not yet or well.
+    let waits = role == .server || context.state.isOnTrial ? gate.onNode : [gate.runs]
+    return [.run(script: Self.startOrder(unit))] + waits.map { .wait($0) }
+      + (context.state.isOnTrial ? [.run(script: K3sRestart.settleHealthy)] : [])
+  }
+
+  private var restart: K3sRestart {
+    K3sRestart(
+      node: node, release: context.release?.to, files: files,
+      canGoBack: !context.isPointOfNoReturn(for: node) && !tokenIsUseless, watch: watch)
+  }
+
+  /// Whether an agent could not start with its old token any more: another CA or token is in force.
+  private var tokenIsUseless: Bool {
+    role == .agent && !oldTokenSuffices && files.contains { $0.path == K3sPaths.token }
+  }
+
+  package static func startOrder(_ unit: String) -> String {
+    """
+    set -e
+    rm -f \(K3sPaths.noRestart)
+    systemctl daemon-reload
+    systemctl enable --quiet \(unit)
+    systemctl reset-failed \(unit) 2>/dev/null || true
+    systemctl --no-block start \(unit)
+    """
+  }
+}
+
+// MARK: - Servers
+
+extension ServiceSteps {
+  private var serverStep: Step {
+    var instructions = start
+    if need.isRestart {
+      instructions =
+        [.run(script: EtcdLeadership.handOver)] + instructions
+        + [.wait(EtcdLeadership.isSettled), .wait(gate.others(context.clusterState))]
+    }
+    if context.membership == .initialise {
+      instructions += [.wait(tokenIsThere), .learn(JoinPoint.Identity.name, script: caHash)]
+    }
+    if need.kind == .start, !context.clusterState.authorities.isEmpty {
+      let list = context.clusterState.authorities.map { "\($0)\n" }.joined()
+      instructions.append(
+        .write(FileWrite(path: K3sPaths.authorities, content: .init(list), mode: "0600")))
+    }
+    return service.step(
+      verb, "\(title) and wait until it is healthy", on: node.host, instructions, spends: cost,
+      brings: node.host)
+  }
+
+  private var title: String {
+    switch (need.kind, context.membership) {
+    case (.start, .initialise): "start the cluster on \(node.host)"
+    case (.start, _): "join \(node.host) as a server"
+    case (.resume, _): "start k3s on \(node.host)"
+    case (.restart, _): "restart k3s on \(node.host)"
+    case (.wait, _): "check k3s on \(node.host)"
+    }
+  }
+
+  /// Once it has a peer, the server that began the cluster must never begin one again, were its
+  /// data lost.
+  private var joinConfigStep: Step? {
+    guard let firstConfig, let server = node.cluster.managedServers.first else { return nil }
+    return service.step(
+      "tie", "let \(server.host) rejoin the cluster through \(node.host)", on: server.host,
+      after: [StepID(service.address, verb)], K3sConfig.quietly(firstConfig, on: .server))
+  }
+
+  private var cost: QuorumCost? {
+    switch need.kind {
+    case .start: .membership
+    case .restart: .voter(node.host)
+    case .resume, .wait: nil
+    }
+  }
+
+  private var tokenIsThere: Wait {
+    Wait(
+      "the cluster's token is written", script: "[ -s \(K3sPaths.serverToken) ]", timeout: 120,
+      diagnosis: JoinDiagnosis.name)
+  }
+
+  private var caHash: String {
+    """
+    set -e
+    \(ShellLibrary.caHash)
+    helix_ca_hash <\(K3sPaths.serverCA)
+    """
+  }
+}
+
+// MARK: - Agents
+
+extension ServiceSteps {
+  private var agentStep: Step {
+    service.step(
+      verb, "\(need.isRestart ? "restart" : "start") k3s on \(node.host) and wait until it runs",
+      on: node.host, start)
+  }
+
+  /// An agent cannot ask about its own node, so a server does.
+  private var nodeStep: Step? {
+    guard let server = kubectlHost else { return nil }
+    return Step(
+      StepID(service.address, "ready"),
+      title: "check on \(server) that \(node.name) is \(gate.readyWord)",
+      host: server, after: [StepID(service.address, verb)],
+      instructions: [.wait(gate.isReady)]
+        + (need.isRestart ? [.wait(gate.others(context.clusterState))] : []),
+      timeout: 780)
+  }
+
+  private var kubectlHost: HostName? {
+    context.clusterState.apiServer(for: node)?.host ?? context.membership.joinPoint?.server
+      ?? context.clusterState.serversWithData.first?.host
+  }
+}
+
+// MARK: - The point of no return
+
+extension NodeContext {
+  /// Whether no server runs the old etcd any more once this one is upgraded: the data is converted then,
+  /// and an older etcd cannot open it (etcd's server/version/monitor.go).
+  func isPointOfNoReturn(for node: K3sNode) -> Bool {
+    guard node.role == .server, let release, !release.from.hasSameEtcd(as: release.to) else {
+      return false
+    }
+    let before = clusterState.servers(before: node)
+    return node.cluster.servers.allSatisfy { server in
+      server.host == node.host || before.contains(server.host)
+        || clusterState.versions[server.host].map { $0.hasSameEtcd(as: release.to) } ?? false
+    }
+  }
+}
+
+extension K3sVersion {
+  fileprivate func hasSameEtcd(as other: K3sVersion) -> Bool {
+    KnownReleases.etcd(of: self).minor == KnownReleases.etcd(of: other).minor
+  }
+}

@@ -1,0 +1,248 @@
+import HelixModel
+import HelixPlan
+
+/// The API's address, which one of the servers holds at any time: keepalived of the distribution sees to it.
+///
+/// A server whose API does not answer gives it up, whatever becomes of etcd's quorum, and one that comes back
+/// takes it from nobody (keepalived.conf(5): `track_script` of weight 0, `nopreempt`).
+struct SharedAddress: Resource {
+  static let kind = "k3s-address"
+  let cluster: K3sCluster
+  let member: K3sCluster.Member
+  let value: String
+  let location: SourceLocation
+
+  private static let folder = "/etc/keepalived"
+  private static let config = "\(folder)/keepalived.conf"
+  private static let check = "\(folder)/k3s-api"
+  private static let mark = "# Written by helix-infra"
+
+  var address: ResourceAddress { Self.address(on: member.host) }
+
+  private static func address(on host: HostName) -> ResourceAddress {
+    ResourceAddress(host: host, kind: kind)
+  }
+
+  private var fact: Fact<AddressHolder> { AddressHolder.fact(value) }
+
+  /// All servers are asked: who holds the address, and what their own ones are.
+  var requiredFacts: [FactQuery] { cluster.servers.map { FactQuery(fact, on: $0.host) } }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    var holders: [HostName: AddressHolder] = [:]
+    for server in cluster.servers where facts.isReachable(server.host) {
+      holders[server.host] = try facts.read(fact, on: server.host)
+    }
+    guard let own = holders[member.host] else {
+      return .unchanged(reason: "the host was not asked")
+    }
+    if let obstacle = obstacle(own, holders) { return .refused(obstacle) }
+    if own.isActive, holders.count < cluster.servers.count {
+      return .unchanged(reason: "not every server answers, so its peers stay as they are")
+    }
+    let text = text(own, holders)
+    guard own.config != text || own.check != Self.checkText || !own.isActive else {
+      let two = holders.filter(\.value.holds).keys.sorted()
+      return .unchanged(
+        reason: own.holds ? "it holds \(value)" : "it is ready to take \(value)",
+        warning: two.count > 1 ? heldTwice(two) : nil)
+    }
+    var change = ResourceChange(
+      own.isActive ? .update : .create,
+      fields: [
+        FieldChange(Self.config, before: own.config.isEmpty ? nil : own.config, after: text)
+      ],
+      reason: own.isActive ? "its configuration differs" : "keepalived does not run",
+      steps: [step(text)])
+    // The others have to know a new one before it speaks.
+    change.dependencies = Dependency.on(
+      own.isActive ? [] : holders.filter(\.value.isActive).keys.sorted().map(Self.address),
+      .succeededIfChanged)
+    return .change(change)
+  }
+
+  private func obstacle(_ own: AddressHolder, _ holders: [HostName: AddressHolder]) -> Diagnostic? {
+    if own.isElsewhere {
+      return refusal(
+        "\(value) is in another network than \(member.host)",
+        "the servers can hold an address only in their own layer-2 network",
+        "choose a free address of that network")
+    }
+    guard own.config.isEmpty || own.config.hasPrefix(Self.mark) else {
+      return refusal(
+        "\(member.host) has a keepalived of its own",
+        "helix-infra did not write \(Self.config), and would overwrite it",
+        "write endpoint: \(value) if that keepalived holds the address; otherwise move the file away"
+      )
+    }
+    if let other = holders.sorted(by: { $0.key < $1.key }).first(where: {
+      $0.value.holds && !$0.value.isActive
+    }) {
+      return refusal(
+        "\(value) is held by \(other.key) already", "kube-vip or another program there holds it",
+        "take it away there first: ip address show to \(value)")
+    }
+    // A server that does not answer may be the one that holds it.
+    guard own.isAnswered, !holders.values.contains(where: \.holds),
+      holders.count == cluster.servers.count
+    else { return nil }
+    return refusal(
+      "another machine holds \(value)", "something in the network answers for it",
+      "choose a free address, or write endpoint: \(value) if it leads to the servers")
+  }
+
+  private func heldTwice(_ holders: [HostName]) -> Diagnostic {
+    Diagnostic(
+      "\(holders.map(\.rawValue).joined(separator: " and ")) hold \(value) at once",
+      reason: "they do not hear each other: a firewall drops VRRP, which is IP protocol 112",
+      remedy: "let protocol 112 pass between the servers", at: .source(location), severity: .warning
+    )
+  }
+
+  private func refusal(_ summary: String, _ reason: String, _ remedy: String) -> Diagnostic {
+    Diagnostic(
+      summary, reason: reason, remedy: remedy, at: member.place)
+  }
+}
+
+extension SharedAddress {
+  /// One number for all servers of a cluster; others in the network need another one.
+  private var router: Int {
+    "\(cluster.name) \(value)".utf8.reduce(7) { ($0 * 31 + Int($1)) % 255 } + 1
+  }
+
+  private func text(_ own: AddressHolder, _ holders: [HostName: AddressHolder]) -> String {
+    let others = cluster.servers.filter { $0.host != member.host }
+    let peers = others.map { "    \(holders[$0.host]?.source ?? $0.address)\n" }.joined()
+    let rank = cluster.servers.firstIndex(of: member) ?? 0
+    return """
+      \(Self.mark): the servers of \(cluster.name) hold \(value) together.
+      global_defs {
+        enable_script_security
+        script_user root
+      }
+      vrrp_script k3s {
+        script "\(Self.check)"
+        interval 1
+        timeout 2
+        fall 2
+        rise 2
+      }
+      vrrp_instance k3s {
+        state BACKUP
+        nopreempt
+        interface \(own.interface)
+        virtual_router_id \(router)
+        priority \(200 - rank)
+        advert_int 1
+        unicast_src_ip \(own.source)
+        unicast_peer {
+      \(peers)  }
+        virtual_ipaddress {
+          \(value) dev \(own.interface)
+        }
+        track_script {
+          k3s
+        }
+      }
+
+      """
+  }
+
+  /// Any answer will do: without etcd's quorum the API still says why.
+  private static let checkText = """
+    #!/bin/sh
+    exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
+
+    """
+
+  /// POSIX sh for a host that leaves the cluster: it would go on taking the address.
+  static let removal = """
+    if grep -qs '^\(mark)' \(config); then
+      systemctl disable --quiet --now keepalived || true
+      rm -f \(config) \(check)
+    fi
+    """
+
+  private func step(_ text: String) -> Step {
+    step(
+      "keepalived", "let \(member.host) hold \(value) when it is its turn", on: member.host,
+      [
+        .run(
+          script: """
+            { command -v keepalived && command -v curl; } >/dev/null || {
+              export DEBIAN_FRONTEND=noninteractive
+              helix_install() { apt-get install -qq -y --no-install-recommends keepalived curl >/dev/null; }
+              helix_install || { apt-get -qq update && helix_install; }
+            }
+            """),
+        .write(FileWrite(path: Self.check, content: TemplateText(Self.checkText), mode: "0755")),
+        .write(FileWrite(path: Self.config, content: TemplateText(text))),
+        .run(script: "systemctl enable --quiet keepalived\nsystemctl reload-or-restart keepalived"),
+      ], timeout: 600)
+  }
+}
+
+/// What a server says of an address that servers share.
+struct AddressHolder: Sendable, Hashable {
+  /// Its own address in that network, and the interface there.
+  var source = ""
+  var interface = ""
+  /// Whether the way to it leads through a router.
+  var isElsewhere = false
+  var holds = false
+  /// Whether some other machine answers for it.
+  var isAnswered = false
+  /// Whether keepalived runs, with which configuration.
+  var isActive = false
+  var config = ""
+  var check = ""
+
+  static func fact(_ address: String) -> Fact<AddressHolder> {
+    Fact<AddressHolder>(
+      "shared-address:\(address)",
+      command: """
+        helix_address=\(shellQuoted(address))
+        if helix_row=$(ip -o address show to "$helix_address" | grep .); then
+          echo holds
+          helix_interface=$(printf '%s\\n' "$helix_row" | awk 'NR == 1 { print $2 }')
+          helix_source=$(ip -o address show dev "$helix_interface" scope global |
+            awk -v own="$helix_address" '{ sub("/.*", "", $4) } $4 != own { print $4; exit }')
+        else
+          helix_row=$(ip -o route get "$helix_address" 2>/dev/null)
+          case $helix_row in *' via '*) echo elsewhere ;; esac
+          helix_interface=$(printf '%s\\n' "$helix_row" | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p')
+          helix_source=$(printf '%s\\n' "$helix_row" | sed -n 's/.* src \\([^ ]*\\).*/\\1/p')
+          timeout 2 bash -c ': >"/dev/tcp/$0/6443"' "$helix_address" 2>/dev/null || true
+          ip neighbour show "$helix_address" | grep -q lladdr && echo answered
+        fi
+        echo "source $helix_source"
+        echo "interface $helix_interface"
+        systemctl is-active --quiet keepalived && echo active
+        sed 's/^/config /' /etc/keepalived/keepalived.conf 2>/dev/null
+        echo
+        sed 's/^/check /' /etc/keepalived/k3s-api 2>/dev/null
+        echo whole
+        """,
+      parse: { (answer) throws(Diagnostic) in
+        let lines = answer.output.split(separator: "\n", omittingEmptySubsequences: false)
+        func text(_ word: String) -> String {
+          lines.filter { $0.hasPrefix("\(word) ") }.map { $0.dropFirst(word.count + 1) + "\n" }
+            .joined()
+        }
+        guard lines.contains("whole") else {
+          throw Diagnostic("the host did not say who holds \(address)")
+        }
+        return AddressHolder(
+          source: String(text("source").dropLast()),
+          interface: String(text("interface").dropLast()),
+          isElsewhere: lines.contains("elsewhere"), holds: lines.contains("holds"),
+          isAnswered: lines.contains("answered"), isActive: lines.contains("active"),
+          config: text("config"), check: text("check"))
+      },
+      // Who holds it now moves, and means nothing to a plan.
+      summary: {
+        "\($0.source) \($0.interface) \($0.isActive) \(shortDigest($0.config + $0.check))"
+      })
+  }
+}

@@ -1,0 +1,246 @@
+import HelixKubernetes
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// The packages of a node up to date and its kernel the newest that is installed.
+///
+/// The node is drained before and uncordoned after; etcd must keep its quorum without a server.
+package struct OSUpdate: K3sResource {
+  package static let kind = "os-update"
+  package let node: K3sNode
+  let spec: OSUpdateSpec
+
+  package var dependencies: [Dependency] {
+    let required =
+      [node.address(PackageLists.kind)]
+      + (node.cluster.turns.hasCommands ? [NodeHooks.before(node.host, .update)] : [])
+    return Dependency.on(required)
+      + Dependency.on(
+        node.cluster.managedServers.prefix { $0.host != node.host }.flatMap {
+          rolloutEnd(of: $0.host)
+        }, .selected)
+  }
+
+  /// What stands last in the turn of a host.
+  private func rolloutEnd(of host: HostName) -> [ResourceAddress] {
+    [ResourceAddress(host: host, kind: Self.kind)]
+      + (node.cluster.turns.hasCommands ? [NodeHooks.after(host, .update)] : [])
+  }
+
+  private var drain: NodeDrain { NodeDrain(node: node, purpose: "update", drain: spec.drain) }
+
+  package var ownFacts: [FactQuery] {
+    let evictions =
+      spec.drain?.respectsBudgets == true
+      ? node.cluster.servers.map { FactQuery(DisruptionBudgets.fact, on: $0.host) } : []
+    return [FactQuery(PendingPackages.fact, on: node.host)] + evictions
+  }
+
+  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    guard let packages = try facts.read(PendingPackages.fact, on: node.host) else {
+      return .refused(withoutApt)
+    }
+    if let trouble = packages.trouble { return .refused(told(trouble)) }
+    guard packages.listsAreFresh else { return .deferred(untilListsAreFresh) }
+    return try node.judge(&facts, waitsForUpgrade: false) { (facts, context) throws(Diagnostic) in
+      let kubectlHost = self.kubectlHost(context.clusterState)
+      guard let need = packages.need(self.spec) else {
+        return self.leftover(context, kubectlHost, packages)
+      }
+      guard let kubectlHost, context.membership.isMember,
+        context.state.unit(self.node.role).isActive
+      else { return .deferred(self.notRunning) }
+      if let why = self.missing(context.clusterState)
+        ?? context.clusterState.jobAtWork(on: self.node)
+      {
+        return .deferred(why)
+      }
+      if self.spec.drain?.respectsBudgets == true,
+        let blocked = self.drain.obstacle(try facts.read(DisruptionBudgets.fact, on: kubectlHost))
+      {
+        return .deferred(blocked)
+      }
+      return .change(self.change(need, packages, kubectlHost, context))
+    }
+  }
+
+  /// A node with nothing to do may still be cordoned by a run that was interrupted.
+  private func leftover(
+    _ context: NodeContext, _ kubectlHost: HostName?, _ packages: PendingPackages
+  ) -> ComparisonOutcome {
+    let words =
+      packages.asksForReboot ? "up to date; a reboot is required, but disabled" : "up to date"
+    guard context.clusterState.nodes[node.name]?.cordonedFor == drain.purpose, let kubectlHost
+    else { return .unchanged(reason: words) }
+    return .change(
+      ResourceChange(
+        .update, fields: [FieldChange("node", before: "cordoned", after: "schedulable")],
+        reason: "an earlier run cordoned it and was interrupted",
+        steps: [uncordon(on: kubectlHost, after: [])]))
+  }
+}
+
+// MARK: - The change
+
+extension OSUpdate {
+  private func change(
+    _ need: PendingPackages.Need, _ packages: PendingPackages, _ kubectlHost: HostName,
+    _ context: NodeContext
+  ) -> ResourceChange {
+    var change = ResourceChange(
+      .update,
+      fields: [drain.field(context.clusterState.nodes[node.name])] + fields(packages),
+      reason: reason(packages),
+      disruption: disruption(need, context), steps: steps(need, kubectlHost, context))
+    change.canarySteps = steps(need, kubectlHost, context, watch: node.cluster.turns.watch)
+    change.rollout =
+      context.clusterState.turn(
+        of: node, atOnce: node.role == .agent ? spec.concurrency : nil
+      ).position
+    if node.role == .agent {
+      change.dependencies = Dependency.on(
+        context.clusterState.servers(before: node).flatMap(rolloutEnd))
+    }
+    return change
+  }
+
+  private func disruption(_ need: PendingPackages.Need, _ context: NodeContext) -> String? {
+    let words = [drain.disruption, need.reboots ? "reboots \(node.host)" : nil].compactMap(\.self)
+    return words.isEmpty ? nil : words.joined(separator: ", ")
+  }
+
+  private func fields(_ packages: PendingPackages) -> [FieldChange] {
+    packages.updates.map { FieldChange($0.name, before: $0.before, after: $0.after) }
+      + packages.removals.map { FieldChange($0, before: "installed") }
+      + (packages.newerKernel.map { [FieldChange("kernel", after: $0)] } ?? [])
+  }
+
+  private func reason(_ packages: PendingPackages) -> String {
+    var reasons: [String] = []
+    let count = packages.updates.count + packages.removals.count
+    if packages.isHalfDone { reasons.append("an earlier update was interrupted") }
+    if count > 0 { reasons.append("\(count) package\(count == 1 ? "" : "s") to update") }
+    if packages.rebootIsRequired { reasons.append("the system requires a reboot") }
+    if packages.newerKernel != nil { reasons.append("a newer kernel is installed than runs") }
+    return reasons.joined(separator: "; ")
+  }
+
+  private func steps(
+    _ need: PendingPackages.Need, _ kubectlHost: HostName, _ context: NodeContext, watch: Int = 0
+  ) -> [Step] {
+    var row = [
+      step(
+        "drain", "\(spec.drain == nil ? "cordon" : "drain") \(node.name), on \(kubectlHost)",
+        on: kubectlHost, drain.away, undo: [drain.back])
+    ]
+    let health = HealthGate(node: node)
+    var gate: [Instruction] = health.onNode.map { .wait($0) }
+    if watch > 0 {
+      gate.append(
+        .launch(
+          BackgroundScript(
+            "watch \(node.name)", script: health.watch(watch), timeout: watch + 60)))
+    }
+    var before: [Instruction] = []
+    if node.role == .server {
+      before = [.run(script: EtcdLeadership.handOver)]
+      gate += [.wait(EtcdLeadership.isSettled), .wait(health.others(context.clusterState))]
+    }
+    func add(_ name: String, _ title: String, on host: HostName, _ instructions: [Instruction]) {
+      let isServer = node.role == .server && host == node.host
+      row.append(
+        step(
+          name, title, on: host, after: row.suffix(1).map(\.id), instructions,
+          spends: isServer ? .voter(host) : nil, brings: isServer ? host : nil))
+    }
+    if need.updates {
+      add(
+        "update", "update the packages of \(node.host)", on: node.host,
+        before + [.launch(update)] + (need.reboots ? [] : gate))
+    }
+    if need.reboots {
+      add(
+        "reboot", "reboot \(node.host) and wait until it is healthy", on: node.host,
+        before + [.reboot(Reboot())] + gate)
+    }
+    if node.role == .agent {
+      add(
+        "ready", "check on \(kubectlHost) that \(node.name) is ready", on: kubectlHost,
+        [.wait(health.isReady), .wait(health.others(context.clusterState))])
+    }
+    return row + [uncordon(on: kubectlHost, after: row)]
+  }
+
+  /// After an update that failed, too: the node is schedulable again as soon as it is healthy.
+  private func uncordon(on kubectlHost: HostName, after row: [Step]) -> Step {
+    var isReady = HealthGate(node: node).isReady
+    isReady.timeout = 180
+    var uncordon = step(
+      "uncordon", "uncordon \(node.name), on \(kubectlHost)", on: kubectlHost,
+      after: row.prefix(1).map(\.id), [.wait(isReady), drain.back])
+    uncordon.follows = row.dropFirst().suffix(1).map(\.id)
+    return uncordon
+  }
+
+  // needrestart would restart k3s on its own; the configuration that is there stays.
+  private var update: BackgroundScript {
+    BackgroundScript(
+      "update the packages of \(node.host)",
+      script: """
+        set -e
+        export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
+        dpkg --force-confdef --force-confold --configure -a
+        apt-get -y -q -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef \\
+          -o Dpkg::Options::=--force-confold dist-upgrade
+        """,
+      timeout: 3600, keepsResult: true)
+  }
+}
+
+// MARK: - The words
+
+extension OSUpdate {
+  private var place: Diagnostic.Place { .host(node.host, address: node.member.address) }
+
+  private var withoutApt: Diagnostic {
+    Diagnostic(
+      "there is no apt on \(node.host)",
+      reason: "\(RolloutUpdateRole.role.name) updates Debian, Ubuntu and Raspberry Pi OS",
+      remedy: "limit the play to hosts that have apt", at: place)
+  }
+
+  private func told(_ trouble: String) -> Diagnostic {
+    Diagnostic(
+      "apt cannot work out an update of \(node.host)", reason: trouble,
+      remedy: "fix it there: apt-get -f install", at: place)
+  }
+
+  private var untilListsAreFresh: Diagnostic {
+    Diagnostic(
+      "what is to be updated on \(node.host) is not known yet",
+      reason: "its package lists are older than a day; this plan refreshes them",
+      remedy: "apply this plan, then apply again", at: place)
+  }
+
+  /// No server is taken away while another is away: this role brings none back.
+  private func missing(_ clusterState: ClusterState) -> Diagnostic? {
+    let others = node.cluster.servers.filter { $0.host != node.host }
+    let missing = others.first { clusterState.states[$0.host]?.unit(.server).isActive != true }
+    guard node.role == .server, let missing else { return nil }
+    return Diagnostic(
+      "\(node.host) is not updated while k3s does not run on \(missing.host)",
+      reason: "a member of etcd is already missing",
+      remedy: Self.clusterFirst, at: place)
+  }
+
+  private var notRunning: Diagnostic {
+    Diagnostic(
+      "\(node.host) is not part of \(node.cluster.name) now",
+      reason: "it could not be checked whether the node is healthy again after the update",
+      remedy: Self.clusterFirst, at: place)
+  }
+
+  private static let clusterFirst =
+    "apply the playbook with the role \(K3sRole.role.name) first, such as playbooks/k3s.yaml"
+}

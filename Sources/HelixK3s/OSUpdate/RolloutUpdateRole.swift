@@ -1,0 +1,27 @@
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The native role that brings the packages of nodes up to date and reboots them, one server after
+/// the other and agents by concurrency.
+package enum RolloutUpdateRole: BuiltInRole {
+  package static let role = RoleSpec(name: "helix.infra.rollout_update")
+
+  package static func resources(
+    for call: RoleCall, inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    let spec = try call.clusterSpec(in: inventory, for: role)
+    let hosts = Set(call.hosts)
+    let cluster = try K3sCluster(
+      spec, inventory: inventory, managed: hosts.union(call.earlier[role.name] ?? []),
+      given: call.given)
+    try cluster.refuseStrangers(call)
+    let update = spec.osUpdate ?? OSUpdateSpec()
+    let all = cluster.nodes(of: call)
+    let turns = all.flatMap { node in
+      let update = OSUpdate(node: node, spec: update)
+      return NodeHooks(update: update).around([update])
+    }
+    return all.map { PackageLists(node: $0) as any Resource } + cluster.aroundAll(turns, of: call)
+  }
+}

@@ -1,0 +1,206 @@
+import HelixKubernetes
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// What nodes bear while commands behind a turn have yet to run, as an annotation.
+package enum HookMark: String {
+  /// On a node that is away; says what for.
+  case node = "helix.infra/turn"
+  /// On servers, from before the first turn of a run until after the last.
+  case all = "helix.infra/after-all"
+
+  /// The same in a jsonpath.
+  var path: String { rawValue.split(separator: ".").joined(separator: #"\."#) }
+
+  func set(_ value: String, on nodes: [String]) -> Instruction {
+    annotate(nodes, "\(rawValue)=\(value)")
+  }
+
+  func remove(from nodes: [String]) -> Instruction { annotate(nodes, "\(rawValue)-") }
+
+  /// A node may have left meanwhile.
+  private func annotate(_ nodes: [String], _ change: String) -> Instruction {
+    .run(
+      script: """
+        \(Kubectl.shell)
+        for helix_node in \(nodes.map(shellQuoted).joined(separator: " ")); do
+          helix_found=$(helix_kubectl get node "$helix_node" --ignore-not-found -o name) || exit 1
+          [ -z "$helix_found" ] ||
+            helix_kubectl annotate node "$helix_node" --overwrite \(shellQuoted(change))
+        done
+        """)
+  }
+}
+
+extension HookCommand {
+  /// Whether it runs around the turn of a host.
+  func isFor(_ host: HostName) -> Bool { hosts?.contains(host) ?? true }
+
+  /// Its first line.
+  fileprivate var title: String {
+    let lines = script.split(separator: "\n")
+    return (lines.first.map(String.init) ?? "") + (lines.count > 1 ? " …" : "")
+  }
+
+  /// A line that fails ends it.
+  fileprivate var call: String { "sh -ec \(shellQuoted(script))" }
+
+  /// For people: where it runs.
+  fileprivate func place(_ node: K3sNode?) -> String {
+    place == .node ? node.map { "on \($0.host)" } ?? "on the node" : "on this machine"
+  }
+}
+
+extension [HookCommand] {
+  var fields: [FieldChange] {
+    map { FieldChange("run \($0.place(nil))", after: $0.title) }
+  }
+
+  /// One after the other, each as its author would type it in the working folder or on the node.
+  func steps(
+    of address: ResourceAddress, on node: K3sNode? = nil, in cluster: K3sCluster,
+    after first: [StepID]
+  ) -> [Step] {
+    var after = first
+    return enumerated().map { number, command in
+      let title = "run \(command.title) \(command.place(node))"
+      let id = StepID(address, "run-\(number + 1)")
+      var lines = node.map { ["export HELIX_NODE=\(shellQuoted($0.name))"] } ?? []
+      let step: Step
+      if command.place == .node, let node {
+        // It ends on the node itself, whatever becomes of the connection.
+        let script = (lines + [command.call]).joined(separator: "\n")
+        step = Step(
+          id, title: title, on: node.host, after: after,
+          [.launch(BackgroundScript(title, script: script, timeout: command.timeout))])
+      } else {
+        // So that messages come in the operator's language.
+        lines += ["unset LC_ALL"] + cluster.kubeconfigExport
+        step = Step(
+          id, title: title, host: .here, after: after,
+          instructions: [.run(script: (lines + [command.call]).joined(separator: "\n"))],
+          timeout: command.timeout)
+      }
+      after = [id]
+      return step
+    }
+  }
+}
+
+extension K3sCluster {
+  /// Lines of a script after which kubectl and its like work on this cluster.
+  ///
+  /// The first file that names a context decides, whichever the operator has chosen in a merged one:
+  /// https://kubernetes.io/docs/concepts/configuration/organize-cluster-access-kubeconfig/.
+  fileprivate var kubeconfigExport: [String] {
+    guard let kubeconfig else { return [] }
+    let written = kubeconfig.path.value
+    let path =
+      if written.hasPrefix("~/") {
+        "\"$HOME\"/\(shellQuoted(String(written.dropFirst(2))))"
+      } else {
+        // A command may go to another folder.
+        (written.hasPrefix("/") ? "" : "\"$PWD\"/") + shellQuoted(written)
+      }
+    guard kubeconfig.merge else { return ["export KUBECONFIG=\(path)"] }
+    return [
+      "helix_context=$(mktemp)", #"trap 'rm -f "$helix_context"' EXIT"#,
+      "printf 'current-context: %s\\n' \(shellQuoted(yamlText(name))) >\"$helix_context\"",
+      "export KUBECONFIG=\"$helix_context\":\(path)",
+    ]
+  }
+}
+
+// MARK: - Around all turns of a run
+
+/// The commands ahead of the first turn of a run.
+package struct BeforeAllHook: Resource {
+  package static let address = ResourceAddress(.cluster, kind: "before-all")
+  fileprivate static let mark = StepID(address, "mark")
+  let cluster: K3sCluster
+
+  package var address: ResourceAddress { Self.address }
+  package var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let commands = cluster.turns.beforeAll
+    guard let server = clusterState.runningServers.first?.host,
+      !commands.isEmpty || !cluster.turns.afterAll.isEmpty
+    else { return .unchanged(reason: "there is nothing to run") }
+    let mark = Step(
+      Self.mark, title: "note on \(server) that after-all has yet to run", on: server,
+      [HookMark.all.set("owed", on: cluster.servers.map(\.nodeName))])
+    var change = ResourceChange(
+      .update, fields: commands.fields, reason: "ahead of the first node's turn",
+      steps: [mark] + commands.steps(of: address, in: cluster, after: [mark.id]))
+    change.hook = .around(resourceType: BeforeHook.kind)
+    return .change(change)
+  }
+}
+
+/// The commands behind the last turn of a run, however it went, once no node is away.
+package struct AfterAllHook: Resource {
+  package static let address = ResourceAddress(.cluster, kind: "after-all")
+  let cluster: K3sCluster
+  /// All that belongs to turns of this play.
+  let follows: [ResourceAddress]
+
+  package var address: ResourceAddress { Self.address }
+  package var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let commands = cluster.turns.afterAll
+    let marked = clusterState.nodes.filter(\.value.owesAfterAll).keys
+    let isOwed = !marked.isEmpty
+    guard let server = clusterState.runningServers.first?.host,
+      isOwed || !commands.isEmpty || !cluster.turns.beforeAll.isEmpty
+    else { return .unchanged(reason: "there is nothing to run") }
+    let back = Step(
+      StepID(address, "back"), title: "check on \(server) that no node is away", on: server,
+      after: isOwed ? [] : [BeforeAllHook.mark], [.wait(Self.nobodyIsAway)])
+    let steps = [back] + commands.steps(of: address, in: cluster, after: [back.id])
+    let done = Step(
+      StepID(address, "done"), title: "note on \(server) that after-all has run", on: server,
+      after: steps.suffix(1).map(\.id),
+      [HookMark.all.remove(from: Set(cluster.servers.map(\.nodeName)).union(marked).sorted())])
+    var change = ResourceChange(
+      .update, fields: commands.fields,
+      reason: isOwed
+        ? "a run that was interrupted has not run them" : "behind the last node's turn",
+      dependencies: Dependency.on(follows, .finished), steps: steps + [done])
+    change.hook = isOwed ? nil : .around(resourceType: BeforeHook.kind)
+    return .change(change)
+  }
+
+  /// Nodes that were healthy before their turn, and are not Ready or still cordoned for it.
+  static var nobodyIsAway: Wait {
+    let row =
+      #"{range .items[*]}{.metadata.annotations.\#(HookMark.node.path)} "#
+      + #"{.status.conditions[?(@.type=="Ready")].status} {.metadata.name} "#
+      + #"{.metadata.annotations.\#(NodeDrain.annotationPath)}{"\n"}{end}"#
+    return Wait(
+      "no node is away",
+      script: """
+        \(Kubectl.shell)
+        helix_nodes=$(helix_kubectl get nodes -o jsonpath=\(shellQuoted(row))) || exit 1
+        ! printf '%s\\n' "$helix_nodes" | grep '^[a-z]' | grep -v '^[a-z]* True [^ ]* $' >&2
+        """, timeout: 60, interval: 2)
+  }
+}
+
+extension K3sCluster {
+  /// The roles whose resources have turns.
+  private static let rolesWithTurns = [K3sRole.role.name, RolloutUpdateRole.role.name]
+
+  /// Resources of a role with the commands around all turns of the run, where it has the first or the last.
+  func aroundAll(_ resources: [any Resource], of call: RoleCall) -> [any Resource] {
+    guard turns.hasCommands else { return resources }
+    let isFirst = Self.rolesWithTurns.allSatisfy { call.earlier[$0] == nil }
+    let isLast = call.later.isDisjoint(with: Self.rolesWithTurns)
+    return (isFirst ? [BeforeAllHook(cluster: self)] : []) + resources
+      + (isLast ? [AfterAllHook(cluster: self, follows: resources.map(\.address))] : [])
+  }
+}

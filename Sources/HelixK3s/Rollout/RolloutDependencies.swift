@@ -1,0 +1,157 @@
+package import HelixModel
+import HelixPlan
+
+/// What a change of a node waits for.
+struct RolloutDependencies {
+  var dependencies: [Dependency] = []
+  /// Its position among the nodes of its role.
+  var position: RolloutPosition?
+}
+
+extension ResourceChange {
+  mutating func wait(for rollout: RolloutDependencies) {
+    dependencies += rollout.dependencies
+    self.rollout = rollout.position
+  }
+}
+
+/// In which order nodes are changed, so that etcd keeps its majority and no agent runs ahead.
+extension ClusterState {
+  /// The turn of a node whose k3s runs: servers go one by one, agents a few at once when all servers are
+  /// done.
+  ///
+  /// A silent server is refused anyway, and agents go on without it.
+  func turn(of node: K3sNode, atOnce: Int? = nil) -> RolloutDependencies {
+    guard node.role == .agent else {
+      let place = servers(before: node).count
+      let isHealthy = [.begun, .fine, .leads].contains(health(node.member)) && isReady(node.member)
+      return RolloutDependencies(
+        position: RolloutPosition(
+          group: "servers", index: place, concurrency: atOnce ?? 1, isHealthy: isHealthy))
+    }
+    let agents = cluster.agents
+    let isHealthy = isReady(node.member)
+    // What an interrupted run has begun with is ended first.
+    let group = isInTurn(node.member) ? 0 : isHealthy ? 1 : 2
+    let place = agents.firstIndex { $0.host == node.host } ?? 0
+    return RolloutDependencies(
+      dependencies: Dependency.on(
+        cluster.managedServers.filter { silent[$0.host] == nil }
+          .flatMap { cluster.rolloutEnd(of: $0.host, .server) }),
+      position: RolloutPosition(
+        group: "agents", index: group * agents.count + place,
+        concurrency: atOnce ?? cluster.agentsAtOnce,
+        isHealthy: isHealthy))
+  }
+
+  /// Whether a run has begun the node's turn and not ended it.
+  private func isInTurn(_ member: K3sCluster.Member) -> Bool {
+    nodes[member.nodeName].map { $0.cordonedFor != nil || $0.turn != nil } ?? false
+  }
+
+  private func isReady(_ member: K3sCluster.Member) -> Bool {
+    nodes[member.nodeName].map { $0.isReady || !cluster.bringsNetwork } ?? false
+  }
+
+  /// What must be done before k3s is started or restarted on a node.
+  func waitsForService(of node: K3sNode, _ entry: NodeMembership) -> RolloutDependencies {
+    switch (node.role, entry) {
+    case (.server, .initialise): return RolloutDependencies()
+    case (.agent, .join(let point)) where point.identity == .learned:
+      return RolloutDependencies(
+        dependencies: Dependency.on([Self.service(point.server)]), position: turn(of: node).position
+      )
+    case (.agent, _): return turn(of: node)
+    case (.server, .join):
+      // Members that are well may restart before or after.
+      let waits = servers(before: node).filter { isNew || !isRunning($0) }
+        .flatMap { cluster.rolloutEnd(of: $0, .server) }
+      // Where nobody answers yet, who joins needs those before it.
+      return RolloutDependencies(
+        dependencies: Dependency.on(waits, isRunning ? .succeededIfChanged : .succeeded),
+        position: turn(of: node, atOnce: .max).position)
+    case (.server, .member):
+      // It only adds to the majority, without which nobody comes back.
+      return turn(of: node, atOnce: isStopped(node.host) ? .max : nil)
+    }
+  }
+
+  /// What a step for a node waits for that runs on a server: the restart of that server, where it comes
+  /// before the node's.
+  func waitsForRestart(of server: K3sCluster.Member, before node: K3sNode) -> [ResourceAddress] {
+    servers(before: node).contains(server.host) ? cluster.rolloutEnd(of: server.host, .server) : []
+  }
+
+  package static func service(_ host: HostName) -> ResourceAddress {
+    ResourceAddress(host: host, kind: "k3s-service")
+  }
+
+  /// Servers in the order of their turns.
+  ///
+  /// Unhealthy ones come first, since repairing them costs no vote and makes the others'
+  /// restarts possible: first those whose etcd does not vote, then those that only vote. What an
+  /// interrupted run has begun with is ended next, and etcd's leader comes last, so that the leadership moves
+  /// once. Servers of one sort go in the order of the inventory.
+  package func inTurns(_ servers: [K3sCluster.Member]) -> [K3sCluster.Member] {
+    guard isRunning else { return servers }
+    return Health.allCases.flatMap { health in servers.filter { self.health($0) == health } }
+  }
+
+  /// The servers that this plan may change and whose turn comes before a node's.
+  func servers(before node: K3sNode) -> [HostName] {
+    inTurns(cluster.managedServers).prefix { $0.host != node.host }.map(\.host)
+  }
+
+  /// How a server takes part in a cluster that lives, in the order of their turns.
+  private enum Health: CaseIterable {
+    case doesNotVote, onlyVotes, begun, fine, leads
+  }
+
+  private func health(_ server: K3sCluster.Member) -> Health {
+    let votes = tracker.votes
+    if isStopped(server.host) || votes.learners.contains(server.nodeName) { return .doesNotVote }
+    guard votes.unwell.contains(server.nodeName) else {
+      let state = states[server.host]
+      if isInTurn(server) || state?.newerFiles.isEmpty == false {
+        return .begun
+      }
+      return state?.votes.isLeader == true ? .leads : .fine
+    }
+    return votes.voting.contains(server.nodeName) ? .onlyVotes : .doesNotVote
+  }
+
+  private var isRunning: Bool { if case .running = status { true } else { false } }
+
+  private func isRunning(_ server: HostName) -> Bool {
+    runningServers.contains { $0.host == server }
+  }
+
+  /// A member of the cluster whose k3s does not run.
+  package func isStopped(_ server: HostName) -> Bool {
+    guard let state = states[server] else { return false }
+    return !state.unit(.server).isActive && state.datastore != nil
+  }
+}
+
+// MARK: - Votes
+
+extension ClusterState {
+  /// How many voters there are, and how many of them are healthy beside one server.
+  func votes(around node: K3sNode) -> (voters: Int, wellOthers: Int) {
+    let votes = tracker.votes
+    return (votes.voters.count, votes.well.subtracting([node.name]).count)
+  }
+
+  /// What a restart means for the users of the cluster.
+  func restartDescription(_ node: K3sNode) -> String {
+    let words = "restarts k3s on \(node.host)"
+    guard node.role == .server else { return words }
+    let voters = tracker.votes.voters.count
+    let away = "so the API is unavailable until it is back"
+    return switch voters > 0 ? voters : cluster.servers.count {
+    case 1: "\(words): the only \(cluster.servers.count == 1 ? "server" : "voter"), \(away)"
+    case 2: "\(words): one of two voters, \(away)"
+    default: words
+    }
+  }
+}

@@ -1,0 +1,271 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Computes the state of the cluster from what the servers report.
+struct ClusterStateReader {
+  private let cluster: K3sCluster
+  private var states: [HostName: K3sHostState] = [:]
+  private var silent: [HostName: Diagnostic] = [:]
+  private let silentNodes: Set<String>
+  private var lists: [HostName: NodeList] = [:]
+  private var versions: [HostName: K3sVersion] = [:]
+  /// What is served at each `address:port`, as far as anyone could tell.
+  private var served: [String: EndpointProbe] = [:]
+
+  init(_ cluster: K3sCluster, _ facts: inout FactReader) throws(Diagnostic) {
+    self.cluster = cluster
+    silentNodes = Set(
+      cluster.members.filter { !facts.isReachable($0.host) }
+        .map(\.nodeName))
+    for server in cluster.servers {
+      if let silence = facts.observation.unreachableReason(of: server.host) {
+        silent[server.host] = silence
+      } else {
+        try read(server.host, &facts)
+      }
+    }
+  }
+
+  private mutating func read(_ host: HostName, _ facts: inout FactReader) throws(Diagnostic) {
+    states[host] = try facts.read(K3sHostState.fact, on: host)
+    lists[host] = try facts.read(NodeList.fact, on: host)
+    versions[host] = try facts.read(InstalledBinary.fact, on: host)?.version
+    for (target, answer) in try facts.read(cluster.facts.served, on: host) {
+      // One host that reaches a cluster is proof; hosts that do not are none.
+      switch (served[target], answer) {
+      case (.cluster, .nothing), (.cluster, .unknown), (.nothing, .unknown): break
+      default: served[target] = answer
+      }
+    }
+  }
+
+  var clusterState: ClusterState {
+    let serversWithData =
+      cluster.startsFromSnapshot
+      ? [] : cluster.servers.filter { states[$0.host]?.datastore != nil }
+    let status = cluster.startsFromSnapshot ? .new : status(serversWithData)
+    var runningServers: [K3sCluster.Member] = []
+    var endpointServes = false
+    if case .running(let ca) = status {
+      runningServers = self.runningServers(ca)
+      endpointServes = cluster.endpoint.map { serves($0, ca) } ?? false
+    }
+    return ClusterState(
+      cluster: cluster, status: status, states: states, silent: silent,
+      silentNodes: silentNodes,
+      runningServers: runningServers,
+      serversWithData: serversWithData, tracker: tracker,
+      nodes: runningServers.first.flatMap { lists[$0.host] }?.nodes ?? [:],
+      endpointServes: endpointServes, versions: versions, authorities: authorities)
+  }
+
+  private var tracker: QuorumTracker {
+    var tracker = QuorumTracker(seats: cluster.quorumCheck.seats)
+    tracker.take(
+      Dictionary(
+        cluster.servers.compactMap { server in word(of: server).map { (server.host, $0) } },
+        uniquingKeysWith: { first, _ in first }), at: .zero)
+    return tracker
+  }
+
+  /// What a server would say if it were asked before a step.
+  private func word(of server: K3sCluster.Member) -> EtcdStatus? {
+    guard var word = states[server.host]?.votes else { return nil }
+    let voters = lists[server.host]?.nodes.filter { $0.value.isVoter == true }
+    word.voters = voters?.mapValues { $0.isReady && $0.etcd?.answers == true }
+    word.unhealthy = Set(voters?.filter { $0.value.etcd?.answers == false }.keys ?? [:].keys)
+    return word
+  }
+
+  private func serves(_ address: String, _ ca: String) -> Bool {
+    guard case .cluster(let other) = served[cluster.authority(address)] else { return false }
+    return isSame(other, ca)
+  }
+
+  /// What the cluster's CA was, in order: where it is being replaced, hosts have the one or the other.
+  private var authorities: [String] {
+    states.values.map(\.authorities).max { $0.count < $1.count } ?? []
+  }
+
+  private func isSame(_ ca: String?, _ other: String) -> Bool {
+    ca == other || ca.map { authorities.contains($0) && authorities.contains(other) } ?? false
+  }
+
+  /// Servers of a cluster that answer with a quorum behind them.
+  private func runningServers(_ ca: String) -> [K3sCluster.Member] {
+    cluster.servers.filter { server in
+      guard let state = states[server.host], lists[server.host] != nil else { return false }
+      return isSame(state.serverCA, ca) && state.etcdIsHealthy != false && !state.etcdIsLearner
+    }
+  }
+}
+
+// MARK: - The conclusion
+
+extension ClusterStateReader {
+  private func status(_ serversWithData: [K3sCluster.Member]) -> ClusterState.Status {
+    if let moved = cluster.servers.first(where: { states[$0.host]?.movedTo != nil }) {
+      return .unclear(hasMoved(moved))
+    }
+    let claims = claims
+    if claims.count > 1 { return .unclear(manyClusters(claims)) }
+    guard let ca = claims.keys.first else { return statusWithoutClaim(serversWithData) }
+    if let apart = tracker.votes.apart { return .unclear(twoClusters(apart)) }
+    if !runningServers(ca).isEmpty { return .running(ca: ca) }
+    if !serversWithData.isEmpty { return .stopped(ca: ca) }
+    if let without = cluster.servers.first(where: { isSame(states[$0.host]?.serverCA, ca) }) {
+      if let unseen { return .unseen(unseen) }
+      return .unclear(
+        runs(without.host) ? stillStarting(without) : identityWithoutData(without, ca))
+    }
+    return .unclear(servedElsewhere(ca, by: claims[ca] ?? []))
+  }
+
+  /// What a plain apply would start here is the past, beside the cluster that runs elsewhere.
+  private func hasMoved(_ server: K3sCluster.Member) -> Diagnostic {
+    let site = states[server.host]?.movedTo ?? ""
+    return Diagnostic(
+      "\(cluster.name) has moved to \(site), and k3s on \(server.host) was stopped",
+      reason: "started here, the old data would act beside it",
+      remedy: "work with it there: -i inventory/hosts-\(site).yaml; to bring it home: helix-infra"
+        + " failover back \(site); to start the old data all the same, delete \(K3sPaths.moved) on"
+        + " all servers", at: server.place)
+  }
+
+  /// Who says there is a cluster, by the hash of its CA; a CA on disk counts even without data.
+  private var claims: [String: [String]] {
+    var claims: [String: [String]] = [:]
+    for server in cluster.servers {
+      guard let ca = states[server.host]?.serverCA else { continue }
+      claims[ca, default: []].append("\(server.host)")
+    }
+    for target in cluster.targets {
+      guard case .cluster(let ca) = served[target] else { continue }
+      claims[ca, default: []].append("https://\(target)")
+    }
+    // The latest of those that replaced each other counts for all of them.
+    let latest = authorities.last { claims[$0] != nil }
+    for former in authorities where former != latest { claims[former] = nil }
+    return claims
+  }
+
+  /// Why a server that may hold the cluster could not be asked; nil when all could.
+  private var unseen: Diagnostic? {
+    silent.min { $0.key < $1.key }.map(silentServer)
+  }
+
+  private func statusWithoutClaim(
+    _ serversWithData: [K3sCluster.Member]
+  ) -> ClusterState.Status {
+    if let holder = serversWithData.first { return .unclear(dataWithoutIdentity(holder)) }
+    if let unseen { return .unseen(unseen) }
+    if let starting = startingElsewhere { return .unclear(stillStarting(starting)) }
+    if let unasked = unaskedEndpoint { return .unclear(cannotAsk(unasked)) }
+    return .new
+  }
+
+  /// A server that runs k3s and has nothing on disk yet, other than the one that is to begin.
+  private var startingElsewhere: K3sCluster.Member? {
+    cluster.servers.dropFirst().first { runs($0.host) }
+  }
+
+  private func runs(_ server: HostName) -> Bool {
+    guard let unit = states[server]?.unit(.server) else { return false }
+    return unit.isActive || unit.isStarting
+  }
+
+  /// The registration address, when no server had a tool to ask it; the servers' own addresses
+  /// need no asking, for their disks were seen.
+  private var unaskedEndpoint: String? {
+    guard let endpoint = cluster.endpoint,
+      !cluster.servers.contains(where: { $0.address == endpoint })
+    else { return nil }
+    let target = cluster.authority(endpoint)
+    switch served[target] {
+    case .unknown, nil: return target
+    case .cluster, .nothing: return nil
+    }
+  }
+}
+
+// MARK: - The words
+
+extension ClusterStateReader {
+  private static let moveAway =
+    "stop k3s there, move \(K3sPaths.server) to another place and apply again"
+
+  private func manyClusters(_ claims: [String: [String]]) -> Diagnostic {
+    let told = claims.sorted { $0.key < $1.key }.map { ca, who in
+      "\(who.joined(separator: ", ")): \(short(ca))"
+    }
+    return Diagnostic(
+      "\(cluster.name) is \(claims.count) clusters",
+      reason: "these CA hashes differ: \(told.joined(separator: "; "))",
+      remedy:
+        "choose the one to keep. On the servers of the others stop k3s, move \(K3sPaths.server) to"
+        + " another place, and apply again: they join, and what the other clusters held stays there"
+    )
+  }
+
+  private func twoClusters(_ apart: [String]) -> Diagnostic {
+    Diagnostic(
+      "\(cluster.name) is two clusters of etcd: \(apart.joined(separator: " and ")) do not know each other",
+      reason:
+        "each has a majority of its own, as after k3s server --cluster-reset with the other servers running",
+      remedy: "choose the one to keep, and stop k3s on the servers of the other; then move"
+        + " \(K3sPaths.database) to another place there and apply again, so that they rejoin")
+  }
+
+  private func servedElsewhere(_ ca: String, by targets: [String]) -> Diagnostic {
+    let places = targets.joined(separator: ", ")
+    return Diagnostic(
+      "\(places) already serves a cluster that is on no server of the inventory",
+      reason:
+        "its CA hash is \(short(ca)); a new cluster behind the same address would be a second one",
+      remedy: silent.isEmpty
+        ? "add its servers to the inventory, or choose another endpoint"
+        : "bring \(silent.keys.sorted().map(\.rawValue).joined(separator: ", ")) back first")
+  }
+
+  private func dataWithoutIdentity(_ holder: K3sCluster.Member) -> Diagnostic {
+    Diagnostic(
+      "\(holder.host) holds a cluster's data but not its CA",
+      reason:
+        "\(K3sPaths.serverCA) is missing, so it is unknown which cluster the data belongs to",
+      remedy: "restore the file from a backup; if the data is not needed, \(Self.moveAway)",
+      at: holder.place)
+  }
+
+  private func identityWithoutData(_ server: K3sCluster.Member, _ ca: String) -> Diagnostic {
+    Diagnostic(
+      "\(server.host) holds a cluster's CA but not its data",
+      reason:
+        "the cluster of CA hash \(short(ca)) existed before; a new one must not be taken for it",
+      remedy: "restore its data from a snapshot; if the cluster is gone for good, \(Self.moveAway)",
+      at: server.place)
+  }
+
+  private func silentServer(_ host: HostName, _ silence: Diagnostic) -> Diagnostic {
+    Diagnostic(
+      "\(host) cannot be reached, so no new cluster is started",
+      reason:
+        "\(silence.summary); \(host) may hold the cluster already, and there must never be two",
+      remedy: "bring \(host) back, or take it out of the inventory for good",
+      at: .host(host, address: cluster.servers.first { $0.host == host }?.address))
+  }
+
+  private func stillStarting(_ server: K3sCluster.Member) -> Diagnostic {
+    Diagnostic(
+      "k3s has just started on \(server.host) and holds no data of a cluster yet",
+      reason: "starting a cluster elsewhere now could result in two",
+      remedy: "wait a minute, or stop k3s on \(server.host)", at: server.place)
+  }
+
+  private func cannotAsk(_ target: String) -> Diagnostic {
+    Diagnostic(
+      "no server could check https://\(target) for an existing cluster",
+      reason: "none of them has curl, wget or openssl, and a second cluster must never be started",
+      remedy: "install curl on the servers")
+  }
+}

@@ -1,0 +1,56 @@
+package import HelixModel
+package import HelixSpec
+
+extension HostSettings {
+  /// The settings with which a node's data is not where helix-infra looks for it, or a server lacks a component.
+  ///
+  /// Such a node would be mistaken for an empty host.
+  func unsupported(_ role: K3sNodeRole) -> [(key: String, setting: Setting)] {
+    let ofServers = ["datastore-endpoint", "disable-etcd", "disable-apiserver", "disable-agent"]
+    let keys = ["config", "data-dir", "rootless"] + (role == .server ? ofServers : [])
+    return keys.compactMap { key in self[role, key].map { (key: key, setting: $0) } }
+  }
+}
+
+extension K3sHostState {
+  /// The refusal for a host with a layout that helix-infra does not support.
+  package func unsupportedLayout(of member: K3sCluster.Member, _ role: K3sNodeRole) -> Diagnostic? {
+    guard let (key, setting) = settings.unsupported(role).first else { return nil }
+    let reload = "systemctl daemon-reload && systemctl restart \(role.service)"
+    let fstab = "\(setting.value.replacing(" ", with: #"\040"#)) \(K3sPaths.data) none bind 0 0"
+    let remedy =
+      switch key {
+      case "data-dir":
+        // Without the entry, k3s would start with an empty directory after a reboot.
+        "bind-mount the directory at the default path permanently: mkdir -p \(K3sPaths.data) &&"
+          + " printf '%s\\n' \(shellQuoted(fstab)) >>/etc/fstab && mount \(K3sPaths.data)"
+      case "config":
+        "move \(setting.value) to \(K3sPaths.config), remove the setting from \(setting.origin),"
+          + " and run: \(reload)"
+      case "datastore-endpoint", "rootless":
+        "keep managing this cluster with your current tool, or move its workloads to a new cluster"
+          + " on other hosts; do not remove the setting, because k3s would start without its data"
+      // docs.k3s.io/installation/server-roles, "Adding Roles To Existing Servers".
+      default: "make it a full server: remove \(key) from \(setting.origin), and run: \(reload)"
+      }
+    return Diagnostic(
+      "\(member.host) sets \(key) in \(setting.origin), which is not supported",
+      reason: ConfigRules.unsupportedKeys[key] ?? "settings are expected in \(K3sPaths.config)",
+      remedy: remedy, at: member.place)
+  }
+}
+
+extension ClusterState {
+  /// The refusal for the first server with an unsupported layout, whose data and etcd vote are unknown.
+  package var unsupportedLayout: Diagnostic? {
+    cluster.servers.lazy.compactMap { states[$0.host]?.unsupportedLayout(of: $0, .server) }.first
+  }
+
+  /// The refusal for a node that has an unsupported layout itself, or whose cluster has such a server.
+  package func unsupportedLayout(
+    for member: K3sCluster.Member, _ role: K3sNodeRole, _ state: K3sHostState
+  ) -> Diagnostic? {
+    state.unsupportedLayout(of: member, role) ?? unsupportedLayout
+  }
+
+}

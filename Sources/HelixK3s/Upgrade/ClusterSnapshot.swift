@@ -1,0 +1,80 @@
+package import HelixModel
+package import HelixPlan
+
+/// A snapshot of etcd before the first server changes its release: the way back from an upgrade
+/// is a restore.
+package struct ClusterSnapshot: Resource {
+  package static let address = ResourceAddress(.cluster, kind: "snapshot")
+  let cluster: K3sCluster
+
+  package var address: ResourceAddress { Self.address }
+  package var location: SourceLocation? { cluster.version.location }
+
+  package var requiredFacts: [FactQuery] {
+    cluster.facts.clusterState + cluster.servers.map { FactQuery(K3sHostState.fact, on: $0.host) }
+      + DeprecatedAPIs.requiredFacts(cluster)
+  }
+
+  package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+    let round = try UpgradeRound.read(cluster, &facts)
+    return round.staying.isEmpty ? [] : [StoppedClusterRelease(cluster: cluster)]
+  }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let round = try UpgradeRound.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let releases = cluster.managedServers.compactMap { round.changes[$0.host] }
+    guard let from = releases.min() else {
+      return .unchanged(reason: "no server changes its release")
+    }
+    guard clusterState.silent.isEmpty else {
+      let names = clusterState.silent.keys.sorted().map(\.rawValue).joined(separator: ", ")
+      return .unchanged(reason: "no server is changed while \(names) cannot be reached")
+    }
+    guard
+      let apiServer = clusterState.runningServers.first(where: {
+        clusterState.states[$0.host]?.datastore == .etcd
+      })
+    else { return .unchanged(reason: "no etcd answers, so none can be saved") }
+    let warning = try DeprecatedAPIs.warning(
+      cluster, from: from, to: round.target, &facts)
+    let name = Self.name(for: round.target, hasBegun: round.hasBegun)
+    let step = SnapshotList.save(
+      StepID(address, "save"), as: name, of: cluster, on: apiServer.host, keepsResult: true)
+    return .change(
+      ResourceChange(
+        .create, fields: [FieldChange("snapshot", after: "\(name)-… on \(apiServer.host)")],
+        reason: "servers go from \(from) to \(round.target)",
+        warnings: [warning].compactMap(\.self), steps: [step]))
+  }
+
+  /// The name of a snapshot on the way to a release, nil for a channel's; k3s adds the node and the time.
+  ///
+  /// Once a server has run the release, a snapshot is no way back from it, and must not look like one.
+  package static func name(for release: K3sVersion?, hasBegun: Bool) -> String {
+    "\(hasBegun ? "during" : "before")-\(release?.imageTag ?? "upgrade")"
+  }
+}
+
+/// An upgrade of a cluster of which no server answers: it waits, and members are started with the
+/// release they have.
+///
+/// A resource of its own, since whatever stood behind one that is deferred would not be started.
+struct StoppedClusterRelease: Resource {
+  let cluster: K3sCluster
+
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: "release") }
+  var location: SourceLocation? { cluster.version.location }
+  var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let round = try UpgradeRound.read(cluster, &facts)
+    return .deferred(
+      Diagnostic(
+        "\(round.target) waits until a server of \(cluster.name) answers",
+        reason: "no snapshot can be saved and no node drained, so the release stays on"
+          + " \(shortList(round.staying.map(\.rawValue)))",
+        remedy: "start the cluster first: apply this plan, then apply again",
+        at: cluster.version.location))
+  }
+}

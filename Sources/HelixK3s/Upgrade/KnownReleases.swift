@@ -1,0 +1,136 @@
+package import HelixModel
+
+/// What is known of k3s's releases without asking anybody.
+///
+/// To add releases, add them to the month in which they were built (docs.k3s.io/release-notes). The table
+/// below the months says which etcd a minor begins with, and where a later patch brings another one.
+package enum KnownReleases {
+  private static let months = """
+    2024-05 v1.29.5+k3s1 v1.30.0+k3s1 v1.30.1+k3s1
+    2024-07 v1.27.16+k3s1 v1.29.6+k3s2 v1.29.7+k3s1
+    2024-08 v1.29.8+k3s1
+    2024-09 v1.29.9+k3s1 v1.30.5+k3s1
+    2024-10 v1.28.15+k3s1 v1.29.10+k3s1 v1.30.6+k3s1
+    2024-12 v1.29.11+k3s1 v1.29.12+k3s1 v1.30.7+k3s1 v1.30.8+k3s1
+    2025-01 v1.29.13+k3s1 v1.30.9+k3s1 v1.32.0+k3s1 v1.32.1+k3s1
+    2025-02 v1.29.14+k3s1 v1.30.10+k3s1 v1.32.2+k3s1
+    2025-03 v1.29.15+k3s1 v1.30.11+k3s1 v1.32.3+k3s1
+    2025-05 v1.30.12+k3s1 v1.30.13+k3s1 v1.32.4+k3s1 v1.32.5+k3s1 v1.33.0+k3s1 v1.33.1+k3s1
+    2025-06 v1.30.14+k3s1 v1.32.6+k3s1 v1.33.2+k3s1
+    2025-07 v1.30.14+k3s2 v1.32.7+k3s1 v1.33.3+k3s1
+    2025-08 v1.32.8+k3s1 v1.33.4+k3s1
+    2025-09 v1.32.9+k3s1 v1.33.5+k3s1 v1.34.1+k3s1
+    2025-11 v1.31.14+k3s1 v1.32.10+k3s1 v1.33.6+k3s1 v1.34.2+k3s1
+    2025-12 v1.33.7+k3s1 v1.34.3+k3s1 v1.35.0+k3s1
+    2026-02 v1.32.12+k3s1 v1.33.7+k3s3 v1.33.8+k3s1 v1.34.3+k3s3 v1.34.4+k3s1 v1.35.0+k3s3 v1.35.1+k3s1
+    2026-03 v1.32.13+k3s1 v1.34.5+k3s1 v1.34.6+k3s1 v1.35.2+k3s1 v1.35.3+k3s1
+    2026-04 v1.34.7+k3s1 v1.35.4+k3s1
+    2026-05 v1.33.12+k3s1 v1.34.8+k3s1 v1.35.5+k3s1 v1.36.0+k3s1 v1.36.1+k3s1
+    2026-06 v1.34.9+k3s1 v1.35.6+k3s1 v1.36.2+k3s1
+    2026-08 v1.33.13+k3s2 v1.34.10+k3s1 v1.34.11+k3s1 v1.36.3+k3s1 v1.36.4+k3s1
+    2026-09 v1.37.0+k3s1 v1.37.1+k3s1
+    2026-11 v1.34.13+k3s1 v1.35.10+k3s1 v1.36.6+k3s1 v1.37.2+k3s1
+    """
+
+  /// Which patch of 1.33 was the first with etcd 3.6 is not known, so the earliest that could be counts.
+  private static let etcds = """
+    v1.0.0+k3s1 3.5.0
+    v1.32.11+k3s3 3.5.26
+    v1.33.0+k3s1 3.5.0
+    v1.33.7+k3s3 3.5.26
+    v1.33.8+k3s1 3.6.0
+    v1.36.2+k3s1 3.6.11
+    v1.37.0+k3s1 3.7.1
+    """
+
+  /// A release of etcd, as far as upgrades of it ask.
+  struct Etcd: Comparable, Sendable, CustomStringConvertible {
+    var minor: Int
+    var patch: Int
+
+    var description: String { "3.\(minor).\(patch)" }
+    static func < (left: Etcd, right: Etcd) -> Bool {
+      (left.minor, left.patch) < (right.minor, right.patch)
+    }
+  }
+
+  private static let built: [(release: K3sVersion, month: Int)] = lines(months).flatMap { words in
+    let date = words[0].split(separator: "-").compactMap { Int($0) }
+    return words.dropFirst().compactMap { K3sVersion($0) }.map { ($0, date[0] * 12 + date[1]) }
+  }
+
+  private static let firsts: [(release: K3sVersion, etcd: Etcd)] = lines(etcds).compactMap {
+    words in
+    let numbers = words[1].split(separator: ".").compactMap { Int($0) }
+    return K3sVersion(words[0]).map { ($0, Etcd(minor: numbers[1], patch: numbers[2])) }
+  }
+
+  private static func lines(_ table: String) -> [[String]] {
+    table.split(separator: "\n").map { $0.split(separator: " ").map(String.init) }
+  }
+}
+
+extension KnownReleases {
+  package static func newest(ofMinor minor: Int, major: Int = 1) -> K3sVersion? {
+    built.map(\.release).filter { $0.major == major && $0.minor == minor }.max()
+  }
+
+  /// The etcd that a release brings; of a minor that came later, the minor of etcd after the last one.
+  static func etcd(of release: K3sVersion) -> Etcd {
+    let last = firsts.last { $0.release <= release }?.etcd ?? Etcd(minor: 5, patch: 0)
+    let isKnown = release.minor <= built.map(\.release.minor).max() ?? 0
+    return isKnown ? last : Etcd(minor: last.minor + 1, patch: 0)
+  }
+
+  /// What every member has to run before one starts a minor of etcd: members that were removed long ago
+  /// would vote again, and the quorum would be lost (etcd's blog, "zombie members"; its upgrade guides).
+  static func etcd(neededBefore minor: Int) -> Etcd {
+    switch minor {
+    case 6: Etcd(minor: 5, patch: 26)
+    case 7: Etcd(minor: 6, patch: 11)
+    default: Etcd(minor: minor - 1, patch: 0)
+    }
+  }
+
+  /// Whether servers of a release are ready for one of them to start the etcd of another.
+  static func isReady(_ release: K3sVersion, for next: K3sVersion) -> Bool {
+    let (running, etcd) = (etcd(of: release), etcd(of: next))
+    return running.minor >= etcd.minor || running >= Self.etcd(neededBefore: etcd.minor)
+  }
+
+  /// The releases to stop at on the way from one to another, as far as they are known.
+  static func stops(from start: K3sVersion, to end: K3sVersion) -> [K3sVersion] {
+    var stops: [K3sVersion] = []
+    var release = start
+    while !UpgradePath.isOneHop(from: release, to: end) || !isReady(release, for: end) {
+      let minor = min(release.minor + 1, end.minor)
+      let wanted = minor == end.minor ? end : newest(ofMinor: minor, major: end.major)
+      guard let wanted,
+        let next = isReady(release, for: wanted) ? wanted : stop(before: wanted, release),
+        next > release, next < end
+      else { break }
+      stops.append(next)
+      release = next
+    }
+    return stops
+  }
+
+  /// The newest release that makes servers ready for the etcd of another one.
+  private static func stop(before next: K3sVersion, _ release: K3sVersion) -> K3sVersion? {
+    let ready = built.map(\.release).filter {
+      $0 > release && $0 < next && UpgradePath.isOneHop(from: release, to: $0)
+        && isReady(release, for: $0) && isReady($0, for: next)
+    }
+    return ready.filter { $0.minor == release.minor }.max() ?? ready.max()
+  }
+
+  /// Whether a release was built clearly before another, where both are known.
+  ///
+  /// Those of one month come out together over all minors; a release of the first days of a month was not
+  /// built in it.
+  package static func isOlderInTime(_ release: K3sVersion, than running: K3sVersion) -> Bool {
+    let month = { (one: K3sVersion) in built.first { $0.release == one }?.month }
+    guard let own = month(release), let other = month(running) else { return false }
+    return other - own >= 2
+  }
+}

@@ -1,0 +1,110 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Which k3s release a node gets in this run, and why it does not get another.
+struct ReleaseObstacles {
+  let node: K3sNode
+
+  /// Why the release of this run must not come to the node.
+  func refusal(_ installed: K3sVersion?, _ context: NodeContext) -> Diagnostic? {
+    if let installed, context.membership.isMember, node.cluster.version.value < installed {
+      return downgrade(from: installed)
+    }
+    if let refusal = context.round.refusal { return refusal }
+    return node.role == .agent ? runAhead(context) : nil
+  }
+
+  private func downgrade(from installed: K3sVersion) -> Diagnostic {
+    let wanted = node.cluster.version.value
+    return Diagnostic(
+      "k3s on \(node.host) is \(installed), newer than \(wanted)",
+      reason: "an older release cannot read data that a newer one has written",
+      remedy: node.role == .server
+        ? "keep \(installed), or restore an etcd snapshot that \(wanted) has made"
+        : "keep \(installed), or reinstall the node",
+      at: node.cluster.version.location)
+  }
+
+  /// Servers that this plan upgrades are waited for; those it leaves alone must be there already.
+  private func runAhead(_ context: NodeContext) -> Diagnostic? {
+    let clusterState = context.clusterState
+    let behind = node.cluster.servers.first { server in
+      guard !node.cluster.managed.contains(server.host),
+        let version = clusterState.versions[server.host]
+      else { return false }
+      return version < context.round.target
+    }
+    guard let behind, let version = clusterState.versions[behind.host] else { return nil }
+    return Diagnostic(
+      "\(node.host) would be newer than \(behind.host)",
+      reason: "\(behind.host) runs \(version), and an agent is never newer than its servers",
+      remedy: "upgrade the servers first, or apply without a limit",
+      at: node.cluster.version.location)
+  }
+}
+
+// MARK: - Where this run does not bring the release
+
+extension ReleaseObstacles {
+  /// What there is to say of a member's release where the cluster upgrades itself; nil where this
+  /// role sees to the binary as ever.
+  func byController(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
+    let cluster = node.cluster
+    guard let upgrade = cluster.upgrade, upgrade.strategy == .controller,
+      let installed = try facts.read(InstalledBinary.fact, on: node.host)?.version
+    else { return nil }
+    let clusterState = try ClusterState.read(cluster, &facts)
+    guard clusterState.isMember(node.role, try facts.read(K3sHostState.fact, on: node.host)) else {
+      return nil
+    }
+    let wanted = cluster.version.value
+    if upgrade.channel != nil { return .unchanged(reason: "\(installed) runs, by the channel") }
+    let round = try UpgradeRound.read(cluster, &facts)
+    if installed == wanted {
+      return round.target == wanted ? nil : .unchanged(reason: "already \(wanted)")
+    }
+    if wanted < installed { return .refused(downgrade(from: installed)) }
+    if let why = waitsForRole(from: installed) { return .deferred(why) }
+    return .unchanged(
+      reason: "\(installed) runs; system-upgrade-controller upgrades it to \(wanted)")
+  }
+
+  /// Why nothing of a member is changed before the cluster has been upgraded: a file would lie there
+  /// for a restart that is deferred, and a crash would take it up.
+  func waitsForUpgrade(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+    guard case .deferred(let why) = try byController(&facts) else { return nil }
+    return why
+  }
+
+  private func waitsForRole(from installed: K3sVersion) -> Diagnostic? {
+    guard !node.cluster.givenRoles.contains(RoleSpec.systemUpgrade.name) else { return nil }
+    return Diagnostic(
+      "\(node.host) runs \(installed), and cluster.yaml says \(node.cluster.version.value)",
+      reason: "upgrade.strategy is controller, and this run does not give"
+        + " \(RoleSpec.systemUpgrade.name)",
+      remedy: "apply the playbook that has the role as well, such as playbooks/upgrade.yaml; both"
+        + " may go in one run. Or write strategy: ssh", at: node.cluster.version.location)
+  }
+
+  /// What becomes of a node's release while nobody answers for its cluster; nil where a file must be
+  /// put there all the same, because there is none that runs.
+  func whileStopped(_ installed: InstalledBinary?, _ context: NodeContext) -> ComparisonOutcome? {
+    guard context.clusterState.isStopped else { return nil }
+    let target = context.round.target
+    if context.membership.isMember {
+      guard let version = installed?.version, version != target else { return nil }
+      return .unchanged(reason: "\(version) stays, since no server answers")
+    }
+    guard
+      let holder = context.clusterState.serversWithData.first(where: {
+        context.clusterState.versions[$0.host].map { $0 != target } ?? false
+      }), let version = context.clusterState.versions[holder.host]
+    else { return nil }
+    return .deferred(
+      Diagnostic(
+        "\(node.host) joins when \(node.cluster.name) answers again",
+        reason: "\(holder.host) has \(version), and no node joins with another release",
+        remedy: "start the cluster first: apply this plan, then apply again", at: node.place))
+  }
+}

@@ -1,0 +1,41 @@
+import HelixModel
+import HelixPlan
+
+/// The releases of a ladder that follow the hop of this run, each in a run of its own, where nodes
+/// are upgraded over SSH.
+struct RemainingUpgrades: Resource {
+  let cluster: K3sCluster
+
+  var address: ResourceAddress { UpgradePath.address }
+  var location: SourceLocation? { cluster.version.location }
+  var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let round = try UpgradeRound.read(cluster, &facts)
+    guard let hop = round.hop, !hop.isLast else {
+      return .unchanged(reason: "no upgrade is left for a later run")
+    }
+    let clusterState = try ClusterState.read(cluster, &facts)
+    var why = hop.later(at: cluster.version.location)
+    let left = left(behind: hop, round, clusterState)
+    guard !left.isEmpty else { return .deferred(why) }
+    let told = left.map { "\($0.name) runs \($0.version) and stays there in this run" }
+    why.reason = told.joined(separator: "; ")
+    why.remedy =
+      "bring \(left.map(\.name).joined(separator: ", ")) back, or take it out of the"
+      + " inventory and delete its node"
+    return .deferred(why)
+  }
+
+  /// Nodes that the ladder waits for and that this run does not bring on.
+  private func left(
+    behind hop: UpgradePath.Hop, _ round: UpgradeRound, _ clusterState: ClusterState
+  ) -> [(name: String, version: K3sVersion)] {
+    cluster.members.compactMap { member in
+      guard let version = clusterState.nodes[member.nodeName]?.version, version < hop.to,
+        round.changes[member.host] == nil || !cluster.managed.contains(member.host)
+      else { return nil }
+      return (member.nodeName, version)
+    }
+  }
+}

@@ -1,0 +1,217 @@
+package import HelixModel
+
+/// The upgrade path from the running releases to the wanted one: no downgrade, no skipped minor.
+///
+/// One run makes one hop. The next hop begins when every node that counts has made this one.
+package enum UpgradePath {
+  /// What is left for a later run, whoever upgrades the cluster.
+  package static let address = ResourceAddress(.cluster, kind: "upgrade-ladder")
+
+  /// A node and what its kubelet reports.
+  package struct NodeRelease: Sendable, Hashable {
+    var node: String
+    var version: K3sVersion
+
+    package init(_ node: String, _ version: K3sVersion) {
+      self.node = node
+      self.version = version
+    }
+  }
+
+  /// What this run brings nodes to.
+  package struct Hop: Sendable, Hashable {
+    /// The lowest release that a node runs.
+    var from: K3sVersion
+    package var to: K3sVersion
+    /// The hops after this one, in order; the last is the wanted release.
+    var then: [K3sVersion]
+
+    package var isLast: Bool { then.isEmpty }
+    package var description: String { "hop 1 of \(then.count + 1)" }
+
+    /// What is left for a later run, and why this one does not do it.
+    package func later(at location: SourceLocation) -> Diagnostic {
+      let rest = then.map(\.description).joined(separator: ", then ")
+      return Diagnostic(
+        "\(rest) follows when every node runs \(to)",
+        reason:
+          "\(description): one run upgrades by one minor release, and checks what nodes run before the next",
+        remedy: "apply this plan, then apply again", at: location)
+    }
+  }
+
+  package enum Next: Sendable, Hashable {
+    /// Every node runs the wanted release.
+    case arrived
+    case hop(Hop)
+    /// A downgrade, or a minor left out with no release to stop at.
+    case refused(Diagnostic)
+  }
+
+  /// Who names the release that is wanted.
+  package enum Source: Sendable {
+    /// The inventory, with releases to stop at on the way.
+    case inventory(through: [Located<K3sVersion>])
+    /// A release channel, which knows no stops.
+    case channel
+
+    var stops: [K3sVersion] {
+      if case .inventory(let through) = self { through.map(\.value) } else { [] }
+    }
+  }
+
+  /// The next hop of nodes that live; those that are off are the caller's to name.
+  package static func next(
+    servers: [NodeRelease], agents: [NodeRelease], wanted: Located<K3sVersion>, by source: Source
+  ) -> Next {
+    let all = (servers + agents).sorted(by: isLower)
+    guard let lowest = all.first, let highest = all.last else { return .arrived }
+    if wanted.value < highest.version { return .refused(downgrade(highest, wanted, by: source)) }
+    let stops = (source.stops.filter { $0 < wanted.value } + [wanted.value])
+      .sorted().filter { $0 >= highest.version && $0 > lowest.version }
+    guard let next = stops.first else { return .arrived }
+    if let gap = gap(from: lowest, over: stops, servers: servers, wanted, by: source) {
+      return .refused(gap)
+    }
+    if let unready = etcdUnready(servers, over: stops, wanted, by: source) {
+      return .refused(unready)
+    }
+    return .hop(Hop(from: lowest.version, to: next, then: Array(stops.dropFirst())))
+  }
+
+  /// Whether a node of one release may be brought to another in one go.
+  static func isOneHop(from: K3sVersion, to: K3sVersion) -> Bool {
+    to >= from && to.major == from.major && to.minor <= from.minor + 1
+  }
+
+  private static func isLower(_ left: NodeRelease, _ right: NodeRelease) -> Bool {
+    (left.version, left.node) < (right.version, right.node)
+  }
+}
+
+// MARK: - Refusals
+
+extension UpgradePath.Source {
+  /// What stands behind a release that nobody has written, at the end of a sentence.
+  fileprivate var ending: String {
+    if case .channel = self { ", to which the channel leads" } else { "" }
+  }
+
+  /// The same in the middle of one.
+  fileprivate var description: String { ending.isEmpty ? "" : "\(ending)," }
+}
+
+extension UpgradePath {
+  private static func downgrade(
+    _ node: NodeRelease, _ wanted: Located<K3sVersion>, by source: Source
+  ) -> Diagnostic {
+    let newer =
+      switch source {
+      case .inventory: "write k3s.version: \(node.version) or newer"
+      case .channel: "choose a channel that leads to \(node.version) or newer"
+      }
+    return Diagnostic(
+      "\(node.node) runs \(node.version), newer than \(wanted.value)\(source.ending)",
+      reason: "an older release cannot read data that a newer one has written",
+      remedy: "\(newer), or restore an etcd snapshot that \(wanted.value) has made",
+      at: wanted.location)
+  }
+
+  /// The first place on the way where a minor release is left out.
+  private static func gap(
+    from lowest: NodeRelease, over stops: [K3sVersion], servers: [NodeRelease],
+    _ wanted: Located<K3sVersion>,
+    by source: Source
+  ) -> Diagnostic? {
+    var version = lowest.version
+    for stop in stops {
+      guard isOneHop(from: version, to: stop) else {
+        if version == lowest.version, isLeftBehind(lowest, by: servers) {
+          return straggler(lowest, stop, wanted)
+        }
+        return skip(
+          lowest, from: version, to: stop, running: servers.map(\.version).max(), wanted,
+          by: source)
+      }
+      version = stop
+    }
+    return nil
+  }
+
+  /// Whether the servers cannot stop any more where the node would have to.
+  private static func isLeftBehind(_ node: NodeRelease, by servers: [NodeRelease]) -> Bool {
+    !servers.isEmpty && servers.allSatisfy { !isOneHop(from: node.version, to: $0.version) }
+  }
+
+  // What a server runs already need not be guessed.
+  private static func skip(
+    _ node: NodeRelease, from version: K3sVersion, to stop: K3sVersion, running: K3sVersion?,
+    _ wanted: Located<K3sVersion>, by source: Source
+  ) -> Diagnostic {
+    let stops = version.major == stop.major ? KnownReleases.stops(from: version, to: stop) : []
+    let releases = stops.map { release in
+      running.flatMap { $0.minor == release.minor && $0 > version ? $0 : nil }?.description
+        ?? release.description
+    }
+    let start = version == node.version ? "\(node.node) runs" : "the way there stops at"
+    let next = "v\(version.major).\(version.minor + 1)"
+    let remedy =
+      switch source {
+      case .channel: "choose a channel of \(next) first"
+      case .inventory where releases.isEmpty: "go to a release of \(next) first"
+      case .inventory:
+        "write upgrade: { through: [\(releases.joined(separator: ", "))] } in cluster.yaml"
+      }
+    return Diagnostic(
+      "\(stop)\(source.description) is more than one minor release after \(version)",
+      reason: "\(start) \(version), and Kubernetes is upgraded one minor release at a time",
+      remedy: remedy,
+      at: wanted.location)
+  }
+
+  /// The first place on the way where a server would start an etcd for which the others are too old; a
+  /// cluster in which one runs it already has nothing left to lose.
+  private static func etcdUnready(
+    _ servers: [NodeRelease], over stops: [K3sVersion], _ wanted: Located<K3sVersion>,
+    by source: Source
+  ) -> Diagnostic? {
+    guard let lowest = servers.min(by: isLower), let highest = servers.max(by: isLower) else {
+      return nil
+    }
+    var version = lowest.version
+    for (number, stop) in stops.enumerated() {
+      guard
+        KnownReleases.isReady(version, for: stop)
+          || KnownReleases.etcd(of: highest.version).minor >= KnownReleases.etcd(of: stop).minor
+      else {
+        let minor = KnownReleases.etcd(of: stop).minor
+        let way = stops[..<number] + KnownReleases.stops(from: version, to: wanted.value)
+        let releases = way.map(\.description).joined(separator: ", ")
+        let remedy =
+          switch source {
+          case .channel: "go there by \(releases) first"
+          case .inventory: "write upgrade: { through: [\(releases)] } in cluster.yaml"
+          }
+        return Diagnostic(
+          "\(stop)\(source.description) must not follow \(version): it brings etcd 3.\(minor)",
+          reason: "every server has to run etcd \(KnownReleases.etcd(neededBefore: minor)) or later"
+            + " before: else members that were removed can come back, and etcd loses its quorum",
+          remedy: remedy, at: wanted.location)
+      }
+      version = stop
+    }
+    return nil
+  }
+
+  /// An agent that missed a whole minor: the servers cannot go back to fetch it.
+  private static func straggler(
+    _ node: NodeRelease, _ stop: K3sVersion, _ wanted: Located<K3sVersion>
+  ) -> Diagnostic {
+    Diagnostic(
+      "\(node.node) runs \(node.version), more than one minor release behind the servers",
+      reason: "a node is upgraded one minor release at a time, and its servers are past the next",
+      remedy:
+        "drain it, delete its node, and \(NodeScripts.uninstalling(.agent)); it rejoins with \(stop)",
+      at: wanted.location)
+  }
+}

@@ -1,0 +1,54 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// A host without k3s.
+struct Uninstallation: Resource {
+  let cluster: K3sCluster
+  let host: HostName
+  let role: K3sNodeRole
+  let after: [ResourceAddress]
+
+  var address: ResourceAddress { ResourceAddress(host: host, kind: "k3s-removal") }
+  var dependencies: [Dependency] { Dependency.on(after) }
+  var requiredFacts: [FactQuery] {
+    cluster.facts.clusterState
+      + [FactQuery(K3sHostState.fact, on: host), FactQuery(InstalledBinary.fact, on: host)]
+  }
+
+  func outcome(
+    whenUnreachable silence: Diagnostic, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    .refused(
+      Diagnostic(
+        "\(host) cannot be reached, so k3s would stay on it",
+        reason: silence.summary,
+        remedy: "bring it back, or leave it out if its machine is gone for good: --lost \(host)",
+        at: .host(host, address: nil)))
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let state = try facts.read(K3sHostState.fact, on: host)
+    guard try facts.read(InstalledBinary.fact, on: host) != nil || state.hasK3s else {
+      return .unchanged(reason: "k3s is not installed")
+    }
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let member = cluster.members(role).first { $0.host == host }
+    if let layout = member.flatMap({ clusterState.unsupportedLayout(for: $0, role, state) }) {
+      return .refused(layout)
+    }
+    if case .unclear(let why) = clusterState.status { return .refused(why) }
+    if let foreign = clusterState.foreignCluster(of: host, state) { return .refused(foreign) }
+    let data = role == .server ? "the cluster's data, its snapshots" : "k3s"
+    return .change(
+      ResourceChange(
+        .delete, fields: [FieldChange("k3s", before: "installed")],
+        reason: "\(cluster.name) is taken down",
+        disruption: "deletes \(data) and the local volumes on \(host)",
+        steps: [
+          step(
+            "uninstall", "uninstall k3s on \(host)", on: host, [NodeScripts.uninstallation(role)])
+        ]))
+  }
+}

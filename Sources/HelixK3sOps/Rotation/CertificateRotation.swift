@@ -1,0 +1,50 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// A snapshot before the certificates of all nodes are made anew, each in its node's turn.
+struct CertificateRotation: Resource {
+  static let address = ResourceAddress(.cluster, kind: "certificates")
+  let cluster: K3sCluster
+
+  static let isDone = Fact.isRecent(K3sPaths.rotatedCertificates, id: "k3s-certificates-rotated")
+
+  var address: ResourceAddress { Self.address }
+  var requiredFacts: [FactQuery] {
+    cluster.facts.clusterState
+      + cluster.members.map { FactQuery(Self.isDone, on: $0.host) }
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    var old: [String] = []
+    for member in cluster.members where facts.isReachable(member.host) {
+      if try !facts.read(Self.isDone, on: member.host) { old.append(member.nodeName) }
+    }
+    guard !old.isEmpty else {
+      return .unchanged(reason: "all certificates were rotated within the last hour")
+    }
+    guard let server = clusterState.runningServers.first?.host else {
+      return .refused(Diagnostic("no server of \(cluster.name) answers"))
+    }
+    let checks = RotationChecks(cluster: cluster, subject: "a certificate")
+    if let why = try checks.conflict(&facts) { return .refused(why) }
+    // k3s issue 9785.
+    if let release = clusterState.releases(of: cluster.agents, before: [28: 9, 29: 4]).min() {
+      return .refused(
+        Diagnostic(
+          "k3s \(release) cannot make the certificates of its agents anew",
+          reason: "its certificate rotate only works on servers",
+          remedy: "upgrade to v1.28.9, v1.29.4 or later first"))
+    }
+    return .change(
+      ResourceChange(
+        .replace, fields: [FieldChange("certificates", after: "new on \(old.count) nodes")],
+        reason: "as asked",
+        steps: [
+          SnapshotList.save(
+            StepID(address, "snapshot"), as: "before-certificates", of: cluster, on: server)
+        ]))
+  }
+}

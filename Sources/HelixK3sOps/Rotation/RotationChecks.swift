@@ -1,0 +1,91 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+
+/// What has to be so before keys of the cluster change: a server that is away could not start any more.
+struct RotationChecks {
+  let cluster: K3sCluster
+  /// `the token`.
+  let subject: String
+  var place: Diagnostic.Place?
+  /// What an apply needs that comes before.
+  var condition = ""
+
+  /// Why they are not changed now; nil when they may be.
+  func obstacle(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let running = Set(clusterState.runningServers.map(\.host))
+    let others = cluster.servers.map(\.host).filter { !running.contains($0) }
+    guard others.isEmpty else {
+      return Diagnostic(
+        "\(subject) is changed only while all servers run",
+        reason:
+          "\(others.map(\.rawValue).joined(separator: ", ")) could not be given the new one",
+        remedy: "bring it back, or remove it: helix-infra node remove", at: place)
+    }
+    return try conflict(&facts)
+  }
+
+  /// The same for what a server that is away can catch up with: other changes under way, or no etcd to save.
+  func conflict(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    if cluster.rotation?.subject != .secretsKey,
+      let why = clusterState.unfinishedSecretsKey
+    {
+      return why
+    }
+    guard clusterState.states.values.contains(where: { $0.datastore == .etcd }) else {
+      return Diagnostic(
+        "\(subject) of a cluster without etcd is not changed by helix-infra",
+        remedy: "see how k3s itself does it: https://docs.k3s.io/cli", at: place)
+    }
+    guard try UpgradeRound.read(cluster, &facts).changes.isEmpty else {
+      return duringUpgrade("servers would restart with new keys and another release at once")
+    }
+    return nil
+  }
+
+  func duringUpgrade(_ reason: String) -> Diagnostic {
+    Diagnostic(
+      "\(subject) cannot be changed now", reason: reason,
+      remedy: "first bring every server to its release: helix-infra apply\(condition)",
+      at: place)
+  }
+
+  /// Why the release is too old for the changes that other servers must take from etcd at their restart.
+  ///
+  /// Until then, a server whose config names another one took the keys of that one's disk (k3s issue 11233).
+  func oldRelease(_ clusterState: ClusterState) -> Diagnostic? {
+    let old = clusterState.releases(of: cluster.servers, before: [29: 15, 30: 11, 31: 7, 32: 3])
+      .min()
+    // A single server takes its own keys, but may not start with another CA (k3s issue 11014).
+    guard cluster.servers.count > 1 || cluster.rotation?.subject == .authorities, let old else {
+      return nil
+    }
+    return Diagnostic(
+      "k3s \(old) is too old to change \(subject)",
+      reason: "its servers can take the old keys from each other when they restart, or not start",
+      remedy: "upgrade to v1.29.15, v1.30.11, v1.31.7, v1.32.3 or any later minor release first",
+      at: place)
+  }
+}
+
+extension Fact where Value == Bool {
+  /// Whether a file was written within the last hour, in which the same command goes on instead of beginning again.
+  static func isRecent(_ path: String, id: String) -> Self {
+    Fact(
+      id,
+      command:
+        "[ ! -e \(path) ] || [ $(($(date +%s) - $(stat -c %Y \(path)))) -ge 3600 ] || echo recent",
+      parse: { FactLines($0.output).has("recent") }, summary: { $0 ? "recent" : "not recent" })
+  }
+}
+
+extension ClusterState {
+  /// Releases of nodes that do not have what came to each of some minor releases with a patch, and to all later ones.
+  func releases(of members: [K3sCluster.Member], before patches: [Int: Int]) -> [K3sVersion] {
+    members.compactMap { nodes[$0.nodeName]?.version }.filter { version in
+      version.minor <= patches.keys.max() ?? 0 && version.patch < patches[version.minor] ?? .max
+    }
+  }
+}

@@ -1,0 +1,229 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Brings the rotation of the key that encrypts Secrets a stage further, or begins one.
+///
+/// A stage changes the keys of one server; the others take them at their restart, and only then may the next stage
+/// begin. So a run does one stage and the restarts behind it, and finds out from the servers how far the last one
+/// came. `rotate-keys` would be one command, and a crash in it can lose the new key (k3s issue 13763).
+struct SecretsKeyRotation: Resource {
+  static let address = ResourceAddress(.cluster, kind: "secrets-key")
+  let cluster: K3sCluster
+  let isNew: Bool
+
+  var address: ResourceAddress { Self.address }
+  var requiredFacts: [FactQuery] { SecretsKeyStage.requiredFacts(cluster) }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let stage = try SecretsKeyStage.read(cluster, &facts)
+    let checks = RotationChecks(cluster: cluster, subject: "the key of Secrets")
+    if stage.stuck.isEmpty, let why = try checks.obstacle(&facts) ?? checks.oldRelease(clusterState)
+    {
+      return .refused(why)
+    }
+    guard stage.isEncrypted else { return .refused(notEncrypted) }
+    guard cluster.serverSettings["secrets-encryption-provider"]?.texts != ["secretbox"] else {
+      return .refused(secretbox)
+    }
+    if let host = stage.holdsUnknownKey { return .refused(unknownKey(host)) }
+    // k3s compares the keys of all nodes that are servers, whoever knows of them.
+    let declared = Set(cluster.servers.map(\.nodeName))
+    if let stranger = clusterState.nodes.filter({ $0.value.secretsKeys != nil }).keys.sorted()
+      .first(where: { !declared.contains($0) })
+    {
+      return .refused(undeclared(stranger))
+    }
+    // In the order of their restarts the first one; where none runs, one has to be repaired first.
+    let server = clusterState.inTurns(clusterState.runningServers).first?.host
+    let command = server == nil ? nil : stage.command(isNew: isNew)
+    guard command != nil || !stage.stuck.isEmpty else {
+      return .unchanged(
+        reason: stage.outdated.isEmpty
+          ? "all servers have the same keys" : "an earlier run has changed them")
+    }
+    var change = change(command, stage, on: server ?? cluster.servers[0].host)
+    if server == nil { change.warnings.append(onlyCopy) }
+    return .change(change)
+  }
+
+  private func change(
+    _ command: Command?, _ stage: SecretsKeyStage, on server: HostName
+  ) -> ResourceChange {
+    var steps = stage.stuck.map(repair)
+    var fields = stage.stuck.map {
+      FieldChange(
+        "\(K3sPaths.secretsKey) on \($0)", before: "newer than in etcd",
+        after: "that of etcd; this one is kept beside it")
+    }
+    if let command {
+      fields.append(FieldChange("stage", before: stage.name, after: command.result))
+      if command == .prepare {
+        steps.append(
+          SnapshotList.save(
+            StepID(address, "snapshot"), as: "before-secrets-key", of: cluster, on: server))
+      }
+      let script = BackgroundScript(
+        "secrets-encrypt \(command)", script: command.script, timeout: 3 * 3600,
+        failures: [
+          1: Diagnostic(
+            "k3s on \(server) has not finished the stage \(command)",
+            remedy: "run the same command again: it goes on where the servers are")
+        ])
+      steps.append(
+        step(
+          command.rawValue, "\(command.title), on \(server)", on: server, after: steps.map(\.id),
+          (stage.stuck.isEmpty ? [] : [.wait(SecretsKeysMatch.match)]) + [.launch(script)]))
+    }
+    return ResourceChange(
+      .replace, fields: fields,
+      reason: command.map { "stage \($0.number) of 3" } ?? "k3s does not start with them",
+      warnings: command == nil || command == .reencrypt ? [] : [restarts], steps: steps)
+  }
+
+  private var restarts: Diagnostic {
+    Diagnostic(
+      "all servers restart once for each stage",
+      reason: "each must have the keys of a stage before the next begins: "
+        + "prepare, rotate, reencrypt",
+      remedy: "if it is interrupted, run the same command again", severity: .warning)
+  }
+
+  private var onlyCopy: Diagnostic {
+    Diagnostic(
+      "no server can tell whether Secrets need the keys that are put aside",
+      reason: "they may, if it was k3s's own rotate-keys that was interrupted",
+      remedy: "then do not go on, and see https://github.com/k3s-io/k3s/issues/13763",
+      severity: .warning)
+  }
+
+  private var notEncrypted: Diagnostic {
+    Diagnostic(
+      "\(cluster.name) does not encrypt its Secrets",
+      reason: "k3s was started without secrets-encryption",
+      remedy: "switch it on with k3s itself: https://docs.k3s.io/cli/secrets-encrypt")
+  }
+
+  private func unknownKey(_ host: HostName) -> Diagnostic {
+    Diagnostic(
+      "\(host) has a key of Secrets that no other server knows",
+      reason: "k3s's own rotate-keys was interrupted there, and Secrets may need that key already",
+      remedy:
+        "keep \(K3sPaths.secretsKey) of \(host), and see https://github.com/k3s-io/k3s/issues/13763",
+      at: .host(host, address: nil))
+  }
+
+  private func undeclared(_ node: String) -> Diagnostic {
+    Diagnostic(
+      "\(node) is a server of \(cluster.name) and in no inventory",
+      reason: "k3s changes the key only when all servers have taken each stage",
+      remedy: "remove it: helix-infra node remove \(node)")
+  }
+
+  private var secretbox: Diagnostic {
+    Diagnostic(
+      "the key of secretbox is not changed by helix-infra",
+      reason: "k3s can do it in one command alone, and a crash in that can lose the new key",
+      remedy: "see https://docs.k3s.io/cli/secrets-encrypt")
+  }
+
+  /// k3s ends while its keys are newer than those in the datastore, where a stage was cut short before they were
+  /// saved; all that are in use are there (k3s pkg/cluster/bootstrap.go, `ReconcileBootstrapData`).
+  private func repair(_ host: HostName) -> Step {
+    let node = cluster.node(.init(host: host, address: ""), .server, at: cluster.version.location)
+    let takeAway = """
+      aside=$(date +%s)
+      for file in \(K3sPaths.secretsKey) \(K3sPaths.secretsState); do
+        [ ! -e "$file" ] || mv "$file" "$file.$aside"
+      done
+      systemctl reset-failed k3s.service 2>/dev/null || :
+      systemctl --no-block restart k3s.service
+      """
+    return step(
+      "repair-\(host)", "let k3s on \(host) take its keys from etcd", on: host,
+      [.run(script: takeAway)] + HealthGate(node: node).onNode.map { .wait($0) }, brings: host)
+  }
+}
+
+/// The end of a stage: no server is left with other keys.
+struct SecretsKeysMatch: Resource {
+  static let match = Wait(
+    "all servers have the same keys",
+    script: "\(K3sPaths.binary) secrets-encrypt status -o json | grep -q '\"hashmatch\": *true'",
+    timeout: 300, interval: 2)
+  let cluster: K3sCluster
+
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: "secrets-keys-match") }
+  var dependencies: [Dependency] {
+    Dependency.on(cluster.managedServers.map { ClusterState.service($0.host) })
+  }
+  var requiredFacts: [FactQuery] { SecretsKeyStage.requiredFacts(cluster) }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let restarts = cluster.servers.contains { facts.changing(ClusterState.service($0.host)) != nil }
+    guard restarts, let server = clusterState.runningServers.first?.host else {
+      return .unchanged(reason: "no server is restarted")
+    }
+    return .change(
+      ResourceChange(
+        .update, reason: "the next stage may begin when they match",
+        steps: [
+          step(
+            "check", "check on \(server) that all servers have the same keys", on: server,
+            [.wait(Self.match)])
+        ]))
+  }
+}
+
+// MARK: - Stages
+
+extension SecretsKeyRotation {
+  /// What k3s is told, one after the other.
+  enum Command: String, CaseIterable {
+    case prepare, rotate, reencrypt
+
+    var number: Int { (Self.allCases.firstIndex(of: self) ?? 0) + 1 }
+
+    /// How k3s calls the stage that it leads to.
+    var result: String { self == .reencrypt ? "reencrypt_finished" : rawValue }
+
+    var title: String {
+      switch self {
+      case .prepare: "add a new key for Secrets"
+      case .rotate: "encrypt new Secrets with the new key"
+      case .reencrypt: "encrypt all Secrets with the new key, and drop the old one"
+      }
+    }
+
+    /// The client gives up after 10 s, though k3s may go on; a failure's reason stands in the journal alone.
+    var script: String {
+      """
+      stage() {
+        \(K3sPaths.binary) secrets-encrypt status -o json | sed -n 's/.*"stage": *"\\([a-z_]*\\)".*/\\1/p'
+      }
+      tries=0 begun=$(date -u +%Y-%m-%dT%H:%M:%SZ)
+      until now=$(stage); [ "$now" = \(result) ]; do
+        case $now in
+        # Nothing else tells that the work behind it has failed.
+        reencrypt_request | reencrypt_active)
+          failed=$(\(K3sPaths.binary) kubectl get events -A --field-selector reason=SecretsUpdateError \\
+            -o jsonpath='{range .items[*]}{.lastTimestamp} {.message}{"\\n"}{end}' 2>/dev/null |
+            awk -v begun="$begun" '$1 > begun') || :
+          [ -z "$failed" ] || { echo "$failed" >&2; exit 1; } ;;
+        *)
+          if [ "$tries" -ge 5 ]; then
+            journalctl -u k3s -n 200 -o cat | grep 'secret-encrypt error' | tail -n 1 >&2
+            exit 1
+          fi
+          tries=$((tries + 1))
+          \(K3sPaths.binary) secrets-encrypt \(rawValue) || : ;;
+        esac
+        sleep 2
+      done
+      """
+    }
+  }
+}

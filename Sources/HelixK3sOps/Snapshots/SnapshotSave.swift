@@ -1,0 +1,56 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+
+/// A snapshot that somebody asks for, and a copy of it on this machine.
+struct SnapshotSave: Resource {
+  let cluster: K3sCluster
+  let name: String
+  var folder: String?
+  /// Whether k3s is uninstalled after it: where nothing is left, nothing has to be saved.
+  var isLast = false
+  /// Whether a failed upload to S3 is an error.
+  ///
+  /// A snapshot that only guards another operation is restored from the server's disk, so S3 must not block it.
+  var requiresUpload = false
+
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: "snapshot", name: name) }
+  var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let server = clusterState.runningServers.first {
+      clusterState.states[$0.host]?.datastore == .etcd
+    }
+    if isLast, clusterState.serversWithData.isEmpty {
+      return .unchanged(reason: "no server has data of the cluster")
+    }
+    guard let host = server?.host else {
+      return .refused(
+        Diagnostic(
+          "no etcd of \(cluster.name) answers, so none can be saved",
+          remedy: isLast
+            ? "start the servers, or go on without a last snapshot: --no-snapshot"
+            : "start the servers; earlier snapshots are shown by: helix-infra etcd list"))
+    }
+    var steps = [SnapshotList.save(StepID(address, "save"), as: name, of: cluster, on: host)]
+    if let folder {
+      let newest = SnapshotList.newest(name, of: cluster, on: host)
+      steps.append(
+        step(
+          "copy", "copy it to \(folder)", on: host, after: steps.map(\.id),
+          [.download(FileDownload(script: newest, folder: folder))], timeout: 3600))
+    }
+    if requiresUpload, cluster.copiesSnapshotsToS3(on: host) {
+      let script = S3Snapshots.verifyUpload(of: SnapshotList.newest(name, of: cluster, on: host))
+      steps.append(
+        step(
+          "upload", "verify that k3s uploaded it to S3", on: host, after: steps.map(\.id),
+          [.run(script: script)]))
+    }
+    return .change(
+      ResourceChange(
+        .create, fields: [FieldChange("snapshot", after: "\(name)-… on \(host)")],
+        reason: "as asked", steps: steps))
+  }
+}

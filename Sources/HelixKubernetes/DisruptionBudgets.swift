@@ -1,0 +1,139 @@
+import HelixModel
+package import HelixPlan
+
+/// The PodDisruptionBudgets that allow no eviction now, and the pods of their namespaces.
+package struct DisruptionBudgets: Sendable, Hashable {
+  struct Budget: Sendable, Hashable {
+    var namespace: String
+    var name: String
+    /// As Kubernetes writes it.
+    var selector: YAMLNode
+    /// Whether pods that are not ready can be evicted although the budget allows no disruption.
+    var allowsUnready: Bool
+  }
+
+  struct Pod: Sendable, Hashable {
+    var namespace: String
+    var name: String
+    var node: String
+    var labels: [String: String]
+    var isReady: Bool
+  }
+
+  var budgets: [Budget]
+  /// Those whose eviction depends on a budget: running, not terminating, and neither static nor of a DaemonSet.
+  var pods: [Pod]
+
+  /// Budgets that keep pods on a node, each with those pods, in order.
+  package func obstacles(on node: String) -> [(budget: String, pods: [String])] {
+    let here = pods.filter { $0.node == node }
+    return budgets.compactMap { budget in
+      let selector = LabelSelector(budget.selector.mapping)
+      let covered = here.filter {
+        $0.namespace == budget.namespace && selector.selects($0.labels)
+          && ($0.isReady || !budget.allowsUnready)
+      }
+      guard !covered.isEmpty else { return nil }
+      return ("\(budget.namespace)/\(budget.name)", covered.map(\.name).sorted())
+    }.sorted { $0.budget < $1.budget }
+  }
+}
+
+// MARK: - The question
+
+extension DisruptionBudgets {
+  package static let fact = Fact<DisruptionBudgets?>(
+    "k3s-evictions",
+    command: """
+      \(Kubectl.shell)
+      if helix_served && helix_budgets=$(\(blocking)); then
+        printf '%s\n' "$helix_budgets" | sed -n '/./s/^/budget\t/p'
+        printf '%s\n' "$helix_budgets" | cut -f1 | sort -u | while read -r helix_space; do
+          [ -n "$helix_space" ] || continue
+          helix_kubectl get pods -n "$helix_space" -o jsonpath=\(shellQuoted(podRow)) || exit 1
+        done && echo answered || echo silent
+      else echo silent; fi
+      """,
+    parse: parse, summary: { $0.map(\.summary) ?? "no answer" })
+
+  /// Found in the selector of a budget that Longhorn has for the pods that serve a node's volumes.
+  ///
+  /// It allows nothing until all else has left the node, and is then deleted by Longhorn: seen before a
+  /// drain it is no obstacle (longhorn-manager controller/instance_manager_controller.go).
+  package static let liftedInDrain = #""longhorn.io/component":"instance-manager""#
+
+  /// Only where something blocks are pods asked for: there may be thousands.
+  ///
+  /// A budget without a selector covers no pod. One that allows no disruption still allows the eviction of
+  /// an unready pod, if its policy is `AlwaysAllow` or if it has enough healthy pods (kubernetes/kubernetes
+  /// pkg/registry/core/pod/storage/eviction.go).
+  private static let blocking = """
+    helix_kubectl get poddisruptionbudgets -A -o jsonpath=\(shellQuoted(budgetRow)) |
+        awk -F '\t' -v lifted=\(shellQuoted(liftedInDrain)) '
+          $1 == "row" && $2 + 0 == 0 && $5 != "" && !index($5, lifted) {
+            unready = $6 == "AlwaysAllow" || ($8 + 0 > 0 && $7 + 0 >= $8 + 0)
+            print $3 "\t" $4 "\t" $5 (unready ? "\tallows-unready" : "")
+          }
+          $1 == "end" { end = 1 }
+          END { exit !end }'
+    """
+
+  private static let budgetRow =
+    #"{range .items[*]}row{"\t"}{.status.disruptionsAllowed}{"\t"}{.metadata.namespace}{"\t"}"#
+    + #"{.metadata.name}{"\t"}{.spec.selector}{"\t"}{.spec.unhealthyPodEvictionPolicy}{"\t"}"#
+    + #"{.status.currentHealthy}{"\t"}{.status.desiredHealthy}{"\n"}{end}end{"\n"}"#
+
+  private static let podRow =
+    #"{range .items[*]}pod{"\t"}{.metadata.namespace}{"\t"}{.metadata.name}{"\t"}"#
+    + #"{.spec.nodeName}{"\t"}{.status.phase}{"\t"}{.metadata.ownerReferences[0].kind}{"\t"}"#
+    + #"{.metadata.labels}{"\t"}{.status.conditions[?(@.type=="Ready")].status}{"\t"}"#
+    + #"{.metadata.deletionTimestamp}{"\n"}{end}"#
+
+  /// Names on standard error what let no pod go, after a drain that did not come to its end.
+  package static let blockedPodsScript = """
+    \(Kubectl.shell)
+    \(blocking) | awk 'NR == 1 { print "PodDisruptionBudgets that allow no eviction:" }
+      { print "  " $1 "/" $2 }' >&2
+    """
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> DisruptionBudgets? {
+    let lines = answer.output.split(separator: "\n")
+    if lines.last == "silent" { return nil }
+    guard lines.last == "answered" else {
+      throw Diagnostic(
+        "the disruption budgets cannot be read", reason: "incomplete answer")
+    }
+    var view = DisruptionBudgets(budgets: [], pods: [])
+    for line in lines {
+      let cells = line.split(separator: "\t", omittingEmptySubsequences: false).map(String.init)
+      switch (cells[0], cells.count) {
+      case ("budget", 4...):
+        view.budgets.append(
+          Budget(
+            namespace: cells[1], name: cells[2], selector: try object(cells[3]),
+            allowsUnready: cells.last == "allows-unready"))
+      case ("pod", 7...) where cells[4] == "Running" && !["DaemonSet", "Node"].contains(cells[5]):
+        let isTerminating = cells.count > 8 && !cells[8].isEmpty
+        if isTerminating { continue }
+        view.pods.append(
+          Pod(
+            namespace: cells[1], name: cells[2], node: cells[3],
+            labels: texts(try object(cells[6])), isReady: cells.count > 7 && cells[7] == "True"))
+      default: break
+      }
+    }
+    return view
+  }
+
+  private static func object(_ text: String) throws(Diagnostic) -> YAMLNode {
+    try JSONReader.read(text.isEmpty ? "{}" : text, as: "the API's answer")
+  }
+
+  // What blocks where; which pods come and go elsewhere moves by nature.
+  private var summary: String {
+    let nodes = Set(pods.map(\.node)).sorted()
+    let told = nodes.flatMap { node in obstacles(on: node).map { "\($0.budget) on \(node)" } }
+    return told.isEmpty ? "nothing blocks" : told.joined(separator: ", ")
+  }
+}

@@ -1,0 +1,55 @@
+package import HelixModel
+
+/// An object as the YAML that people write.
+package enum ManifestText {
+  package static func write(_ mapping: Mapping) -> String {
+    lines(mapping).joined(separator: "\n") + "\n"
+  }
+
+  private static func lines(_ mapping: Mapping) -> [String] {
+    mapping.entries.flatMap { entry in
+      let key = "\(yamlText(entry.key)):"
+      switch entry.value.value {
+      case .mapping(let inner) where !inner.isEmpty: return [key] + lines(inner).map(indented)
+      case .list(let elements) where !elements.isEmpty: return [key] + lines(elements).map(indented)
+      default:
+        let value = scalar(entry.value)
+        return ["\(key) \(value[0])"] + value.dropFirst().map(indented)
+      }
+    }
+  }
+
+  private static func lines(_ elements: [YAMLNode]) -> [String] {
+    elements.flatMap { element in
+      let inner =
+        switch element.value {
+        case .mapping(let mapping) where !mapping.isEmpty: lines(mapping)
+        case .list(let elements) where !elements.isEmpty: lines(elements)
+        default: scalar(element)
+        }
+      return ["- \(inner[0])"] + inner.dropFirst().map(indented)
+    }
+  }
+
+  /// The first line stands behind a key, others below it.
+  private static func scalar(_ node: YAMLNode) -> [String] {
+    switch node.value {
+    case .text(let text): block(text) ?? [yamlText(text)]
+    case .sensitive(let text): [text.shown]
+    case .null, .bool, .integer, .number, .list, .mapping: [JSONText.write(node)]
+    }
+  }
+
+  /// Text of several lines as a literal block; nil where quotation marks are needed.
+  private static func block(_ text: String) -> [String]? {
+    var lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
+    guard lines.count > 1, let first = lines[0].first, first != " ", lines.allSatisfy(isPrintable)
+    else { return nil }
+    let isEnded = lines.last == ""
+    if isEnded { lines.removeLast() }
+    guard lines.last != "" else { return nil }
+    return [isEnded ? "|" : "|-"] + lines
+  }
+
+  private static func indented(_ line: String) -> String { line.isEmpty ? "" : "  \(line)" }
+}

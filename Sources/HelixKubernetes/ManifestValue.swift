@@ -1,0 +1,74 @@
+package import HelixModel
+package import HelixSpec
+
+/// A Kubernetes object in the making, written as Swift literals; keys keep their order.
+package indirect enum ManifestValue: Sendable {
+  case text(String)
+  case number(Int)
+  case truth(Bool)
+  case list([ManifestValue])
+  case fields([(String, ManifestValue)])
+  /// What somebody wrote in a file, as it stands there.
+  case node(YAMLNode)
+  /// A key with nothing to say, which is left out.
+  case absent
+
+  /// The value with every part at one place.
+  package func node(at location: SourceLocation) -> YAMLNode {
+    switch self {
+    case .text(let text): YAMLNode(.text(text), at: location)
+    case .number(let number): YAMLNode(.integer(number), at: location)
+    case .truth(let truth): YAMLNode(.bool(truth), at: location)
+    case .list(let elements): YAMLNode(.list(elements.map { $0.node(at: location) }), at: location)
+    case .fields: YAMLNode(.mapping(mapping(at: location)), at: location)
+    case .node(let node): node
+    case .absent: YAMLNode(.null, at: location)
+    }
+  }
+
+  /// The fields that say something.
+  func mapping(at location: SourceLocation) -> Mapping {
+    guard case .fields(let fields) = self else { return Mapping() }
+    var mapping = Mapping()
+    for (key, value) in fields {
+      if case .absent = value { continue }
+      mapping.set(.init(key: key, keyLocation: location, value: value.node(at: location)))
+    }
+    return mapping
+  }
+}
+
+extension ManifestValue: ExpressibleByStringLiteral, ExpressibleByStringInterpolation,
+  ExpressibleByIntegerLiteral, ExpressibleByBooleanLiteral, ExpressibleByArrayLiteral,
+  ExpressibleByDictionaryLiteral
+{
+  package init(stringLiteral text: String) { self = .text(text) }
+  package init(integerLiteral number: Int) { self = .number(number) }
+  package init(booleanLiteral truth: Bool) { self = .truth(truth) }
+  package init(arrayLiteral elements: ManifestValue...) { self = .list(elements) }
+  package init(dictionaryLiteral fields: (String, ManifestValue)...) { self = .fields(fields) }
+}
+
+extension ManifestValue {
+  /// The object that a draft describes.
+  package func object(
+    _ apiVersion: String, _ kind: String, _ name: String, in namespace: String? = nil,
+    labels: ManifestValue = .absent, annotations: ManifestValue = .absent,
+    at location: SourceLocation
+  ) -> ManifestObject {
+    let head: [(String, ManifestValue)] = [
+      ("apiVersion", .text(apiVersion)), ("kind", .text(kind)),
+      (
+        "metadata",
+        [
+          "name": .text(name), "namespace": namespace.map(ManifestValue.text) ?? .absent,
+          "labels": labels, "annotations": annotations,
+        ]
+      ),
+    ]
+    let rest = if case .fields(let fields) = self { fields } else { [(String, ManifestValue)]() }
+    return ManifestObject(
+      apiVersion: apiVersion, kind: kind, namespace: namespace, name: name,
+      body: ManifestValue.fields(head + rest).mapping(at: location), location: location)
+  }
+}

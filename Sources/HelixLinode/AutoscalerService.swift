@@ -1,0 +1,287 @@
+import HelixK3s
+import HelixKubernetes
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// `helix-autoscaler` on a server: it creates and deletes the pools' machines for the cluster-autoscaler
+/// beside it.
+///
+/// The files are those that `PoolConfiguration` of HelixCloud reads.
+package struct AutoscalerService: Resource {
+  package static let kind = "autoscaler"
+  package static let address = "127.0.0.1:8086"
+  private static let folder = "/etc/helix-infra/autoscaler"
+  fileprivate static let tokenPath = "\(folder)/token"
+  fileprivate static let binary = "/usr/local/bin/helix-autoscaler"
+  fileprivate static let unit = "helix-autoscaler.service"
+  fileprivate static let socket = "helix-autoscaler.socket"
+
+  let host: HostName
+  let pools: [LinodePool]
+  let token: SecretName
+  let program: LocalProgram
+  let after: [ResourceAddress]
+
+  package var address: ResourceAddress { ResourceAddress(host: host, kind: Self.kind) }
+  private var fact: Fact<InstalledAutoscaler> {
+    InstalledAutoscaler.fact(
+      files: ["pools.json", "cluster", "token"].map { "\(Self.folder)/\($0)" }
+        + pools.map { userDataPath($0.pool) } + Self.units.map(\.path))
+  }
+  package var dependencies: [Dependency] { Dependency.on(after) }
+  package var requiredFacts: [FactQuery] {
+    pools.flatMap(\.requiredFacts).filter { $0.host != .linode } + [FactQuery(fact, on: host)]
+  }
+
+  package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    pools.first?.artifacts(&facts) ?? []
+  }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let installed = try facts.read(fact, on: host)
+    var writes: [FileWrite] = []
+    for file in try files(&facts) {
+      let fingerprint = try facts.fingerprints.fingerprint(of: file.content)
+      guard fingerprint == nil || installed.files[file.path] != fingerprint else { continue }
+      writes.append(file)
+    }
+    let isOther = installed.binary != program.sha256
+    guard !writes.isEmpty || isOther || !installed.isActive else {
+      return .unchanged(reason: "running with these pools")
+    }
+    let fields =
+      (isOther
+        ? [
+          FieldChange(
+            Self.binary, before: installed.binary.map(short), after: short(program.sha256))
+        ] : [])
+      + writes.map { file in
+        FieldChange(
+          file.path, before: installed.files[file.path].map { _ in "other content" },
+          after: "written anew")
+      }
+    return .change(
+      ResourceChange(
+        installed.binary == nil ? .create : .update, fields: fields,
+        reason: installed.isActive ? "its files differ" : "it does not run",
+        steps: [
+          step(
+            "install", "install and start helix-autoscaler on \(host)", on: host,
+            (isOther ? upload : []) + writes.map { .write($0) } + [start, answers], timeout: 600)
+        ]))
+  }
+
+  private var upload: [Instruction] {
+    [
+      .upload(
+        FileUpload(localPath: program.path, path: "\(Self.binary).new", sha256: program.sha256)),
+      .run(
+        script: "chmod 755 \(Self.binary).new && mv -f \(Self.binary).new \(Self.binary)"),
+    ]
+  }
+
+  private var start: Instruction {
+    .run(
+      script: """
+        set -e
+        systemctl daemon-reload
+        systemctl enable --quiet \(Self.socket) \(Self.unit)
+        # An older release listens itself, where the socket is to be.
+        systemctl stop \(Self.unit) 2>/dev/null
+        systemctl start \(Self.socket) \(Self.unit)
+        """)
+  }
+
+  private var answers: Instruction {
+    .wait(
+      Wait(
+        "helix-autoscaler answers",
+        script: """
+          \(ShellLibrary.http)
+          helix_http 127.0.0.1 8087 /healthz || {
+            journalctl -u \(Self.unit) -n 5 --no-pager -o cat
+            exit 1
+          }
+          """, timeout: 30))
+  }
+}
+
+// MARK: - Its files
+
+extension AutoscalerService {
+  private func userDataPath(_ pool: LinodeSpec.Pool) -> String {
+    "\(Self.folder)/\(pool.name.value).user-data"
+  }
+
+  private func files(_ facts: inout FactReader) throws(Diagnostic) -> [FileWrite] {
+    var configured: [ManifestValue] = []
+    var userData: [FileWrite] = []
+    for pool in pools {
+      var template = try pool.template(&facts)
+      configured.append(pool.configuration(template))
+      template.script.token = TemplateText(PoolSizes.joinTokenMark)
+      userData.append(secret(userDataPath(pool.pool), template.script.userData))
+    }
+    let ca = try ClusterState.read(pools[0].api.cluster, &facts).identity
+    let place = pools[0].pool.name.location
+    let json = JSONText.write(ManifestValue.fields([("pools", .list(configured))]).node(at: place))
+    return [
+      secret("\(Self.folder)/pools.json", TemplateText(json + "\n")),
+      secret(
+        "\(Self.folder)/cluster",
+        ca.map { "\($0)\n" } ?? "\(learned: JoinPoint.Identity.name)\n"),
+      secret(Self.tokenPath, "\(secret: token)\n"),
+    ] + userData + Self.units
+  }
+
+  private func secret(_ path: String, _ content: TemplateText) -> FileWrite {
+    FileWrite(path: path, content: content, mode: "0600")
+  }
+
+  /// Takes cluster-autoscaler out of the cluster first, where that answers.
+  fileprivate static let removal = """
+    # remove helix-autoscaler, and cluster-autoscaler with it
+    \(Kubectl.shell)
+    if helix_served; then
+      helix_kubectl -n kube-system delete --ignore-not-found deployment/\(AutoscalerObjects.name) \\
+        configmap/\(AutoscalerObjects.configMap) serviceaccount/\(AutoscalerObjects.name) \\
+        secret/\(AutoscalerCertificate.name) || exit
+    fi
+    systemctl disable --quiet --now \(socket) \(unit) 2>/dev/null || :
+    rm -rf \(folder) \(binary) \(units.map(\.path).joined(separator: " "))
+    systemctl daemon-reload
+    """
+
+  /// The service, and its address, on which systemd listens.
+  ///
+  /// Whoever asks while the service starts again waits: cluster-autoscaler 1.29 ends when it is refused while
+  /// it drains a node.
+  private static let units = [
+    FileWrite(
+      path: "/etc/systemd/system/\(socket)",
+      content: """
+        # \(GeneratedFile.mark)
+        [Unit]
+        Description=Linode pools for cluster-autoscaler
+
+        [Socket]
+        ListenStream=\(address)
+
+        [Install]
+        WantedBy=sockets.target
+
+        """),
+    FileWrite(
+      path: "/etc/systemd/system/\(unit)",
+      content: """
+        # \(GeneratedFile.mark)
+        [Unit]
+        Description=Linode pools for cluster-autoscaler
+        Wants=network-online.target
+        After=network-online.target k3s.service
+
+        [Service]
+        EnvironmentFile=-/etc/default/%N
+        Environment=PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+        ExecStart=\(binary) --config \(folder) --address \(address)
+        Restart=always
+        RestartSec=5s
+
+        [Install]
+        WantedBy=multi-user.target
+
+        """),
+  ]
+}
+
+extension LinodePool {
+  /// The pool for `pools.json`.
+  fileprivate func configuration(_ template: PoolTemplate) -> ManifestValue {
+    let machine = template.machine
+    let settings = template.script.settings
+    let labels = settings.words(of: "node-label").map { label -> (String, ManifestValue) in
+      let halves = label.split(separator: "=", maxSplits: 1).map(String.init)
+      return (halves[0], .text(halves.count > 1 ? halves[1] : ""))
+    }
+    return [
+      "minimum": .number(pool.minimum), "maximum": .number(pool.maximum),
+      "labels": .fields(labels),
+      "taints": .list(settings.words(of: "node-taint").map { .text($0) }),
+      "template": [
+        "pool": .text(machine.pool), "cluster": .text(machine.cluster),
+        "region": .text(machine.region), "type": .text(machine.type),
+        "image": .text(machine.image), "firewall": .text(machine.firewall),
+        "authorizedKeys": .list(machine.authorizedKeys.map { .text($0) }),
+        "digest": .text(machine.digest),
+      ],
+    ]
+  }
+}
+
+/// A server without `helix-autoscaler`, where no pool may grow or shrink.
+struct AutoscalerRemoval: Resource {
+  let host: HostName
+
+  var address: ResourceAddress {
+    ResourceAddress(host: host, kind: AutoscalerService.kind)
+  }
+  var requiredFacts: [FactQuery] { [FactQuery(InstalledAutoscaler.presence, on: host)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let installed = try facts.read(InstalledAutoscaler.presence, on: host)
+    guard installed.binary != nil || !installed.files.isEmpty else {
+      return .unchanged(reason: "it is not installed")
+    }
+    return .change(
+      ResourceChange(
+        .delete, fields: [FieldChange("helix-autoscaler", before: "installed")],
+        reason: "no pool may change its size by itself",
+        steps: [
+          step(
+            "remove", "remove the autoscaler on \(host)", on: host, run: AutoscalerService.removal)
+        ]))
+  }
+}
+
+/// What a server has of `helix-autoscaler`.
+struct InstalledAutoscaler: Sendable, Hashable {
+  /// Keyed fingerprints by path.
+  var files: [String: String]
+  var binary: String?
+  var isActive: Bool
+
+  /// Whether anything of it is there.
+  static let presence = fact(files: [AutoscalerService.tokenPath])
+
+  static func fact(files: [String]) -> Fact<InstalledAutoscaler> {
+    let binary = AutoscalerService.binary
+    return Fact<InstalledAutoscaler>(
+      "autoscaler",
+      command: """
+        for helix_file in \(files.joined(separator: " ")); do
+          [ ! -f "$helix_file" ] ||
+            printf 'file %s %s\\n' "$helix_file" "$(helix_fingerprint <"$helix_file")"
+        done
+        [ ! -f \(binary) ] || printf 'binary %s\\n' "$(sha256sum <\(binary) | cut -c1-64)"
+        ! systemctl is-active --quiet \(AutoscalerService.unit) || echo active
+        echo end
+        """,
+      parse: { (answer) throws(Diagnostic) in
+        let lines = FactLines(answer.output)
+        guard lines.has("end") else {
+          throw Diagnostic("the files of helix-autoscaler cannot be read")
+        }
+        let pairs = lines.all("file").map(words).filter { $0.count == 2 }
+        return InstalledAutoscaler(
+          files: Dictionary(pairs.map { ($0[0], $0[1]) }) { first, _ in first },
+          binary: lines["binary"], isActive: lines.has("active"))
+      },
+      summary: { found in
+        let files = found.files.sorted { $0.key < $1.key }.map { "\($0.key) \(short($0.value))" }
+        return
+          ([found.binary.map(short) ?? "no binary", found.isActive ? "active" : "inactive"]
+          + files).joined(separator: ", ")
+      })
+  }
+}

@@ -1,0 +1,235 @@
+import HelixK3s
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// A pool of machines at Linode, which join the cluster as agents.
+///
+/// Any size between the minimum and the maximum is as it should be: how many there are is
+/// cluster-autoscaler's decision.
+package struct LinodePool: Resource {
+  package static let kind = "pool"
+  static let joinToken = LearnedName("join token")
+
+  let api: ClusterAPI
+  let pool: LinodeSpec.Pool
+  let spec: LinodeSpec
+  /// Where release files are downloaded from.
+  let mirror: String
+  /// What a command asks for; nil leaves the size alone.
+  var size: Int?
+  let firewall: LinodeFirewall
+  let after: [ResourceAddress]
+
+  private var name: String { pool.name.value }
+  private var cluster: K3sCluster { api.cluster }
+
+  package var address: ResourceAddress {
+    ResourceAddress(.provider("linode"), kind: Self.kind, name: name)
+  }
+  package var location: SourceLocation? { pool.name.location }
+  package var dependencies: [Dependency] {
+    Dependency.on(after) + Dependency.on(api.waits, .selected)
+  }
+
+  private var machines: Fact<PoolMachines> {
+    PoolMachines.fact(cluster: cluster.name, pools: spec.pools.map(\.name.value))
+  }
+  private var type: Fact<LinodeType> {
+    LinodeType.fact(pool.type.value, region: pool.region.value)
+  }
+
+  package var requiredFacts: [FactQuery] {
+    api.requiredFacts + cluster.servers.map { FactQuery(ClockReading.fact, on: $0.host) }
+      + [FactQuery(machines, on: .linode), FactQuery(type, on: .linode)]
+  }
+
+  package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    // Linode has no other machines.
+    let machine = "x86_64"
+    guard let round = try? UpgradeRound.read(cluster, &facts),
+      let k3s = ArtifactReference.k3s(round.target, machine: machine)
+    else { return [] }
+    return [k3s]
+      + (cluster.images.map {
+        ArtifactReference.images(round.target, machine: machine, more: $0)
+      } ?? [])
+  }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    if let silence = facts.observation.unreachableReason(of: .linode) { return .deferred(silence) }
+    let host: HostName
+    switch try api.availability(&facts) {
+    case .unavailable(let why): return .deferred(why)
+    case .available(let server), .starting(let server): host = server
+    }
+    let clusterState = try ClusterState.read(cluster, &facts)
+    // Without the list of nodes every machine would look like none.
+    guard clusterState.isNew || !clusterState.runningServers.isEmpty else {
+      return .deferred(Self.noNodes(of: cluster))
+    }
+    let all = try facts.read(machines, on: .linode)
+    let type = try facts.read(type, on: .linode)
+    let template = try template(&facts)
+    let mark = clusterState.identity.map(LinodeMachine.clusterMark)
+    let ours = all.machines.filter { $0.cluster == mark }
+    let others = all.machines.filter { $0.cluster != mark && $0.pool == name }
+    let state = PoolState(
+      pool, machines: ours, nodes: clusterState.nodes,
+      taken: Set(all.otherNames + others.map(\.name)), digest: template.digest, size: size,
+      now: try facts.read(ClockReading.fact, on: host).host)
+    guard state.unknownNodes.isEmpty else { return .deferred(otherAccount(state.unknownNodes)) }
+    let warning = others.isEmpty ? nil : ofOtherCluster(others)
+    guard !state.created.isEmpty || !state.leaving.isEmpty || !state.lostNodes.isEmpty else {
+      return .unchanged(reason: description(state, type), warning: warning)
+    }
+    var change = change(
+      state, type, clusterState,
+      MachineCreation(
+        names: state.created, template: template.machine,
+        cluster: clusterState.identity.map { TemplateText($0) }
+          ?? "\(learned: JoinPoint.Identity.name)",
+        userData: template.script.userData), on: host)
+    change.warnings = [warning].compactMap(\.self)
+    return .change(change)
+  }
+
+  private func description(_ state: PoolState, _ type: LinodeType) -> String {
+    let joining = state.joining.isEmpty ? "" : ", \(state.joining.count) still joining"
+    return "\(machineCount(state.members.count))\(joining); \(pool.minimum) to \(pool.maximum)"
+      + " are allowed; \(dollars(state.members.count * type.price)) an hour"
+  }
+}
+
+func machineCount(_ count: Int) -> String { count == 1 ? "1 machine" : "\(count) machines" }
+
+/// Millionths of a dollar for people: `0.0225 USD`.
+package func dollars(_ millionths: Int) -> String {
+  var digits = String(millionths % 1_000_000 + 1_000_000).dropFirst()
+  while digits.utf8.count > 2, digits.hasSuffix("0") { digits.removeLast() }
+  return "\(millionths / 1_000_000).\(digits) USD"
+}
+
+// MARK: - The template
+
+/// What machines of a pool are made from.
+struct PoolTemplate {
+  var script: JoinScript
+  let machine: MachineTemplate
+  var digest: String { machine.digest }
+}
+
+extension LinodePool {
+  /// - Throws: what a machine could not be made with.
+  func template(_ facts: inout FactReader) throws(Diagnostic) -> PoolTemplate {
+    var installs: [ArtifactInstall] = []
+    let artifacts = artifacts(&facts)
+    for artifact in artifacts {
+      guard let sha256 = facts.observation.checksums[artifact] else {
+        throw Diagnostic(
+          "the checksum of \(artifact.file) in \(artifact.release) is not known",
+          reason: "nothing is installed that cannot be verified", at: cluster.version.location)
+      }
+      let isK3s = artifact == artifacts[0]
+      installs.append(
+        ArtifactInstall(
+          artifact: artifact, sha256: sha256,
+          path: isK3s ? K3sPaths.binary : "\(K3sPaths.images)/\(artifact.file)",
+          mode: isK3s ? "0755" : "0644"))
+    }
+    let script = JoinScript(
+      cluster: cluster, pool: pool, mirror: mirror, installs: installs,
+      token: "\(learned: Self.joinToken)")
+    do throws(Diagnostic) {
+      try MachineTemplate.check(userDataSize: script.userData.shown.utf8.count, of: name)
+    } catch {
+      throw Diagnostic(
+        error.summary, reason: error.reason, remedy: error.remedy,
+        at: pool.userData?.location ?? pool.name.location)
+    }
+    // What people decide, and not how we write it down: a new helix-infra replaces no machine.
+    let parts = [
+      pool.type.value, pool.region.value, pool.image.value, script.settings.rendered.shown,
+      pool.userData?.value.shown ?? "", cluster.registries?.content.shown ?? "",
+    ]
+    return PoolTemplate(
+      script: script,
+      machine: MachineTemplate(
+        pool: name, cluster: cluster.name, region: pool.region.value, type: pool.type.value,
+        image: pool.image.value, firewall: firewall.label, authorizedKeys: spec.authorizedKeys,
+        digest: shortDigest((parts + installs.map(\.sha256)).joined(separator: "\0"))))
+  }
+}
+
+// MARK: - What cannot be right
+
+extension LinodePool {
+  static func noNodes(of cluster: K3sCluster) -> Diagnostic {
+    Diagnostic(
+      "no server of \(cluster.name) answers",
+      reason: "which machines are nodes is unknown", remedy: "bring the servers up, and apply again"
+    )
+  }
+
+  private func otherAccount(_ nodes: [String]) -> Diagnostic {
+    Diagnostic(
+      "Linode does not list the machines of \(nodes.joined(separator: ", "))",
+      reason: "these nodes run, so the token is probably one of another account",
+      remedy: "give the secret \(spec.token.value.rawValue) a token of the account that pays for"
+        + " them",
+      at: spec.token.location)
+  }
+
+  private func ofOtherCluster(_ machines: [LinodeMachine]) -> Diagnostic {
+    Diagnostic(
+      "machines at Linode belong to another cluster named \(cluster.name): "
+        + machines.map(\.name).joined(separator: ", "),
+      reason: "they were made with another cluster CA, and cost money",
+      remedy: "delete them in the Cloud Manager if that cluster is gone", at: pool.name.location,
+      severity: .warning)
+  }
+}
+
+// MARK: - Facts
+
+/// The machines of a cluster's pools at Linode, read by one request for all.
+struct PoolMachines: Sendable, Hashable {
+  var machines: [LinodeMachine]
+  /// Labels like theirs that belong to somebody else.
+  var otherNames: [String]
+
+  static func fact(cluster: String, pools: [String]) -> Fact<PoolMachines> {
+    Fact<PoolMachines>(
+      "linode-machines",
+      command: LinodeQuery.machines(cluster: cluster, pools: pools).description, parse: parse,
+      summary: { all in
+        all.machines.map { "\($0.name) \($0.status)" }.joined(separator: ", ")
+      })
+  }
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> PoolMachines {
+    let found = try JSONReader.read(answer.output).mapping
+    let listed = found?["machines"]?.list
+    let machines = (listed ?? []).compactMap { LinodeMachine($0) }
+    guard let listed, machines.count == listed.count else {
+      throw Diagnostic("the list of machines at Linode cannot be read")
+    }
+    return PoolMachines(
+      machines: machines, otherNames: (found?["otherNames"]?.list ?? []).compactMap(\.text))
+  }
+}
+
+extension LinodeType {
+  static func fact(_ type: String, region: String) -> Fact<LinodeType> {
+    Fact<LinodeType>(
+      "linode-type:\(type):\(region)",
+      command: LinodeQuery.type(type, region: region).description,
+      parse: { (answer) throws(Diagnostic) in
+        guard let found = LinodeType(try JSONReader.read(answer.output)) else {
+          throw Diagnostic("what Linode says of the type \(type) cannot be read")
+        }
+        return found
+      }, summary: \.description)
+  }
+}

@@ -1,0 +1,97 @@
+import HelixK3s
+import HelixManifests
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The native role that gives a cluster its pools of Linodes, and lets them follow the load.
+package enum LinodePoolRole: BuiltInRole {
+  package static let role = RoleSpec(name: "helix.infra.linode_pool")
+
+  package static func resources(
+    for call: RoleCall, inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    let (firewall, pools, cluster) = try declared(
+      try call.clusterSpec(in: inventory, for: role), in: inventory,
+      managed: Set(call.earlier[K3sRole.role.name] ?? []), at: call.location)
+    let elastic = pools.filter { $0.pool.minimum < $0.pool.maximum }
+    // Before machines leave that the autoscaler would create again.
+    let removals = elastic.isEmpty ? cluster.servers.map { AutoscalerRemoval(host: $0.host) } : []
+    let former = FormerPools(
+      api: ClusterAPI(cluster: cluster), pools: pools.map(\.pool.name.value),
+      after: removals.map(\.address))
+    return removals + [firewall, former] + pools + (try autoscaler(elastic, call, inventory))
+  }
+
+  /// Returns the resources that linode.yaml declares.
+  static func declared(
+    _ clusterSpec: ClusterSpec, in inventory: Inventory, managed: Set<HostName>,
+    at location: SourceLocation
+  ) throws(Diagnostics) -> (firewall: PoolFirewall, pools: [LinodePool], cluster: K3sCluster) {
+    guard let spec = inventory.linode else { throw Diagnostics(noPools(at: location)) }
+    guard case .mirror(let mirror) = clusterSpec.k3s.artifacts else {
+      throw Diagnostics(noMirror(spec))
+    }
+    let cluster = try K3sCluster(clusterSpec, inventory: inventory, managed: managed)
+    let firewall = PoolFirewall(spec, of: cluster)
+    let pools = spec.pools.map { pool in
+      LinodePool(
+        api: ClusterAPI(cluster: cluster), pool: pool, spec: spec, mirror: mirror,
+        firewall: firewall.firewall, after: [firewall.address])
+    }
+    return (firewall, pools, cluster)
+  }
+
+  /// A pool whose size cannot change needs nobody who decides on it.
+  private static func autoscaler(
+    _ pools: [LinodePool], _ call: RoleCall, _ inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    guard let first = pools.first else { return [] }
+    guard let program = inventory.autoscaler else { throw Diagnostics(noProgram(first)) }
+    let api = first.api
+    let services = api.cluster.servers.map { server in
+      AutoscalerService(
+        host: server.host, pools: pools, token: first.spec.token.value, program: program,
+        after: api.cluster.managed.contains(server.host)
+          ? [ClusterState.service(server.host)] : [])
+    }
+    var previous = services.map(\.address)
+    let objects = AutoscalerObjects(
+      version: api.cluster.version.value, location: first.pool.name.location
+    ).all.map { object in
+      let made = ClusterObject(
+        api: api, manifest: object, after: previous, bundle: AutoscalerObjects.name)
+      previous = [made.address]
+      return made
+    }
+    return services + objects
+  }
+
+}
+
+// MARK: - What is missing
+
+extension LinodePoolRole {
+  private static func noPools(at location: SourceLocation) -> Diagnostic {
+    Diagnostic(
+      "\(role.name) has no pools", reason: "there is no linode.yaml in the inventory",
+      remedy: "write one, as docs/linode.md shows, or take the role out", at: location)
+  }
+
+  private static func noMirror(_ spec: LinodeSpec) -> Diagnostic {
+    Diagnostic(
+      "machines at Linode cannot install k3s from a folder of this machine",
+      reason: "k3s.artifacts.folder in cluster.yaml is where its releases come from",
+      remedy: "serve that folder over HTTP, and name it as k3s.artifacts.mirror",
+      at: spec.token.location)
+  }
+
+  private static func noProgram(_ pool: LinodePool) -> Diagnostic {
+    Diagnostic(
+      "there is no helix-autoscaler beside helix-infra",
+      reason: "the pool \(pool.pool.name.value) may grow and shrink, and this program does it on"
+        + " the servers",
+      remedy: "install helix-infra from its package, or build the program (docs/linode.md); a pool"
+        + " whose minimum is its maximum does without", at: pool.pool.name.location)
+  }
+}

@@ -1,0 +1,103 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// A machine that leaves: drained, its node deleted, then the machine itself.
+struct MachineRemoval {
+  let cluster: K3sCluster
+  let machine: LinodeMachine
+  /// Its node as the cluster knows it; nil for a machine that is none.
+  let node: LiveNode?
+
+  init(_ machine: LinodeMachine, in clusterState: ClusterState) {
+    cluster = clusterState.cluster
+    self.machine = machine
+    let node = clusterState.nodes[machine.name]
+    self.node = node?.providerID == machine.providerID ? node : nil
+  }
+
+  private var drain: NodeDrain {
+    let place = SourceLocation(file: machine.name, line: 1, column: 1)
+    return NodeDrain(
+      node: K3sNode(
+        cluster: cluster, member: .init(host: HostName(machine.name), address: ""), role: .agent,
+        location: place), purpose: "removal", drain: UpgradeSpec.Drain())
+  }
+
+  /// The step of a resource, on a server that answers.
+  func step(of address: ResourceAddress, on server: HostName, after: [StepID]) -> Step {
+    let deletion = NodeDeletion(name: machine.name)
+    var instructions: [Instruction] = []
+    if let node {
+      if node.isHeard { instructions += drain.away }
+      instructions += deletion.deletion(machineID: node.machineID)
+    } else {
+      // k3s keeps the password of a machine that asked for certificates and never became a node.
+      instructions.append(.run(script: deletion.deletePassword))
+    }
+    return Step(
+      StepID(address, "remove-\(machine.name)"), title: "remove \(machine.name)", on: server,
+      after: after, instructions + [.linode(.delete(id: machine.id, name: machine.name))],
+      undo: node?.isHeard == true ? [drain.back] : [], timeout: 300)
+  }
+}
+
+/// Machines of this cluster whose pools linode.yaml does not name any more.
+struct FormerPools: Resource {
+  let api: ClusterAPI
+  /// The pools that stay.
+  let pools: [String]
+  let after: [ResourceAddress]
+
+  static let address = ResourceAddress(.provider("linode"), kind: "former-pools")
+  var address: ResourceAddress { Self.address }
+  private var machines: Fact<PoolMachines> {
+    PoolMachines.fact(cluster: api.cluster.name, pools: pools)
+  }
+  var dependencies: [Dependency] { Dependency.on(after) }
+  var requiredFacts: [FactQuery] { api.requiredFacts + [FactQuery(machines, on: .linode)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    if let silence = facts.observation.unreachableReason(of: .linode) { return .deferred(silence) }
+    let clusterState = try ClusterState.read(api.cluster, &facts)
+    let mark = clusterState.identity.map(LinodeMachine.clusterMark)
+    let former = try facts.read(machines, on: .linode).machines.filter {
+      $0.cluster == mark && !pools.contains($0.pool) && !$0.isLeaving
+    }
+    guard !former.isEmpty else { return .unchanged(reason: "no machine is of a former pool") }
+    guard case .available(let server) = try api.availability(&facts) else {
+      return .deferred(LinodePool.noNodes(of: api.cluster))
+    }
+    let names = former.map(\.name).joined(separator: ", ")
+    return .change(
+      ResourceChange(
+        .delete, fields: [FieldChange(names, before: "a machine at Linode")],
+        reason: "linode.yaml does not name their pool", disruption: "drains \(names)",
+        steps: former.map { machine in
+          MachineRemoval(machine, in: clusterState).step(of: address, on: server, after: [])
+        }))
+  }
+}
+
+/// Machines of pools that nobody would delete any more once the cluster is gone.
+struct MachinesLeft: Resource {
+  let cluster: K3sCluster
+
+  var address: ResourceAddress { ResourceAddress(.provider("linode"), kind: "machines") }
+  var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let nodes = try ClusterState.read(cluster, &facts).nodes
+      .filter { $0.value.pool != nil && $0.value.providerID?.hasPrefix("linode://") == true }
+    guard !nodes.isEmpty else { return .unchanged(reason: "no node is a machine of a pool") }
+    let pools = Set(nodes.values.compactMap(\.pool)).sorted()
+    return .refused(
+      Diagnostic(
+        "machines at Linode would go on costing money: "
+          + nodes.keys.sorted().joined(separator: ", "),
+        reason: "without the cluster helix-infra does not know them",
+        remedy: "take \(pools.joined(separator: ", ")) out of linode.yaml and apply the role"
+          + " \(LinodePoolRole.role.name) first"))
+  }
+}

@@ -1,0 +1,65 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The firewall before the machines of all pools: the cluster's hosts and named networks may come in.
+struct PoolFirewall: Resource {
+  let firewall: LinodeFirewall
+  let location: SourceLocation?
+
+  /// A label has 3 to 32 characters, and no two dashes in a row.
+  static func label(of cluster: String) -> String {
+    var label = "helix-\(cluster)".split(separator: "-").joined(separator: "-").prefix(32)
+    while label.hasSuffix("-") { label.removeLast() }
+    return String(label)
+  }
+
+  init(_ spec: LinodeSpec, of cluster: K3sCluster) {
+    let hosts = (cluster.servers + cluster.agents).map(\.address).filter(isIPAddress)
+      .map { $0.contains(":") ? "\($0)/128" : "\($0)/32" }
+    var seen: Set<String> = []
+    firewall = LinodeFirewall(
+      label: Self.label(of: cluster.name),
+      networks: (hosts + spec.allowedNetworks).filter { seen.insert($0).inserted }.sorted())
+    location = spec.token.location
+  }
+
+  var address: ResourceAddress {
+    ResourceAddress(.provider("linode"), kind: "firewall", name: firewall.label)
+  }
+  private var fact: Fact<[String]?> { LinodeFirewall.fact(firewall.label) }
+  var requiredFacts: [FactQuery] { [FactQuery(fact, on: .linode)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    if let silence = facts.observation.unreachableReason(of: .linode) { return .deferred(silence) }
+    let there = try facts.read(fact, on: .linode)
+    guard there?.sorted() != firewall.networks else {
+      return .unchanged(reason: "its rules are the same")
+    }
+    let text = { (networks: [String]) in networks.map { "\($0)\n" }.joined() }
+    let diff = unifiedDiff(from: text(there ?? []), to: text(firewall.networks))
+    return .change(
+      ResourceChange(
+        there == nil ? .create : .update,
+        fields: [FieldChange("allowed networks", diff: diff)],
+        reason: there == nil ? "there is no firewall of this label" : "its rules differ",
+        steps: [
+          step(
+            "write", "write the firewall \(firewall.label)", on: .controller,
+            [.linode(.write(firewall))])
+        ]))
+  }
+}
+
+extension LinodeFirewall {
+  /// The networks that a firewall lets in; nil where there is none of that label.
+  static func fact(_ label: String) -> Fact<[String]?> {
+    Fact<[String]?>(
+      "linode-firewall:\(label)", command: LinodeQuery.firewall(label).description,
+      parse: { (answer) throws(Diagnostic) in
+        guard let found = try JSONReader.read(answer.output).mapping else { return nil }
+        return found["networks"]?.list.map { $0.compactMap(\.text) } ?? ["other rules"]
+      }, summary: { $0?.joined(separator: " ") ?? "absent" })
+  }
+}

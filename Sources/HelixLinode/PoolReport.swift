@@ -1,0 +1,94 @@
+import HelixK3s
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The pools of linode.yaml with their machines, as Linode and the cluster list them.
+package struct PoolReport: Sendable {
+  package struct Machine: Sendable, Hashable, Encodable {
+    package var name: String
+    /// Linode's word: `running`, `booting`.
+    package var status: String
+    /// How the cluster sees its node.
+    package var node: Node
+
+    package enum Node: String, Sendable, Encodable {
+      case ready
+      case notReady = "not-ready"
+      /// It has not joined, or not yet.
+      case none
+      /// No server answers.
+      case unknown
+    }
+  }
+
+  package struct Pool: Sendable, Hashable, Encodable {
+    package var name: String
+    package var type: String
+    package var region: String
+    package var minimum: Int
+    package var maximum: Int
+    /// US dollars an hour for all its machines, in millionths.
+    package var price: Int
+    package var machines: [Machine]
+  }
+
+  package var pools: [Pool]
+}
+
+/// What is asked for a report on pools.
+package struct PoolQuery: Sendable {
+  private let cluster: K3sCluster
+  private let spec: LinodeSpec
+
+  /// - Throws: everything in the declaration that cannot be a cluster.
+  package init(
+    _ cluster: ClusterSpec, _ spec: LinodeSpec, inventory: Inventory
+  ) throws(Diagnostics) {
+    self.cluster = try K3sCluster(cluster, inventory: inventory, managed: [])
+    self.spec = spec
+  }
+
+  private var machines: Fact<PoolMachines> {
+    PoolMachines.fact(cluster: cluster.name, pools: spec.pools.map(\.name.value))
+  }
+
+  private func type(_ pool: LinodeSpec.Pool) -> Fact<LinodeType> {
+    LinodeType.fact(pool.type.value, region: pool.region.value)
+  }
+
+  package var requestsToServers: [HostName: [FactRequest]] {
+    Dictionary(cluster.servers.map { ($0.host, [NodeList.fact.request]) }) { first, _ in first }
+  }
+
+  package var requestsToLinode: [FactRequest] {
+    [machines.request] + spec.pools.map { type($0).request }
+  }
+
+  /// - Throws: why Linode did not answer.
+  package func report(_ observation: Observation) throws(Diagnostic) -> PoolReport {
+    let all = try machines.value(in: observation, of: .linode).machines
+    let nodes = cluster.servers.lazy.compactMap { server -> NodeList? in
+      observation.value(of: NodeList.fact, on: server.host) ?? nil
+    }.first?.nodes
+    var pools: [PoolReport.Pool] = []
+    for pool in spec.pools {
+      let machines = all.filter { $0.pool == pool.name.value }.sorted {
+        ($0.name.utf8.count, $0.name) < ($1.name.utf8.count, $1.name)
+      }
+      let price = try type(pool).value(in: observation, of: .linode).price
+      pools.append(
+        PoolReport.Pool(
+          name: pool.name.value, type: pool.type.value, region: pool.region.value,
+          minimum: pool.minimum, maximum: pool.maximum, price: price * machines.count,
+          machines: machines.map { machine in
+            let live = nodes?.values.first { $0.providerID == machine.providerID }
+            return PoolReport.Machine(
+              name: machine.name, status: machine.status,
+              node: nodes == nil
+                ? .unknown : live.map { $0.isReady ? .ready : .notReady } ?? .none)
+          }))
+    }
+    return PoolReport(pools: pools)
+  }
+}

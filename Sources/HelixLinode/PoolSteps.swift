@@ -1,0 +1,157 @@
+import HelixK3s
+import HelixKubernetes
+import HelixModel
+package import HelixPlan
+import HelixSpec
+
+extension LinodePool {
+  func change(
+    _ state: PoolState, _ type: LinodeType, _ clusterState: ClusterState,
+    _ creation: MachineCreation, on server: HostName
+  ) -> ResourceChange {
+    let steps = PoolSteps(pool: self, state: state, clusterState: clusterState, server: server)
+    var change = ResourceChange(
+      action(state), fields: fields(state, type), reason: reason(state),
+      dependencies: Dependency.on(
+        api.cluster.managed.contains(server) && clusterState.runningServers.isEmpty
+          ? [ClusterState.service(server)] : [])
+        + Dependency.on(api.waits, .succeededIfChanged), steps: steps.all(creation))
+    let drained = state.leaving.filter { $0.why != .withoutNode }.map(\.machine.name)
+    if !drained.isEmpty { change.disruption = "drains \(drained.joined(separator: ", "))" }
+    return change
+  }
+
+  private func action(_ state: PoolState) -> Action {
+    if state.members.isEmpty, !state.created.isEmpty { return .create }
+    if state.size == 0 { return .delete }
+    let isReplacement = state.leaving.allSatisfy { $0.why == .outdated } && !state.created.isEmpty
+    return isReplacement && !state.leaving.isEmpty ? .replace : .update
+  }
+
+  private func fields(_ state: PoolState, _ type: LinodeType) -> [FieldChange] {
+    let before = state.members.count + state.leaving.count { $0.why == .withoutNode }
+    let leaving = { (why: PoolState.Departure) in
+      state.leaving.filter { $0.why == why }.map(\.machine.name)
+    }
+    let machines: [(names: [String], before: String?, after: String?)] = [
+      (state.created, nil, "\(type.id) in \(pool.region.value)"),
+      (leaving(.outdated), "of an earlier template", nil),
+      (leaving(.surplus), "more than wanted", nil),
+      (leaving(.withoutNode), "a machine that is no node", nil),
+      (state.lostNodes, "a node without a machine", nil),
+    ]
+    let cost = { (count: Int) in "\(dollars(count * type.price)) an hour" }
+    let both =
+      before == state.size && !leaving(.outdated).isEmpty
+      ? ", and twice that while old and new machines run" : ""
+    return [
+      before == state.size
+        ? nil : FieldChange("machines", before: String(before), after: String(state.size)),
+      FieldChange("cost", before: cost(before), after: cost(state.size) + both),
+    ].compactMap(\.self)
+      + machines.filter { !$0.names.isEmpty }.map { names, before, after in
+        FieldChange(names.joined(separator: ", "), before: before, after: after)
+      }
+  }
+
+  private func reason(_ state: PoolState) -> String {
+    if state.leaving.contains(where: { $0.why == .outdated }) {
+      return "its template has changed: new machines first, then the old ones are drained"
+    }
+    if let size { return "\(machineCount(size)) \(size == 1 ? "is" : "are") asked for" }
+    if !state.created.isEmpty { return "the minimum is \(pool.minimum)" }
+    if state.leaving.contains(where: { $0.why == .surplus }) {
+      return "the maximum is \(pool.maximum)"
+    }
+    return "machines and nodes do not match"
+  }
+}
+
+/// The steps that bring a pool to its new size.
+package struct PoolSteps {
+  let pool: LinodePool
+  let state: PoolState
+  let clusterState: ClusterState
+  /// Where the cluster is asked.
+  let server: HostName
+
+  private var name: String { pool.pool.name.value }
+  private func id(_ step: String) -> StepID { StepID(pool.address, step) }
+
+  func all(_ creation: MachineCreation) -> [Step] {
+    let new = state.created.isEmpty ? [] : [create(creation), join]
+    let last = new.last?.id ?? id("size")
+    return [saveSize] + new
+      + state.leaving.map {
+        MachineRemoval($0.machine, in: clusterState)
+          .step(of: pool.address, on: server, after: [last])
+      }
+      + state.lostNodes.map { deleteNode($0) }
+  }
+
+  /// Before anything is created or deleted: cluster-autoscaler would put it back otherwise.
+  private var saveSize: Step {
+    let token = Instruction.learn(
+      LinodePool.joinToken,
+      script: "\(K3sPaths.binary) token create --ttl 1h --description \(shellQuoted(name))"
+        + " | tail -n 1")
+    return Step(
+      id("size"), title: "save the size of \(name), on \(server)", on: server,
+      [.run(script: PoolSizes.script(pool: name, size: state.size))]
+        + (state.created.isEmpty ? [] : [token]))
+  }
+
+  private func create(_ creation: MachineCreation) -> Step {
+    Step(
+      id("create"), title: "create \(creation.names.joined(separator: ", "))", on: .controller,
+      after: [id("size")], [.linode(.create(creation))],
+      // Linode lets ten be created in half a minute.
+      timeout: 300 + 10 * creation.names.count)
+  }
+
+  private var join: Step {
+    let names = state.created.map(shellQuoted).joined(separator: " ")
+    let good = pool.api.cluster.bringsNetwork ? "True" : "True | False"
+    let wait = Wait(
+      "\(state.created.joined(separator: ", ")) \(state.created.count == 1 ? "is" : "are") ready",
+      script: """
+        \(Kubectl.shell)
+        for node in \(names); do
+          case $(helix_kubectl get node "$node" \\
+            -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}' 2>&1) in
+          \(good)) ;;
+          False | Unknown) echo "$node is not ready"; exit 1 ;;
+          *) echo "$node has not joined"; exit 1 ;;
+          esac
+        done
+        """, timeout: PoolState.joinTimeout, interval: 3, diagnosis: Self.diagnosis.name,
+      of: state.created)
+    return Step(
+      id("join"), title: "wait until \(wait.condition), on \(server)", on: server,
+      after: [id("create")], [.wait(wait)])
+  }
+
+  private func deleteNode(_ name: String) -> Step {
+    Step(
+      id("delete-\(name)"), title: "delete the node \(name), whose machine is gone", on: server,
+      after: [id("size")],
+      NodeDeletion(name: name).deletion(machineID: clusterState.nodes[name]?.machineID ?? ""))
+  }
+
+  /// Nobody can log in to a machine that has not joined, so its console is where to look.
+  package static let diagnosis = TimeoutDiagnosis(
+    name: "linode-join",
+    script: """
+      for node in "$@"; do
+        \(K3sPaths.binary) kubectl get node "$node" -o name >/dev/null 2>&1 ||
+          echo "no node $node"
+      done
+      """,
+    knownErrors: [
+      TimeoutDiagnosis.KnownError(
+        "no node", cause: "a new machine has not joined the cluster",
+        remedy: "look at its console in Linode's Cloud Manager (Launch LISH Console): it says what"
+          + " it waits for; without a public endpoint, user-data in linode.yaml must set up the way"
+          + " to it")
+    ])
+}

@@ -1,0 +1,43 @@
+import HelixK3s
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// `pool scale`: sets the number of machines of a pool.
+package struct ScalePool: ClusterOperation {
+  let name: String
+  let size: Int
+
+  package init(name: String, size: Int) {
+    self.name = name
+    self.size = size
+  }
+
+  package func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let declared = try LinodePoolRole.declared(
+      spec, in: inventory, managed: [], at: spec.name.location)
+    return [declared.firewall, try scaled(declared.pools)]
+  }
+
+  private func scaled(_ pools: [LinodePool]) throws(Diagnostics) -> LinodePool {
+    guard var pool = pools.first(where: { $0.pool.name.value == name }) else {
+      throw Diagnostics(
+        Diagnostic(
+          "linode.yaml has no pool \"\(name)\"",
+          remedy: suggestion(for: name, among: pools.map(\.pool.name.value))
+            ?? "see the pools with: helix-infra pool list"))
+    }
+    let limits = pool.pool.minimum...pool.pool.maximum
+    guard limits.contains(size) else {
+      throw Diagnostics(
+        Diagnostic(
+          "the pool \(name) cannot have \(machineCount(size))",
+          reason: "linode.yaml allows \(limits.lowerBound) to \(limits.upperBound)",
+          remedy: "change minimum or maximum there", at: pool.pool.name.location))
+    }
+    pool.size = size
+    return pool
+  }
+}

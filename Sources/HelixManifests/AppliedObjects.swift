@@ -1,0 +1,263 @@
+import HelixK3s
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The record of applied objects in a ConfigMap of the cluster, so that objects removed from the
+/// files can be deleted.
+struct AppliedObjects: Sendable, Hashable {
+  static let namespace = "kube-system"
+  static let name = "helix-infra-manifests"
+
+  /// What became of an object that is remembered and no longer wanted.
+  enum Ownership: String, Sendable {
+    case ours
+    /// Somebody else manages all of it now.
+    case others
+    case gone
+  }
+
+  /// The names of objects by their keys.
+  var entries: [String: String]
+  /// Of those that are not wanted.
+  var stale: [String: Ownership]
+
+  /// The key of an object, made of what may stand in one; its version does not count.
+  static func key(of object: ManifestObject) -> String {
+    let kind = object.kind.lowercased() + (object.group.isEmpty ? "" : ".\(object.group)")
+    let words = [kind, object.namespace ?? "", object.name].map(escaped)
+    let key = words.joined(separator: "__")
+    // Longer keys are refused; the digest keeps two of them apart.
+    return key.utf8.count <= 253 ? key : "\(key.prefix(230)).\(shortDigest(key))"
+  }
+
+  /// An underscore stands in no name that Kubernetes checks, so it marks what does not fit.
+  private static func escaped(_ text: String) -> String {
+    text.utf8.map { byte in
+      let letter = Character(Unicode.Scalar(byte))
+      if letter.isASCII, letter.isLetter || letter.isNumber || ".-".contains(letter) {
+        return String(letter)
+      }
+      return "_" + String(byte, radix: 16).zeroPadded(to: 2)
+    }.joined()
+  }
+
+  /// What is remembered of an object, in words that hold neither commas nor quotes.
+  static func value(of object: ManifestObject) -> String {
+    [object.apiVersion, object.kind, object.namespace ?? "-", object.name].joined(separator: " ")
+  }
+
+  /// An object as it is remembered; nil for a value that says too little.
+  static func object(_ value: String) -> ManifestObject? {
+    let cells = words(of: value)
+    guard cells.count == 4 else { return nil }
+    return ManifestObject(
+      apiVersion: cells[0], kind: cells[1], namespace: cells[2] == "-" ? nil : cells[2],
+      name: cells[3], body: Mapping(),
+      location: SourceLocation(file: "\(namespace)/\(name)", line: 1, column: 1))
+  }
+}
+
+extension AppliedObjects {
+  /// What is remembered, and of what is not `wanted` any more, what became of it.
+  static func fact(wanted: [String]) -> Fact<AppliedObjects> {
+    Fact<AppliedObjects>(
+      "applied-objects", command: command(wanted), parse: parse, summary: { $0.summary })
+  }
+
+  // A map in kubectl's jsonpath is compact JSON, and neither keys nor values hold quotes or commas.
+  private static func command(_ wanted: [String]) -> String {
+    #"""
+    \#(Kubectl.shell)
+    helix_wanted=\#(shellQuoted(" \(wanted.joined(separator: " ")) "))
+    \#(ownershipScript)
+    if ! helix_served; then
+      echo unserved
+    elif helix_data=$(helix_kubectl -n \#(namespace) get configmap \#(name) --ignore-not-found \
+      -o jsonpath='{.data}')
+    then
+      printf '%s\n' "$helix_data" | tr ',' '\n' | sed -n 's/^{*"\([^"]*\)":"\([^"]*\)"}*$/\1 \2/p' |
+        while read -r helix_key helix_value; do
+          printf 'entry %s %s\n' "$helix_key" "$helix_value"
+          case $helix_wanted in *" $helix_key "*) continue ;; esac
+          set -- $helix_value
+          printf 'stale %s %s\n' "$helix_key" "$(helix_standing "$@")"
+        done
+      echo whole
+    fi
+    """#
+  }
+
+  /// `helix_standing APIVERSION KIND NAMESPACE NAME` tells in one word what became of an object.
+  static let ownershipScript = #"""
+    helix_stub() {
+      helix_place=; [ "$3" = - ] || helix_place=",\"namespace\":\"$3\""
+      printf '{"apiVersion":"%s","kind":"%s","metadata":{"name":"%s"%s}}\n' "$1" "$2" "$4" "$helix_place"
+    }
+    helix_standing() {
+      if helix_owners=$(helix_stub "$@" | helix_kubectl get --ignore-not-found --show-managed-fields \
+        -o jsonpath='{.items[0].metadata.uid}{range .items[0].metadata.managedFields[*]} {.manager}/{.operation}{end}' \
+        -f - 2>&1)
+      then
+        case "$helix_owners " in
+        " ") echo gone ;;
+        *" helix-infra/Apply "*) echo ours ;;
+        *) echo others ;;
+        esac
+      else
+        case $helix_owners in
+        *"no matches for kind"*|*"doesn't have a resource type"*) echo gone ;;
+        *) echo unknown ;;
+        esac
+      fi
+    }
+    """#
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> AppliedObjects {
+    let lines = FactLines(answer.output)
+    guard lines.has("whole") else { throw LiveObject.brokenOff }
+    var applied = AppliedObjects(entries: [:], stale: [:])
+    for line in lines.all("entry") {
+      let cells = line.split(separator: " ", maxSplits: 1).map(String.init)
+      if cells.count == 2 { applied.entries[cells[0]] = cells[1] }
+    }
+    for line in lines.all("stale") {
+      let cells = words(of: line)
+      guard cells.count == 2 else { continue }
+      guard let ownership = Ownership(rawValue: cells[1]) else { throw LiveObject.brokenOff }
+      applied.stale[cells[0]] = ownership
+    }
+    return applied
+  }
+
+  private var summary: String {
+    let stale = stale.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
+    let names = entries.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
+    let digest = shortDigest(names.joined(separator: "\n"))
+    return (["\(entries.count) remembered, \(digest)"] + stale).joined(separator: ", ")
+  }
+}
+
+/// The ConfigMap that records the applied objects; an object is recorded before it is created, so
+/// that an interrupted run leaves no unknown object.
+struct AppliedObjectsConfigMap: Resource {
+  static let kind = "manifests"
+  static let address = ResourceAddress(.cluster, kind: kind)
+  let api: ClusterAPI
+  let objects: [ManifestObject]
+  let prune: Bool
+  let location: SourceLocation?
+
+  var address: ResourceAddress { Self.address }
+  var dependencies: [Dependency] { Dependency.on(api.waits, .selected) }
+
+  var fact: Fact<AppliedObjects> {
+    AppliedObjects.fact(wanted: objects.map(AppliedObjects.key).sorted())
+  }
+
+  var requiredFacts: [FactQuery] {
+    let fact = fact
+    let jobs = expiringJobs.map(\.fact)
+    return api.requiredFacts
+      + api.cluster.servers.flatMap { server in
+        [FactQuery(fact, on: server.host), FactQuery(PhaseRecord.fact, on: server.host)]
+          + jobs.map { FactQuery($0, on: server.host) }
+      }
+  }
+
+  private var expiringJobs: [(key: String, fact: Fact<LiveObject>)] {
+    objects.filter { ExpiringJob($0) != nil }.map {
+      (AppliedObjects.key(of: $0), LiveObject.fact(ClusterObject(api: api, manifest: $0)))
+    }
+  }
+
+  /// What is remembered, and where to ask; nil while no server answers.
+  func applied(
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> (objects: AppliedObjects, host: HostName)? {
+    guard case .available(let host) = try api.availability(&facts) else { return nil }
+    return (try known(&facts, on: host), host)
+  }
+
+  /// What is left to others stays remembered, and is nobody's to delete.
+  private func known(
+    _ facts: inout FactReader, on host: HostName
+  ) throws(Diagnostic) -> AppliedObjects {
+    var applied = try facts.read(fact, on: host)
+    for key in try facts.read(PhaseRecord.fact, on: host).left { applied.stale[key] = nil }
+    return applied
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    switch try api.availability(&facts) {
+    case .unavailable(let why): return .deferred(why)
+    case .starting(let host):
+      return .change(change(from: AppliedObjects(entries: [:], stale: [:]), on: host))
+    case .available(let host):
+      let applied = try known(&facts, on: host)
+      var change = change(from: applied, on: host)
+      // A Job that is removed from the files runs again when it is added back. So does one whose
+      // namespace is gone; its completion is removed here, before the namespace is created.
+      let jobs = expiringJobs
+      let keys = Set(objects.map(AppliedObjects.key))
+      for completion in try facts.read(PhaseRecord.fact, on: host).done.sorted() {
+        let key = ExpiringJob.key(in: completion)
+        if keys.contains(key) {
+          guard let job = jobs.first(where: { $0.key == key }),
+            case .absent(.namespace)? = try? facts.read(job.fact, on: host)
+          else { continue }
+        }
+        change.fields.append(
+          FieldChange("recorded as complete", before: applied.entries[key].map(shown) ?? key))
+        change.steps[0].instructions.insert(ExpiringJob.forget(completion), at: 0)
+      }
+      return change.fields.isEmpty ? .unchanged(reason: "already up to date") : .change(change)
+    }
+  }
+
+  private func change(from applied: AppliedObjects, on host: HostName) -> ResourceChange {
+    var wanted = Dictionary(
+      objects.map { (AppliedObjects.key(of: $0), AppliedObjects.value(of: $0)) },
+      uniquingKeysWith: { first, _ in first })
+    var fields: [FieldChange] = []
+    for (key, value) in wanted.sorted(by: { $0.key < $1.key }) where applied.entries[key] != value {
+      fields.append(
+        FieldChange("remembers", before: applied.entries[key].map(shown), after: shown(value)))
+    }
+    for (key, value) in applied.entries.sorted(by: { $0.key < $1.key }) where wanted[key] == nil {
+      switch applied.stale[key] {
+      case .gone: fields.append(FieldChange("removed (it is gone)", before: shown(value)))
+      case .others:
+        fields.append(
+          FieldChange("removed (somebody else manages it)", before: shown(value)))
+      case .ours, nil: wanted[key] = value
+      }
+    }
+    return ResourceChange(
+      applied.entries.isEmpty ? .create : .update, fields: fields,
+      reason: "recorded before anything is applied", dependencies: Dependency.on(api.waits),
+      steps: [step("remember", "record the applied objects", on: host, [.feed(feed(wanted))])])
+  }
+
+  /// `Deployment shop/web`, from what is remembered.
+  private func shown(_ value: String) -> String {
+    AppliedObjects.object(value)?.title ?? value
+  }
+
+  private func feed(_ entries: [String: String]) -> StdinScript {
+    let quoted = { (text: String) in JSONText.write(.text(text)) }
+    let data = entries.sorted { $0.key < $1.key }.map { "\(quoted($0.key)):\(quoted($0.value))" }
+    let json =
+      #"{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"\#(AppliedObjects.name)","#
+      + #""namespace":"\#(AppliedObjects.namespace)"},"data":{\#(data.joined(separator: ","))}}"#
+    return StdinScript(
+      "record the applied objects",
+      script: """
+        \(Kubectl.shell)
+        helix_kubectl apply --server-side --force-conflicts --field-manager=\(LiveObject.manager) -f -
+        """,
+      input: TemplateText(json + "\n"))
+  }
+}

@@ -1,0 +1,78 @@
+import HelixK3s
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+
+/// A namespace of the cluster; created when it is missing, and never deleted.
+struct ClusterNamespace: Resource {
+  static let kind = "namespace"
+  let api: ClusterAPI
+  let name: String
+  let location: SourceLocation?
+
+  var address: ResourceAddress { Self.address(name) }
+  var dependencies: [Dependency] { Dependency.on(api.waits, .selected) }
+
+  static func address(_ name: String) -> ResourceAddress {
+    ResourceAddress(.cluster, kind: kind, name: name)
+  }
+
+  /// Its phase; nil when there is none.
+  private var phase: Fact<String?> {
+    Fact<String?>(
+      "namespace:\(name)",
+      command: """
+        \(Kubectl.shell)
+        if ! helix_served; then
+          echo absent
+        elif helix_phase=$(helix_kubectl get namespace \(shellQuoted(name)) --ignore-not-found \\
+          -o jsonpath='{.status.phase}')
+        then
+          printf '%s\\n' "${helix_phase:-absent}"
+        fi
+        """,
+      parse: { (answer) throws(Diagnostic) in
+        let word = answer.output.split(separator: "\n").last.map(String.init)
+        guard let word else { throw Diagnostic("the cluster's API did not return a namespace") }
+        return word == "absent" ? nil : word
+      },
+      summary: { $0 ?? "absent" })
+  }
+
+  var requiredFacts: [FactQuery] {
+    api.requiredFacts + api.cluster.servers.map { FactQuery(phase, on: $0.host) }
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    switch try api.availability(&facts) {
+    case .unavailable(let why): return .deferred(why)
+    case .starting(let host): return .change(creation(on: host))
+    case .available(let host):
+      switch try facts.read(phase, on: host) {
+      case nil: return .change(creation(on: host))
+      case "Terminating": return .deferred(isGoing)
+      case .some: return .unchanged(reason: "it already exists")
+      }
+    }
+  }
+
+  private func creation(on host: HostName) -> ResourceChange {
+    let script = """
+      \(Kubectl.shell)
+      [ -n "$(helix_kubectl get namespace \(shellQuoted(name)) --ignore-not-found -o name)" ] ||
+        helix_kubectl create namespace \(shellQuoted(name)) --field-manager=helix-infra
+      """
+    return ResourceChange(
+      .create, fields: [], reason: "there is no namespace \(name)",
+      dependencies: Dependency.on(api.waits),
+      steps: [step("create", "create the namespace \(name)", on: host, run: script)])
+  }
+
+  private var isGoing: Diagnostic {
+    Diagnostic(
+      "the namespace \(name) is being deleted",
+      reason: "anything created in it now would be deleted too",
+      remedy: "wait until it is gone, or see what holds it: kubectl get namespace \(name) -o yaml",
+      at: .resource(address))
+  }
+}

@@ -1,0 +1,410 @@
+package import HelixK3s
+import HelixKubernetes
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// A Kubernetes object, managed by server-side apply of its manifest.
+///
+/// What would change is what the server says would: the fact asks for the object and for a dry run
+/// of our apply. So defaults and what others set are no difference, and what we applied earlier and
+/// no longer say is seen as removed.
+package struct ClusterObject: Resource {
+  static let kind = "object"
+  let api: ClusterAPI
+  let manifest: ManifestObject
+  let after: [ResourceAddress]
+  /// What the project's files say of the object's kind.
+  let definition: ManifestObject?
+  let steering: ManifestOptions
+  /// What installs it, where that is more than one object.
+  let bundle: String?
+  /// The phase of the project's manifests that it is in; nil for what helix-infra brings itself.
+  let phase: ManifestPhase?
+  /// What the API is given: the manifest without what only steers us.
+  let json: String
+  /// Whether it is only created: its controller overwrites it, so an existing one is never changed.
+  let isCreateOnly: Bool
+
+  package init(
+    api: ClusterAPI, manifest: ManifestObject, after: [ResourceAddress] = [],
+    definition: ManifestObject? = nil, bundle: String? = nil, phase: ManifestPhase? = nil,
+    isCreateOnly: Bool = false
+  ) {
+    self.isCreateOnly = isCreateOnly
+    self.bundle = bundle
+    self.phase = phase
+    self.api = api
+    self.manifest = manifest
+    self.after = after
+    self.definition = definition
+    var options = ManifestOptions(of: manifest.body)
+    // Only affects the dry run, where a conflict would cost more calls for every object in its batch.
+    if isCreateOnly { options.forcesConflicts = true }
+    steering = options
+    json = JSONText.write(.mapping(Self.applied(manifest)))
+  }
+
+  package var address: ResourceAddress { Self.address(of: manifest) }
+  package var location: SourceLocation? { manifest.location }
+  package var dependencies: [Dependency] {
+    Dependency.on(after) + Dependency.on(api.waits, .selected)
+  }
+  package var isRefusalLocal: Bool { true }
+
+  /// `cluster/object:deployment.apps/NAMESPACE/NAME`, `cluster/object:namespace/NAME`.
+  package static func address(of manifest: ManifestObject) -> ResourceAddress {
+    let group = manifest.group.isEmpty ? "" : ".\(manifest.group)"
+    let words = [manifest.kind.lowercased() + group, manifest.namespace, manifest.name]
+    return ResourceAddress(
+      .cluster, kind: kind, name: words.compactMap(\.self).joined(separator: "/"))
+  }
+
+  /// The namespace counts even where the text leaves it to the reader; and an object that says
+  /// nothing gets an annotation, for nobody manages what holds no field of theirs.
+  static func applied(_ manifest: ManifestObject) -> Mapping {
+    var body = ManifestOptions.stripped(manifest.body)
+      .replacing(["metadata", "annotations", LiveSecret.lastApplied], with: nil)
+    if HelmChartSpec.describes(manifest) { body = HelmChartSpec.normalized(body) }
+    // The aggregation controller owns the rules, and an empty list would conflict with them.
+    if manifest.kind == "ClusterRole", body["aggregationRule"]?.mapping != nil,
+      body["rules"]?.list?.isEmpty ?? true
+    {
+      body = body.replacing(["rules"], with: nil)
+    }
+    let node = { (value: Value) in YAMLNode(value, at: manifest.location) }
+    func entry(_ key: String, _ value: Value) -> Mapping.Entry {
+      .init(key: key, keyLocation: manifest.location, value: node(value))
+    }
+    var metadata = body["metadata"]?.mapping ?? Mapping()
+    if let namespace = manifest.namespace { metadata.set(entry("namespace", .text(namespace))) }
+    if !ObjectDifference.saysSomething(ObjectDifference.written(in: body)) {
+      metadata.set(
+        entry("annotations", .mapping(Mapping([entry(LiveObject.mark, .text("true"))]))))
+    }
+    body.set(entry("metadata", .mapping(metadata)))
+    return body
+  }
+
+  private var fact: Fact<LiveObject> { LiveObject.fact(self) }
+
+  private var definitionFact: Fact<LiveObject>? {
+    definition.map { LiveObject.fact(ClusterObject(api: api, manifest: $0)) }
+  }
+
+  package var requiredFacts: [FactQuery] {
+    let facts = [fact, definitionFact].compactMap(\.self)
+    return api.requiredFacts
+      + api.cluster.servers.flatMap { server in
+        facts.map { FactQuery($0, on: server.host) }
+          + (phase == nil ? [] : [FactQuery(PhaseRecord.fact, on: server.host)])
+      }
+  }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    if let why = HelmChartSpec.invalidTimeout(in: manifest) { return .refused(why) }
+    switch try api.availability(&facts) {
+    case .unavailable(let why): return .deferred(why)
+    case .starting(let host): return .change(creation(.cluster, on: host))
+    case .available(let host):
+      if try isOthers(&facts, on: host) { return .unchanged(reason: "it is left to others") }
+      let outcome = try compare(&facts, on: host)
+      guard case .change(var change) = outcome, !change.fields.isEmpty || change.action == .create
+      else { return outcome }
+      change.warnings += warnings(facts.observation.answer(fact.request.id, on: host))
+      return .change(change)
+    }
+  }
+
+  private func compare(
+    _ facts: inout FactReader, on host: HostName
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    let state = try facts.read(fact, on: host)
+    if let expiringJob, let outcome = try compare(expiringJob, state, &facts, on: host) {
+      return outcome
+    }
+    switch state {
+    case .absent(let lack): return .change(creation(lack, on: host))
+    case .same(let unfinished): return asWritten(unfinished, on: host)
+    case .there(let live, _, _) where isCreateOnly, .refused(let live?, _) where isCreateOnly:
+      return LiveObject.isGoing(live)
+        ? .deferred(isGoing)
+        : .unchanged(reason: "it already exists, and the controller manages it")
+    case .there(let live, let after, let unfinished):
+      return comparison(live, after, unfinished, on: host)
+    case .refused(let live, let message):
+      let refusal = ApplyFailure(object: self, live: live, message: message)
+      guard case .refused = refusal.outcome, refusal.conflicts.isEmpty,
+        try changesDefinition(&facts, on: host)
+      else { return refusal.outcome }
+      // The dry run met the old definition.
+      return live == nil
+        ? .change(creation(.nothing, and: "its CRD is updated first", on: host))
+        : .deferred(refusal.behindDefinition)
+    }
+  }
+
+  /// Returns nil where the Job is compared like any other object.
+  private func compare(
+    _ job: ExpiringJob, _ state: LiveObject, _ facts: inout FactReader, on host: HostName
+  ) throws(Diagnostic) -> ComparisonOutcome? {
+    let isDone = try facts.read(PhaseRecord.fact, on: host).done.contains(job.completion)
+    let expired = ComparisonOutcome.unchanged(reason: "it has completed, and its TTL has expired")
+    switch state {
+    case .absent(.nothing) where isDone: return expired
+    case .there(let live, _, _) where isDone && LiveObject.isGoing(live): return expired
+    case .same(unfinished: nil) where !isDone:
+      let field = FieldChange("recorded as complete", after: title)
+      return .change(
+        change(.update, [field], reason: "it must not run again after its TTL", on: host))
+    case .there(let live, let after, let failure?):
+      // A failed Job does not get its TTL.
+      return comparison(live, after.replacing(ExpiringJob.ttlPath, with: nil), failure, on: host)
+    case .absent, .same, .there, .refused: return nil
+    }
+  }
+
+  private func warnings(_ answer: FactAnswer?) -> [Diagnostic] {
+    (answer.map { LiveObject.warnings(in: $0) } ?? []).map { warning in
+      Diagnostic(
+        "the API server returned a warning for \(title)", reason: warning,
+        remedy: "check the manifest; the object is applied as it is", at: manifest.location,
+        severity: .warning)
+    }
+  }
+
+  /// Whether it is none of ours any more, or others had it before a phase that only begins it.
+  func isOthers(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool {
+    guard let phase else { return false }
+    let record = try facts.read(PhaseRecord.fact, on: host)
+    if record.isLeft(manifest) { return true }
+    guard phase.isOnce else { return false }
+    switch try facts.read(fact, on: host) {
+    case .absent: return record.isInstalled(manifest)
+    case .there(let live, _, _), .refused(let live?, _): return !LiveObject.isOurs(live)
+    case .same, .refused(nil, _): return false
+    }
+  }
+
+  private func changesDefinition(
+    _ facts: inout FactReader, on host: HostName
+  ) throws(Diagnostic) -> Bool {
+    guard let definitionFact,
+      case .there(let live, let after, _) = try facts.read(definitionFact, on: host)
+    else { return false }
+    return !ObjectDifference.between(
+      ObjectDifference.meaning(of: live), ObjectDifference.meaning(of: after)
+    ).isEmpty
+  }
+
+  /// An apply that ended before the rollout did is no reason to forget the rollout.
+  private func asWritten(_ unfinished: String?, on host: HostName) -> ComparisonOutcome {
+    guard let unfinished, let rollout else { return .unchanged(reason: "it matches the manifest") }
+    guard rollout.canRecover else {
+      return .unchanged(reason: "it matches the manifest, and has failed: \(unfinished)")
+    }
+    var change = change(
+      .update, [FieldChange("rollout", before: unfinished, after: rollout.end)],
+      reason: "it matches the manifest, and its rollout has not finished", waitsAgain: true,
+      on: host)
+    // What comes behind it may be what it needs; only what it may replace is not deleted before.
+    change.isDetached = true
+    return .change(change)
+  }
+
+  private func comparison(
+    _ live: Mapping, _ after: Mapping, _ unfinished: String?, on host: HostName
+  ) -> ComparisonOutcome {
+    if LiveObject.isGoing(live) { return .deferred(isGoing) }
+    let strategy = StrategySwitch(for: manifest).flatMap { $0.isNeeded(after: after) ? $0 : nil }
+    var fields = ServiceAllocations.masked(
+      ObjectDifference.between(
+        ObjectDifference.meaning(of: live),
+        ObjectDifference.meaning(of: strategy?.patched(after) ?? after)), of: manifest, live: live)
+    // Of some objects nothing can be managed; applying them again would not change that.
+    let isOurs = LiveObject.isOurs(live) || !LiveObject.isOurs(after)
+    if let obstacle = ObjectAdoption.blockedRemoval(in: manifest, live: live, after: after) {
+      return .deferred(obstacle)
+    }
+    let isAdopted = isOurs && ObjectAdoption.sharedFields(of: live).isEmpty
+    guard !fields.isEmpty || !isAdopted else { return asWritten(unfinished, on: host) }
+    // The command that created an object has not changed it.
+    let creators = ["kubectl-create"] + (isOurs ? [] : ["kubectl-client-side-apply"])
+    let hands = LiveObject.hands(on: live, after: after).filter { !creators.contains($0) }
+      .joined(separator: " and ")
+    let differs = hands.isEmpty ? "it differs" : "it was changed with \(hands)"
+    let reason =
+      !fields.isEmpty
+      ? differs : isOurs ? "kubectl still owns some of its fields" : "not managed yet"
+    fields += [ObjectAdoption.lastAppliedRemoval(from: live)].compactMap(\.self)
+    if !isAdopted {
+      let others = LiveObject.managers(of: live).joined(separator: ", ")
+      fields.append(
+        FieldChange(
+          "managed by", before: others.isEmpty ? nil : others, after: LiveObject.manager))
+    }
+    let replacesPods =
+      manifest.group == "apps" && fields.contains { $0.name.hasPrefix("spec.template") }
+    let replacesJob = ChartRollout.replacesJob(of: manifest, from: live, to: after)
+    return .change(
+      change(
+        .update, fields, reason: reason,
+        disruption: replacesPods && ObjectRollout(of: manifest) != nil
+          ? "replaces the pods of \(title)" : nil,
+        waitsAgain: unfinished != nil && !replacesPods && !replacesJob, replacesJob: replacesJob,
+        live: live, strategy: strategy, on: host))
+  }
+}
+
+// MARK: - Steps
+
+extension ClusterObject {
+  var title: String { manifest.title }
+
+  /// POSIX sh with `helix_apply FLAG…`: applies what `helix_manifest` prints, for a dry run and for good,
+  /// and with the flag in `helix_force`.
+  ///
+  /// What somebody has changed by hand is drift, which the plan shows and an apply takes back. What
+  /// another program has set is a conflict, unless the object is told to take it over.
+  static let applyShell = """
+    helix_apply_so() {
+      helix_manifest | helix_kubectl apply --server-side --field-manager=\(LiveObject.manager) "$@" -f -
+    }
+    helix_conflicts() {
+      printf '%s\\n' "$helix_words" | sed -n \
+        -e 's/.*conflicts\\{0,1\\} with "kubectl" with subresource "scale".*/kubectl-scale/p' -e t \
+        -e 's/.*conflicts\\{0,1\\} with "\\([^"]*\\)".*/\\1/p'
+    }
+    helix_apply() {
+      { helix_words=$(helix_apply_so $helix_force "$@" 2>&1 >&3); } 3>&1 && {
+        [ -z "$helix_words" ] || printf '%s\\n' "$helix_words" >&2
+        return 0
+      }
+      if [ -n "$(helix_conflicts)" ] &&
+        ! helix_conflicts | grep -vqx \(LiveObject.hands.map { "-e \($0)" }.joined(separator: " "))
+      then helix_apply_so --force-conflicts "$@"
+      else printf '%s\\n' "$helix_words" >&2; return 1; fi
+    }
+    """
+
+  /// What to wait for after an apply; nil for kinds of which nothing is known, or when it is not
+  /// wanted.
+  var rollout: ObjectRollout? {
+    steering.waits ? ObjectRollout(of: manifest) : nil
+  }
+
+  /// Waits until it is what it should become; nothing for kinds of which nothing is known.
+  var untilReady: [Instruction] {
+    guard let rollout else { return [] }
+    return expiringJob.map { [$0.requireCompletion] }
+      ?? rollout.instructions(title, within: timeout)
+  }
+
+  /// Only the project's manifests have a record.
+  private var expiringJob: ExpiringJob? { phase == nil ? nil : ExpiringJob(manifest) }
+
+  /// Seconds that it may take to become ready: its own, or else those of its phase.
+  private var timeout: Int {
+    guard let phase, phase.name != nil, steering.timeout == ManifestOptions.standardTimeout else {
+      return steering.timeout
+    }
+    return phase.timeout
+  }
+
+  private func creation(
+    _ lack: LiveObject.Missing, and more: String? = nil, on host: HostName
+  ) -> ResourceChange {
+    let fields = ObjectDifference.between(
+      nil, ObjectDifference.written(in: Self.applied(manifest)))
+    let reason =
+      switch lack {
+      case .nothing: "there is no \(title)" + (more.map { ", and \($0)" } ?? "")
+      case .kind: "there is no \(title), and the cluster does not know its kind yet"
+      case .namespace: "there is no \(title), and its namespace is not there yet"
+      case .cluster: "no server answers yet"
+      }
+    var change = change(
+      .create, fields, reason: reason, waitsForKind: lack == .kind || lack == .cluster,
+      isUnknown: lack == .cluster, on: host)
+    change.bundle = bundle
+    return change
+  }
+
+  private func change(
+    _ action: Action, _ fields: [FieldChange], reason: String, disruption: String? = nil,
+    waitsForKind: Bool = false, waitsAgain: Bool = false, isUnknown: Bool = false,
+    replacesJob: Bool = false, live: Mapping? = nil, strategy: StrategySwitch? = nil,
+    on host: HostName
+  ) -> ResourceChange {
+    // While no server answered, nobody knew what was left to others.
+    let isLeft =
+      phase == nil || !isUnknown ? [] : ["if \(PhaseRecord.isLeft(manifest)); then exit 0; fi"]
+    let preparation =
+      isLeft + preparation(for: live, isUnknown: isUnknown) + [strategy?.script].compactMap(\.self)
+    var instructions: [Instruction] = []
+    if waitsForKind { instructions.append(.wait(kindIsKnown)) }
+    if let name = phase?.name, self.rollout != nil, !waitsAgain {
+      instructions.append(.run(script: PhaseRecord.reopen(name)))
+    }
+    // An object that matches its manifest is only waited for.
+    let differs = action == .create || live != nil
+    let first = expiringJob.map { JSONText.write(.mapping($0.withoutTTL)) } ?? json
+    if differs { instructions.append(apply(first, after: preparation)) }
+    if strategy != nil || live.map(LiveObject.hasManualFields) == true {
+      instructions.append(ObjectAdoption.releaseManualFields(of: manifest))
+    }
+    let rollout = steering.waits ? ObjectRollout(of: manifest, replacesJob: replacesJob) : nil
+    let until = rollout.map { " and wait until it \($0.end)" } ?? ""
+    instructions += rollout?.instructions(title, within: timeout, again: waitsAgain) ?? []
+    if let expiringJob {
+      let record = expiringJob.recordCompletion
+      instructions.append(
+        differs
+          ? apply(json, after: isLeft + [record]) : .run(script: "\(Kubectl.shell)\n\(record)"))
+      instructions = instructions.map(expiringJob.skippedIfExpired)
+    }
+    return ResourceChange(
+      action, fields: fields, reason: reason, disruption: disruption,
+      dependencies: Dependency.on(api.waits),
+      steps: [step("apply", "apply \(title)\(until)", on: host, instructions)])
+  }
+
+  /// Lines of POSIX sh that keep the apply from changing more than the plan shows.
+  private func preparation(for live: Mapping?, isUnknown: Bool) -> [String] {
+    let removal = ObjectAdoption.removeLastApplied(from: manifest)
+    if isCreateOnly { return [manifest.lookup, #"[ -z "$helix_found" ] || exit 0"#] }
+    if isUnknown { return [manifest.lookup, #"[ -z "$helix_found" ] || \#(removal)"#] }
+    return live.flatMap(ObjectAdoption.lastAppliedRemoval) == nil ? [] : [removal]
+  }
+
+  private func apply(_ json: String, after preparation: [String]) -> Instruction {
+    .feed(
+      StdinScript(
+        "apply \(title)",
+        script: """
+          \(Kubectl.shell)
+          \(Self.applyShell)
+          helix_force=\(steering.forcesConflicts ? "--force-conflicts" : "")
+          helix_input=$(cat)
+          \(preparation.map { $0 + "\n" }.joined())helix_manifest() { printf '%s\\n' "$helix_input"; }
+          helix_apply
+          """,
+        input: TemplateText(json + "\n")))
+  }
+
+  /// Whoever brings the kind, a manifest before this one or a chart, may need a moment.
+  private var kindIsKnown: Wait {
+    Wait(
+      "the cluster knows \(manifest.kind) of \(manifest.apiVersion)",
+      script: "\(manifest.asking("--ignore-not-found -o name")) >/dev/null",
+      timeout: steering.timeout, interval: 2)
+  }
+
+  private var isGoing: Diagnostic {
+    Diagnostic(
+      "\(title) is being deleted",
+      reason: "changes made now would be lost",
+      remedy: "apply again when it is gone, or see its finalizers: kubectl get -o yaml",
+      at: .resource(address))
+  }
+}

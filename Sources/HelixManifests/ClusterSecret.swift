@@ -1,0 +1,241 @@
+import HelixK3s
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// A Secret of the cluster, managed by server-side apply.
+///
+/// Client-side apply would leave a copy of the values in an annotation; one that is found is removed.
+struct ClusterSecret: Resource {
+  static let kind = "secret"
+  let api: ClusterAPI
+  let manifest: SecretManifest
+  /// It holds the age identities, which are written only when they decrypt what they should.
+  let holdsIdentities: Bool
+
+  var address: ResourceAddress {
+    ResourceAddress(.cluster, kind: Self.kind, name: "\(manifest.namespace)/\(manifest.name)")
+  }
+  var location: SourceLocation? { manifest.location }
+  var dependencies: [Dependency] {
+    Dependency.on([ClusterNamespace.address(manifest.namespace)])
+      + Dependency.on(api.waits, .selected)
+  }
+  var needsIdentityCheck: Bool { holdsIdentities }
+
+  private var fact: Fact<LiveSecret?> { LiveSecret.fact(manifest) }
+
+  var requiredFacts: [FactQuery] {
+    api.requiredFacts + api.cluster.servers.map { FactQuery(fact, on: $0.host) }
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    if let doubt = try doubt(&facts) { return .refused(doubt) }
+    switch try api.availability(&facts) {
+    case .unavailable(let why): return .deferred(why)
+    case .starting(let host): return .change(try creation(on: host, &facts))
+    case .available(let host):
+      guard let live = try facts.read(fact, on: host) else {
+        return .change(try creation(on: host, &facts))
+      }
+      return try comparison(with: live, on: host, &facts)
+    }
+  }
+
+  /// Why the identities must not be written; nil when there is no reason, or none are here.
+  private func doubt(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+    guard holdsIdentities else { return nil }
+    let problems = try facts.identityCheck().problems
+    guard var first = problems.first else { return nil }
+    let others = problems.dropFirst().map(\.summary)
+    if !others.isEmpty {
+      let reasons =
+        [first.reason].compactMap { $0 } + ["also: " + others.joined(separator: "; ")]
+      first.reason = reasons.joined(separator: "; ")
+    }
+    return first
+  }
+
+  /// Why taking out what the cluster holds might lock Flux out of files.
+  private func loss(of live: LiveSecret, _ facts: inout FactReader) throws(Diagnostic)
+    -> Diagnostic?
+  {
+    guard holdsIdentities else { return nil }
+    let proof = try facts.identityCheck()
+    let lost = live.identities.subtracting(proof.fingerprints)
+    guard !lost.isEmpty, let file = proof.closedFiles.first else { return nil }
+    let files = proof.closedFiles.count > 1 ? " and \(proof.closedFiles.count - 1) more" : ""
+    return Diagnostic(
+      "the cluster would lose an identity that may still be needed",
+      reason: "its Secret holds \(lost.count) that your file does not, and \(file)\(files) is for"
+        + " none of yours",
+      remedy: "append the old identity to your file, or first make the files for the new one:"
+        + " helix-infra secrets updatekeys", at: .resource(address))
+  }
+
+  private func creation(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
+    -> ResourceChange
+  {
+    let fields = try manifest.data.map { (entry) throws(Diagnostic) in
+      // Asked for so that a secret nobody has is told in the plan and not later.
+      _ = try facts.fingerprints.fingerprint(of: entry.value)
+      return FieldChange(entry.key, after: try shown(entry, &facts))
+    }
+    return change(
+      .create, fields, reason: "there is no Secret \(manifest.name) in \(manifest.namespace)",
+      on: host)
+  }
+
+  private func comparison(
+    with live: LiveSecret, on host: HostName, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    let fields = try changes(from: live, &facts)
+    guard !fields.isEmpty else { return .unchanged(reason: "already up to date") }
+    if let loss = try loss(of: live, &facts) { return .refused(loss) }
+    guard live.type == manifest.type else { return .refused(otherType(live)) }
+    guard !live.isImmutable else { return .refused(immutable) }
+    return .change(change(.update, fields, reason: "it differs", on: host))
+  }
+
+  private func changes(
+    from live: LiveSecret, _ facts: inout FactReader
+  ) throws(Diagnostic) -> [FieldChange] {
+    var fields: [FieldChange] = []
+    if live.type != manifest.type {
+      fields.append(FieldChange("type", before: live.type, after: manifest.type))
+    }
+    for entry in manifest.data {
+      let print = try facts.fingerprints.fingerprint(of: entry.value)
+      guard live.values[entry.key] != print else { continue }
+      let before = live.values[entry.key].map { _ in "‹another value›" }
+      fields.append(FieldChange(entry.key, before: before, after: try shown(entry, &facts)))
+    }
+    let wanted = Set(manifest.data.map(\.key))
+    for key in live.owned.intersection(live.values.keys).subtracting(wanted).sorted() {
+      fields.append(FieldChange(key, before: "‹an earlier value›"))
+    }
+    for (key, text) in manifest.labels.sorted(by: { $0.key < $1.key })
+    where live.labels[key] != text {
+      fields.append(FieldChange("label \(key)", before: live.labels[key], after: text))
+    }
+    for (key, text) in manifest.annotations.sorted(by: { $0.key < $1.key }) {
+      let print = try facts.fingerprints.fingerprint(of: TemplateText(text))
+      guard live.annotations[key] != print else { continue }
+      fields.append(FieldChange("annotation \(key)", before: "another text", after: text))
+    }
+    if live.isCopied {
+      fields.append(FieldChange(LiveSecret.lastApplied, before: "a readable copy of the values"))
+    }
+    return fields
+  }
+
+  /// A value for people; of the identities their public keys, and what they were shown to open.
+  private func shown(
+    _ entry: SecretManifest.Entry, _ facts: inout FactReader
+  ) throws(Diagnostic) -> String {
+    guard holdsIdentities else { return entry.value.shown }
+    let proof = try facts.identityCheck()
+    let files = proof.files == 1 ? "1 file" : "\(proof.files) files"
+    return "\(entry.value.shown): \(proof.recipients.joined(separator: ", ")), opens \(files)"
+  }
+}
+
+// MARK: - Steps
+
+extension ClusterSecret {
+  private func change(
+    _ action: Action, _ fields: [FieldChange], reason: String, on host: HostName
+  ) -> ResourceChange {
+    let title = "apply the Secret \(manifest.namespace)/\(manifest.name)"
+    // First: kubectl takes the fields of whoever owns the annotation for its own, and drops those of
+    // them that are not in the manifest.
+    let instructions = [
+      Instruction.run(script: removeCopy),
+      .feed(StdinScript(title, script: applyAndReadBack, input: manifest.json)),
+    ]
+    return ResourceChange(
+      action, fields: fields, reason: reason, dependencies: Dependency.on(api.waits),
+      steps: [step("apply", title, on: host, instructions)])
+  }
+
+  private var kubectlHere: String {
+    "helix_kubectl -n \(shellQuoted(manifest.namespace))"
+  }
+
+  /// Gives the manifest on standard input to the API, and looks whether every entry is there.
+  ///
+  /// The values are in variables alone, for argv and files can be read.
+  private var applyAndReadBack: String {
+    """
+    \(Kubectl.shell)
+    umask 077
+    manifest=$(cat)
+    printf '%s\\n' "$manifest" | helix_kubectl apply --server-side --force-conflicts \\
+      --field-manager=helix-infra -f - >/dev/null
+    wanted=$(printf '%s\\n' "$manifest" | sed -n '2s/^{\\(.*\\)}$/\\1/p')
+    live=$(\(kubectlHere) get secret \(shellQuoted(manifest.name)) -o jsonpath='{.data}')
+    live=${live#\\{}
+    live=${live%\\}}
+    set -f
+    IFS=,
+    for entry in $wanted; do
+      case ",$live," in
+      *",$entry,"*) ;;
+      *) key=${entry#\\"}; echo "the cluster does not hold what was sent as ${key%%\\"*}" >&2; exit 1 ;;
+      esac
+    done
+    """
+  }
+
+  private var removeCopy: String {
+    """
+    \(Kubectl.shell)
+    [ -z "$(\(kubectlHere) get secret \(shellQuoted(manifest.name)) --ignore-not-found -o name)" ] ||
+      \(kubectlHere) annotate secret \(shellQuoted(manifest.name)) \\
+        \(shellQuoted(LiveSecret.lastApplied + "-")) >/dev/null
+    """
+  }
+}
+
+// MARK: - Refusals
+
+extension ClusterSecret {
+  private func otherType(_ live: LiveSecret) -> Diagnostic {
+    Diagnostic(
+      "the Secret \(manifest.namespace)/\(manifest.name) is of type \(live.type)",
+      reason: "Kubernetes does not let a Secret change its type to \(manifest.type)",
+      remedy: "see who created it, then delete it: kubectl -n \(manifest.namespace) delete secret "
+        + manifest.name, at: .resource(address))
+  }
+
+  private var immutable: Diagnostic {
+    Diagnostic(
+      "the Secret \(manifest.namespace)/\(manifest.name) is immutable and holds other values",
+      remedy: "see who created it, then delete it: kubectl -n \(manifest.namespace) delete secret "
+        + manifest.name, at: .resource(address))
+  }
+}
+
+extension SecretManifest {
+  /// The manifest in JSON, the data alone on the second line.
+  fileprivate var json: TemplateText {
+    var meta = "\"name\":\(quoted(name)),\"namespace\":\(quoted(namespace))"
+    if !labels.isEmpty { meta += ",\"labels\":\(fields(labels))" }
+    if !annotations.isEmpty { meta += ",\"annotations\":\(fields(annotations))" }
+    let head = "{\"apiVersion\":\"v1\",\"kind\":\"Secret\",\"metadata\":{\(meta)},"
+    var text: TemplateText = "\(head)\"type\":\(quoted(type)),\"data\":\n{"
+    for (number, entry) in data.enumerated() {
+      text =
+        "\(text)\(number > 0 ? "," : "")\(quoted(entry.key)):\"\(entry.value.coded(.encodedInBase64) ?? "")\""
+    }
+    return "\(text)}\n}\n"
+  }
+
+  private func fields(_ fields: [String: String]) -> String {
+    let fields = fields.sorted { $0.key < $1.key }.map { "\(quoted($0.key)):\(quoted($0.value))" }
+    return "{\(fields.joined(separator: ","))}"
+  }
+
+  private func quoted(_ text: String) -> String { JSONText.write(.text(text)) }
+}

@@ -1,0 +1,94 @@
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// A Job with `ttlSecondsAfterFinished`, which must not run again after Kubernetes has deleted it.
+///
+/// The TTL also deletes a failed Job, possibly before any wait has seen the result. So the Job is applied without
+/// its TTL, and gets it once its completion is recorded in the `PhaseRecord`.
+struct ExpiringJob {
+  static let ttlPath = ["spec", "ttlSecondsAfterFinished"]
+  private let manifest: ManifestObject
+
+  /// Returns nil for any other object, and for a suspended Job, which does not run.
+  init?(_ manifest: ManifestObject) {
+    guard manifest.group == "batch", manifest.kind == "Job",
+      manifest.body["spec"]?.mapping?["suspend"]?.value != .bool(true),
+      case .integer? = manifest.body["spec"]?.mapping?[Self.ttlPath[1]]?.value
+    else { return nil }
+    self.manifest = manifest
+  }
+
+  /// The recorded value: the object's key, and a digest of the pod template, whose change makes it another Job.
+  var completion: String {
+    let template = manifest.body["spec"]?.mapping?["template"].map(Self.canonical) ?? ""
+    return "\(AppliedObjects.key(of: manifest)) \(shortDigest(template))"
+  }
+
+  /// The object's key in a recorded value.
+  static func key(in completion: String) -> String { String(completion.prefix { $0 != " " }) }
+
+  /// Removes a recorded value, so that the Job runs again.
+  static func forget(_ completion: String) -> Instruction {
+    .run(script: "\(Kubectl.shell)\n\(PhaseRecord.patch(#""\#(entry(completion))":null"#))")
+  }
+
+  var withoutTTL: Mapping { ClusterObject.applied(manifest).replacing(Self.ttlPath, with: nil) }
+
+  /// POSIX sh that records the completion.
+  var recordCompletion: String {
+    PhaseRecord.patch(#""\#(Self.entry(completion))":"\#(completion)""#)
+  }
+
+  /// Fails unless the completion is recorded.
+  ///
+  /// The Job itself may be gone.
+  var requireCompletion: Instruction {
+    let message = "\(manifest.title) has not completed; check its logs, delete it and apply again"
+    return .run(
+      script: """
+        \(readRecord)
+        [ "$helix_recorded" = \(shellQuoted(completion)) ] || { echo \(shellQuoted(message)) >&2; exit 1; }
+        """)
+  }
+
+  /// Makes an instruction do nothing if the Job has expired since the plan, or the plan could not read it.
+  func skippedIfExpired(_ instruction: Instruction) -> Instruction {
+    let check = """
+      \(readRecord)
+      if [ "$helix_recorded" = \(shellQuoted(completion)) ]; then
+        \(manifest.lookup)
+        [ -n "$helix_found" ] || exit 0
+      fi
+
+      """
+    switch instruction {
+    case .run(let script): return .run(script: check + script)
+    case .feed(var feed):
+      feed.script = check + feed.script
+      return .feed(feed)
+    case .wait(var wait):
+      wait.script = check + wait.script
+      return .wait(wait)
+    case .launch, .reboot, .write, .install, .upload, .download, .learn, .fetch, .linode:
+      return instruction
+    }
+  }
+
+  private var readRecord: String {
+    "\(Kubectl.shell)\n\(PhaseRecord.read([Self.entry(completion)]))"
+  }
+
+  private static func entry(_ completion: String) -> String {
+    "done.\(shortDigest(key(in: completion)))"
+  }
+
+  /// A text that does not depend on the order of keys.
+  private static func canonical(_ node: YAMLNode) -> String {
+    if let list = node.list { return "[\(list.map(canonical).joined(separator: ","))]" }
+    guard let mapping = node.mapping else { return JSONText.write(node) }
+    let entries = mapping.entries.map { "\($0.key):\(canonical($0.value))" }
+    return "{\(entries.sorted().joined(separator: ","))}"
+  }
+}

@@ -1,0 +1,47 @@
+import HelixK3s
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The native role that applies the manifests of the project to the cluster.
+package enum ManifestsRole: BuiltInRole {
+  package static let role = RoleSpec(name: "helix.infra.manifests")
+
+  package static func resources(
+    for call: RoleCall, inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    let spec = try call.clusterSpec(in: inventory, for: role)
+    guard let manifests = spec.manifests else { throw Diagnostics(nothing(call)) }
+    if !manifests.unbuilt.isEmpty { throw Diagnostics(manifests.unbuilt) }
+    let cluster = try K3sCluster(
+      spec, inventory: inventory, managed: Set(call.earlier[K3sRole.role.name] ?? []))
+    let api = ClusterAPI(cluster: cluster)
+    let whole = ApplyOrder(manifests.objects)
+    let memory = AppliedObjectsConfigMap(
+      api: api, objects: whole.objects, prune: manifests.prune, location: manifests.location)
+    var resources: [any Resource] = [memory]
+    var earlier: [ResourceAddress] = []
+    for phase in manifests.phases {
+      let order = ApplyOrder(phase.objects)
+      let objects = order.objects.map { object in
+        ClusterObject(
+          api: api, manifest: object, after: [memory.address] + order.waits(of: object) + earlier,
+          definition: whole.definition(of: object), phase: phase)
+      }
+      resources += objects as [any Resource]
+      guard phase.name != nil else { continue }
+      let gate = PhaseGate(
+        api: api, phase: phase, objects: objects, after: earlier, location: manifests.location)
+      resources.append(gate)
+      earlier = [gate.address]
+    }
+    return resources + [ObjectPruning(memory: memory)]
+  }
+
+  private static func nothing(_ call: RoleCall) -> Diagnostic {
+    Diagnostic(
+      "\(role.name) has nothing to apply",
+      reason: "cluster.yaml has no manifests",
+      remedy: "write manifests: { files: [manifests] } there", at: call.location)
+  }
+}

@@ -1,0 +1,148 @@
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Finds what was applied earlier and is no longer in any file.
+struct ObjectPruning: Resource {
+  static let address = ResourceAddress(.cluster, kind: "pruning")
+  let memory: AppliedObjectsConfigMap
+
+  var address: ResourceAddress { Self.address }
+  var location: SourceLocation? { memory.location }
+  /// Nothing is deleted before all that replaces it is there.
+  var dependencies: [Dependency] {
+    Dependency.on([memory.address] + memory.objects.map(ClusterObject.address))
+      + memory.dependencies
+  }
+  var requiredFacts: [FactQuery] { memory.requiredFacts }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let stale = try stale(&facts).objects
+    guard !stale.isEmpty else { return .unchanged(reason: "no object was removed from the files") }
+    let names = stale.map { ClusterObject.address(of: $0).name }.joined(separator: ", ")
+    return .unchanged(
+      reason: memory.prune
+        ? "\(stale.count) removed from the files" : "no longer in the files, but kept: \(names)")
+  }
+
+  func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+    let (objects, host) = try stale(&facts)
+    guard memory.prune, let host else { return [] }
+    var later: [ApplyPhase: [ResourceAddress]] = [:]
+    var found: [any Resource] = []
+    for object in objects {
+      let phase = ApplyPhase(of: object)
+      // What was applied last goes first.
+      let before = later.filter { $0.key > phase }.flatMap(\.value).sorted()
+      let goner = ObjectRemoval(
+        memory: memory, object: object, host: host, after: [address] + before)
+      later[phase, default: []].append(goner.address)
+      found.append(goner)
+    }
+    return found
+  }
+
+  private func stale(
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> (objects: [ManifestObject], host: HostName?) {
+    guard let (applied, host) = try memory.applied(&facts) else { return ([], nil) }
+    let keys = applied.stale.filter { $0.value == .ours }.keys.sorted()
+    let objects = keys.compactMap { applied.entries[$0].flatMap(AppliedObjects.object) }
+    return (objects.sorted { ApplyPhase(of: $0) > ApplyPhase(of: $1) }, host)
+  }
+}
+
+/// One object that was applied earlier and is to go.
+struct ObjectRemoval: Resource {
+  let memory: AppliedObjectsConfigMap
+  let object: ManifestObject
+  let host: HostName
+  let after: [ResourceAddress]
+
+  var address: ResourceAddress { ClusterObject.address(of: object) }
+  var location: SourceLocation? { memory.location }
+  var dependencies: [Dependency] { Dependency.on(after) }
+  var requiredFacts: [FactQuery] { memory.requiredFacts }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    _ = try memory.applied(&facts)
+    var change = ResourceChange(
+      .delete, reason: "it was applied earlier and is no longer in any file",
+      disruption: disruption, dependencies: Dependency.on(memory.api.waits), steps: steps)
+    // What replaces it may still be on its way.
+    change.dependencies += Dependency.on(
+      memory.objects.map(ClusterObject.address), .succeededIfDetached)
+    return .change(change)
+  }
+
+  var steps: [Step] {
+    [
+      step(
+        "delete", "delete \(title)", on: host,
+        [.run(script: deletion), .wait(isGone), .run(script: forgetting)])
+    ]
+  }
+
+  private var title: String { object.title }
+
+  private var disruption: String? {
+    switch (object.group, object.kind) {
+    case ("", "Namespace"): "deletes everything in the namespace \(object.name) with it"
+    case ("apiextensions.k8s.io", "CustomResourceDefinition"):
+      "deletes all objects of the kind \(object.name) with it"
+    case ("", "PersistentVolumeClaim"):
+      "deletes the data of the volume with it, unless its storage class keeps it"
+    case ("apps", _), ("batch", _): "deletes the pods of \(title)"
+    case ("helm.cattle.io", "HelmChart"): "uninstalls the chart \(object.name)"
+    default: nil
+    }
+  }
+
+  /// What `helix_standing` needs, with the object's own words for it.
+  private var preparation: String {
+    let words = AppliedObjects.value(of: object).split(separator: " ").map {
+      shellQuoted(String($0))
+    }
+    return """
+      \(Kubectl.shell)
+      \(AppliedObjects.ownershipScript)
+      set -- \(words.joined(separator: " "))
+      """
+  }
+
+  /// Asked once more on the spot: an object that somebody took over in between stays.
+  private var deletion: String {
+    """
+    # delete \(title)
+    \(preparation)
+    case $(helix_standing "$@") in
+    ours) helix_stub "$@" | helix_kubectl delete --ignore-not-found --wait=false -f - ;;
+    others|gone) ;;
+    *) echo "cannot read its state from the API" >&2; exit 1 ;;
+    esac
+    """
+  }
+
+  private var isGone: Wait {
+    Wait(
+      "\(title) is gone",
+      script: """
+        \(preparation)
+        helix_now=$(helix_standing "$@")
+        echo "$helix_now"
+        [ "$helix_now" = gone ] || [ "$helix_now" = others ]
+        """,
+      timeout: 300, interval: 2)
+  }
+
+  private var forgetting: String {
+    let key = JSONText.write(.text(AppliedObjects.key(of: object)))
+    return """
+      # forget \(title)
+      \(Kubectl.shell)
+      helix_kubectl -n \(AppliedObjects.namespace) patch configmap \(AppliedObjects.name) \\
+        --type=merge --field-manager=\(LiveObject.manager) -p \(shellQuoted(#"{"data":{\#(key):null}}"#))
+      """
+  }
+}

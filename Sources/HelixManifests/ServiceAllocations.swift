@@ -1,0 +1,32 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The addresses and node ports that the API server allocates for a Service.
+///
+/// A dry run allocates nothing and returns made-up values, such as the node port 32769.
+enum ServiceAllocations {
+  /// Replaces the made-up values among the changes: those that neither the manifest nor the live object has.
+  static func masked(
+    _ fields: [FieldChange], of manifest: ManifestObject, live: Mapping
+  ) -> [FieldChange] {
+    guard manifest.group.isEmpty, manifest.kind == "Service" else { return fields }
+    let known = Set(values(in: manifest.body) + values(in: live))
+    return fields.map { field in
+      guard keys.contains(where: { field.name.hasSuffix(".\($0)") }), field.name.hasPrefix("spec."),
+        let after = field.after,
+        !words(of: after.filter { !"[],".contains($0) }).allSatisfy(known.contains)
+      else { return field }
+      return FieldChange(field.name, before: field.before, after: "(known after apply)")
+    }
+  }
+
+  private static let keys = ["clusterIP", "clusterIPs", "healthCheckNodePort", "nodePort"]
+
+  private static func values(in service: Mapping) -> [String] {
+    guard let spec = service["spec"]?.mapping else { return [] }
+    let parents = [spec] + (spec["ports"]?.list ?? []).compactMap(\.mapping)
+    let nodes = parents.flatMap { parent in keys.compactMap { parent[$0] } }
+    return nodes.flatMap { $0.list ?? [$0] }.compactMap(\.scalarText)
+  }
+}

@@ -1,0 +1,42 @@
+package import HelixModel
+
+extension Resource {
+  /// A step that runs a script; it may take `timeout` seconds.
+  package func step(
+    _ name: String, _ title: String, on host: HostName, run script: String, timeout: Int = 120
+  ) -> Step {
+    step(name, title, on: host, [.run(script: script)], timeout: timeout)
+  }
+
+  /// A step that may take `timeout` beside what its own waits, long scripts and reboots may take.
+  package func step(
+    _ name: String, _ title: String, on host: HostName, after: [StepID] = [],
+    _ instructions: [Instruction], undo: [Instruction] = [], spends: QuorumCost? = nil,
+    brings: HostName? = nil, timeout: Int = 120
+  ) -> Step {
+    Step(
+      StepID(address, name), title: title, on: host, after: after, instructions, undo: undo,
+      spends: spends, brings: brings, timeout: timeout)
+  }
+}
+
+extension Step {
+  /// A step that may take `timeout` beside what its own waits, long scripts and reboots may take.
+  package init(
+    _ id: StepID, title: String, on host: HostName, after: [StepID] = [],
+    _ instructions: [Instruction], undo: [Instruction] = [], spends: QuorumCost? = nil,
+    brings: HostName? = nil, timeout: Int = 120
+  ) {
+    let waits = instructions.reduce(0) { sum, instruction in
+      switch instruction {
+      case .wait(let wait): sum + wait.timeout
+      case .launch(let launch): sum + launch.timeout
+      case .reboot(let reboot): sum + reboot.timeout
+      case .run, .feed, .write, .install, .upload, .download, .learn, .fetch, .linode: sum
+      }
+    }
+    self.init(
+      id, title: title, host: host, after: after, instructions: instructions, undo: undo,
+      spends: spends, brings: brings, timeout: timeout + waits)
+  }
+}

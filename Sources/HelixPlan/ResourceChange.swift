@@ -1,0 +1,51 @@
+package import HelixModel
+
+/// A change to make and the steps that make it.
+package struct ResourceChange: Sendable {
+  /// How a hook relates to the rollout that it surrounds.
+  package enum Hook: Sendable, Hashable {
+    /// It is skipped unless the plan changes a resource of this type.
+    case around(resourceType: String)
+    /// It completes an interrupted rollout, so it runs before any healthy host is changed.
+    case resumed
+  }
+
+  package var action: Action
+  package var fields: [FieldChange]
+  package var reason: String
+  package var disruption: String?
+  /// The name under which several changes are shown as one: `system-upgrade-controller`.
+  package var bundle: String?
+  /// Dependencies that follow from the facts, in addition to those of the resource.
+  package var dependencies: [Dependency]
+  /// The position of its host in a rollout; nil if all hosts change at once.
+  package var rollout: RolloutPosition?
+  /// The steps to use instead if its host is the canary of the rollout.
+  package var canarySteps: [Step]?
+  /// Nil unless the change is a hook.
+  package var hook: Hook?
+  /// Whether dependents run without waiting for its steps, except those that ask for it.
+  package var isDetached = false
+  /// The reason this change needs interactive approval.
+  package var confirmationReason: Diagnostic?
+  package var warnings: [Diagnostic]
+  /// Whether the service that it belongs to applies it only after a restart.
+  package var needsRestart: Bool
+  /// Steps refer to each other by ID.
+  package var steps: [Step]
+
+  package init(
+    _ action: Action, fields: [FieldChange] = [], reason: String, disruption: String? = nil,
+    dependencies: [Dependency] = [], warnings: [Diagnostic] = [], needsRestart: Bool = true,
+    steps: [Step]
+  ) {
+    self.action = action
+    self.fields = fields
+    self.reason = reason
+    self.disruption = disruption
+    self.dependencies = dependencies
+    self.warnings = warnings
+    self.needsRestart = needsRestart
+    self.steps = steps
+  }
+}

@@ -1,0 +1,116 @@
+import HelixModel
+
+/// The position of a host in a group of hosts that are not changed all at once.
+///
+/// The first healthy host of a group is its canary: all later hosts wait for it.
+package struct RolloutPosition: Sendable, Hashable {
+  /// The hosts that roll out together: servers, agents.
+  package var group: String
+  /// The lowest index comes first.
+  package var index: Int
+  /// How many hosts are changed at once after the canary; `Int.max` waits for no other host.
+  package var concurrency: Int
+  /// Whether the host was healthy before the change.
+  package var isHealthy: Bool
+
+  package init(group: String, index: Int, concurrency: Int, isHealthy: Bool) {
+    self.group = group
+    self.index = index
+    self.concurrency = concurrency
+    self.isHealthy = isHealthy
+  }
+}
+
+extension [ResourceComparison] {
+  /// Makes the changes of each host depend on those of earlier hosts that are not skipped.
+  func inRolloutOrder(isSkipped: (ResourceComparison) -> Bool) -> [ResourceComparison] {
+    var hosts: [String: [HostName: HostChanges]] = [:]
+    for comparison in self where !isSkipped(comparison) {
+      guard let position = comparison.change?.rollout, let host = comparison.address.host else {
+        continue
+      }
+      hosts[position.group, default: [:]][host, default: HostChanges(position)].add(comparison)
+    }
+    guard !hosts.isEmpty else { return self }
+    let groups = hosts.mapValues(RolloutGroup.init)
+    let resumedHooks = filter { $0.change?.hook == .resumed }.map(\.address)
+    return map { comparison in
+      guard var change = comparison.change, let position = change.rollout,
+        let host = comparison.address.host, let group = groups[position.group]
+      else { return comparison }
+      // Cleanup waits only for the changes that it cleans up after.
+      if change.dependencies.targets(.finished).isEmpty {
+        let earlier = group.changes(before: host, concurrency: position.concurrency)
+        change.dependencies += Dependency.on(
+          earlier + (position.isHealthy ? resumedHooks : []), .succeededIfChanged)
+        change.confirmationReason =
+          change.confirmationReason
+          ?? group.confirmationReason(before: host, concurrency: position.concurrency)
+      }
+      if group.canary == host, let steps = change.canarySteps { change.steps = steps }
+      return comparison.with(change)
+    }
+  }
+}
+
+/// The changes of one host in a rollout.
+private struct HostChanges {
+  let position: RolloutPosition
+  private var changes: [ResourceAddress] = []
+  private var awaited: Set<ResourceAddress> = []
+  private(set) var confirmationReason: Diagnostic?
+
+  init(_ position: RolloutPosition) { self.position = position }
+
+  /// The changes that no other change of the host depends on.
+  var last: [ResourceAddress] { changes.filter { !awaited.contains($0) } }
+
+  mutating func add(_ comparison: ResourceComparison) {
+    changes.append(comparison.address)
+    awaited.formUnion(comparison.dependencies(.succeeded))
+    confirmationReason = confirmationReason ?? comparison.change?.confirmationReason
+  }
+}
+
+/// The hosts of one group in rollout order.
+private struct RolloutGroup {
+  private let hosts: [HostChanges]
+  private let indices: [HostName: Int]
+  private let canaryIndex: Int?
+  let canary: HostName?
+
+  init(_ changes: [HostName: HostChanges]) {
+    var order = changes.sorted {
+      ($0.value.position.index, $0.key) < ($1.value.position.index, $1.key)
+    }
+    // A change that was rolled back is retried on the same host.
+    if let first = order.firstIndex(where: { $0.value.position.isHealthy }),
+      let retried = order.firstIndex(where: {
+        $0.value.position.isHealthy && $0.value.confirmationReason != nil
+      })
+    {
+      order.insert(order.remove(at: retried), at: first)
+    }
+    hosts = order.map(\.value)
+    indices = Dictionary(order.enumerated().map { ($1.key, $0) }) { first, _ in first }
+    canaryIndex = hosts.firstIndex { $0.position.isHealthy }
+    canary = canaryIndex.map { order[$0].key }
+  }
+
+  /// Returns more changes than necessary, so that no host starts early if one is skipped later.
+  func changes(before host: HostName, concurrency: Int) -> [ResourceAddress] {
+    guard let index = indices[host], index > 0, concurrency < .max else { return [] }
+    let nearest = index - concurrency
+    var waits = nearest < 0 ? [] : Array(max(0, nearest - max(concurrency, 8) + 1)...nearest)
+    if let canaryIndex, canaryIndex < index, !waits.contains(canaryIndex) {
+      waits.insert(canaryIndex, at: 0)
+    }
+    return waits.flatMap { hosts[$0].last }
+  }
+
+  /// A change that needs approval on one host also needs it on all later hosts.
+  func confirmationReason(before host: HostName, concurrency: Int) -> Diagnostic? {
+    guard let index = indices[host], concurrency < .max else { return nil }
+    return hosts[..<index].compactMap(\.confirmationReason).first
+  }
+}

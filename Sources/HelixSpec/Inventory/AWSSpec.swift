@@ -1,0 +1,113 @@
+package import HelixModel
+
+/// The AWS failover targets as `inventory/aws.yaml` declares them.
+package struct AWSSpec: Sendable {
+  /// What a target runs.
+  package enum Platform: String, Sendable, CaseIterable {
+    /// The same k3s on EC2, started from an etcd snapshot.
+    case ec2
+    /// EKS, restored with Velero.
+    case eks
+    /// Single services on ECS.
+    case ecs
+  }
+
+  package struct Target: Sendable {
+    package var name: Located<String>
+    package var region: Located<String>
+    /// The EC2 instance type: `t3.large`.
+    package var instanceType: Located<String>
+    package var servers: Int
+    package var agents: Int
+    /// The bucket that holds etcd snapshots.
+    package var snapshotBucket: Located<String>?
+    /// The bucket that holds Velero's backups.
+    package var veleroBucket: Located<String>?
+    package var platform: Platform
+    /// The Kubernetes minor of an EKS target; nil means the cluster's own k3s.
+    package var version: Located<String>?
+    /// Seconds that the newest snapshot may be old; nil for any age.
+    package var recoveryPoint: Int?
+    /// Gibibytes of each machine's disk.
+    package var diskSize = 40
+    /// An existing network; nil for one of the target's own.
+    package var network: Network?
+    /// TCP ports that are open to everybody.
+    package var ports: [Int] = [80, 443]
+    /// Commands of this machine that must succeed before users are sent there.
+    package var checks: [Located<String>] = []
+    package var dns: DNSRecord?
+    /// `namespace/name` of deployments that a drill does not start, beside those that are known.
+    package var quiet: [Located<String>] = []
+    /// What an ECS target runs.
+    package var services: [Service] = []
+
+    package init(
+      name: Located<String>, region: Located<String>, instanceType: Located<String>,
+      servers: Int, agents: Int, snapshotBucket: Located<String>? = nil,
+      veleroBucket: Located<String>? = nil, platform: Platform = .ec2,
+      version: Located<String>? = nil
+    ) {
+      self.name = name
+      self.region = region
+      self.instanceType = instanceType
+      self.servers = servers
+      self.agents = agents
+      self.snapshotBucket = snapshotBucket
+      self.veleroBucket = veleroBucket
+      self.platform = platform
+      self.version = version
+    }
+  }
+
+  /// A VPC that is there, and its subnets.
+  package struct Network: Sendable, Hashable {
+    package var vpc: String
+    package var subnets: [String]
+
+    package init(vpc: String, subnets: [String]) {
+      self.vpc = vpc
+      self.subnets = subnets
+    }
+  }
+
+  /// How users are sent to another site.
+  package enum DNSRecord: Sendable, Hashable {
+    /// An A record of a Route 53 zone, and the addresses that it has while the cluster is at home.
+    case route53(zone: String, name: String, home: [String])
+    /// A command of this machine, which finds the addresses in its environment.
+    case command(String)
+  }
+
+  /// A container that ECS runs on Fargate.
+  package struct Service: Sendable, Hashable {
+    package var name: String
+    package var image: String
+    package var port: Int?
+
+    package init(name: String, image: String, port: Int?) {
+      self.name = name
+      self.image = image
+      self.port = port
+    }
+  }
+
+  /// Which releases of helix-infra may use it: 2 needs one that keeps a record of where the cluster lives.
+  package var version = 1
+  package var targets: [Target]
+  /// The account that may be changed; nil means whichever the credentials belong to.
+  package var account: Located<String>?
+  /// For what belongs to no target.
+  package var region: Located<String>?
+  /// Public SSH keys that may log in to the machines.
+  package var authorizedKeys: [String] = []
+  /// Networks that reach SSH and the Kubernetes API.
+  package var allowedNetworks: [String] = []
+  /// Buckets that a stack of their own creates, and keeps.
+  package var buckets: [Located<String>] = []
+
+  package init(targets: [Target], account: Located<String>? = nil) {
+    self.targets = targets
+    self.account = account
+  }
+}

@@ -1,0 +1,201 @@
+package import HelixModel
+
+/// The k3s cluster as `inventory/cluster.yaml` declares it; every value keeps its place.
+package struct ClusterSpec: Sendable {
+  package var name: Located<String>
+  package var k3s: K3sSpec
+  package var kubeconfig: KubeconfigSpec?
+  package var upgrade: UpgradeSpec?
+  package var osUpdate: OSUpdateSpec?
+  package var turns = RolloutSpec()
+  package var secrets: SecretsSpec?
+  package var manifests: ManifestsSpec?
+  /// The file itself, for messages about what is missing in it.
+  package var location: SourceLocation
+
+  package init(name: Located<String>, k3s: K3sSpec, location: SourceLocation) {
+    self.name = name
+    self.k3s = k3s
+    self.location = location
+  }
+}
+
+/// The `k3s:` part of cluster.yaml.
+package struct K3sSpec: Sendable {
+  package var version: Located<K3sVersion>
+  /// The hosts that `servers:` selects, in inventory order.
+  package var servers: [HostName]
+  package var agents: [HostName]
+  /// Registration address: virtual IP, DNS name or load balancer.
+  package var endpoint: Located<String>?
+  /// Whether it is an address that the servers hold themselves.
+  package var holdsEndpoint = false
+  package var token: Located<SecretName>
+  /// Every node's config.yaml.
+  package var config = Mapping()
+  /// Laid over `config` on servers.
+  package var serverConfig = Mapping()
+  /// Laid over `config` on agents.
+  package var agentConfig = Mapping()
+  package var artifacts = ArtifactOrigin.releases
+  /// Image archives that every node gets beside those of k3s itself; nil when it gets none.
+  package var images: [String]?
+  /// What every node's registries.yaml says; nil when that file is not ours.
+  package var registries: Located<Mapping>?
+
+  package init(
+    version: Located<K3sVersion>, servers: [HostName], agents: [HostName],
+    endpoint: Located<String>?, token: Located<SecretName>
+  ) {
+    self.version = version
+    self.servers = servers
+    self.agents = agents
+    self.endpoint = endpoint
+    self.token = token
+  }
+}
+
+extension K3sSpec {
+  /// Every secret that a node's files may hold.
+  package var secrets: [SecretName] {
+    [token.value]
+      + [config, serverConfig, agentConfig].flatMap(\.entries).compactMap(\.value.namedSecret)
+      + (registries?.value.entries ?? []).flatMap(\.value.namedSecrets)
+  }
+}
+
+extension YAMLNode {
+  /// The name in `{ secret: NAME }`; nil for anything else.
+  package var namedSecret: SecretName? {
+    guard let mapping, mapping.keys == ["secret"] else { return nil }
+    return mapping["secret"]?.text.map { SecretName($0) }
+  }
+
+  /// The names in every `{ secret: NAME }`, however deep.
+  package var namedSecrets: [SecretName] {
+    if let namedSecret { return [namedSecret] }
+    let parts = (mapping?.entries.map(\.value) ?? []) + (list ?? [])
+    return parts.flatMap(\.namedSecrets)
+  }
+}
+
+/// What becomes of the cluster's kubeconfig on the machine that runs helix-infra.
+package struct KubeconfigSpec: Sendable {
+  /// The file to keep, as written (`~` allowed).
+  package var path: Located<String>
+  /// Put into an existing kubeconfig beside other clusters, rather than a file of its own.
+  package var merge: Bool
+
+  package init(path: Located<String>, merge: Bool = false) {
+    self.path = path
+    self.merge = merge
+  }
+}
+
+/// The `turns:` part of cluster.yaml: how a change goes from node to node, and what else is done for it.
+package struct RolloutSpec: Sendable {
+  /// Seconds for which the first node with a change must stay healthy before others get it.
+  package var watch = 60
+  /// Ahead of a node's turn, and when it is back.
+  package var before: [HookCommand] = []
+  package var after: [HookCommand] = []
+  /// Ahead of the first turn of a run, and behind the last.
+  package var beforeAll: [HookCommand] = []
+  package var afterAll: [HookCommand] = []
+
+  package init() {}
+
+  package var hasCommands: Bool { ![before, after, beforeAll, afterAll].allSatisfy(\.isEmpty) }
+}
+
+/// A command of the operator's own.
+package struct HookCommand: Sendable, Hashable {
+  package enum Place: String, Sendable, Hashable, CaseIterable {
+    /// The machine that runs helix-infra.
+    case here
+    case node
+  }
+
+  /// POSIX sh.
+  package var script: String
+  package var place = Place.here
+  /// Whose turns it is for; nil for all.
+  package var hosts: Set<HostName>?
+  /// Seconds.
+  package var timeout = 300
+
+  package init(_ script: String) { self.script = script }
+}
+
+/// The `secrets:` part of cluster.yaml: where secrets and the age identity come from.
+package struct SecretsSpec: Sendable {
+  /// Files encrypted with SOPS whose top-level keys are the names of secrets.
+  package var files: [Located<String>]
+  /// The file of age identities.
+  package var identity: Located<String>?
+  package var bootstrap: BootstrapSpec?
+
+  package init(
+    files: [Located<String>] = [], identity: Located<String>? = nil,
+    bootstrap: BootstrapSpec? = nil
+  ) {
+    self.files = files
+    self.identity = identity
+    self.bootstrap = bootstrap
+  }
+}
+
+/// What the cluster gets so that Flux can decrypt by itself.
+package struct BootstrapSpec: Sendable {
+  /// The namespace of the Secret with the identities; Flux looks in the Kustomization's own.
+  package var namespace: Located<String>
+  package var name: Located<String>
+  /// Secrets of the repository that must be there before Flux is.
+  package var manifests: [SecretManifest]
+
+  package init(
+    namespace: Located<String>, name: Located<String>, manifests: [SecretManifest] = []
+  ) {
+    self.namespace = namespace
+    self.name = name
+    self.manifests = manifests
+  }
+}
+
+/// A Kubernetes Secret as a manifest declares it, its values by name.
+package struct SecretManifest: Hashable, Sendable {
+  /// One entry of the Secret's data.
+  package struct Entry: Hashable, Sendable {
+    package var key: String
+    /// The value as programs in the cluster see it, not its base64.
+    package var value: TemplateText
+
+    package init(key: String, value: TemplateText) {
+      self.key = key
+      self.value = value
+    }
+  }
+
+  package var namespace: String
+  package var name: String
+  /// Kubernetes's word, such as `Opaque`.
+  package var type: String
+  package var labels: [String: String]
+  package var annotations: [String: String]
+  /// In order of their keys.
+  package var data: [Entry]
+  package var location: SourceLocation
+
+  package init(
+    namespace: String, name: String, type: String = "Opaque", labels: [String: String] = [:],
+    annotations: [String: String] = [:], data: [Entry], location: SourceLocation
+  ) {
+    self.namespace = namespace
+    self.name = name
+    self.type = type
+    self.labels = labels
+    self.annotations = annotations
+    self.data = data.sorted { $0.key < $1.key }
+    self.location = location
+  }
+}

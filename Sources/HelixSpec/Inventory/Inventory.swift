@@ -1,0 +1,109 @@
+package import HelixModel
+
+/// The contents of the inventory folder.
+package struct Inventory: Sendable {
+  /// The folder or the hosts file that it was read from; nil for one that was put together.
+  package var source: String?
+  /// Its hosts files, in the order in which Ansible merges them.
+  package var hostsFiles: [String] = []
+  /// In the order in which Ansible would list them.
+  package var hosts: [Host]
+  package var groups: [Group]
+  package var cluster: ClusterSpec?
+  package var linode: LinodeSpec?
+  package var aws: AWSSpec?
+  /// The program that servers get for Linode pools; nil where this machine has none.
+  package var autoscaler: LocalProgram?
+  /// Nodes whose machines never come back, as the operator says; they are no hosts here any more.
+  package private(set) var lost = LostNodes()
+  /// Warnings: unusual, but not an error.
+  package var warnings: [Diagnostic]
+  /// Looks up what ansible-vault has encrypted; nil for an inventory that was put together.
+  package var vaultedValues: (any SecretStore)?
+  /// The failover target whose machines are the hosts, as its hosts file says; nil at home, and for a copy
+  /// that is tried beside it.
+  package var target: String? {
+    hosts.lazy.compactMap { $0.variables["helix_place"]?.text }.first { $0 != "home" }
+  }
+
+  package init(
+    hosts: [Host], groups: [Group], cluster: ClusterSpec? = nil, linode: LinodeSpec? = nil,
+    warnings: [Diagnostic] = []
+  ) {
+    self.hosts = hosts
+    self.groups = groups
+    self.cluster = cluster
+    self.linode = linode
+    self.warnings = warnings
+  }
+
+  /// The inventory without some nodes, whose machines never come back.
+  package func losing(_ nodes: [String]) -> Inventory {
+    var inventory = self
+    let names = Set(nodes.map { $0.lowercased() })
+    let isLost = { (host: HostName) in names.contains(host.rawValue.lowercased()) }
+    let servers = (cluster?.k3s.servers ?? []).filter(isLost)
+    inventory.lost.names = names
+    inventory.lost.servers = servers
+    inventory.lost.agents = (cluster?.k3s.agents ?? []).filter(isLost)
+    inventory.lost.addresses = servers.compactMap { host($0)?.connection.address }
+    inventory.hosts.removeAll { isLost($0.name) }
+    for place in groups.indices { inventory.groups[place].hosts.removeAll(where: isLost) }
+    inventory.cluster?.k3s.servers.removeAll(where: isLost)
+    inventory.cluster?.k3s.agents.removeAll(where: isLost)
+    return inventory
+  }
+
+  /// The host with a name.
+  package func host(_ name: HostName) -> Host? { hosts.first { $0.name == name } }
+}
+
+/// A program of this machine that hosts get.
+package struct LocalProgram: Sendable, Hashable {
+  package var path: String
+  /// Lower-case hex.
+  package var sha256: String
+
+  package init(path: String, sha256: String) {
+    self.path = path
+    self.sha256 = sha256
+  }
+}
+
+/// Nodes that were named as lost, and those of them that the inventory had.
+package struct LostNodes: Sendable, Hashable {
+  /// In lower case, as nodes are called.
+  package var names: Set<String> = []
+  package var servers: [HostName] = []
+  package var agents: [HostName] = []
+  /// Of those servers.
+  package var addresses: [String] = []
+
+  package init() {}
+}
+
+/// A named set of hosts.
+package struct Group: Sendable, Hashable {
+  package let name: String
+  /// Child groups, in the order written.
+  package var children: [String]
+  /// Hosts named directly in the group, in the order written.
+  package var hosts: [HostName]
+  package var location: SourceLocation?
+
+  package init(
+    name: String, children: [String] = [], hosts: [HostName] = [], location: SourceLocation? = nil
+  ) {
+    self.name = name
+    self.children = children
+    self.hosts = hosts
+    self.location = location
+  }
+}
+
+extension Inventory {
+  /// Every secret that a variable holds, each once, in order.
+  package var variableSecrets: [SecretName] {
+    hosts.flatMap { $0.variables.entries.flatMap(\.value.value.secrets) }.uniqued()
+  }
+}

@@ -1,0 +1,188 @@
+package import HelixModel
+
+/// Options for helix-infra in a manifest's annotations; these are not applied.
+package struct ManifestOptions: Hashable, Sendable {
+  /// Every annotation that steers; others of the prefix would be passed over in silence.
+  package static let annotations = [waitKey, timeoutKey, forceKey]
+  /// What all of them begin with.
+  package static let prefix = "helix.infra/"
+
+  private static let waitKey = "\(prefix)wait"
+  private static let timeoutKey = "\(prefix)timeout"
+  private static let forceKey = "\(prefix)force-conflicts"
+
+  /// Whether to wait until the cluster has made of the object what it says.
+  package var waits: Bool
+  /// Seconds that waiting may take.
+  package var timeout: Int
+  /// Whether fields of other managers are taken over.
+  package var forcesConflicts: Bool
+
+  package static let standardTimeout = 300
+
+  /// What the annotations of an object say; what cannot be read counts as not said.
+  package init(of body: Mapping) {
+    let annotations = body["metadata"]?.mapping?["annotations"]?.mapping
+    let text = { (key: String) in annotations?[key]?.scalarText }
+    waits = text(Self.waitKey) != "false"
+    timeout = text(Self.timeoutKey).flatMap(secondsOfDuration) ?? Self.standardTimeout
+    forcesConflicts = text(Self.forceKey) == "true"
+  }
+
+  /// What is wrong with an annotation of the prefix; nil for one that is well.
+  package static func problem(_ entry: Mapping.Entry) -> Diagnostic? {
+    let text = entry.value.scalarText ?? ""
+    let wanted: String
+    switch entry.key {
+    case waitKey, forceKey:
+      if text == "true" || text == "false" { return nil }
+      wanted = "\"true\" or \"false\""
+    case timeoutKey:
+      if secondsOfDuration(text) != nil { return nil }
+      wanted = "a duration such as 10m"
+    default:
+      return Diagnostic(
+        "\"\(entry.key)\" is no annotation that helix-infra knows",
+        remedy: correction(of: entry.key, among: annotations)
+          ?? "there are \(annotations.joined(separator: ", "))", at: entry.keyLocation)
+    }
+    return Diagnostic(
+      "\"\(entry.key)\" must be \(wanted)", remedy: "write it in quotes, as every annotation",
+      at: entry.value.location)
+  }
+
+  /// An object without the annotations that steer.
+  package static func stripped(_ body: Mapping) -> Mapping {
+    guard var metadata = body.entry("metadata"), let inner = metadata.value.mapping,
+      var own = inner.entry("annotations"), let all = own.value.mapping,
+      all.keys.contains(where: annotations.contains)
+    else { return body }
+    let kept = Mapping(all.entries.filter { !annotations.contains($0.key) })
+    own.value.value = .mapping(kept)
+    var fields = Mapping(inner.entries.filter { $0.key != own.key || !kept.isEmpty })
+    if !kept.isEmpty { fields.set(own) }
+    metadata.value.value = .mapping(fields)
+    var body = body
+    body.set(metadata)
+    return body
+  }
+}
+
+/// A Kubernetes object from a manifest, to be applied to the cluster.
+package struct ManifestObject: Hashable, Sendable {
+  package var apiVersion: String
+  package var kind: String
+  /// Nil for an object of the whole cluster.
+  package var namespace: String?
+  package var name: String
+  /// All of it, `apiVersion` and `kind` included.
+  package var body: Mapping
+  /// Where the user wrote it, or asked for what it belongs to.
+  package var location: SourceLocation
+
+  package init(
+    apiVersion: String, kind: String, namespace: String?, name: String, body: Mapping,
+    location: SourceLocation
+  ) {
+    self.apiVersion = apiVersion
+    self.kind = kind
+    self.namespace = namespace
+    self.name = name
+    self.body = body
+    self.location = location
+  }
+
+  /// `apps` of `apps/v1`; empty for the core group.
+  package var group: String {
+    let halves = apiVersion.split(separator: "/")
+    return halves.count > 1 ? String(halves[0]) : ""
+  }
+
+  /// The kind that a CustomResourceDefinition brings; nil for any other object.
+  package var defined: (group: String, kind: String)? {
+    guard group == "apiextensions.k8s.io", kind == "CustomResourceDefinition",
+      let spec = body["spec"]?.mapping, let group = spec["group"]?.text,
+      let kind = spec["names"]?.mapping?["kind"]?.text
+    else { return nil }
+    return (group, kind)
+  }
+}
+
+/// The `manifests:` part of cluster.yaml: Kubernetes objects to apply.
+package struct ManifestsSpec: Sendable {
+  /// Each is applied when the one before it is ready.
+  package var phases: [ManifestPhase]
+  /// Whether what was applied earlier and left the files is deleted.
+  package var prune: Bool
+  /// Why some of their folders could not be built.
+  package var unbuilt: [Diagnostic] = []
+  package var location: SourceLocation
+
+  package init(phases: [ManifestPhase], prune: Bool = true, location: SourceLocation) {
+    self.phases = phases
+    self.prune = prune
+    self.location = location
+  }
+
+  /// All of them, in the order of the files.
+  package var objects: [ManifestObject] { phases.flatMap(\.objects) }
+}
+
+/// Objects that are applied together.
+package struct ManifestPhase: Sendable, Hashable {
+  /// Nil where there is one phase alone, for which nothing waits.
+  package var name: String?
+  package var objects: [ManifestObject]
+  /// What has to be ready besides them.
+  package var checks: [ReadyCheck] = []
+  /// Whether the objects are left to others once they are ready.
+  package var isOnce = false
+  /// Seconds until the phase counts as failed.
+  package var timeout = 600
+
+  package init(name: String? = nil, objects: [ManifestObject]) {
+    self.name = name
+    self.objects = objects
+  }
+}
+
+/// What else must be ready before a phase is.
+package enum ReadyCheck: Sendable, Hashable {
+  /// An object, by its type as kubectl takes it: `deployment.apps`.
+  case object(type: String, namespace: String?, name: String)
+  /// A path of the API, whose answer contains a text.
+  case answer(path: String, text: String)
+}
+
+/// Which kinds live in a namespace, as far as it is known without asking a cluster.
+package enum KindScope: Sendable, Hashable {
+  case cluster, namespaced, unknown
+
+  private static let ofCluster: Set<String> = [
+    "/Namespace", "/Node", "/PersistentVolume", "/ComponentStatus",
+    "apiextensions.k8s.io/CustomResourceDefinition", "apiregistration.k8s.io/APIService",
+    "rbac.authorization.k8s.io/ClusterRole", "rbac.authorization.k8s.io/ClusterRoleBinding",
+    "storage.k8s.io/StorageClass", "storage.k8s.io/VolumeAttachment", "storage.k8s.io/CSIDriver",
+    "storage.k8s.io/CSINode", "scheduling.k8s.io/PriorityClass", "node.k8s.io/RuntimeClass",
+    "networking.k8s.io/IngressClass", "certificates.k8s.io/CertificateSigningRequest",
+    "flowcontrol.apiserver.k8s.io/FlowSchema",
+    "flowcontrol.apiserver.k8s.io/PriorityLevelConfiguration",
+    "admissionregistration.k8s.io/MutatingWebhookConfiguration",
+    "admissionregistration.k8s.io/ValidatingWebhookConfiguration",
+    "admissionregistration.k8s.io/ValidatingAdmissionPolicy",
+    "admissionregistration.k8s.io/ValidatingAdmissionPolicyBinding",
+  ]
+
+  /// Groups whose other kinds all live in a namespace.
+  private static let knownGroups: Set<String> = [
+    "", "apps", "autoscaling", "batch", "coordination.k8s.io", "discovery.k8s.io",
+    "events.k8s.io", "helm.cattle.io", "k3s.cattle.io", "networking.k8s.io", "policy",
+    "rbac.authorization.k8s.io", "storage.k8s.io",
+  ]
+
+  /// The scope of a kind that every k3s cluster has; unknown for kinds that somebody adds.
+  package static func of(group: String, kind: String) -> KindScope {
+    if ofCluster.contains("\(group)/\(kind)") { return .cluster }
+    return knownGroups.contains(group) ? .namespaced : .unknown
+  }
+}

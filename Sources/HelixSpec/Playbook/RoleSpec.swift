@@ -1,0 +1,10 @@
+/// A built-in role: it is written in Swift instead of as a directory of tasks.
+package struct RoleSpec: Sendable, Hashable {
+  package var name: String
+
+  package init(name: String) { self.name = name }
+
+  // Modules below the ones that implement these roles refer to them.
+  package static let k3s = RoleSpec(name: "helix.infra.k3s")
+  package static let systemUpgrade = RoleSpec(name: "helix.infra.system_upgrade")
+}

@@ -1,0 +1,131 @@
+import HelixManifests
+
+/// What a controller of Flux or k3s says of something that it installs, and what that waits for.
+struct ComponentState: Sendable, Hashable {
+  var kind: String
+  /// Whether it is a HelmChart of k3s; Flux has a kind of the same name.
+  var isK3sChart: Bool
+  var namespace: String
+  var name: String
+  /// Whether somebody has told the controller to leave it alone.
+  var isSuspended: Bool
+  /// Of the condition `Ready`, where that is about the object as it is now.
+  var isReady: Bool?
+  var isStalled: Bool
+  var reason: String
+  var message: String
+  /// Keys of what has to be ready before.
+  var needs: [String]
+  /// What is applied, and what a source offers.
+  var revision: String?
+  /// How often its installer has been restarted.
+  var restarts = 0
+
+  var key: String { Self.key(isK3sChart ? Self.k3sGroup : kind, namespace, name) }
+
+  private static let k3sGroup = "helm.cattle.io"
+
+  private static func key(
+    _ kind: some StringProtocol, _ place: some StringProtocol, _ name: some StringProtocol
+  )
+    -> String
+  { "\(kind)/\(place)/\(name)" }
+
+  /// An extended regular expression for the resource types.
+  static let types =
+    #"(kustomizations\.kustomize|helmreleases\.helm|[a-z]*\.source)\.toolkit\.fluxcd\.io"#
+    + #"|fluxinstances\.fluxcd\.controlplane\.io|helmcharts\.helm\.cattle\.io"#
+
+  static let script = #"""
+    printf '%s\n' "$helix_objects" | awk 'BEGIN { FS = OFS = "\t" }
+      ($1 == "component" && $2 != "Node" && $2 != "Plan") || $1 == "unmanaged" { print }
+      $1 == "job" && $3 ~ /^helm-install-/ { $1 = "installer"; print }'
+    """#
+
+  private static let condition = ObjectRollout.condition(_:_:)
+  private static let columns: [String] = [
+    "{.kind}", "{.metadata.namespace}", "{.metadata.name}", "{.metadata.generation}",
+    "{.status.observedGeneration}", "{.spec.suspend}", condition("Ready", "status"),
+    condition("Stalled", "status"), condition("Ready", "reason"),
+    "{range .spec.dependsOn[*]}{.namespace}/{.name} {end}",
+    "{.spec.sourceRef.kind}{.spec.chart.spec.sourceRef.kind}{.spec.chartRef.kind}",
+    "{.spec.sourceRef.namespace}{.spec.chart.spec.sourceRef.namespace}{.spec.chartRef.namespace}",
+    "{.spec.sourceRef.name}{.spec.chart.spec.sourceRef.name}{.spec.chartRef.name}",
+    "{.status.lastAppliedRevision}{.status.artifact.revision}", "{.status.inventory.entries[*].id}",
+    condition("Ready", "observedGeneration"), "{.apiVersion}", "{.spec.type}",
+    "{.status.helmChart}",
+    condition("Ready", "message"),
+  ]
+
+  /// A filter finds the annotation even if its value is empty.
+  static let template =
+    #"{range .items[?(@.kind!="Job")]}component"# + columns.map { #"{"\t"}\#($0)"# }.joined()
+    + #"{"\n"}{end}{range .items[?(@.metadata.annotations.helmcharts\.helm\.cattle\.io/unmanaged)]}"#
+    + #"unmanaged{"\t"}{.metadata.namespace}{"\t"}{.metadata.name}{"\n"}{end}"#
+
+  /// If the list is not complete, a chart without a Job is skipped: its state is unknown.
+  static func read(_ rows: [[Substring]], isComplete: Bool = true) -> [ComponentState] {
+    var installers: [String: (isComplete: Bool, hasFailed: Bool, restarts: Int)] = [:]
+    for row in rows where row.first == "installer" && row.count == 5 {
+      installers["\(row[1])/\(row[2])"] = (row[3] == "True", row[4] == "True", 0)
+    }
+    for row in rows where row.first == "restarts" && row.count == 4 {
+      let key = "\(row[1])/\(row[2])"
+      let known = installers[key]?.restarts ?? 0
+      installers[key]?.restarts = max(known, Int(row[3]) ?? 0)
+    }
+    // helm-controller ignores a chart with this annotation and deletes its Job; the release stays
+    // (k3s-io/helm-controller pkg/controllers/chart/chart.go, `shouldManage`).
+    let unmanaged = rows.filter { $0.first == "unmanaged" && $0.count == 3 }
+      .map { key(k3sGroup, $0[1], $0[2]) }
+    return rows.filter { $0.first == "component" && $0.count > columns.count }
+      .compactMap { row -> ComponentState? in
+        var state = ComponentState(row.dropFirst().map(String.init))
+        guard state.isK3sChart else { return state }
+        guard !unmanaged.contains(state.key) else { return nil }
+        let job = installers["\(state.namespace)/helm-install-\(state.name)"]
+        guard job != nil || isComplete else { return nil }
+        state.isReady = job?.isComplete ?? false
+        state.isStalled = job?.hasFailed ?? false
+        state.restarts = job?.restarts ?? 0
+        return state
+      }
+  }
+
+  private init(_ cells: [String]) {
+    (kind, namespace, name) = (cells[0], cells[1], cells[2])
+    // The object's own counter stays behind until it is ready or stalled; a failure has one of its own.
+    let isFailure = cells[6] == "False" && cells[15] == cells[3]
+    let isCurrent = cells[4].isEmpty || cells[3] == cells[4] || isFailure
+    isK3sChart = cells[16].hasPrefix("\(Self.k3sGroup)/")
+    // Since Flux 2.2 an OCI HelmRepository has no status and cannot be suspended
+    // (fluxcd/source-controller internal/controller/helmrepository_controller.go, `migrationToStatic`).
+    let isStatic = cells[0] == "HelmRepository" && cells[17] == "oci" && cells[6].isEmpty
+    isSuspended = cells[5] == "true" && !isStatic
+    isReady = isStatic ? true : isCurrent && !cells[6].isEmpty ? cells[6] == "True" : nil
+    isStalled = isCurrent && cells[7] == "True"
+    reason = cells[8]
+    message = cells[19...].joined(separator: " ")
+    revision = cells[13].isEmpty ? nil : cells[13]
+    let own = namespace
+    needs = cells[9].split(separator: " ").map { other in
+      let parts = other.split(separator: "/", omittingEmptySubsequences: false)
+      return Self.key(cells[0], parts[0].isEmpty ? own[...] : parts[0], parts.last ?? "")
+    }
+    if !cells[12].isEmpty {
+      needs.append(Self.key(cells[10], cells[11].isEmpty ? own : cells[11], cells[12]))
+    }
+    // The HelmChart that Flux creates for a HelmRelease, as `namespace/name`.
+    if !cells[18].isEmpty { needs.append("HelmChart/\(cells[18])") }
+    // It waits for what it has applied only while it checks that: not when it cannot be built.
+    guard ["HealthCheckFailed", "Progressing", "ProgressingWithRetry", ""].contains(reason) else {
+      return
+    }
+    // Of Flux's inventory, `namespace_name_group_kind`, those count that have a state themselves.
+    needs += cells[14].split(separator: " ").compactMap { id in
+      let parts = id.split(separator: "_", omittingEmptySubsequences: false)
+      guard parts.count == 4 else { return nil }
+      return Self.key(parts[2] == Self.k3sGroup ? parts[2] : parts[3], parts[0], parts[1])
+    }
+  }
+}

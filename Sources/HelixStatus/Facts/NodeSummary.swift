@@ -1,0 +1,159 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// What the cluster says of a node's condition, and who may have cordoned it.
+struct NodeSummary: Sendable, Hashable {
+  /// Whether it is a server, by its label.
+  var isServer: Bool
+  var isCordoned: Bool
+  /// What helix-infra cordoned it for: `upgrade`; nil when it was somebody else.
+  var cordonNote: String?
+  /// The conditions that hold and should not: `DiskPressure`.
+  var pressures: [String]
+  /// The hash that each UpgradePlan has left on the node, by the plan's name.
+  var planHashes: [String: String]
+  /// Why it is ready or not, in a word and in a sentence.
+  var reason: String
+  var message: String
+
+  private static let pressureTypes = [
+    "DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable",
+  ]
+
+  // Of labels only those of plans travel; a node may have a hundred others.
+  static let script = """
+    printf '%s\\n' "$helix_objects" | awk '
+          BEGIN { FS = OFS = "\\t" }
+          $1 != "node" { next }
+          { labels = $4; plans = ""
+            while (match(labels, "\\"plan[.]upgrade[.]cattle[.]io/[^\\"]*\\":\\"[^\\"]*\\"")) {
+              plan = substr(labels, RSTART, RLENGTH); labels = substr(labels, RSTART + RLENGTH)
+              gsub("\\"", "", plan); sub(".*[.]io/", "", plan); plans = plans plan " " }
+            server = $4 ~ "node-role[.]kubernetes[.]io/control-plane" ? "server" : "agent"
+            $4 = plans; $1 = "node" OFS server; print }'
+    """
+
+  static let template =
+    #"{range .items[?(@.kind=="Node")]}node{"\t"}{.metadata.name}{"\t"}{.spec.unschedulable}{"\t"}"#
+    + #"{.metadata.labels}{"\t"}{.metadata.annotations.\#(NodeDrain.annotationPath)}{"\t"}"#
+    + pressureTypes.map { #"{.status.conditions[?(@.type=="\#($0)")].status}{"\t"}"# }.joined()
+    + #"{.status.conditions[?(@.type=="Ready")].reason}{"\t"}"#
+    + #"{.status.conditions[?(@.type=="Ready")].message}{"\n"}{end}"#
+
+  static func read(_ rows: [[Substring]]) -> [String: NodeSummary] {
+    var conditions: [String: NodeSummary] = [:]
+    for row in rows where row.first == "node" && row.count >= 8 + pressureTypes.count {
+      let pressures = zip(pressureTypes, row[6...]).filter { $1 == "True" }.map(\.0)
+      let rest = row[(6 + pressureTypes.count)...]
+      conditions[String(row[2])] = NodeSummary(
+        isServer: row[1] == "server", isCordoned: row[3] == "true",
+        cordonNote: row[5].isEmpty ? nil : String(row[5]), pressures: pressures,
+        planHashes: hashes(row[4]), reason: String(rest.first ?? ""),
+        message: rest.dropFirst().joined(separator: " "))
+    }
+    return conditions
+  }
+
+  private static func hashes(_ text: Substring) -> [String: String] {
+    let pairs = text.split(separator: " ").map { $0.split(separator: ":", maxSplits: 1) }
+    return Dictionary(
+      pairs.filter { $0.count == 2 }.map { (String($0[0]), String($0[1])) },
+      uniquingKeysWith: { first, _ in first })
+  }
+}
+
+/// How much room k3s has on a host, and how often its service had to be started again.
+struct HostVitals: Sendable, Hashable {
+  /// Bytes on the file system that holds /var/lib/rancher, or would hold it.
+  var totalRoom: Int?
+  var freeRoom: Int?
+  /// How often systemd restarted the service by itself since somebody started it.
+  var restarts: [K3sNodeRole: Int]
+
+  static let fact = Fact<HostVitals>(
+    "host-vitals", command: command, parse: parse,
+    summary: { vitals in
+      vitals.restarts.sorted { $0.key.rawValue < $1.key.rawValue }
+        .map { "\($0.key.service) restarted \($0.value) times" }.joined(separator: ", ")
+    })
+
+  // In paragraphs, since systemctl writes the properties of a unit in an order of its own.
+  private static let command = """
+    helix_folder=/var/lib/rancher
+    [ -d "$helix_folder" ] || helix_folder=/
+    timeout 10 df -Pk "$helix_folder" | awk 'NR == 2 { print "total", $2; print "free", $4 }'
+    timeout 10 systemctl show -p Id -p NRestarts k3s.service k3s-agent.service |
+      awk 'BEGIN { RS = ""; FS = "\\n" }
+        { unit = count = ""
+          for (i = 1; i <= NF; i++) {
+            if ($i ~ /^Id=/) unit = substr($i, 4)
+            if ($i ~ /^NRestarts=/) count = substr($i, 11) }
+          sub(/\\.service$/, "", unit)
+          if (count != "") print "restarts", unit, count }'
+    echo asked
+    """
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> HostVitals {
+    let lines = FactLines(answer.output)
+    guard lines.has("asked") else {
+      throw Diagnostic("the host did not report its free disk space", reason: "incomplete answer")
+    }
+    var restarts: [K3sNodeRole: Int] = [:]
+    for line in lines.all("restarts") {
+      let cells = words(of: line)
+      guard cells.count == 2, let role = K3sNodeRole(service: cells[0]) else { continue }
+      restarts[role] = Int(cells[1])
+    }
+    return HostVitals(
+      totalRoom: lines.number("total").map { $0 << 10 },
+      freeRoom: lines.number("free").map { $0 << 10 }, restarts: restarts)
+  }
+}
+
+/// How far an UpgradePlan is, in a line.
+package struct UpgradePlanState: Sendable, Hashable, Encodable {
+  package var namespace: String
+  package var name: String
+  /// The release it goes to, in the form of an image's tag; nil before it is known.
+  package var version: String?
+  /// The nodes whose upgrade is under way.
+  package var applying: [String]
+  /// How many nodes it has been through.
+  package var done: Int
+  /// Why it does not know where to go; nil when it does.
+  package var complaint: String?
+
+  /// What nodes carry that it has been through.
+  var hash: String?
+
+  private enum CodingKeys: String, CodingKey {
+    case namespace, name, version, applying, done, complaint
+  }
+
+  static let type = #"plans\.upgrade\.cattle\.io"#
+
+  static let script = #"printf '%s\n' "$helix_objects" | grep '^plan' | head -n 100"#
+
+  static let template =
+    #"{range .items[?(@.kind=="Plan")]}plan{"\t"}{.metadata.namespace}{"\t"}{.metadata.name}{"\t"}"#
+    + #"{.spec.version}{"\t"}{.status.latestVersion}{"\t"}{.status.latestHash}{"\t"}"#
+    + #"{.status.applying[*]}{"\t"}"#
+    + #"{.status.conditions[?(@.type=="LatestResolved")].status}{"\t"}"#
+    + #"{.status.conditions[?(@.type=="LatestResolved")].message}{"\n"}{end}"#
+
+  static func read(_ rows: [[Substring]]) -> [UpgradePlanState] {
+    rows.compactMap { row in
+      guard row.first == "plan", row.count >= 9 else { return nil }
+      let version = [row[4], row[3]].first { !$0.isEmpty }.map(String.init)
+      let complaint = row[8...].joined(separator: " ")
+      return UpgradePlanState(
+        namespace: String(row[1]), name: String(row[2]), version: version,
+        applying: row[6].split(separator: " ").map(String.init), done: 0,
+        complaint: row[7] == "False" ? complaint : nil,
+        hash: row[5].isEmpty ? nil : String(row[5]))
+    }
+  }
+}

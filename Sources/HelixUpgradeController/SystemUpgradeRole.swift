@@ -1,0 +1,145 @@
+import HelixK3s
+import HelixManifests
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The native role that upgrades a running cluster through system-upgrade-controller.
+package enum SystemUpgradeRole: BuiltInRole {
+  package static let role = RoleSpec.systemUpgrade
+
+  package static func resources(
+    for call: RoleCall, inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    let spec = try call.clusterSpec(in: inventory, for: role)
+    guard let upgrade = spec.upgrade else {
+      throw Diagnostics(
+        Diagnostic(
+          "\(role.name) has no configuration", reason: "cluster.yaml has no upgrade part",
+          remedy: "write upgrade: { strategy: controller } there", at: call.location))
+    }
+    guard upgrade.strategy == .controller else {
+      throw Diagnostics(
+        Diagnostic(
+          "\(role.name) has nothing to do with upgrade.strategy: ssh",
+          reason: "\(K3sRole.role.name) upgrades the nodes itself then",
+          remedy: "write strategy: controller in cluster.yaml, or take the role out",
+          at: call.location))
+    }
+    let cluster = try K3sCluster(
+      spec, inventory: inventory, managed: Set(call.earlier[K3sRole.role.name] ?? []))
+    let api = ClusterAPI(cluster: cluster)
+    let (objects, release) = try controller(upgrade)
+    let controller = objects.last.map { [ClusterObject.address(of: $0)] } ?? []
+    let plans = [K3sNodeRole.server, .agent].map { role in
+      UpgradePlanResource(
+        api: api, spec: upgrade, role: role, release: release,
+        after: role == .server ? controller : [UpgradePlanResource.address(.server)])
+    }
+    return resources(objects, api) + plans
+      + [RemainingControllerUpgrades(api: api, spec: upgrade, release: release)]
+  }
+
+  /// The controller's objects and, where it is known, its release.
+  private static func controller(
+    _ upgrade: UpgradeSpec
+  ) throws(Diagnostics) -> ([ManifestObject], ControllerRelease?) {
+    do throws(Diagnostic) {
+      let own = try upgrade.controller.objects.map { (objects) throws(Diagnostic) in
+        try ControllerFiles(objects: objects, upgrade: upgrade)
+      }
+      let release =
+        try own == nil ? ControllerRelease.find(upgrade.controller.version) : own?.release
+      if let window = upgrade.servers.window ?? upgrade.agents.window, let release,
+        !release.hasWindow
+      {
+        throw noWindow(window, release)
+      }
+      if let own { return (own.inOrder, release) }
+      let objects = release.map { release in
+        ControllerObjects(
+          release: release, registry: upgrade.controller.registry?.value,
+          location: upgrade.controller.version.location
+        ).all
+      }
+      return (objects ?? [], release)
+    } catch {
+      throw Diagnostics(error)
+    }
+  }
+
+  /// The definition first, unless the user brings one, then the others, each after the one before.
+  private static func resources(
+    _ objects: [ManifestObject], _ api: ClusterAPI
+  ) -> [any Resource] {
+    guard let first = objects.first else { return [] }
+    var previous: ResourceAddress?
+    var resources: [any Resource] = []
+    if !objects.contains(where: { $0.name == UpgradePlanCRD.name }) {
+      let definition = UpgradePlanCRD.object(at: first.location)
+      previous = ClusterObject.address(of: definition)
+      resources.append(
+        ClusterObject(
+          api: api, manifest: definition, bundle: ControllerObjects.name, isCreateOnly: true))
+    }
+    for object in objects {
+      let made = ClusterObject(
+        api: api, manifest: object, after: [previous].compactMap(\.self),
+        bundle: ControllerObjects.name, isCreateOnly: object.name == UpgradePlanCRD.name)
+      resources.append(made)
+      previous = made.address
+    }
+    return resources
+  }
+
+  private static func noWindow(
+    _ window: UpgradeSpec.Window, _ release: ControllerRelease
+  ) -> Diagnostic {
+    Diagnostic(
+      "system-upgrade-controller \(release.tag) does not support window",
+      reason: "it would ignore the key and upgrade at any time",
+      remedy: "write upgrade.controller.version: v0.16.3, or take window out",
+      at: window.start.location)
+  }
+}
+
+/// What an upgrade through the controller leaves for a later run: releases that follow this hop,
+/// nodes that cannot be drained, and agents that are off.
+struct RemainingControllerUpgrades: Resource {
+  let api: ClusterAPI
+  let spec: UpgradeSpec
+  let release: ControllerRelease?
+
+  var address: ResourceAddress { UpgradePath.address }
+  var location: SourceLocation? { spec.location }
+  var requiredFacts: [FactQuery] { UpgradePlanResource.requiredFacts(api, spec) }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    guard case .available(let host) = try api.availability(&facts),
+      let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts)
+    else { return .unchanged(reason: "not known before the cluster answers") }
+    // Where nothing else is to be done, the UpgradePlan says itself who is blocked.
+    let blocked = K3sNodeRole.allCases.flatMap { role in
+      rollout.pending(role).isEmpty ? [] : rollout.blocked(role)
+    }
+    if let block = blocked.first.flatMap(rollout.block) { return .deferred(block) }
+    let absent = rollout.absent
+    guard case .hop(let hop) = rollout.next, !hop.isLast else {
+      return absent.isEmpty
+        ? .unchanged(reason: "nothing is left for a later run") : .deferred(off(absent))
+    }
+    guard !absent.isEmpty else { return .deferred(hop.later(at: api.cluster.version.location)) }
+    var why = off(absent)
+    why.reason = "\(hop.description): no hop starts before every node has finished the one before"
+    return .deferred(why)
+  }
+
+  private func off(_ nodes: [UpgradeNode]) -> Diagnostic {
+    let told = nodes.map { "\($0.name) (\($0.version?.description ?? "an unknown release"))" }
+    return Diagnostic(
+      "unreachable, and left as it is: \(told.joined(separator: ", "))",
+      reason: "its kubelet does not report to the cluster",
+      remedy: "bring it back and apply again, or delete its node if it is gone for good",
+      at: .resource(address))
+  }
+}

@@ -1,0 +1,221 @@
+import HelixK3s
+import HelixKubernetes
+import HelixManifests
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// An UpgradePlan in the cluster, and the nodes it is for at the release it says.
+///
+/// `Complete` in its status proves nothing: it is also so when no node was selected. What counts is
+/// what kubelets report.
+struct UpgradePlanResource: Resource {
+  static let kind = "upgrade-plan"
+  let api: ClusterAPI
+  let spec: UpgradeSpec
+  let role: K3sNodeRole
+  /// Nil when the controller's manifests are the user's own.
+  let release: ControllerRelease?
+  let after: [ResourceAddress]
+
+  var address: ResourceAddress { Self.address(role) }
+  var location: SourceLocation? { plan.location }
+  var dependencies: [Dependency] { Dependency.on(after) + Dependency.on(api.waits, .selected) }
+
+  func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
+    role == .server ? try ClusterState.read(api.cluster, &facts).quorum : nil
+  }
+
+  private var plan: UpgradeSpec.PlanSpec { spec.plan(for: role) }
+
+  static func address(_ role: K3sNodeRole) -> ResourceAddress {
+    ResourceAddress(.cluster, kind: kind, name: role == .server ? "servers" : "agents")
+  }
+
+  var requiredFacts: [FactQuery] {
+    Self.requiredFacts(api, spec)
+      + (role == .server ? DeprecatedAPIs.requiredFacts(api.cluster) : [])
+      + members.flatMap {
+        [FactQuery(K3sProcesses.fact, on: $0.host), FactQuery(MachineFacts.fact, on: $0.host)]
+      }
+  }
+
+  private var members: [K3sCluster.Member] { api.cluster.members(role) }
+
+  static func requiredFacts(_ api: ClusterAPI, _ spec: UpgradeSpec) -> [FactQuery] {
+    let servers = api.cluster.servers
+    return api.requiredFacts + servers.map { FactQuery(UpgradeObjects.fact, on: $0.host) }
+      + (spec.drainRespectsBudgets
+        ? servers.map { FactQuery(DisruptionBudgets.fact, on: $0.host) } : [])
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    switch try api.availability(&facts) {
+    case .unavailable(let why): return .deferred(why)
+    case .starting(let host): return try beginning(on: host, &facts)
+    case .available(let host):
+      guard let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts) else {
+        return .deferred(Self.noAnswer)
+      }
+      let clusterState = try ClusterState.read(api.cluster, &facts)
+      if case .refused(let why) = rollout.next { return .refused(why) }
+      let lints = UpgradeLints(
+        rollout, voters: clusterState.tracker.votes.voters.count,
+        processes: processes(rollout, &facts))
+      if let error = lints.errors(role).first { return .refused(error) }
+      if let obstacle = obstacle(rollout, clusterState) { return obstacle }
+      if let obstacle = try disk(rollout, &facts) { return obstacle }
+      return outcome(
+        UpgradePlanSteps(
+          resource: self, rollout: rollout, clusterState: clusterState, apiServer: host),
+        warnings: lints.warnings + (try deprecated(rollout, &facts)))
+    }
+  }
+
+  /// What k3s-upgrade would find on the nodes that it is to upgrade; a host that does not answer is
+  /// none of its business.
+  private func processes(
+    _ rollout: UpgradeRollout, _ facts: inout FactReader
+  ) -> [String: K3sProcesses] {
+    let pending = Set(rollout.pending(role).map(\.name))
+    var processes: [String: K3sProcesses] = [:]
+    for member in members where pending.contains(member.nodeName) && facts.isReachable(member.host)
+    {
+      processes[member.nodeName] = try? facts.read(K3sProcesses.fact, on: member.host)
+    }
+    return processes
+  }
+
+  /// Nodes whose disks cannot take another release: the controller would drain them all the same.
+  private func disk(
+    _ rollout: UpgradeRollout, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome? {
+    let pending = Set(rollout.pending(role).map(\.name))
+    var cramped: [(name: String, why: Diagnostic)] = []
+    for member in members where pending.contains(member.nodeName) && facts.isReachable(member.host)
+    {
+      let node = api.cluster.node(member, role, at: plan.location)
+      let machine = try facts.read(MachineFacts.fact, on: member.host)
+      if let why = node.obstacle(to: .upgrade, on: machine) { cramped.append((node.name, why)) }
+    }
+    guard var why = cramped.first?.why else { return nil }
+    guard role == .agent else { return .refused(why) }
+    let names = cramped.map(\.name).joined(separator: " ")
+    if cramped.count > 1 { why.summary += ", and \(cramped.count - 1) more agents are like it" }
+    let label = NodeLabels.plan(UpgradePlanObject.name(role))
+    why.remedy = [
+      why.remedy,
+      "or leave them out of the upgrade: kubectl label node \(names) \(label)=\(NodeLabels.disabled)",
+    ].compactMap(\.self).joined(separator: "; ")
+    return .deferred(why)
+  }
+
+  /// Which release a channel leads to is not known yet.
+  private func deprecated(
+    _ rollout: UpgradeRollout, _ facts: inout FactReader
+  ) throws(Diagnostic) -> [Diagnostic] {
+    guard role == .server, spec.channel == nil,
+      let from = rollout.pending(.server).compactMap(\.version).min(),
+      let warning = try DeprecatedAPIs.warning(
+        api.cluster, from: from, to: rollout.hop, &facts)
+    else { return [] }
+    return [warning]
+  }
+
+  static let noAnswer = Diagnostic(
+    "the cluster did not return its nodes and UpgradePlans",
+    reason: "its API did not answer in time", remedy: "apply again when it answers")
+
+  private func outcome(_ steps: UpgradePlanSteps, warnings: [Diagnostic]) -> ComparisonOutcome {
+    let fields = steps.fields
+    guard !fields.isEmpty else {
+      let rollout = steps.rollout
+      if let block = rollout.blocked(role).first.flatMap(rollout.block) { return .deferred(block) }
+      let kept = rollout.keptByOthers(role)
+      return kept.isEmpty
+        ? .unchanged(reason: unchanged(rollout)) : .deferred(Self.kept(kept, role))
+    }
+    return .change(
+      ResourceChange(
+        steps.live == nil ? .create : .update, fields: fields, reason: steps.reason,
+        disruption: steps.disruption, dependencies: Dependency.on(api.waits), warnings: warnings,
+        steps: steps.all))
+  }
+
+  private func unchanged(_ rollout: UpgradeRollout) -> String {
+    let count = rollout.nodes(role).count - (role == .agent ? rollout.absent.count : 0)
+    let sort = role == .server ? "server" : "agent"
+    return "\(count) \(sort)\(count == 1 ? "" : "s") run \(rollout.wantedTag ?? "it")"
+  }
+
+  /// A cluster that begins with this plan: every node comes up with its release.
+  private func beginning(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
+    -> ComparisonOutcome
+  {
+    guard try ClusterState.read(api.cluster, &facts).isNew else {
+      return .deferred(
+        Diagnostic(
+          "the cluster is stopped, and what its nodes run is not known",
+          remedy: "apply this plan, then apply again"))
+    }
+    let wanted = UpgradeRollout.wanted(
+      role, api.cluster, spec, release,
+      spec.channel.map { .channel($0.value) } ?? .release(api.cluster.version.value))
+    return .change(
+      ResourceChange(
+        .create,
+        fields: ObjectDifference.between(nil, ObjectDifference.written(in: wanted.object.body)),
+        reason: "there is no UpgradePlan \(wanted.name)", dependencies: Dependency.on(api.waits),
+        steps: UpgradePlanSteps.beginning(address, wanted, on: host)))
+  }
+}
+
+// MARK: - What stands in the way
+
+extension UpgradePlanResource {
+  private func obstacle(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
+    -> ComparisonOutcome?
+  {
+    switch role {
+    case .server: serverObstacle(rollout, clusterState)
+    case .agent: agentObstacle(rollout)
+    }
+  }
+
+  private func serverObstacle(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
+    -> ComparisonOutcome?
+  {
+    let pending = rollout.pending(.server)
+    guard !pending.isEmpty else { return nil }
+    if let stranger = pending.first(where: { rollout.member($0) == nil }) {
+      return .refused(
+        Diagnostic(
+          "the server \(stranger.name) is not in the inventory",
+          reason: "it would be upgraded too, and nobody could see whether it is healthy",
+          remedy: "add it to k3s.servers, or delete its node if it is gone", at: .resource(address))
+      )
+    }
+    return clusterState.objection(to: .server).map { .refused($0) }
+  }
+
+  /// `prepare` on every agent waits for servers that nobody will bring to the release.
+  private func agentObstacle(_ rollout: UpgradeRollout) -> ComparisonOutcome? {
+    let kept = rollout.keptByOthers(.server)
+    let block = rollout.blocked(.server).first.flatMap(rollout.block)
+    guard !rollout.pending(.agent).isEmpty,
+      var why = kept.isEmpty ? block : Self.kept(kept, .server)
+    else { return nil }
+    why.reason = "agents are never newer than servers, and their jobs would wait forever"
+    return .deferred(why)
+  }
+
+  static func kept(_ nodes: [UpgradeNode], _ role: K3sNodeRole) -> Diagnostic {
+    let names = nodes.map(\.name).joined(separator: " ")
+    let label = NodeLabels.plan(UpgradePlanObject.name(role))
+    return Diagnostic(
+      "\(nodes.map(\.name).joined(separator: ", ")): excluded from the upgrade by a label",
+      reason: "somebody has set \(label)=\(NodeLabels.disabled)",
+      remedy: "remove it when the node may be upgraded: kubectl label node \(names) \(label)-",
+      at: .resource(address(role)))
+  }
+}

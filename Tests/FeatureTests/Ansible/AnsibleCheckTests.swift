@@ -1,0 +1,355 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+@testable import HelixAnsible
+
+private let oracles = ProcessInfo.processInfo.environment["HELIX_ORACLES"]
+
+/// What a check of the real ansible-playbook says, with hosts that are all this machine.
+@Suite("checks by Ansible", .enabled(if: oracles != nil, "ansible is not in $HELIX_ORACLES/bin"))
+struct AnsibleCheckTests {
+  private let folder: ScratchFolder
+
+  init() throws {
+    folder = try ScratchFolder()
+    try folder.write("knock knock\n", to: "vault-key")
+    try folder.write(
+      """
+      all:
+        vars: { ansible_connection: local, ansible_python_interpreter: /usr/bin/python3 }
+        children: { master: { hosts: { s1: {}, s2: {}, s3: {} } }, worker: { hosts: { a1: {} } } }
+
+      """, to: "hosts.yaml")
+  }
+
+  private func check(
+    _ playbook: String, plays: Int = 1, servers: [HostName] = ["s1", "s2", "s3"]
+  ) throws -> AnsibleCheck {
+    try folder.write(playbook, to: "site.yaml")
+    let here = SourceLocation(file: "site.yaml", line: 1, column: 1)
+    let command = AnsibleCommand(
+      plays: (0..<plays).compactMap { number in
+        let call = PlayCall(
+          name: "play", hosts: [], items: [], location: here,
+          source: PlaySource(playbook: 0, number: number))
+        guard
+          case .ansible(let play)? = call.delegated(because: Diagnostic("not native"))?.items.first
+        else { return nil }
+        return play
+      },
+      options: AnsibleOptions(
+        inventory: ["hosts.yaml"], playbooks: ["site.yaml"], limit: nil, tags: [], skipTags: [],
+        extraVariables: [], builtInRoles: [.k3s]), servers: servers)
+    let answer = try run(
+      "/bin/sh", ["-c", command.check.request.command], in: URL(filePath: folder.path),
+      environment: [
+        "PATH": "\(oracles ?? "")/bin:/usr/bin:/bin", "HOME": folder.path,
+        "ANSIBLE_VAULT_PASSWORD_FILE": folder.file("vault-key"),
+      ])
+    return try command.check.parse(FactAnswer(status: Int(answer.status), output: answer.output))
+  }
+
+  private func vault(_ arguments: String...) throws -> String {
+    let said = try run(
+      "\(oracles ?? "")/bin/ansible-vault",
+      arguments + ["--vault-password-file", folder.file("vault-key")],
+      in: URL(filePath: folder.path))
+    try #require(said.status == 0, "\(said.all)")
+    return said.output
+  }
+
+  @Test(
+    "a play that could stop k3s waits at each server",
+    arguments: [
+      "- hosts: master\n  serial: 1\n  tasks: [{ reboot: , changed_when: false }]\n",
+      // Of a role's handler, by another name of the argument.
+      "- hosts: all\n  gather_facts: false\n  roles: [k3s-options]\n",
+      // In a group that is made during the run.
+      """
+      - hosts: master
+        gather_facts: false
+        tasks: [{ group_by: { key: to_restart } }]
+      - hosts: to_restart
+        gather_facts: false
+        tasks: [{ command: reboot }]
+      """,
+    ])
+  func gates(playbook: String) throws {
+    try folder.write(
+      "- copy: { content: a, dest: /nowhere }\n", to: "roles/k3s-options/tasks/main.yaml")
+    try folder.write(
+      "- name: restart\n  systemd: { unit: k3s, state: restarted }\n",
+      to: "roles/k3s-options/handlers/main.yaml")
+    let gates = try check(playbook, plays: playbook.contains("group_by") ? 2 : 1).gates
+    #expect(gates.map(\.host).sorted() == ["s1", "s2", "s3"])
+  }
+
+  @Test("a command that says it changes nothing is believed, unless it stops the host or k3s")
+  func saysHarmless() throws {
+    let reads = [
+      "test -f /run/reboot-required || echo reboot not needed", "last reboot",
+      "systemctl is-active k3s",
+    ]
+    let stops = [
+      "sync\\nshutdown -r now", "sudo /sbin/reboot", "systemctl restart --no-block {{ 'k3s' }}",
+      "systemctl disable --now k3s", "k3s-killall.sh", "pkill k3s",
+    ]
+    // The shell ends before the command, should the plan run it.
+    let tasks = (reads + stops).map {
+      #"    - { shell: "exit\n\#($0)", changed_when: false, check_mode: false }"# + "\n"
+    }
+    let play = "- hosts: master\n  gather_facts: false\n  tasks:\n"
+    let all = try check(play + tasks.joined())
+    #expect(
+      all.tasks.filter { $0.host == "s1" }.map(\.outcome)
+        == reads.map { _ in .ran } + stops.map { _ in .runs })
+    #expect(all.gates.count == 3)
+    #expect(try check(play + tasks[0]).gates.isEmpty)
+  }
+
+  @Test("a task that would stop servers from elsewhere is refused, kubectl on a server is not")
+  func delegated() throws {
+    let play = "- hosts: localhost\n  gather_facts: false\n  tasks:\n    - "
+    let refusal = try #require(throws: Diagnostic.self) {
+      try check(play + "reboot:\n      delegate_to: \"{{ item }}\"\n      loop: [s1, s2, s3]\n")
+    }
+    #expect(refusal.summary.contains("delegated"))
+    #expect(refusal.location?.line == 4)
+    #expect(refusal.remedy?.contains("helix_stops_servers") == true)
+    let elsewhere = "reboot:\n      delegate_to: \"{{ groups.worker[0] }}\"\n"
+    for task in ["command: kubectl get service\n      delegate_to: s1\n", elsewhere] {
+      let harmless = try check(play + task)
+      #expect(harmless.gates.isEmpty && harmless.tasks.count == 1, "\(task)")
+    }
+    let withoutCluster = try check(
+      play + "reboot:\n      delegate_to: \"{{ item }}\"\n      loop: [s1, s2]\n", servers: [])
+    #expect(withoutCluster.tasks.count == 1)
+  }
+
+  @Test("what vault protects is masked wherever it stands, and what it replaces is not shown")
+  func secrets() throws {
+    try folder.write("first line of a key\nsecond line of it\n", to: "files/tls.key")
+    _ = try vault("encrypt", "files/tls.key")
+    let inline = try vault("encrypt_string", "--name", "password", "correct horse")
+    try folder.write(
+      """
+      all:
+        vars:
+          ansible_connection: local
+          ansible_python_interpreter: /usr/bin/python3
+          \(inline.replacing("\n", with: "\n    "))
+        hosts: { a1: {} }
+
+      """, to: "hosts.yaml")
+    let old = try folder.write("older secret\n", to: "kept")
+    let tasks = try check(
+      """
+      - hosts: a1
+        gather_facts: false
+        tasks:
+          - copy: { src: tls.key, dest: "\(folder.path)/key" }
+          - copy: { content: "{{ password }}\\n", dest: "\(old)" }
+          - copy: { content: "plain\\n", dest: "\(folder.path)/plain" }
+      """
+    ).tasks
+    #expect(tasks.count == 3)
+    let shown = tasks.map(\.diff).joined()
+    #expect(shown.contains("+plain") && shown.contains("‹secret"))
+    for secret in ["first line", "second line", "correct horse", "older secret"] {
+      #expect(!shown.contains(secret), "\(shown)")
+    }
+  }
+
+  /// Runs tasks on one host with a vaulted password, another name for it, and a PIN.
+  private func checkWithPassword(_ tasks: String) throws -> [AnsibleCheck.Task] {
+    let encrypted = try ["vault_password": "correct horse", "pin": "12"].sorted(by: <)
+      .map { try vault("encrypt_string", "--name", $0.key, $0.value) }
+    try folder.write(
+      encrypted.joined(separator: "\n") + """
+
+        password: "{{ vault_password }}"
+        url: "postgres://app:{{ password }}@db/"
+        users: [{ name: ann, password: "{{ password }}" }]
+        guests: [{ name: bob }]
+
+        """, to: "group_vars/all.yaml")
+    return try check("- hosts: a1\n  gather_facts: false\n  tasks:\n" + tasks).tasks
+  }
+
+  /// A task that writes what a template makes.
+  private func copy(_ template: String) throws -> String {
+    let content = String(decoding: try JSONEncoder().encode(template), as: UTF8.self)
+    return "    - copy: { content: \(content), dest: \"\(folder.path)/new\" }\n"
+  }
+
+  @Test("a secret of odd text is masked behind every filter that only encodes it")
+  func encoded() throws {
+    let texts = awkwardTexts(tries(60), seed: 5, without: ["\r", "\n", "\u{85}", "\u{2028}"])
+    let secrets = Dictionary(
+      uniqueKeysWithValues: texts.enumerated().map { ("s\($0)", "pass\($0)-\($1)") })
+    try folder.write(Array(JSONEncoder().encode(secrets)), to: "secrets.yaml")
+    _ = try vault("encrypt", "secrets.yaml")
+    let filters = ["string", "trim", "urlencode", "to_json", "quote", "b64encode"]
+    let lines = secrets.keys.sorted().flatMap { name in filters.map { (name, $0) } }
+    try folder.write(
+      lines.map { "\($0) \($1) {{ \($0) | \($1) }}\n" }.joined(), to: "templates/secrets.j2")
+    let tasks = try check(
+      """
+      - hosts: a1
+        gather_facts: false
+        vars_files: [secrets.yaml]
+        tasks: [{ template: { src: secrets.j2, dest: "\(folder.path)/new" } }]
+      """
+    ).tasks
+    // What to_json and quote put around a value tells nothing of it.
+    let shown = tasks.map(\.diff).joined().filter { !"'\"".contains($0) }.split(separator: "\n")
+    #expect(shown.dropFirst(3).map(String.init) == lines.map { "+\($0) \($1) ‹secret \($0)›" })
+  }
+
+  @Test("a secret behind another variable is masked, and what has no secret is shown")
+  func aliases() throws {
+    let tasks = try checkWithPassword(
+      copy("{{ password }} {{ url }}\n") + copy("{{ guests[0].name | upper }}\n")
+        + copy("Basic {{ ('app:' ~ password) | b64encode }}\n")
+        + copy("{% for user in users %}{{ user.name }}:{{ user.password }}\n{% endfor %}"))
+    let secret = "‹secret vault_password›"
+    #expect(
+      tasks.map { $0.diff.split(separator: "\n").last } == [
+        "+\(secret) postgres://app:\(secret)@db/", "+BOB", "+Basic \(secret)", "+ann:\(secret)",
+      ])
+  }
+
+  @Test("no difference is shown with a value that was made from a secret")
+  func made() throws {
+    try folder.write("{{ password | upper }}\n", to: "templates/upper.j2")
+    let templates = [
+      "{{ password | hash('sha256') }}", "{{ password[:4] }}", "{{ pin }}", "{{ fact }}",
+      "{{ password | b64encode | b64encode }}", "{{ lookup('template', 'upper.j2') }}",
+      "{{ hostvars['a1'].password | upper }}",
+      "{% for user in users %}{{ user.password | reverse }}{% endfor %}",
+    ]
+    let tasks = try checkWithPassword(
+      "    - set_fact: { fact: \"{{ password | hash('md5') }}\" }\n"
+        + templates.map(copy).joined()
+          + """
+              - template: { src: upper.j2, dest: "\(folder.path)/new" }
+              - copy: { content: "{{ item }}", dest: "\(folder.path)/new" }
+                loop: "{{ users | map(attribute='password') | map('upper') | list }}"
+
+          """)
+    #expect(tasks.count == templates.count + 2)
+    for (task, template) in zip(tasks, templates + ["a template", "a loop"]) {
+      let message = "the difference is not shown: it contains a value made from a secret"
+      #expect(task.fields == [FieldChange("\(folder.path)/new", diff: message)], "\(template)")
+    }
+  }
+
+  @Test("what a file has of a secret, encoded beside other text, is not shown")
+  func joined() throws {
+    let old = Data("app:correct horse".utf8).base64EncodedString()
+    try folder.write("auth \(old)\n", to: "new")
+    let tasks = try checkWithPassword(copy("nothing\n"))
+    #expect(tasks.map(\.diff.isEmpty) == [false])
+    #expect(!tasks.map(\.diff).joined().contains(old.prefix(6)))
+  }
+
+  @Test("a long difference is cut without leaving the beginning of a secret")
+  func cut() throws {
+    let secret = "Q" + String(repeating: "z", count: 300)
+    try folder.write(vault("encrypt_string", "--name", "long", secret), to: "group_vars/all.yaml")
+    let task = try copy("{% for number in range(100) %}{{ long }} {% endfor %}")
+    let shown = try check("- hosts: a1\n  gather_facts: false\n  tasks:\n" + task).tasks.map(\.diff)
+    #expect(shown.count == 1 && shown[0].contains("‹secret long›") && !shown[0].contains("Qz"))
+  }
+
+  @Test("what reads alone is run for the plan, with its retries, so that what follows is known")
+  func reading() throws {
+    let tasks = try check(
+      """
+      - hosts: a1
+        gather_facts: false
+        tasks:
+          - name: look
+            shell: "echo x >>tries; [ $(wc -l <tries) -gt 2 ] && echo found"
+            args: { chdir: "\(folder.path)" }
+            register: seen
+            until: seen.rc == 0
+            retries: 5
+            delay: 0
+            check_mode: false
+            changed_when: false
+          - name: fails
+            command: test -e /nowhere
+            register: missing
+            check_mode: false
+            changed_when: false
+            ignore_errors: true
+          - command: test -e /nowhere
+            register: broken
+            check_mode: false
+            changed_when: false
+          - copy: { content: a, dest: /nowhere }
+            when: broken.rc == 0
+          - command: touch "\(folder.path)/changed"
+            check_mode: false
+          - copy: { content: "{{ seen.stdout }} {{ missing.rc }}\\n", dest: "\(folder.path)/new" }
+          - command: uptime
+            register: later
+          - command: "rm -r \(folder.path)/{{ later.stdout }}"
+            check_mode: false
+            changed_when: false
+      """
+    ).tasks
+    #expect(
+      tasks.map(\.outcome) == [.ran, .ran, .unknown, .unknown, .runs, .changed, .runs], "\(tasks)")
+    #expect(tasks.map(\.diff).joined().contains("+found 1"), "\(tasks)")
+    #expect(!FileManager.default.fileExists(atPath: folder.file("changed")))
+  }
+
+  @Test("hosts without Python are left out, unless something installs it before")
+  func python() throws {
+    let nowhere = "{ ansible_python_interpreter: /nowhere/python3 }"
+    let copy = "copy: { content: a, dest: /nowhere }"
+    let without = try check("- hosts: a1\n  vars: \(nowhere)\n  tasks:\n    - \(copy)\n")
+    #expect(without.missing == ["a1"])
+    let prepared = try check(
+      """
+      - hosts: a1
+        gather_facts: false
+        vars: \(nowhere)
+        tasks:
+          - raw: apt-get install -y python3
+          - \(copy)
+      """)
+    #expect(prepared.missing == [] && prepared.tasks.map(\.outcome) == [.runs, .unknown])
+  }
+
+  @Test("what a check cannot know hides no task behind it")
+  func continued() throws {
+    let tasks = try check(
+      """
+      - hosts: worker
+        gather_facts: false
+        any_errors_fatal: true
+        tasks:
+          - command: which k3s
+            register: found
+            changed_when: false
+          - meta: end_host
+            when: found.rc == 0
+          - copy: { src: missing, dest: /nowhere }
+            run_once: true
+          - command: { cmd: "{{ item }}" }
+            loop: []
+          - name: last
+            command: touch /nowhere
+      """
+    ).tasks
+    #expect(tasks.map(\.outcome) == [.unknown, .unknown, .runs], "\(tasks)")
+    #expect(tasks.last?.name == "last")
+  }
+}

@@ -1,0 +1,213 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+@testable import HelixFailover
+
+/// Whatever stands in aws.yaml, in a tag or in a name reaches AWS as that text, and comes back as it.
+@Suite("text stays text on its way to AWS and back")
+struct TextToAWSTests {
+  private let folder: ScratchFolder
+  private static let place = SourceLocation(file: "aws.yaml", line: 1, column: 1)
+
+  init() throws { folder = try ScratchFolder() }
+
+  private func target(_ instanceType: String = "t3.large") -> AWSSpec.Target {
+    AWSSpec.Target(
+      name: Located("pilot", at: Self.place), region: Located("eu-central-1", at: Self.place),
+      instanceType: Located(instanceType, at: Self.place), servers: 1, agents: 1)
+  }
+
+  private func template(_ target: AWSSpec.Target, keys: [String] = []) -> TargetTemplate {
+    var spec = AWSSpec(targets: [target])
+    spec.authorizedKeys = keys
+    return TargetTemplate(target: target, spec: spec, cluster: "home")
+  }
+
+  /// Runs a script with an `aws` that does this.
+  private func run(_ script: String, aws: String) throws -> FactAnswer {
+    _ = try folder.program("#!/bin/sh\n\(aws)\n", "aws")
+    let said = try TestSupport.run(
+      script: script, environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
+    #expect(said.errors.isEmpty, "\(said.errors)")
+    return FactAnswer(status: Int(said.status), output: said.output)
+  }
+
+  // MARK: - Answers
+
+  private func machines(tags: String, state: String = "running") throws -> TargetMachines {
+    let fact = TargetMachines.fact(template(target()))
+    let answer = try run(
+      fact.request.command,
+      aws: """
+        case "$*" in
+        *describe-tags*) echo '"serving"' ;;
+        *--output\\ text*) echo i-0b ;;
+        *describe-instances*) cat <<'end'
+        [ { "id": "i-0b", "started": "2026-01-02T00:00:00Z", "name": "b.example.org",
+            "address": "192.0.2.2", "state": "running",
+            "tags": [{"Key": "aws:autoscaling:groupName", "Value": "helix-home-pilot-agents"}] },
+          { "id": "i-0a", "started": "2026-01-01T00:00:00Z", "name": "a.example.org",
+            "address": "192.0.2.1", "state": "\(state)",
+            "tags": [{"Key": "aws:autoscaling:groupName", "Value": "helix-home-pilot-servers"}, \(tags)] } ]
+        end
+        ;;
+        *--latest*) echo 'An error occurred (UnsupportedOperation)' >&2; exit 254 ;;
+        *get-console-output*) cat <<'end'
+        {"id": "i-0b", "console": "ssh-ed25519 AAAA\\r\\n-----BEGIN SSH HOST KEY KEYS-----\\r\\n\\
+        ecdsa-sha2-nistp256 AAAA root@b\\r\\nci-info: ssh-ed25519 BBBB root@b\\r\\n\\
+        -----END SSH HOST KEY KEYS-----\\r\\nssh-ed25519 CCCC\\r\\n"}
+        end
+        ;;
+        esac
+        """.replacing("\\\n", with: ""))
+    return try fact.parse(answer)
+  }
+
+  @Test("machines have the names and keys of their tags, or the key of their console")
+  func listed() throws {
+    let found = try machines(
+      tags: #"{"Key": "helix-node", "Value": "pilot-server-1"}, "#
+        + #"{"Key": "helix-host-key", "Value": "ssh-ed25519 AAAA"}"#)
+    #expect(found.stage == .serving)
+    #expect(found.all.map(\.id) == ["i-0a", "i-0b"])
+    #expect(found.all.map(\.node) == ["pilot-server-1", nil])
+    #expect(found.all.map(\.hostKey) == ["ssh-ed25519 AAAA", "ssh-ed25519 BBBB"])
+  }
+
+  @Test(
+    "counts a named machine that does not run as stopped",
+    arguments: ["stopping", "stopped", "pending"])
+  func notRunning(state: String) throws {
+    let found = try machines(tags: #"{"Key": "helix-node", "Value": "s-1"}"#, state: state)
+    #expect(found.all.map(\.id) == ["i-0b"] && found.stopped == 1)
+    #expect(found.sizes == [.server: 1, .agent: 1])
+  }
+
+  @Test("never writes an empty host key tag, and replaces one without renaming the node")
+  func emptyHostKey() throws {
+    var found = try machines(
+      tags: #"{"Key": "helix-node", "Value": "pilot-server-7"}, "#
+        + #"{"Key": "helix-host-key", "Value": ""}"#)
+    #expect(found.all.map(\.isSetUp) == [false, false])
+    var booting = found
+    let why = try #require(throws: Diagnostic.self) { try booting.naming("pilot", region: "r") }
+    #expect(why.summary == "the SSH host key of the machine i-0a is not known")
+    found.all[0].hostKey = "ssh-ed25519 AAAA"
+    let script = try found.naming("pilot", region: "r")
+    let call = try #require(script?.split(separator: "\n").first { $0.contains("i-0a") })
+    #expect(call.contains("pilot-server-7") && call.contains("ssh-ed25519 AAAA"))
+  }
+
+  @Test(
+    "a tag that holds more than its value adds no machine, and is named",
+    arguments: [
+      (
+        "helix-host-key",
+        #"ssh-ed25519 AAAA\nmachine server i-0c evil.example.org 192.0.2.3 s2 "#
+          + "ssh-ed25519 EEEE"
+      ),
+      ("helix-host-key", "ssh-rsa AAAA"), ("helix-node", #"s1: {}\n    evil"#),
+    ])
+  func tagged(key: String, value: String) throws {
+    let why = try #require(throws: Diagnostic.self) {
+      try machines(tags: #"{"Key": "\#(key)", "Value": "\#(value)"}"#)
+    }
+    #expect(why.summary.contains("the tag \(key) of the machine i-0a"))
+  }
+
+  @Test("what the CLI complains about is one message, whatever it quotes")
+  func failures() throws {
+    let fact = AWSAccount.fact(region: "eu-central-1")
+    let answer = try run(
+      fact.request.command,
+      aws: #"printf 'An error\noccurred: "a\\b" {"failed": "x"}\t\033[31m\n' >&2; exit 254"#)
+    let why = try #require(throws: Diagnostic.self) { try fact.parse(answer) }
+    #expect(why.reason == #"An error occurred: "a\b" {"failed": "x"} [31m"#)
+  }
+
+  // MARK: - Requests
+
+  @Test("names and records are the same text again in what the CLI gets")
+  func requests() throws {
+    // AWS's names hold no NUL, and a shell gives none on.
+    for text in awkwardTexts(60, seed: 8) where !text.isEmpty {
+      var machines = TargetMachines(
+        stage: nil,
+        all: [
+          TargetMachine(
+            role: .server, id: text, publicName: "", publicAddress: "", hostKey: text)
+        ])
+      let script = try machines.naming(text, region: text)
+      let naming = try #require(script)
+      let calls = [
+        (
+          DNSRecord(zone: text, name: text, addresses: [text], region: text, location: nil).change,
+          [text, text, text]
+        ), (naming, [text, text, "\(text)-server-1"]),
+      ]
+      for (script, expected) in calls {
+        let answer = try run(
+          script, aws: #"case "$*" in *wait*) ;; *) printf '%s\0' "$@" >"${0%/*}/words" ;; esac"#)
+        #expect(answer.status == 0)
+        let said = try Data(contentsOf: URL(filePath: folder.file("words"))).split(separator: 0)
+          .map { String(decoding: $0, as: UTF8.self) }
+        var found = said.filter { ExactText($0) == ExactText(text) }
+        for word in said where word.hasPrefix("[{") || word.hasPrefix("{\"") {
+          if let read = try? JSONReader.read(word) { found += texts(in: read) }
+        }
+        for one in expected {
+          #expect(
+            found.contains { ExactText($0) == ExactText(one) },
+            "\(one.debugDescription) in \(said)")
+        }
+      }
+    }
+  }
+
+  private func texts(in node: YAMLNode) -> [String] {
+    [node.text].compactMap(\.self) + (node.list ?? []).flatMap(texts)
+      + (node.mapping?.entries ?? []).flatMap { texts(in: $0.value) }
+  }
+
+  @Test("a template has the instance type, image and key that aws.yaml names")
+  func templates() throws {
+    let texts = awkwardTexts(200, seed: 9)
+    var written: [String] = []
+    for text in texts {
+      written.append(template(target(text), keys: [text]).template.text)
+      var ecs = target()
+      ecs.platform = .ecs
+      ecs.services = [AWSSpec.Service(name: "no", image: text, port: nil)]
+      written.append(template(ecs).template.text)
+    }
+    let input = try folder.write(JSONText.write(.list(written.map(node))), to: "templates.json")
+    // CloudFormation's own tags, as its short forms are.
+    let program = """
+      import json, sys, yaml
+      class Loader(yaml.SafeLoader): pass
+      Loader.add_multi_constructor("!", lambda loader, tag, node: tag)
+      found = []
+      for text in json.load(open(sys.argv[1])):
+          stack = yaml.load(text, Loader)["Resources"]
+          if "Machine" in stack:
+              data = stack["Machine"]["Properties"]["LaunchTemplateData"]
+              user = yaml.safe_load(data["UserData"]["Fn::Base64"])["users"][0]
+              found += [data["InstanceType"], user["ssh_authorized_keys"][0]]
+          else:
+              container = stack["NoTask"]["Properties"]["ContainerDefinitions"][0]
+              assert container["Name"] == "no"
+              found += [container["Image"]]
+      json.dump(found, sys.stdout)
+      """
+    let said = try TestSupport.run("/usr/bin/python3", ["-c", program, input])
+    try #require(said.status == 0, "\(said.all)")
+    let found = try JSONDecoder().decode([String].self, from: Data(said.output.utf8))
+    #expect(found.map { ExactText($0) } == texts.flatMap { [$0, $0, $0] }.map { ExactText($0) })
+  }
+
+  private func node(_ text: String) -> YAMLNode { YAMLNode(.text(text), at: Self.place) }
+}

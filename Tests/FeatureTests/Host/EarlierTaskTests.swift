@@ -1,0 +1,237 @@
+import HelixModel
+import HelixPlan
+import Testing
+
+@testable import HelixHost
+
+@Suite("tasks that build on earlier ones")
+struct EarlierTaskTests {
+  private static let nothing = "sort=nothing\n"
+  private static let noUnit = "Id=rpcbind.service\nLoadState=not-found\nActiveState=inactive\n"
+  private static let running =
+    "Id=ssh.service\nLoadState=loaded\nActiveState=active\nUnitFileState=enabled\n"
+
+  /// The plan of tasks in a row; what a host answers goes by the fact's name.
+  private func plan(
+    _ tasks: [(module: String, arguments: [String: Value])], _ answers: [String: String]
+  ) throws -> Plan {
+    var declared = TaskDeclarations()
+    let here = SourceLocation(file: "site.yaml", line: 1, column: 1)
+    let resources = try tasks.compactMap { task -> (any Resource)? in
+      let entries = task.arguments.sorted { $0.key < $1.key }.map {
+        Mapping.Entry(key: $0.key, keyLocation: here, value: YAMLNode($0.value, at: here))
+      }
+      guard let call = declared.withEarlierTasks(demandOf(task.module, Mapping(entries))) else {
+        return nil
+      }
+      let resource = try NativeModules.resource(for: call)
+      declared.add(call, resource.address)
+      return resource
+    }
+    let stages = try declared.joining([
+      Stage(title: "play", items: resources.map { Stage.Item(resources: [$0]) })
+    ])
+    #expect(declared.findContradictions() == [])
+    let desired = DesiredState(stages: stages)
+    let known = (desired.requiredFacts[HostCase.host] ?? []).map { request in
+      let name = String(request.id.rawValue.prefix { $0 != ":" })
+      return (request.id, FactAnswer(status: 0, output: answers[name] ?? ""))
+    }
+    return try Planner.plan(
+      desired,
+      observation: Observation(
+        hosts: [HostCase.host: .answered(Dictionary(uniqueKeysWithValues: known))]),
+      fingerprints: TrueDigests())
+  }
+
+  private func change(_ kind: String, _ plan: Plan) throws -> Change {
+    try #require(plan.changes.last { $0.address.kind == kind })
+  }
+
+  private func script(_ change: Change, _ plan: Plan) -> String {
+    let steps = plan.graph.steps.filter { change.steps.contains($0.id) }
+    return steps.flatMap(\.instructions).map {
+      if case .run(let script) = $0 { script } else { "\($0)" }
+    }.joined(separator: "\n")
+  }
+
+  private let chrony: (String, [String: Value]) = ("apt", ["name": .text("chrony")])
+
+  @Test("a file that a new package may bring keeps the mode and owner that it came with")
+  func newPackagesFile() throws {
+    let file: (String, [String: Value]) = (
+      "copy",
+      ["dest": .text("/etc/chrony/chrony.keys"), "content": .text("1"), "group": .text("x")]
+    )
+    let behind = try plan([chrony, file], ["file": Self.nothing])
+    #expect(try change("file", behind).reason.contains("package:chrony"))
+    #expect(writes(behind).map(\.keeping) == [[.mode, .owner]])
+    let alone = try plan([file], ["file": Self.nothing])
+    #expect(writes(alone).map(\.keeping) == [nil])
+  }
+
+  private func writes(_ plan: Plan) -> [FileWrite] {
+    plan.graph.steps.flatMap(\.instructions).compactMap {
+      if case .write(let write) = $0 { write } else { nil }
+    }
+  }
+
+  @Test("a mode in symbols changes the mode that a new package's file has")
+  func symbols() throws {
+    let file: (String, [String: Value]) = (
+      "copy", ["dest": .text("/etc/x"), "content": .text("1"), "mode": .text("g+r")]
+    )
+    let behind = try plan([chrony, file], ["file": Self.nothing])
+    #expect(writes(behind).map(\.mode) == ["0644 g+r"])
+    #expect(writes(behind).map(\.keeping) == [[.mode, .owner, .group]])
+  }
+
+  @Test("a package that is only marked as wanted brings nothing")
+  func marked() throws {
+    let service: (String, [String: Value]) = (
+      "service", ["name": .text("ssh"), "state": .text("restarted")]
+    )
+    let plan = try plan(
+      [chrony, service],
+      ["package": "package=installed chrony 4\nautomatic=chrony\n", "unit": Self.running])
+    #expect(plan.pending.map(\.address.kind) == ["package"])
+  }
+
+  @Test("a service that a new package brings is stopped behind it; without one it is a mistake")
+  func newPackagesService() throws {
+    let service: (String, [String: Value]) = (
+      "service", ["name": .text("rpcbind"), "state": .text("stopped"), "enabled": .bool(false)]
+    )
+    let behind = try plan([chrony, service], ["unit": Self.noUnit])
+    let stopped = try change("service", behind)
+    #expect(stopped.fields.map(\.after) == ["disabled", "stopped"])
+    #expect(script(stopped, behind).contains("systemctl stop -- \"$unit\""))
+    let restarted: (String, [String: Value]) = (
+      "service", ["name": .text("rpcbind"), "state": .text("restarted")]
+    )
+    let renewed = try plan([chrony, restarted], ["unit": Self.noUnit])
+    #expect(script(try change("service", renewed), renewed).contains("systemctl restart --"))
+    let alone = try plan([service], ["unit": Self.noUnit])
+    #expect(alone.leftOut.map(\.reason) == ["there is no unit rpcbind.service on node-1"])
+  }
+
+  @Test("what a new package may bring, and should not be there, is removed behind it")
+  func removal() throws {
+    let file: (String, [String: Value]) = (
+      "file", ["path": .text("/etc/chrony/x"), "state": .text("absent")]
+    )
+    let package: (String, [String: Value]) = (
+      "apt", ["name": .text("ntp"), "state": .text("absent")]
+    )
+    let behind = try plan([chrony, file, package], ["file-attributes": Self.nothing])
+    #expect(try change("file", behind).action == .delete)
+    #expect(try change("package", behind).action == .delete)
+    let before = try plan([file, package, chrony], ["file-attributes": Self.nothing])
+    #expect(before.pending.map(\.address.name) == ["chrony"])
+  }
+
+  @Test("systemd reloads its files when an earlier task changes one")
+  func unitFiles() throws {
+    let dropIn: (String, [String: Value]) = (
+      "copy",
+      ["dest": .text("/etc/systemd/system/ssh.service.d/a.conf"), "content": .text("[Service]\n")]
+    )
+    let service: (String, [String: Value]) = (
+      "systemd", ["name": .text("ssh"), "state": .text("started"), "daemon_reload": .bool(true)]
+    )
+    let answers = ["file": Self.nothing, "unit": Self.running]
+    let behind = try plan([dropIn, service], answers)
+    #expect(script(try change("service", behind), behind) == "systemctl daemon-reload")
+    #expect(try change("service", plan([service, dropIn], answers)).action == .none)
+    let all = try plan([dropIn, ("systemd", ["daemon_reload": .bool(true)])], answers)
+    #expect(try change("daemon-reload", all).action == .update)
+  }
+
+  @Test(
+    "a service is restarted for a file that changes, or that it has not taken up, and only then")
+  func restart() throws {
+    let file: (String, [String: Value]) = (
+      "copy", ["dest": .text("/etc/ssh/x.conf"), "content": .text("")]
+    )
+    let service: (String, [String: Value]) = (
+      "service", ["name": .text("ssh"), "state": .text("restarted")]
+    )
+    let there =
+      "sort=file\nmode=644\nowner=root\nuid=0\ngroup=root\ngid=0\nsize=0\n"
+      + "sha256=e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855\n\n"
+    let changing = try plan([file, service], ["file": Self.nothing, "unit": Self.running])
+    let restart = try change("service", changing)
+    #expect(restart.disruption == "restarts ssh.service on node-1")
+    #expect(script(restart, changing).contains("systemctl restart -- ssh.service"))
+    let stale = try plan(
+      [file, service], ["file": there, "unit": Self.running, "unit-files": "newer=/etc/ssh/x.conf"])
+    #expect(stale.pending.map(\.address.kind) == ["service"])
+    #expect(try plan([file, service], ["file": there, "unit": Self.running]).pending == [])
+  }
+
+  @Test("a path that a new link leads elsewhere is written, whatever is there now")
+  func link() throws {
+    let link: (String, [String: Value]) = (
+      "file", ["path": .text("/srv/now"), "state": .text("link"), "src": .text("/srv/2")]
+    )
+    let file: (String, [String: Value]) = (
+      "copy", ["dest": .text("/srv/now/a"), "content": .text("")]
+    )
+    let there =
+      "sort=file\nmode=644\nowner=root\nuid=0\ngroup=root\ngid=0\nsize=0\n"
+      + "sha256=e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855\n\n"
+    let plan = try plan([link, file], ["file": there, "file-attributes": Self.nothing])
+    #expect(plan.pending.map(\.address.name) == ["/srv/now", "/srv/now/a"])
+  }
+
+  @Test(
+    "tasks that say parts of one service become one, the last; a file's owner has its own place")
+  func joined() throws {
+    let plan = try plan(
+      [
+        ("service", ["name": .text("ssh"), "enabled": .bool(true)]),
+        ("copy", ["dest": .text("/srv/a"), "content": .text("a")]),
+        chrony,
+        ("file", ["path": .text("/srv/a"), "owner": .text("games")]),
+        ("service", ["name": .text("ssh"), "state": .text("stopped")]),
+      ], ["file": Self.nothing, "followed-attributes": Self.nothing, "unit": Self.running])
+    #expect(plan.changes.map(\.address.kind) == ["file", "package", "permissions", "service"])
+    #expect(try change("permissions", plan).reason == "file:/srv/a brings it")
+    #expect(try change("service", plan).fields.map(\.after) == ["stopped"])
+  }
+
+  @Test(
+    "what holds for all in a folder is done when it is full, and a present package is not an absent one"
+  )
+  func places() throws {
+    let folder: [String: Value] = ["path": .text("/srv/a"), "state": .text("directory")]
+    let plan = try plan(
+      [
+        ("file", folder), ("copy", ["dest": .text("/srv/a/b"), "content": .text("b")]),
+        ("file", folder.merging(["recurse": .bool(true), "owner": .text("x")]) { $1 }),
+      ], ["file": Self.nothing, "followed-attributes": Self.nothing])
+    #expect(
+      plan.changes.map(\.address.onHost) == [
+        "file:/srv/a", "file:/srv/a/b", "permissions-below:/srv/a",
+      ])
+    var declared = TaskDeclarations()
+    for state in ["absent", nil] {
+      var arguments = Mapping()
+      let here = SourceLocation(file: "site.yaml", line: state == nil ? 2 : 1, column: 1)
+      for (key, value) in [("name", "jq"), ("state", state)] {
+        guard let value else { continue }
+        arguments.set(.init(key: key, keyLocation: here, value: YAMLNode(.text(value), at: here)))
+      }
+      let call = demandOf("apt", arguments)
+      declared.add(call, try NativeModules.resource(for: call).address)
+    }
+    #expect(declared.findContradictions().count == 1)
+  }
+
+  @Test("a task that only refreshes the package lists does so for those that install something")
+  func refresh() throws {
+    let plan = try plan([("apt", ["update_cache": .bool(true)]), chrony], [:])
+    #expect(plan.changes.map(\.address.name) == ["chrony"])
+    #expect(script(try change("package", plan), plan).contains(" update\n"))
+  }
+}

@@ -1,0 +1,63 @@
+import Foundation
+import TestSupport
+import Testing
+
+@testable import HelixHost
+
+private let python = ProcessInfo.processInfo.environment["HELIX_ORACLES"].map { "\($0)/bin/python" }
+
+@Suite("file modes")
+struct FilePermissionsTests {
+  @Test(
+    "what is no mode is refused", arguments: ["", "888", "u", "z+r", "u+z", "u+r,", "77777"])
+  func wrong(text: String) {
+    #expect(FilePermissions(text) == nil)
+  }
+
+  @Test(
+    "symbols mean what they mean to Ansible",
+    .enabled(if: python != nil, "ansible is not in $HELIX_ORACLES (pip install ansible-core)"))
+  func oracle() throws {
+    var random = SeededGenerator(seed: 1_907)
+    var cases: [(mode: String, isFolder: Bool, word: String)] = []
+    for _ in 0..<2000 {
+      cases.append(
+        (
+          String(Int.random(in: 0...0o7777, using: &random), radix: 8),
+          Bool.random(using: &random), Self.word(&random)
+        ))
+    }
+    let script = """
+      import os, stat, sys, types
+      from ansible.module_utils.basic import AnsibleModule
+      os.umask(0o022)
+      for line in sys.stdin.read().splitlines():
+          mode, sort, word = line.split(" ")
+          bits = int(mode, 8) | (stat.S_IFDIR if sort == "d" else stat.S_IFREG)
+          seen = types.SimpleNamespace(st_mode=bits)
+          print("%04o" % AnsibleModule._symbolic_mode_to_octal(seen, word))
+      """
+    let input = cases.map { "\($0.mode) \($0.isFolder ? "d" : "f") \($0.word)\n" }.joined()
+    let answer = try run(try #require(python), ["-c", script], input: input)
+    let expected = answer.output.split(separator: "\n").map(String.init)
+    try #require(expected.count == cases.count, "\(answer.all)")
+    for (known, one) in zip(expected, cases) {
+      let permissions = try #require(FilePermissions(one.word), "\(one)")
+      #expect(permissions.applied(to: one.mode, isFolder: one.isFolder) == known, "\(one)")
+    }
+  }
+
+  private static func word(_ random: inout SeededGenerator) -> String {
+    (0..<Int.random(in: 1...3, using: &random)).map { _ in
+      let users = ["", "a", "u", "g", "o", "ug", "go", "ugo"].randomElement(using: &random) ?? ""
+      let operations = (0..<Int.random(in: 1...2, using: &random)).map { _ in
+        let sign = ["+", "-", "="].randomElement(using: &random) ?? "+"
+        let letters = (0..<Int.random(in: 0...3, using: &random)).map { _ in
+          ["r", "w", "x", "X", "s", "t", "u", "g", "o"].randomElement(using: &random) ?? "r"
+        }
+        return sign + letters.joined()
+      }
+      return users + operations.joined()
+    }.joined(separator: ",")
+  }
+}

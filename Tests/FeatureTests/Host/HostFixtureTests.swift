@@ -1,0 +1,92 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+@testable import HelixApp
+@testable import HelixHost
+
+@Suite("host kinds: fixtures")
+struct HostFixtureTests {
+  @Test("a task and a host's answer give the recorded plan or refusal", arguments: HostCase.all)
+  func recordedPlan(_ fixture: HostCase) throws {
+    switch try outcome(of: fixture) {
+    case .success(let plan):
+      try expectRecording(HostPlanText.of(plan), "plan.txt", not: "refused.txt", of: fixture)
+    case .failure(let refusal):
+      try expectRecording(
+        HostPlanText.of(refusal.all), "refused.txt", not: "plan.txt", of: fixture)
+    }
+  }
+
+  @Test(
+    "the kinds read their modules' arguments by the modules' own names", arguments: HostCase.all)
+  func knownArguments(_ fixture: HostCase) throws {
+    let call = try fixture.call()
+    let module = try #require(Catalogue.core.specs.module(call.module))
+    // The text of a template arrives as the content of a file.
+    let known = Set(module.parameters.map(\.name) + ["content"])
+    #expect(Set(call.arguments.keys).isSubset(of: known), "\(call.arguments.keys)")
+  }
+
+  @Test(
+    "every kind in the catalogue has cases",
+    arguments: NativeModules.resourceTypes.map(HostCase.folderName))
+  func everyKindHasCases(kind: String) throws {
+    let type = try #require(
+      NativeModules.resourceTypes.first { HostCase.folderName(of: $0) == kind })
+    let cases = HostCase.cases(of: kind)
+    #expect(cases.count >= 3, "Tests/FeatureTests/Fixtures/\(kind) has \(cases.count) cases")
+    for fixture in cases {
+      #expect(type.module.names.contains(try fixture.call().module), "\(fixture.testDescription)")
+    }
+  }
+
+  @Test("facts and steps are sh that every shell can read", arguments: HostCase.all)
+  func scriptsAreShell(_ fixture: HostCase) throws {
+    guard let resource = try? NativeModules.resource(for: fixture.call()) else { return }
+    let plan = try planOf(resource, fixture.observation(of: resource))
+    var scripts = resource.requiredFacts.map(\.request.command)
+    for case .run(let script) in plan.graph.steps.flatMap(\.instructions) { scripts.append(script) }
+    for script in scripts {
+      #expect(try run(script: script, in: "sh -n").status == 0, "\(script)")
+    }
+  }
+
+  private func outcome(of fixture: HostCase) throws -> Result<Plan, Diagnostics> {
+    let resource: any Resource
+    do throws(Diagnostics) {
+      resource = try NativeModules.resource(for: fixture.demandOrRecord())
+    } catch {
+      return .failure(error)
+    }
+    let plan = try planOf(resource, fixture.observation(of: resource))
+    let obstacles = plan.changes.compactMap { change -> Diagnostic? in
+      if case .deferred(let why) = change.status { why } else { nil }
+    }
+    return obstacles.isEmpty ? .success(plan) : .failure(Diagnostics(obstacles))
+  }
+
+  /// A case has a plan or a refusal, never both.
+  private func expectRecording(
+    _ text: String, _ name: String, not other: String, of fixture: HostCase
+  ) throws {
+    let file = fixture.folder.appending(path: name)
+    let otherFile = fixture.folder.appending(path: other)
+    if isRecording { try? FileManager.default.removeItem(at: otherFile) }
+    try expectRecorded(text, at: file)
+    #expect(!FileManager.default.fileExists(atPath: otherFile.path), "there is also \(other)")
+  }
+}
+
+extension HostCase {
+  /// The call; a fixture that cannot be read fails the test and asks for nothing.
+  fileprivate func demandOrRecord() -> TaskCall {
+    do { return try call() } catch {
+      Issue.record(error, "\(testDescription)")
+      return demandOf("nothing", Mapping())
+    }
+  }
+}

@@ -1,0 +1,30 @@
+import Testing
+
+@testable import HelixKubernetes
+
+@Suite("which pods a disruption budget keeps on a node")
+struct EvictionRulesTests {
+  // Each row is what kubectl 1.29.4 prints for the selector, policy, current and desired healthy pods
+  // of a budget. The expected pods are those for which its API server refused a dry-run eviction.
+  @Test(
+    "follows the eviction API",
+    arguments: [
+      ("{}\tAlwaysAllow\t1\t2", ["ready"]),
+      ("{}\t\t1\t1", ["ready"]),
+      ("{}\t\t1\t2", ["ready", "sick"]),
+      ("\t\t0\t2", []),
+    ] as [(String, [String])])
+  func blockedPods(budget: String, expected: [String]) throws {
+    let host = try ShellHost()
+    let pods = [
+      ("going", "True\t2026-12-26T14:59:09Z"), ("ready", "True\t"), ("sick", "False\t"),
+    ].map { "pod\tshop\t\($0.0)\tworker-1\tRunning\t\t{\"app\":\"db\"}\t\($0.1)\n" }
+    try host.write("row\t0\tshop\tdb\t\(budget)\nend\n", to: "budgets")
+    try host.write(pods.joined(), to: "pods")
+    try host.program("systemctl", "true")
+    try host.program(
+      "k3s", #"case "$*" in *' get pods '*) cat "$ROOT/pods" ;; *) cat "$ROOT/budgets" ;; esac"#)
+    let budgets = try #require(try host.ask(DisruptionBudgets.fact))
+    #expect(budgets.obstacles(on: "worker-1").flatMap(\.pods) == expected)
+  }
+}

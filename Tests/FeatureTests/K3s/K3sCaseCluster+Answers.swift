@@ -1,0 +1,197 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+@testable import HelixApp
+@testable import HelixK3s
+@testable import HelixLinode
+@testable import HelixManifests
+
+extension K3sCaseCluster {
+  /// Every question answered, from `special` if it has something, else from the host's profile.
+  func observation(special: (HostName, FactID) -> String?) throws -> Observation {
+    let requiredFacts = try desired(hosts: hosts.map(\.name)).requiredFacts
+    var observation = Observation(identities: identities)
+    for (host, requests) in requiredFacts {
+      if host == .linode {
+        observation.hosts[host] = try answers(ofLinode: requests)
+        continue
+      }
+      if hosts.first(where: { $0.name == host })?.profile == "silent" {
+        observation.hosts[host] = .unreachable(
+          Diagnostic("\(host) does not answer", reason: "no route to host"))
+        continue
+      }
+      let answers = try requests.map { request in
+        (request.id, try answer(request.id, on: host, special))
+      }
+      observation.hosts[host] = .answered(Dictionary(uniqueKeysWithValues: answers))
+    }
+    return observation
+  }
+
+  /// The roles that the cluster's parts ask for, in order, given to some hosts.
+  func desired(hosts: [HostName]) throws -> DesiredState {
+    if let operation {
+      return DesiredState(stages: [try Catalogue.core.stage("k3s", of: operation, inventory)])
+    }
+    let role =
+      !pools.isEmpty
+      ? LinodePoolRole.role.name : osUpdate == nil ? K3sRole.role.name : RolloutUpdateRole.role.name
+    let roles =
+      [role] + (bootstrap == nil ? [] : [SOPSAgeRole.role.name])
+      + (objects == nil ? [] : [ManifestsRole.role.name])
+    let items = try roles.map { role in
+      let call = RoleCall(
+        role: role, hosts: hosts, earlier: role == roles[0] ? [:] : [roles[0]: hosts],
+        given: given.union(roles), location: here)
+      return Stage.Item(
+        resources: try Catalogue.core.resources(for: call, inventory: inventory))
+    }
+    return DesiredState(stages: [Stage(title: "k3s", items: items)])
+  }
+
+  /// What Linode says; the digest of the pools' template as it is now is filled in.
+  private func answers(ofLinode requests: [FactRequest]) throws -> Observation.HostAnswers {
+    guard !linodeIsSilent else {
+      return .unreachable(Diagnostic("Linode's API does not answer", reason: "timed out"))
+    }
+    let answers = try requests.map { request -> (FactID, FactAnswer) in
+      let text =
+        switch LinodeQuery(request.command) {
+        case .machines: try json(["machines": machines.map(machine)])
+        case .type(let type, _):
+          try json(LinodeType(id: type, price: 7500, memory: 1024, disk: 25600, cores: 1))
+        case .firewall: try json(["networks": ["192.0.2.11/32", "203.0.113.0/24"]])
+        case nil: ""
+        }
+      return (request.id, FactAnswer(status: 0, output: text))
+    }
+    return .answered(Dictionary(uniqueKeysWithValues: answers))
+  }
+
+  private func json(_ value: some Encodable) throws -> String {
+    String(decoding: try JSONEncoder().encode(value), as: UTF8.self)
+  }
+
+  private func machine(_ words: [String]) -> LinodeMachine {
+    let mark = words.contains("other") ? "another" : LinodeMachine.clusterMark(Self.ca)
+    return LinodeMachine(
+      id: Int(words[0]) ?? 0, name: words[1], pool: String(words[1].split(separator: "-")[0]),
+      cluster: mark, template: words.contains("old") ? "old" : Self.template,
+      status: words.contains("deleting") ? "deleting" : "running",
+      created: Self.now - (Int(words[2]) ?? 0))
+  }
+
+  /// The time that the servers' clocks show.
+  private static let now = 1_700_000_000
+  /// The digest of the template of these pools.
+  private static let template = "763d618a309fb04e"
+
+  private func answer(
+    _ fact: FactID, on host: HostName, _ special: (HostName, FactID) -> String?
+  ) throws -> FactAnswer {
+    let profile = hosts.first { $0.name == host }?.profile ?? "controller"
+    let name = fact.rawValue.split(separator: ":").first.map(String.init) ?? ""
+    let full = String(fact.rawValue.map { ":/".contains($0) ? "-" : $0 })
+    let own = K3sCase.fixtures.appending(path: "k3s-hosts/\(profile)/\(name).txt")
+    let every = K3sCase.fixtures.appending(path: "k3s-hosts/every/\(name).txt")
+    let text =
+      try special(host, FactID(full)) ?? special(host, FactID(name))
+      ?? (try? String(contentsOf: own, encoding: .utf8))
+      ?? String(contentsOf: every, encoding: .utf8)
+    return FactAnswer(status: 0, output: filled(text, for: host))
+  }
+
+  private func filled(_ text: String, for name: HostName) -> String {
+    guard text.contains("{") else { return text }
+    let host = hosts.first { $0.name == name }
+    let role: K3sNodeRole = host?.isServer ?? true ? .server : .agent
+    let values: [String: String] = [
+      "name": name.rawValue, "address": host?.address ?? "", "machine-id": Self.machineID(name),
+      "version": runs ?? version, "ca": Self.ca, "registries": registriesFingerprint,
+      "service": role.service, "role": role.rawValue,
+      "served": served, "nodes": nodeRows, "marks": markRows, "endpoint": endpoint ?? "",
+      "server": hosts.first(where: \.isServer)?.inventoryAddress ?? "",
+      "addresses": host.map { [$0.address] + $0.otherAddresses }?.joined(separator: " ") ?? "",
+    ]
+    let text = values.reduce(text) { $0.replacingOccurrences(of: "{\($1.key)}", with: $1.value) }
+    return text.contains("{unit}") || text.contains("{killall}") ? withUnit(text, role) : text
+  }
+
+  private func withUnit(_ text: String, _ role: K3sNodeRole) -> String {
+    let digest = { (text: String) in PlainFingerprints().digest(of: text) }
+    let unit = NodeScripts.unit(role).split(separator: "\n", omittingEmptySubsequences: false)
+      .dropLast().map { "|\($0)" }.joined(separator: "\n")
+    let values: [String: String] = [
+      "unit": unit, "killall": "\(K3sPaths.killScript) \(digest(NodeScripts.kill))",
+      "uninstall": "\(K3sPaths.uninstallScript(role)) \(digest(NodeScripts.uninstall(role)))",
+    ]
+    return values.reduce(text) { $0.replacingOccurrences(of: "{\($1.key)}", with: $1.value) }
+  }
+
+  static let ca = String(repeating: "ca01", count: 16)
+
+  static func machineID(_ host: HostName) -> String {
+    let digits = PlainFingerprints().digest(of: host.rawValue)
+    return String((digits + digits).prefix(32))
+  }
+
+  private var living: [CaseHost] { hosts.filter { ["server", "installed"].contains($0.profile) } }
+
+  private var served: String {
+    let own = hosts.filter(\.isServer).map { host in
+      let isLiving = living.contains { $0.name == host.name }
+      return "\(host.inventoryAddress):6443 \(isLiving ? Self.ca : "nothing")"
+    }
+    let front = endpoint.map { "\($0):6443 \(living.isEmpty ? "nothing" : Self.ca)" }
+    return (own + [front].compactMap(\.self)).joined(separator: "\n")
+  }
+
+  /// Hosts that are part of the cluster by their profile are ready, unless a `node` line says more:
+  /// `waiting` is heard by the cluster and not ready.
+  private var knownNodes: [String: [String]] {
+    var rows: [String: [String]] = [:]
+    for host in hosts where ["server", "agent", "installed"].contains(host.profile) {
+      rows[host.name.rawValue] = ["ready"] + (host.isServer ? ["voter"] : [])
+    }
+    for (name, words) in nodes { rows[name] = words.contains("gone") ? nil : words }
+    return rows
+  }
+
+  /// What the nodes bear beside what k3s itself gives them: nothing, unless a `marks` line says more.
+  private var markRows: String {
+    knownNodes.keys.sorted().map { name in
+      let bears = marks[name] ?? ["-", "{}", "[]"]
+      let known = bears[0] == "-" ? "" : bears[0]
+      let taints = bears[2] == "[]" ? "" : bears[2]
+      return ["node", name, known, bears[1], taints].joined(separator: "\t")
+    }.joined(separator: "\n")
+  }
+
+  private var nodeRows: String {
+    knownNodes.sorted { $0.key < $1.key }.map { name, words in
+      let machine = words.first { $0.hasPrefix("machine=") }.map { String($0.dropFirst(8)) }
+      let unready = words.contains("waiting") ? "False" : "Unknown"
+      let ready = words.contains("ready") ? "True" : unready
+      let etcd = [
+        "voter": "True:MemberNotLearner", "learner": "False:MemberIsLearner",
+        "unhealthy": "False:Unhealthy",
+      ]
+      let voter = words.compactMap { etcd[$0] }.first ?? ":"
+      let release = words.first { $0.hasPrefix("runs=") }.map { String($0.dropFirst(5)) }
+      let value = { (key: String) in
+        words.first { $0.hasPrefix(key) }.map { String($0.dropFirst(key.count)) }
+      }
+      let cordon = value("for=")
+      let address = value("ip=") ?? hosts.first { $0.name.rawValue == name }?.address ?? ""
+      return [
+        "node", name, machine ?? Self.machineID(HostName(name)), release ?? runs ?? version, ready,
+        voter, words.contains("cordoned") || cordon != nil ? "true" : "", cordon ?? "",
+        value("pool=") ?? "", value("provider=") ?? "", value("turn=") ?? "",
+        words.contains("owed") ? "owed" : "", value("keys=") ?? "", address,
+      ].joined(separator: "\t")
+    }.joined(separator: "\n")
+  }
+}

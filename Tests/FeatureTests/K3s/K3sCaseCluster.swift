@@ -1,0 +1,312 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+@testable import HelixK3s
+@testable import HelixK3sOps
+@testable import HelixLinode
+
+/// A cluster in the short form of the fixtures, one word and its rest per line.
+///
+///     version v1.29.1+k3s2
+///     runs v1.28.5+k3s1
+///     upgrade ssh
+///     through v1.29.1+k3s2
+///     upgrade-agents concurrency=2 drain=300 cordon=false
+///     registries {"mirrors": {}}
+///     images app.tar
+///     os-update concurrency=2 reboot=never
+///     endpoint 192.0.2.10
+///     server master-1 fresh
+///     agent worker-1 silent
+///     limit worker-1
+///     config kubelet-arg [image-gc-high-threshold=55]
+///     server-config agent-token {agent-secret}
+///     host-config worker-1 node-label [rack=a1]
+///     remove worker-1
+///     lost master-2 master-3
+///     restore on-demand-1
+///     reset backups
+///     rotate token
+///     turns before-all: noout | before@worker-1: drain | after@node: check
+///     defragment
+///     node worker-1 gone
+///     marks worker-1 label/zone {"zone":"east"} [{"key":"gpu","effect":"NoSchedule"}]
+///     prune false
+///     kubeconfig ~/.kube/helix.yaml merge
+///     bootstrap flux-system sops-age
+///     manifest flux-system github token=github-token
+///     identities age1abc opens 12 closed=old.yaml
+///     identities age1abc fails "the file a.yaml is not for it"
+///     pool burst 0 5
+///     machine 101 burst-1 600 old
+///     scale burst 3
+///     node burst-1 ready pool=burst provider=linode://101
+///
+/// Words of `pool`: its minimum and maximum; the case is then one of `helix.infra.linode_pool`. Words of
+/// `machine`: how old it is in seconds, and what is unusual of it: `old` for an earlier template, `other`
+/// for another cluster.
+///
+/// Words of `marks`: what the node remembers of helix-infra (`-` for nothing), its labels, its taints.
+/// A case with a `manifests.json` beside it declares its list of objects; words of `phase`: its name, how
+/// many of the next objects are in it, and `once`.
+/// The word after a host is its profile: a folder of k3s-hosts, or `silent`. `runs` is the release
+/// that members have, where it is not the declared one. After the profile, `at=ADDRESS` is the inventory's
+/// address where it is not the host's first one, and `also=ADDRESS` is a second address of the host.
+struct K3sCaseCluster: Sendable {
+  struct CaseHost: Sendable {
+    var name: HostName
+    var isServer: Bool
+    var profile: String
+    /// The address of the default route, which k3s uses without `node-ip`.
+    var address: String
+    var inventoryAddress: String
+    var otherAddresses: [String]
+  }
+
+  var version = "v1.29.1+k3s2"
+  var runs: String?
+  /// Roles that the run gives beside those of the case.
+  var given: Set<String> = []
+  var upgrade: UpgradeSpec?
+  var registries: Mapping?
+  var images: [String]?
+  /// With it the case is one of `helix.infra.rollout_update`.
+  var osUpdate: OSUpdateSpec?
+  var turns = RolloutSpec()
+  var endpoint: String?
+  /// Whether the servers hold it themselves.
+  var holdsEndpoint = false
+  var hosts: [CaseHost] = []
+  var limit: [HostName]?
+  var settings: [String: [Mapping.Entry]] = [:]
+  /// The variable `k3s_config` of hosts.
+  var hostSettings: [HostName: [Mapping.Entry]] = [:]
+  /// With it the case is one of a command.
+  var operation: (any ClusterOperation)?
+  private var lost: [String] = []
+  var kubeconfig: KubeconfigSpec?
+  var bootstrap: BootstrapSpec?
+  var identities: IdentityCheck?
+  /// The rows that `kubectl get nodes` has beside or instead of those of living hosts.
+  var nodes: [(name: String, words: [String])] = []
+  var marks: [String: [String]] = [:]
+  /// Kubernetes objects to apply.
+  var objects: [ManifestObject]?
+  var prunes = true
+  var phases: [[String]] = []
+  /// What the last phase waits for besides its objects.
+  var checks: [ReadyCheck] = []
+  var pools: [LinodeSpec.Pool] = []
+  /// What Linode lists, each with its words.
+  var machines: [[String]] = []
+  /// Where Linode does not answer.
+  var linodeIsSilent = false
+
+  let here = SourceLocation(file: "playbooks/k3s.yaml", line: 3, column: 5)
+
+  init(_ text: String) throws {
+    for line in text.split(separator: "\n") where !line.hasPrefix("#") {
+      let words = line.split(separator: " ").map(String.init)
+      try take(words[0], Array(words.dropFirst()))
+    }
+  }
+
+  private mutating func take(_ word: String, _ rest: [String]) throws {
+    switch word {
+    case "version": version = rest[0]
+    case "endpoint": endpoint = rest[0]
+    case "server", "agent": add(rest, isServer: word == "server")
+    case "limit": limit = rest.map { HostName($0) }
+    case "config", "server-config", "agent-config":
+      settings[word, default: []].append(entry(rest[0], rest.dropFirst().joined(separator: " ")))
+    case "host-config":
+      hostSettings[HostName(rest[0]), default: []].append(
+        entry(rest[1], rest.dropFirst(2).joined(separator: " ")))
+    case "remove": operation = RemoveNodes(names: rest, isLost: false)
+    case "lost": (operation, lost) = (RemoveNodes(names: rest, isLost: true), rest)
+    case "rotate":
+      let rotations: [String: any ClusterOperation] = [
+        "token": RotateToken(), "secrets-key": RotateSecretsKey(isNew: true),
+        "secrets-key-further": RotateSecretsKey(isNew: false),
+        "certificates": RotateCertificates(), "ca": RotateAuthorities(),
+      ]
+      operation = rotations[rest[0]]
+    case "turns": takeTurns(rest.joined(separator: " "))
+    case "defragment": operation = DefragmentEtcd()
+    case "reset":
+      operation = ResetCluster(snapshotDirectory: rest.first, pools: LinodePoolCleanup())
+    case "restore":
+      operation = RestoreSnapshot(
+        name: rest[0], sha256: rest.dropFirst().first, allowsNewerVersion: false)
+    case "kubeconfig":
+      kubeconfig = KubeconfigSpec(path: Located(rest[0], at: here), merge: rest.contains("merge"))
+    case "bootstrap":
+      bootstrap = BootstrapSpec(
+        namespace: Located(rest[0], at: here), name: Located(rest[1], at: here))
+    case "manifest":
+      let manifest = manifest(rest)
+      bootstrap?.manifests.append(manifest)
+    case "identities": identities = proof(rest)
+    case "runs": runs = rest[0]
+    case "gives": given.formUnion(rest)
+    case "upgrade", "through", "upgrade-servers", "upgrade-agents": try takeUpgrade(word, rest)
+    case "os-update": osUpdate = update(rest)
+    case "registries":
+      registries = try JSONReader.read(rest.joined(separator: " ")).mapping
+    case "images": images = rest
+    case "node": nodes.append((rest[0], Array(rest.dropFirst())))
+    case "marks": marks[rest[0]] = Array(rest.dropFirst())
+    case "prune": prunes = rest[0] == "true"
+    case "phase": phases.append(rest)
+    case "pool": pools.append(pool(rest))
+    case "machine": machines.append(rest)
+    case "scale": operation = ScalePool(name: rest[0], size: Int(rest[1]) ?? 0)
+    case "linode": linodeIsSilent = rest == ["silent"]
+    default: throw Diagnostic("no word \"\(word)\" in cluster.txt")
+    }
+  }
+
+  /// Words behind `@`: where a command runs, or whose turns it is for.
+  private mutating func takeTurns(_ text: String) {
+    for part in text.components(separatedBy: " | ") {
+      let halves = part.components(separatedBy: ": ")
+      let words = halves[0].split(separator: "@").map(String.init)
+      var command = HookCommand(halves[1])
+      if let word = words.dropFirst().first {
+        if word == "node" { command.place = .node } else { command.hosts = [HostName(word)] }
+      }
+      switch words[0] {
+      case "before": turns.before.append(command)
+      case "after": turns.after.append(command)
+      case "before-all": turns.beforeAll.append(command)
+      default: turns.afterAll.append(command)
+      }
+    }
+  }
+
+  private mutating func add(_ words: [String], isServer: Bool) {
+    let number = hosts.count { $0.isServer == isServer } + 1
+    let address = "192.0.2.\((isServer ? 10 : 20) + number)"
+    let values = { (key: String) in
+      words.filter { $0.hasPrefix(key) }.map { String($0.dropFirst(key.count)) }
+    }
+    hosts.append(
+      CaseHost(
+        name: HostName(words[0]), isServer: isServer, profile: words[1], address: address,
+        inventoryAddress: values("at=").first ?? address, otherAddresses: values("also=")))
+  }
+
+  private func pool(_ words: [String]) -> LinodeSpec.Pool {
+    LinodeSpec.Pool(
+      name: Located(words[0], at: here), region: Located("eu-central", at: here),
+      type: Located("g6-nanode-1", at: here), image: Located("linode/debian12", at: here),
+      minimum: Int(words[1]) ?? 0, maximum: Int(words[2]) ?? 0,
+      taints: ["example.org/burst=true:NoSchedule"])
+  }
+
+  private func manifest(_ words: [String]) -> SecretManifest {
+    var manifest = SecretManifest(namespace: words[0], name: words[1], data: [], location: here)
+    for word in words.dropFirst(2) {
+      let parts = word.split(separator: "=", maxSplits: 1).map(String.init)
+      switch parts[0] {
+      case "type": manifest.type = parts[1]
+      case "label": manifest.labels["app"] = parts[1]
+      case "annotation": manifest.annotations["example.org/note"] = parts[1]
+      default:
+        manifest.data.append(.init(key: parts[0], value: "\(secret: SecretName(parts[1]))"))
+      }
+    }
+    return manifest
+  }
+
+  private func proof(_ words: [String]) -> IdentityCheck {
+    var proof = IdentityCheck(recipients: [words[0]])
+    proof.files = words.count > 2 ? Int(words[2]) ?? 0 : 0
+    proof.fingerprints = ["fp-\(words[0])"]
+    proof.closedFiles = words.filter { $0.hasPrefix("closed=") }.map { String($0.dropFirst(7)) }
+    proof.problems =
+      words[1] == "fails" ? [Diagnostic(words.dropFirst(2).joined(separator: " "))] : []
+    return proof
+  }
+
+  private func entry(_ key: String, _ text: String) -> Mapping.Entry {
+    let node = { (value: Value) in YAMLNode(value, at: here) }
+    let value: Value
+    if text.hasPrefix("["), text.hasSuffix("]") {
+      let parts = text.dropFirst().dropLast().split(separator: ",")
+      value = .list(parts.map { node(.text($0.trimmingCharacters(in: .whitespaces))) })
+    } else if text.hasPrefix("{") {
+      let secret = Mapping.Entry(
+        key: "secret", keyLocation: here, value: node(.text(String(text.dropFirst().dropLast()))))
+      value = .mapping(Mapping([secret]))
+    } else {
+      value = text == "true" || text == "false" ? .bool(text == "true") : .text(text)
+    }
+    return Mapping.Entry(key: key, keyLocation: here, value: node(value))
+  }
+
+  var inventory: Inventory {
+    let hosts = hosts.map { host in
+      Host(
+        name: host.name, connection: Connection(address: host.inventoryAddress), groups: [],
+        variables: variables(of: host.name), location: here)
+    }
+    let linode = LinodeSpec(
+      token: Located(SecretName("linode-token"), at: here), pools: pools,
+      allowedNetworks: ["203.0.113.0/24"])
+    var inventory = Inventory(
+      hosts: hosts, groups: [], cluster: spec, linode: pools.isEmpty ? nil : linode)
+    inventory.autoscaler = LocalProgram(
+      path: "/usr/bin/helix-autoscaler", sha256: "sha256-of-helix-autoscaler")
+    return lost.isEmpty ? inventory : inventory.losing(lost)
+  }
+
+  private func variables(of host: HostName) -> Mapping {
+    guard let own = hostSettings[host] else { return Mapping() }
+    return Mapping([
+      .init(
+        key: "k3s_config", keyLocation: here, value: YAMLNode(.mapping(Mapping(own)), at: here))
+    ])
+  }
+
+  private var spec: ClusterSpec? {
+    guard let release = K3sVersion(version) else { return nil }
+    var k3s = K3sSpec(
+      version: Located(release, at: here),
+      servers: hosts.filter(\.isServer).map(\.name),
+      agents: hosts.filter { !$0.isServer }.map(\.name),
+      endpoint: endpoint.map { Located($0, at: here) },
+      token: Located(SecretName("k3s-token"), at: here))
+    k3s.config = Mapping(settings["config"] ?? [])
+    k3s.serverConfig = Mapping(settings["server-config"] ?? [])
+    k3s.agentConfig = Mapping(settings["agent-config"] ?? [])
+    k3s.images = images
+    k3s.registries = registries.map { Located($0, at: here) }
+    k3s.holdsEndpoint = holdsEndpoint
+    var cluster = ClusterSpec(name: Located("helix", at: here), k3s: k3s, location: here)
+    cluster.kubeconfig = kubeconfig
+    cluster.upgrade = upgrade
+    cluster.osUpdate = osUpdate
+    cluster.turns = turns
+    cluster.secrets = bootstrap.map { SecretsSpec(bootstrap: $0) }
+    cluster.manifests = objects.map {
+      ManifestsSpec(phases: phases(of: $0), prune: prunes, location: here)
+    }
+    return cluster
+  }
+
+  private func phases(of objects: [ManifestObject]) -> [ManifestPhase] {
+    guard !phases.isEmpty else { return [ManifestPhase(objects: objects)] }
+    var rest = objects[...]
+    return phases.enumerated().map { index, words in
+      var phase = ManifestPhase(
+        name: words[0], objects: Array(rest.prefix(Int(words[1]) ?? 0)))
+      phase.isOnce = words.contains("once")
+      phase.checks = index == phases.count - 1 ? checks : []
+      rest = rest.dropFirst(phase.objects.count)
+      return phase
+    }
+  }
+}

@@ -1,0 +1,439 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import TestSupport
+import Testing
+
+@testable import HelixK3s
+
+/// The scripts of facts and steps, run by a real shell in a folder that stands for a host's root.
+@Suite("k3s scripts in a shell")
+struct K3sShellTests {
+  private let root: ScratchFolder
+  private let canary = "canary-c0ffee-token"
+
+  init() throws {
+    root = try ScratchFolder()
+    for folder in ["etc/rancher/k3s/config.yaml.d", "etc/systemd/system", "usr/local/bin"] {
+      try root.folder(folder)
+    }
+  }
+
+  @Test("every script of every plan is POSIX sh")
+  func scriptsParse() throws {
+    let scripts = try K3sCase.all.flatMap { fixture in
+      try plan(fixture.cluster, fixture.observation()).graph.steps
+        .flatMap { $0.instructions + $0.undo }.compactMap(\.script)
+    }
+    #expect(scripts.count > 1000)
+    #expect(try unreadable(scripts) == "")
+  }
+
+  @Test("a restore keeps the flags of the unit, unpacks the snapshot, and hears that it is done")
+  func restore() throws {
+    let fixture = try #require(K3sCase.all.first { $0.name == "restore-a-snapshot" })
+    let steps = try plan(fixture.cluster, fixture.observation()).graph.steps
+    let reset = try #require(steps.first { $0.id.name == "reset" }?.instructions.last?.script)
+    let host = try ShellHost()
+    let folder = "/var/lib/rancher/k3s/server/db/snapshots"
+    try host.write(
+      "server: https://192.0.2.12:6443\nlog: /var/log/k3s.log\ndisable: [traefik]\n",
+      to: "etc/rancher/k3s/config.yaml")
+    try host.write("secret\n", to: "etc/rancher/k3s/token")
+    // k3s says what it was given, and that it is done.
+    try host.program(
+      "k3s",
+      #"""
+      cat "$3"
+      for word in "$@"; do case $word in *=*snapshot*) cat "${word#*=}" ;; esac; done
+      echo 'restart without --cluster-reset flag now' >&2
+      """#)
+    try host.program(
+      "systemctl",
+      "echo 'ExecStart={ path=/usr/local/bin/k3s ; argv[]=/usr/local/bin/k3s server --server https://a"
+        + " --flannel-backend none --cluster-init ; ignore_errors=no ; }'")
+    let pattern = /snapshot=\/[^\n]*/
+    let script = """
+      mkdir -p /var/lib/rancher/k3s/server/db/etcd \(folder)
+      echo packed | gzip >\(folder)/s.zip
+      \(reset.replacing(pattern, with: "snapshot=\(folder)/s.zip"))
+      """
+    let ran = try host.run(.run(script: script))
+    #expect(ran.status == 0 && ran.output.hasPrefix("disable: [traefik]\npacked\n"), "\(ran.all)")
+    let call = try #require(try host.calls.first { $0.hasPrefix("server") })
+    #expect(call.contains(" --flannel-backend none --cluster-reset "), "\(call)")
+    #expect(!call.contains("https://a") && !call.contains("cluster-init"))
+  }
+
+  @Test("the scripts left on hosts are POSIX sh")
+  func leftScriptsParse() throws {
+    let scripts = [
+      NodeScripts.kill, NodeScripts.uninstall(.server), NodeScripts.uninstall(.agent),
+      JoinDiagnosis.diagnosis.script, K3sQuorum.script,
+    ]
+    #expect(try unreadable(scripts) == "")
+  }
+
+  @Test("every fact is answered on a host without k3s, and its answer is understood")
+  func factsOnAnyHost() throws {
+    #expect(try ask(InstalledBinary.fact) == nil)
+    #expect(try ask(TokenFile.fact) == nil)
+    #expect(try ask(InstalledConfig.fact).text == nil)
+    #expect(try ask(InstalledUnit.fact(.server)).text == nil)
+    #expect(try ask(K3sHostState.fact).serverCA == nil)
+    #expect(try ask(NodeList.fact) == nil)
+    #expect(try !ask(MachineFacts.fact).machine.isEmpty)
+    #expect(try ask(ClockReading.fact).host > 1_700_000_000)
+    #expect(try ask(TakenPort.fact([1])) == [])
+    #expect(try ask(EndpointProbe.fact(["127.0.0.1:1"])) == ["127.0.0.1:1": .nothing])
+  }
+
+  @Test(
+    "the disk that k3s will write to is looked at, wherever it is mounted",
+    arguments: ["sh", "bash", "busybox sh"])
+  func room(shell: String) throws {
+    let disks = """
+      df() {
+        echo Filesystem
+        for at; do
+          case $at in
+          -*) ;;
+          */var/lib/rancher) echo 'a 1 1 300000 1% /data' ;;
+          *) echo 'b 1 1 900000 1% /' ;;
+          esac
+        done
+      }
+      """
+    #expect(try ask(MachineFacts.fact, after: disks, in: shell).data.free == 900_000)
+    try root.folder("var/lib/rancher")
+    let machine = try ask(MachineFacts.fact, after: disks, in: shell)
+    #expect(machine.data.free == 300_000 && machine.binary.free == 900_000)
+    #expect(machine.obstacle(to: .install) != nil && machine.obstacle(to: .upgrade) == nil)
+  }
+
+  @Test(
+    "what systemd says of both units is told apart, in whatever order it says it",
+    arguments: ["sh", "bash", "busybox sh"])
+  func units(shell: String) throws {
+    let said = """
+      systemctl() {
+        [ "$1" = show ] || { echo disabled; return 1; }
+        printf '%s\\n' MainPID=0 InvocationID= Id=k3s.service ActiveState=failed \
+          UnitFileState=enabled '' UnitFileState=disabled Id=k3s-agent.service \
+          ActiveState=inactive MainPID=0
+      }
+      """
+    let state = try ask(K3sHostState.fact, after: said, in: shell)
+    // What stands on the disk counts, not what systemd remembers.
+    #expect(state.unit(.server) == K3sHostState.Unit(activity: "failed", isEnabled: false))
+    #expect(state.unit(.agent) == K3sHostState.Unit(activity: "inactive", isEnabled: false))
+    let silent = try ask(K3sHostState.fact, after: "systemctl() { return 1; }", in: shell)
+    #expect(silent.unit(.server).activity == "unknown")
+  }
+
+  @Test(
+    "what a server says of etcd's votes is understood", arguments: ["sh", "bash", "busybox sh"])
+  func votes(shell: String) throws {
+    let none = try EtcdStatus(shellOutput(K3sQuorum.script, in: shell))
+    #expect(none == EtcdStatus(etcd: .absent, isLearner: false, isReady: false, voters: nil))
+    try root.folder("var/lib/rancher/k3s/server/db/etcd/member")
+    try root.program(
+      """
+      #!/bin/sh
+      case "$*" in
+      *readyz*) exit 0 ;;
+      *jobs*) [ "$HELIX_JOBS" != hidden ] || exit 1; printf 'job m1 Complete\\njob m2 \\njob m3 SuccessCriteriaMet Complete\\njob m2 \\n' ;;
+      *) printf 'True:MemberNotLearner m1 True\\n: w1 True\\nTrue:MemberNotLearner m2 Unknown\\nFalse:MemberIsLearner m3 True\\nFalse:Unhealthy m4 True\\nFalse:NotAMember m5 True\\n' ;;
+      esac
+      """, "usr/local/bin/k3s")
+    let said = """
+      systemctl() { return 0; }
+      curl() {
+        case "$*" in
+        */health) echo '{"health":"true","reason":""}' ;;
+        */metrics) echo 'etcd_server_is_learner 0' ;;
+        esac
+      }
+      """
+    var word = EtcdStatus(
+      etcd: .healthy, isLearner: false, isReady: true,
+      voters: ["m1": true, "m2": false, "m4": false], upgrading: ["m2"])
+    word.unhealthy = ["m4"]
+    #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: said, in: shell)) == word)
+    // A job that nobody tells of may restart any server.
+    let hidden = "export HELIX_JOBS=hidden\n\(said)"
+    let blind = try #require(EtcdStatus(shellOutput(K3sQuorum.script, after: hidden, in: shell)))
+    #expect(!blind.isReady && blind.voters?.count == 3 && blind.upgrading.isEmpty)
+    let down = "systemctl() { return 3; }\ncurl() { return 22; }"
+    #expect(
+      try EtcdStatus(shellOutput(K3sQuorum.script, after: down, in: shell))
+        == EtcdStatus(etcd: .unhealthy, isLearner: false, isReady: false, voters: nil))
+  }
+
+  @Test(
+    "etcd's own list of members is understood, and silence is no cluster of one",
+    arguments: ["sh", "bash", "busybox sh"])
+  func members(shell: String) throws {
+    try root.folder("var/lib/rancher/k3s/server/db/etcd/member")
+    try root.write("m1-3a5f17c2", to: "var/lib/rancher/k3s/server/db/etcd/name")
+    // k3s pkg/etcd/etcd.go, `infoHandler`: etcd's MemberListResponse by Go's encoding/json.
+    let said = { (answer: String) in
+      """
+      systemctl() { return 3; }
+      curl() {
+        case "$*" in
+        */health) echo '{"health":"true","reason":""}' ;;
+        */metrics) printf 'etcd_server_is_leader 1\netcd_server_is_learner 0\n' ;;
+        *https://127.0.0.1:6443/db/info) printf %s '{"members":[\(answer)]}' ;;
+        esac
+      }
+      """
+    }
+    let m1 = #"{"ID":1,"name":"m1-3a5f17c2","peerURLs":["https://192.0.2.11:2380"]}"#
+    let m2 =
+      #"{"ID":2,"name":"m-2-0b1c2d3e","peerURLs":["https://192.0.2.12:2380"],"isLearner":true}"#
+    let m3 = #"{"ID":3,"peerURLs":["https://192.0.2.13:2380"]}"#
+    var expected = EtcdStatus(etcd: .healthy, isLearner: false, isReady: false, voters: nil)
+    expected.isLeader = true
+    expected.member = "m1-3a5f17c2"
+    expected.members = ["m1-3a5f17c2": true, "m-2-0b1c2d3e": false, "unnamed": true]
+    let three = said([m1, m2, m3].joined(separator: ","))
+    #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: three, in: shell)) == expected)
+    // Where etcd does not answer, older releases list the server alone, without an ID.
+    expected.members = nil
+    let alone = said(#"{"name":"m1-3a5f17c2","clientURLs":["https://127.0.0.1:2379"]}"#)
+    #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: alone, in: shell)) == expected)
+    // What was taken out of etcd while it ran rejoins.
+    expected.member = nil
+    try root.write("", to: "var/lib/rancher/k3s/server/db/etcd/tombstone")
+    #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: alone, in: shell)) == expected)
+  }
+
+  private func shellOutput(
+    _ script: String, after prelude: String = "", in shell: String
+  ) throws -> String {
+    try run(script: "\(prelude)\n\(inRoot(script))", in: shell).output
+  }
+
+  #if os(Linux)
+    @Test("a port that another process listens on is reported with the process's name")
+    func takenPort() throws {
+      let listener = try Listener()
+      let name = try String(contentsOfFile: "/proc/self/comm", encoding: .utf8)
+        .trimmingCharacters(in: .newlines)
+      #expect(
+        try ask(TakenPort.fact([listener.port])) == [
+          TakenPort(port: listener.port, process: name)
+        ])
+    }
+  #endif
+
+  @Test("files that were saved on Windows are read the same")
+  func windowsLineEnds() throws {
+    let config = "# by hand\ntoken: \(canary)\n\ntls-san:\n- 192.0.2.10\ndisable: [traefik]\n"
+    let registries = "mirrors:\n  docker.io:\n    endpoint: [https://mirror.example]\n"
+    let seen = try ["\n", "\r\n"].map { lineEnd in
+      try root.write(config.replacing("\n", with: lineEnd), to: "etc/rancher/k3s/config.yaml")
+      try root.write(
+        registries.replacing("\n", with: lineEnd), to: "etc/rancher/k3s/registries.yaml")
+      let shown = try #require(try ask(InstalledRegistries.fact)).shown
+      #expect(shown.contains("endpoint: [https://mirror.example]"))
+      return try ask(InstalledConfig.fact).text.flatMap { K3sConfigReader.read($0) }
+    }
+    #expect(seen[0]?["tls-san"] == .list(["192.0.2.10"]))
+    #expect(seen[0]?["token"] != nil && seen[0] == seen[1])
+  }
+
+  @Test("`key+` adds to a list, in a file that has both as well")
+  func additions() {
+    let file = "node-label:\n  - a=b\nnode-label+:\n  - c=d\ntls-san+: [192.0.2.10]\n"
+    let settings = K3sConfigReader.read(file)
+    #expect(settings?["node-label"] == .list(["a=b", "c=d"]))
+    #expect(settings?["tls-san"] == .list(["192.0.2.10"]) && settings?.values.count == 2)
+    let host = K3sSettings(["node-label+": .list(["e=f"]), "flannel-iface": .text("eth1")])
+    let both = settings?.overlaid(by: host)
+    #expect(both?["node-label"] == .list(["a=b", "c=d", "e=f"]) && both?["flannel-iface"] != nil)
+  }
+
+  @Test("a secret in the config never leaves the host, however it is written")
+  func secretsInConfigStay() throws {
+    try root.write(
+      """
+      # token: \(canary)
+      token: "\(canary)"   # the \(canary)
+      'agent-token': \(canary)
+      etcd-s3-secret-key:
+        \(canary)
+      etcd-s3-access-key: '\(canary)'
+      vpn-auth: \(canary)  # the \(canary)
+      datastore-endpoint: >-
+        mysql://\(canary)
+        @tcp(db)/k3s
+      disable: [traefik, "servicelb"]
+      tls-san:
+      # \(canary)
+      - 192.0.2.10
+      secrets-encryption: true
+      """, to: "etc/rancher/k3s/config.yaml")
+    try root.write(
+      "token: \(canary)\nnode-label+:\n- a=b\n", to: "etc/rancher/k3s/config.yaml.d/a.yaml")
+    let (answer, raw) = try askRaw(InstalledConfig.fact)
+    #expect(!raw.contains(canary))
+    let settings = try #require(answer.text.flatMap { K3sConfigReader.read($0) })
+    #expect(settings["disable"] == .list(["traefik", "servicelb"]))
+    #expect(settings["tls-san"] == .list(["192.0.2.10"]))
+    #expect(settings["secrets-encryption"] == .text("true"))
+    let fingerprint = try fingerprint(of: canary)
+    for key in ["token", "agent-token", "etcd-s3-access-key", "vpn-auth"] {
+      #expect(settings[key]?.words == [.hidden(fingerprint)], "\(key)")
+    }
+    #expect(answer.overlays == ["a.yaml token node-label+ "])
+    for odd in ["\u{FEFF}token: \(canary)", "  token: \(canary)", "server: x # token: \(canary)"] {
+      try root.write("\(odd)\n", to: "etc/rancher/k3s/config.yaml")
+      let (_, raw) = try askRaw(InstalledConfig.fact)
+      #expect(!raw.contains(canary), "\(odd)")
+    }
+  }
+
+  @Test("a token file shows its CA and a fingerprint, in the short and the full form")
+  func tokenForms() throws {
+    let hash = String(repeating: "ab", count: 32)
+    let fingerprint = try fingerprint(of: canary)
+    try root.write(canary + "\n", to: "etc/rancher/k3s/token")
+    var (answer, raw) = try askRaw(TokenFile.fact)
+    #expect(answer?.caHash == nil && answer?.password == fingerprint && !raw.contains(canary))
+    try root.write("K10\(hash)::server:\(canary)\n", to: "etc/rancher/k3s/token")
+    (answer, raw) = try askRaw(TokenFile.fact)
+    #expect(answer?.caHash == hash && answer?.password == fingerprint && !raw.contains(canary))
+  }
+
+  @Test("a secret in a unit's flags or environment never leaves the host")
+  func secretsInUnitStay() throws {
+    try root.write(
+      """
+      [Service]
+      Environment=K3S_TOKEN=\(canary)
+      ExecStart=/usr/local/bin/k3s \\
+          server \\
+      \t'--cluster-init' \\
+      \t'--token' \\
+      \t'\(canary)' \\
+      \t'--agent-token=\(canary)' \\
+      \t'--disable' 'traefik'
+
+      """, to: "etc/systemd/system/k3s.service")
+    try root.write("K3S_TOKEN='\(canary)'\n", to: "etc/systemd/system/k3s.service.env")
+    let (answer, raw) = try askRaw(InstalledUnit.fact(.server))
+    #expect(!raw.contains(canary))
+    #expect(answer.variables == ["K3S_TOKEN"])
+    #expect(answer.flags["disable"] == .text("traefik"))
+    #expect(answer.flags["cluster-init"] == .text("true"))
+    #expect(!answer.does(.server))
+  }
+
+  @Test("our own unit and scripts are recognised")
+  func ownUnit() throws {
+    try root.write(NodeScripts.unit(.agent), to: "etc/systemd/system/k3s-agent.service")
+    try root.write(NodeScripts.kill, to: "usr/local/bin/k3s-killall.sh")
+    let answer = try ask(InstalledUnit.fact(.agent), keepingPathsInside: false)
+    #expect(answer.isOurs)
+    #expect(answer.scripts.count == 1 && answer.scripts.values.first?.count == 64)
+  }
+
+  @Test("a kubeconfig gets its address and names, and nothing else changes")
+  func kubeconfig() throws {
+    try root.write(
+      """
+      apiVersion: v1
+      clusters:
+      - cluster:
+          certificate-authority-data: REFUQQ==
+          server: https://127.0.0.1:6443
+        name: default
+      contexts:
+      - context:
+          cluster: default
+          user: default
+        name: default
+      current-context: default
+      users:
+      - name: default
+        user:
+          client-key-data: a2V5
+
+      """, to: "etc/rancher/k3s/k3s.yaml")
+    let rewrite = KubeconfigRewrite(server: "https://192.0.2.10:6443", name: "helix")
+    let text = try run(script: inRoot(rewrite.script)).output
+    #expect(!text.contains("default") && !text.contains("127.0.0.1"))
+    #expect(text.contains("server: https://192.0.2.10:6443\n  name: helix\n"))
+    #expect(text.contains("- name: helix\n") && text.contains("current-context: helix\n"))
+    let served = try #require(try ask(KubeconfigContent.served(rewrite)))
+    try root.write(text, to: "kept")
+    let path = root.file("kept")
+    let kept = try #require(try ask(KubeconfigContent.kept(at: path, name: "helix")))
+    #expect(kept.values == served.values && kept.values.count == 3)
+    #expect(kept.namesOurs && kept.clusters == 1)
+  }
+}
+
+// MARK: - Running
+
+extension K3sShellTests {
+  private func ask<Value>(
+    _ fact: Fact<Value>, keepingPathsInside: Bool = true, after prelude: String = "",
+    in shell: String = "sh"
+  ) throws -> Value {
+    try askRaw(fact, keepingPathsInside: keepingPathsInside, after: prelude, in: shell).0
+  }
+
+  private func askRaw<Value>(
+    _ fact: Fact<Value>, keepingPathsInside: Bool = true, after prelude: String = "",
+    in shell: String = "sh"
+  ) throws -> (Value, String) {
+    let script =
+      "HELIX_KEY=key\n\(FactPrelude.script)\n\(prelude)\n\(inRoot(fact.request.script))"
+    let result = try run(script: script, in: shell)
+    let output =
+      keepingPathsInside
+      ? result.output.replacingOccurrences(of: root.path, with: "") : result.output
+    return (try fact.parse(FactAnswer(status: Int(result.status), output: output)), output)
+  }
+
+  /// The script with a host's folders moved below the scratch folder.
+  private func inRoot(_ script: String) -> String {
+    ["/etc/rancher", "/etc/systemd", "/usr/local/bin", "/var/lib/rancher"].reduce(script) {
+      $0.replacingOccurrences(of: $1, with: root.path + $1)
+    }
+  }
+
+  private func fingerprint(of text: String) throws -> String {
+    let script = "HELIX_KEY=key\n\(FactPrelude.script)\nprintf '%s' \(text) | helix_fingerprint"
+    return try run(script: script).output.trimmingCharacters(in: .newlines)
+  }
+}
+
+#if os(Linux)
+  /// A socket that listens on a port of the loopback interface for as long as it lives.
+  private final class Listener {
+    let port: Int
+    private let descriptor: Int32
+
+    init() throws {
+      descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+      var address = sockaddr_in()
+      address.sin_family = sa_family_t(AF_INET)
+      address.sin_addr.s_addr = UInt32(0x7f00_0001).bigEndian
+      var size = socklen_t(MemoryLayout<sockaddr_in>.size)
+      let opened = withUnsafeMutablePointer(to: &address) { [descriptor] pointer in
+        pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { pointer in
+          bind(descriptor, pointer, size) == 0 && listen(descriptor, 1) == 0
+            && getsockname(descriptor, pointer, &size) == 0
+        }
+      }
+      port = Int(UInt16(bigEndian: address.sin_port))
+      try #require(opened)
+    }
+
+    deinit { close(descriptor) }
+  }
+#endif

@@ -1,0 +1,102 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+@testable import HelixK3s
+
+/// What steps do on a host that loses its data or its place in the cluster: a real shell, and programs that play
+/// systemd and k3s.
+@Suite("removals and restores, in a shell")
+struct LeavingAndRestoreTests {
+  private let host: ShellHost
+
+  init() throws {
+    host = try ShellHost()
+    try host.program("systemctl", "true")
+  }
+
+  private func step(_ name: String, of fixture: String) throws -> Step {
+    let fixture = try #require(K3sCase.all.first { $0.name == fixture })
+    let steps = try plan(fixture.cluster, fixture.observation()).graph.steps
+    return try #require(steps.first { $0.id.name == name }, "\(steps.map(\.id))")
+  }
+
+  @Test("k3s that leaves the cluster does not start again with the host")
+  func leftForGood() throws {
+    for instruction in try step("stop", of: "remove-a-worker").instructions {
+      #expect(try host.run(instruction).status == 0)
+    }
+    #expect(try host.calls.contains("disable --quiet --now k3s-agent.service"))
+  }
+
+  @Test("a node that is said to be lost is deleted only when the cluster hears nothing of it")
+  func silentBeforeItIsDeleted() throws {
+    let first = try #require(try step("delete", of: "lost-server").instructions.first)
+    try host.program("k3s", "echo True")
+    #expect(try host.run(first).status == 1)
+    try host.program("k3s", "echo Unknown")
+    #expect(try host.run(first).status == 0)
+  }
+
+  @Test(
+    "a restore sets the data of the other servers aside, so that they cannot begin the old cluster anew"
+  )
+  func dataAside() throws {
+    let data = "var/lib/rancher/k3s/server/db"
+    try host.write("old", to: "\(data)/etcd/member/db")
+    for instruction in try step("stop-master-1", of: "restore-a-snapshot").instructions {
+      #expect(try host.run(instruction).status == 0)
+    }
+    let files = try host.files(below: [data])
+    #expect(files.count == 1 && files.keys.allSatisfy { $0.contains("/etcd-before-restore-") })
+  }
+
+  @Test("k3s is not uninstalled while a volume is mounted", arguments: [true, false])
+  func mountedVolume(isMounted: Bool) throws {
+    try host.program("awk", isMounted ? "echo /var/lib/kubelet/pods/one/volumes/data" : "true")
+    // It ends the script, whose rest would remove files outside the folder.
+    try host.program("k3s-agent-uninstall.sh", "echo uninstalled; kill $PPID")
+    let ran = try host.run(NodeScripts.uninstallation(.agent))
+    #expect(ran.output.contains("uninstalled") == !isMounted, "\(ran.all)")
+  }
+
+  @Test("a restore that fails half-way puts the old data back")
+  func failedRestore() throws {
+    let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
+    let data = "var/lib/rancher/k3s/server/db"
+    try host.write("old", to: "\(data)/etcd/member/db")
+    try host.program(
+      "k3s", "[ \"$1\" = server ] && cd \(host.path(data)) && mv etcd etcd-old-1 && mkdir etcd")
+    #expect(try host.run(reset).status == 1)
+    #expect(try host.read("\(data)/etcd/member/db") == "old")
+  }
+
+  @Test(
+    "a server that joins the restored cluster sets aside the credentials that may be newer",
+    arguments: ["encryption-config.json", "passwd"])
+  func newerKey(file: String) throws {
+    let server = "var/lib/rancher/k3s/server"
+    try host.write("-----BEGIN CERTIFICATE-----", to: "\(server)/tls/server-ca.crt")
+    try host.write("key", to: "\(server)/cred/\(file)")
+    let hash = "sha256sum <\(K3sPaths.serverCA) | cut -c1-64"
+    for case .feed(let feed) in try step("detach-master-1", of: "restore-a-snapshot").instructions {
+      #expect(try host.run(.run(script: "\(hash) | {\n\(feed.script)\n}")).status == 0)
+    }
+    let files = try host.files(below: ["\(server)/cred"])
+    #expect(files.count == 1 && files.keys.allSatisfy { $0.contains("-before-restore-") })
+  }
+
+  @Test("data that an interrupted run has restored is not restored again")
+  func restoredOnce() throws {
+    let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
+    try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/db")
+    try host.program("k3s", "echo 'restart without --cluster-reset flag now'")
+    let count = { try host.calls.count { $0.hasPrefix("server ") } }
+    #expect(try host.run(reset).status == 0)
+    #expect(try count() == 1)
+    #expect(try host.run(reset).output.contains("an earlier run has restored it"))
+    #expect(try count() == 1)
+  }
+}

@@ -1,0 +1,82 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+import Testing
+
+@testable import HelixK3s
+
+@Suite("arguments of k3s's parts")
+struct PartArgumentsTests {
+  private func arguments(_ lines: String, _ role: K3sNodeRole = .server) throws -> PartArguments {
+    let cluster = try K3sCaseCluster(
+      "\(lines)\nserver master-1 server\nserver master-2 server\nagent worker-1 agent")
+    let k3s = try K3sCluster(
+      try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
+    let member = role == .server ? k3s.servers[0] : k3s.agents[0]
+    return PartArguments(
+      K3sNode(cluster: k3s, member: member, role: role, location: cluster.here))
+  }
+
+  /// Go lays texts out without anything between them.
+  private static let program =
+    "\u{0}eviction-max-pod-grace-periodmax-openmax-podsmaximum-dead-containerseviction-hardeviction-softnode-labels\u{0}"
+
+  @Test(
+    "a name that is not in the program that k3s has unpacked is told with the nearest that is",
+    arguments: [
+      ("max-pods=80", [:]), ("max-podz=80", ["max-podz": "max-pods"]),
+      ("--eviction-hrad=x", ["eviction-hrad": "eviction-hard"]),
+      ("node-lables=a=b", ["node-lables": "node-labels"]), ("quite-other=1", ["quite-other": ""]),
+      // The running k3s has taken it.
+      ("known-before=2", [:]),
+    ])
+  func unknown(_ argument: String, _ expected: [String: String]) throws {
+    let host = try ShellHost()
+    try host.write(Self.program, to: "var/lib/rancher/k3s/data/current/bin/k3s")
+    try host.write("kubelet-arg:\n  - known-before=1\n", to: "etc/rancher/k3s/config.yaml")
+    let arguments = try arguments("config kubelet-arg [\(argument)]")
+    let found = try host.ask(#require(arguments.unknown))
+    #expect(found == expected)
+    let warning = arguments.warning(found)
+    #expect((warning == nil) == expected.isEmpty)
+    if let near = expected.values.first, !near.isEmpty {
+      #expect(warning?.remedy == "did you mean \(near)?")
+    }
+    // A host without k3s has nothing to ask.
+    #expect(try ShellHost().ask(#require(arguments.unknown)).isEmpty)
+  }
+
+  @Test(
+    "an issuer changes in steps, in each of which every server accepts what every other signs",
+    arguments: [
+      ("https://a", "https://b", false), ("https://a", "https://a,https://b", true),
+      ("https://a,https://b", "https://b,https://a", true),
+      ("https://b,https://a", "https://b", true),
+      ("https://a,https://b", "https://b", false),
+      ("", "https://kubernetes.default.svc.cluster.local", true),
+      ("", "https://b", false),
+    ])
+  func issuers(_ before: String, _ after: String, _ isFine: Bool) throws {
+    func list(_ texts: String) -> [String] {
+      texts.split(separator: ",").map { "service-account-issuer=\($0)" }
+    }
+    let arguments = try arguments(
+      "server-config kube-apiserver-arg [\(list(after).joined(separator: ","))]")
+    let refusal = arguments.needsStages(
+      from: K3sSettings(["kube-apiserver-arg": .list(list(before))]))
+    #expect((refusal == nil) == isFine, "\(String(describing: refusal))")
+  }
+
+  @Test("the file with the keys of Secrets keeps its name, and a policy of the CPU is warned of")
+  func others() throws {
+    let encrypted = try arguments(
+      "server-config kube-apiserver-arg [encryption-provider-config=/etc/keys.yaml]")
+    #expect(encrypted.needsStages(from: K3sSettings())?.remedy?.contains("encrypt-data") == true)
+    let pinned = try arguments("config kubelet-arg [cpu-manager-policy=static]", .agent)
+    #expect(pinned.needsStages(from: K3sSettings()) == nil)
+    #expect(
+      pinned.warnings(from: K3sSettings()).first?.remedy?.contains("cpu_manager_state") == true)
+    let same = K3sSettings(["kubelet-arg": .list(["cpu-manager-policy=static"])])
+    #expect(pinned.warnings(from: same).isEmpty)
+  }
+}

@@ -1,0 +1,293 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import TestSupport
+import Testing
+
+@testable import HelixK3s
+@testable import HelixK3sOps
+
+/// What a server's own etcd is asked, said by a real one.
+@Suite("beside a real etcd", .needsComponent("etcd"))
+struct RealEtcdTests {
+  private static let program = component("etcd").map { "\($0)/etcd" }
+
+  @Test("two members have a majority, and one of two says that it has none")
+  func majority() throws {
+    let host = try ShellHost()
+    try host.program("systemctl", "exit 3")
+    try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
+    // Nothing listens there: k3s is not what is tried out.
+    try host.write("    server: https://127.0.0.1:1\n", to: "etc/rancher/k3s/k3s.yaml")
+    let ran = try host.run(.run(script: try script()))
+    let parts = ran.output.components(separatedBy: "---\n")
+    try #require(ran.status == 0 && parts.count == 5, "\(ran.all)")
+    let words = try parts[0...2].map { try #require(EtcdStatus($0)) }
+    #expect(words.map(\.etcd) == [.healthy, .healthy, .unhealthy])
+    #expect(words[0].isLeader != words[1].isLeader && !words[2].isLeader)
+    let metrics = try parts[3...].map { text in
+      try #require(try EtcdMetrics.fact.parse(FactAnswer(status: 0, output: text)))
+    }
+    #expect(metrics.map(\.hasLeader) == [true, false])
+    #expect(metrics.allSatisfy { !$0.isLearner && $0.fsync99 != nil })
+    #expect((metrics[0].databaseBytes ?? 0) > 0)
+  }
+
+  @Test("a snapshot tells the release that wrote it, and a newer one is not restored")
+  func snapshot() throws {
+    let host = try ShellHost()
+    try host.program("k3s", "echo 'k3s version v1.29.1+k3s2 (57482a1c)'")
+    let fixture = try #require(K3sCase.all.first { $0.name == "restore-a-snapshot" })
+    let steps = try plan(fixture.cluster, fixture.observation()).graph.steps
+    let check = try #require(steps.first { $0.id.name == "check" })
+    guard case .feed(let feed)? = check.instructions.last else { throw Diagnostic("no check") }
+    for (release, token, words) in [
+      ("v1.29.1+k3s2", "secret", ""), ("v1.30.2+k3s1", "secret", "v1.30.2+k3s1"),
+      ("v1.29.1+k3s2", "another", "another token"),
+    ] {
+      let saved = try host.run(.run(script: try saving(release)))
+      try #require(saved.status == 0, "\(saved.all)")
+      let ran = try host.run(.run(script: "echo \(token) | {\n\(feed.script)\n}"))
+      #expect((ran.status == 0) == words.isEmpty && ran.errors.contains(words), "\(ran.all)")
+    }
+  }
+
+  @Test("a leader lets another member lead before it stops")
+  func leadership() throws {
+    let ran = try three(
+      """
+      (\(asking(EtcdLeadership.handOver))
+      )
+      second=$(leader "$@")
+      [ -n "$first" ] && [ -n "$second" ] && [ "$first" != "$second" ] && echo moved
+      [ ! -e /run/helix-infra-etcd-leader ] && echo no mark
+      """)
+    #expect(ran.output == "moved\nno mark\n", "\(ran.all)")
+  }
+
+  @Test(
+    "a member leaves that is dead, and none that answers; alarms, keys and defragmenting are understood"
+  )
+  func members() throws {
+    let others = ["a", "b", "c"].map { name in
+      "(\(asking(EtcdAPI.removal(ofMember: name)))\n) 2>&1"
+    }.joined(separator: "\n")
+    let ran = try three(
+      """
+      \(asking(EtcdAPI.shell))
+      \(ShellLibrary.tokenKey)
+      list() { helix_etcd_api cluster/member/list '{}' | tr '{' '\\n' | grep -c '"name":'; }
+      key=$(printf '/bootstrap/%s' "$(echo secret | helix_snapshot_key)" | base64 -w0)
+      helix_etcd_api kv/put "{\\"key\\":\\"$key\\",\\"value\\":\\"eA==\\"}" >/dev/null
+      [ "$(helix_token_in_etcd)" = "$(echo secret | helix_snapshot_key)" ] && echo key
+      helix_etcd_api maintenance/defragment '{}' 60 >/dev/null && echo defragmented
+      for missing in curl 'curl wget'; do (
+        command() { case " $missing " in *" $2 "*) return 1 ;; esac; }
+        list
+      ); done
+      \(others)
+      list
+      case $clients in "1 $4") kill -9 "${pids##* }" ;; *) kill -9 "${pids%% *}" ;; esac
+      until_so hears 1
+      until_so healthy
+      {
+        \(others)
+      } >/dev/null
+      list
+      own=$(helix_etcd_api maintenance/status '{}' | sed -n 's/.*"member_id":"\\([0-9]*\\)".*/\\1/p')
+      helix_etcd_api maintenance/alarm "{\\"action\\":\\"ACTIVATE\\",\\"memberID\\":\\"$own\\",\\"alarm\\":\\"CORRUPT\\"}" >/dev/null
+      mkdir -p /var/lib/rancher/k3s/server/db/etcd/member
+      (\(asking(EtcdMember.script))
+      helix_etcd) | grep -x -e corrupt -e 'etcd .*'
+      """)
+    let refused = String(repeating: "it answers: k3s still runs on its machine\n", count: 3)
+    #expect(
+      ran.output == "key\ndefragmented\n3\n3\n\(refused)3\n2\netcd unhealthy\ncorrupt\n",
+      "\(ran.all)")
+  }
+
+  @Test("defragmentation shrinks the database and clears the NOSPACE alarm")
+  func defragmentation() throws {
+    let fixture = try #require(K3sCase.all.first { $0.name == "defragment" })
+    let step = try #require(try plan(fixture.cluster, fixture.observation()).graph.steps.last)
+    guard case .run(let script)? = step.instructions.first else { throw Diagnostic("no script") }
+    let ran = try three(
+      """
+      \(asking(EtcdAPI.shell))
+      size() { ask metrics | awk -v name="etcd_mvcc_db_total_size_in_$1" '$1 == name { printf "%.0f", $2 }'; }
+      is_small() { [ "$(size "$1")" -lt 1000000 ]; }
+      value=$(head -c 90000 /dev/zero | base64 -w0)
+      for _ in $(seq 20); do helix_etcd_api kv/put "{\\"key\\":\\"eA==\\",\\"value\\":\\"$value\\"}" >/dev/null; done
+      helix_etcd_api kv/compaction '{"revision":"21","physical":true}' >/dev/null
+      freed() { helix_etcd_api kv/put '{"key":"eQ=="}' >/dev/null && is_small use_in_bytes; }
+      until_so freed
+      is_small bytes || echo fragmented
+      own=$(helix_etcd_api maintenance/status '{}' | sed -n 's/.*"member_id":"\\([0-9]*\\)".*/\\1/p')
+      helix_etcd_api maintenance/alarm "{\\"action\\":\\"ACTIVATE\\",\\"memberID\\":\\"$own\\",\\"alarm\\":\\"NOSPACE\\"}" >/dev/null
+      healthy || echo full
+      (set -eu
+      \(asking(script))
+      )
+      echo "status $?"
+      is_small bytes && healthy && echo recovered
+      """)
+    #expect(ran.output == "fragmented\nfull\nstatus 0\nrecovered\n", "\(ran.all)")
+  }
+
+  /// What `--lost` restores a server from that is left alone.
+  @Test("etcd restores a stopped member's own file with its checksum behind it")
+  func ownFile() throws {
+    let host = try ShellHost()
+    let saved = try host.run(.run(script: try saving("v1.29.1+k3s2")))
+    try #require(saved.status == 0, "\(saved.all)")
+    try host.program(
+      "k3s",
+      """
+      for word; do case $word in --cluster-reset-restore-path=*) file=${word#*=} ;; esac; done
+      ETCDCTL_API=3 \(shellQuoted(try #require(Self.program)))ctl snapshot restore "$file" --data-dir "$(mktemp -d)/new" &&
+        echo 'restart without --cluster-reset'
+      """)
+    let inventory = try K3sCaseCluster("server master-1 server").inventory
+    let cluster = try K3sCluster(
+      try #require(inventory.cluster), inventory: inventory, managed: [])
+    let restore = SnapshotRestore(
+      cluster: cluster, name: "the data that is left", sha256: nil,
+      location: cluster.version.location)
+    let work = restore.change(.init(server: cluster.servers[0], path: nil), [], [])
+    let launch = work.steps.flatMap(\.instructions).compactMap { instruction -> BackgroundScript? in
+      if case .launch(let script) = instruction { script } else { nil }
+    }
+    let ran = try host.run(.run(script: try #require(launch.first).script))
+    #expect(ran.status == 0 && ran.output.contains("restart without"), "\(ran.all)")
+  }
+
+  private func asking(_ script: String) -> String {
+    script.replacing("2382 2379", with: "$clients").replacing("2381", with: "$metrics")
+  }
+
+  /// Runs shell beside three members, called as k3s calls those of the nodes a, b and c; `clients` and
+  /// `metrics` are the ports of the one that leads.
+  private func three(_ script: String) throws -> ProcessResult {
+    try ShellHost().run(
+      .run(
+        script: """
+          tls=/var/lib/rancher/k3s/server/tls/etcd
+          mkdir -p "$tls" && cd "$tls" || exit
+          folder=$(mktemp -d)
+          trap 'kill $pids; wait; rm -rf "$folder"' EXIT
+          openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ca.key -out server-ca.crt \\
+            -subj /CN=ca 2>/dev/null
+          openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout client.key -out client.csr \\
+            -subj /CN=client 2>/dev/null
+          printf 'subjectAltName=IP:127.0.0.1\\n' >names
+          openssl x509 -req -in client.csr -CA server-ca.crt -CAkey ca.key -CAcreateserial -extfile names \\
+            -out client.crt 2>/dev/null
+          set -- $(python3 -c 'import socket
+          ends = [socket.create_server(("127.0.0.1", 0)) for _ in range(9)]
+          print(*[end.getsockname()[1] for end in ends])')
+          peers=a-0123abcd=http://127.0.0.1:$1,b-0123abcd=http://127.0.0.1:$2,c-0123abcd=http://127.0.0.1:$3
+          member() {
+            exec \(shellQuoted(try #require(Self.program))) --name "$1-0123abcd" --data-dir "$folder/$1" \\
+              --listen-peer-urls "http://127.0.0.1:$2" --initial-advertise-peer-urls "http://127.0.0.1:$2" \\
+              --listen-client-urls "https://127.0.0.1:$3" --advertise-client-urls "https://127.0.0.1:$3" \\
+              --cert-file client.crt --key-file client.key --trusted-ca-file server-ca.crt --client-cert-auth \\
+              --listen-metrics-urls "http://127.0.0.1:$4" --initial-cluster "$peers" >"$folder/$1.log" 2>&1
+          }
+          member a "$1" "$4" "$7" & pids=$!
+          member b "$2" "$5" "$8" & pids="$pids $!"
+          member c "$3" "$6" "$9" & pids="$pids $!"
+          leader() {
+            for number in 4:$7 5:$8 6:$9; do
+              curl -fsS --noproxy '*' -m 5 "http://127.0.0.1:${number#*:}/metrics" 2>/dev/null |
+                grep -q '^etcd_server_is_leader 1' && echo "$number" && return
+            done
+          }
+          until_so() {
+            for _ in $(seq 1200); do "$@" && return; sleep 0.1; done
+            echo "never so: $*" && exit 1
+          }
+          ask() { curl -fsS --noproxy '*' -m 5 "http://127.0.0.1:$metrics/$1" 2>/dev/null; }
+          hears() { [ "$(ask metrics | grep -c '^etcd_network_active_peers.* [1-9]')" = "$1" ]; }
+          healthy() { ask health | grep -q '"true"'; }
+          all_serve() { for metrics in "$7" "$8" "$9"; do healthy && hears 2 || return; done; }
+          one_leads() { first=$(leader "$@") && [ -n "$first" ]; }
+          until_so all_serve "$@"
+          until_so one_leads "$@"
+          metrics=${first#*:}
+          case $first in 4:*) clients="1 $4" ;; 5:*) clients="1 $5" ;; 6:*) clients="1 $6" ;; esac
+          \(script)
+          cat "$folder"/*.log | tail -n 5 >&2
+          """))
+  }
+
+  /// Writes to an etcd what k3s has there of a node and of itself, and keeps the file.
+  private func saving(_ release: String) throws -> String {
+    """
+    folder=$(mktemp -d)
+    trap 'kill $etcd 2>/dev/null; wait; rm -rf "$folder"' EXIT
+    set -- $(python3 -c 'import socket
+    ends = [socket.create_server(("127.0.0.1", 0)) for _ in range(2)]
+    print(*[end.getsockname()[1] for end in ends])')
+    \(shellQuoted(try #require(Self.program))) --data-dir "$folder" --name a \\
+      --listen-peer-urls "http://127.0.0.1:$1" --initial-advertise-peer-urls "http://127.0.0.1:$1" \\
+      --listen-client-urls "http://127.0.0.1:$2" --advertise-client-urls "http://127.0.0.1:$2" \\
+      --initial-cluster "a=http://127.0.0.1:$1" >"$folder/log" 2>&1 & etcd=$!
+    put() {
+      printf '{"key":"%s","value":"%s"}' "$(printf %s "$1" | base64 -w0)" "$(printf "$2" | base64 -w0)" |
+        curl -fsS --noproxy '*' -m 5 -d @- "http://127.0.0.1:$port/v3/kv/put" >/dev/null
+    }
+    port=$2
+    for _ in $(seq 1200); do put /registry/health ok 2>/dev/null && break; sleep 0.1; done
+    # A Node in protobuf, as far as its releases go, and a Plan that wants a newer one.
+    put /registry/minions/master-1 ':\\\(octal(release))\(release)B\\\(octal(release))\(release)J\\005linux'
+    put /registry/upgrade.cattle.io/plans/server-plan '{"spec":{"version":"v1.31.9+k3s1"}}'
+    put "/bootstrap/$(printf secret | sha256sum | cut -c1-12)" locked
+    kill $etcd; wait $etcd
+    mkdir -p /var/lib/rancher/k3s/server/db/snapshots /var/lib/rancher/k3s/server/db/etcd/member/snap
+    cp "$folder/member/snap/db" /var/lib/rancher/k3s/server/db/etcd/member/snap/
+    cp "$folder/member/snap/db" \\
+      /var/lib/rancher/k3s/server/db/snapshots/etcd-snapshot-master-2-1766200000
+    """
+  }
+
+  private func octal(_ text: String) -> String {
+    "0" + String(text.utf8.count, radix: 8)
+  }
+
+  /// Starts two members, asks both, ends the second and asks the first again.
+  private func script() throws -> String {
+    let asked = { (script: String, member: Int) in
+      "(\(script.replacing("2381", with: "$metrics\(member)"))\n)"
+    }
+    let word = { (member: Int) in asked(K3sQuorum.script, member) }
+    let metrics = asked(EtcdMetrics.fact.request.command, 1)
+    return """
+      folder=$(mktemp -d)
+      trap 'kill $one $two; wait; rm -rf "$folder"' EXIT
+      set -- $(python3 -c 'import socket
+      ends = [socket.create_server(("127.0.0.1", 0)) for _ in range(6)]
+      print(*[end.getsockname()[1] for end in ends])')
+      peers=a=http://127.0.0.1:$1,b=http://127.0.0.1:$2
+      metrics1=$3 metrics2=$4
+      member() {
+        exec \(shellQuoted(try #require(Self.program))) --name "$1" --data-dir "$folder/$1" \\
+          --listen-peer-urls "http://127.0.0.1:$2" --initial-advertise-peer-urls "http://127.0.0.1:$2" \\
+          --listen-client-urls "http://127.0.0.1:$3" --advertise-client-urls "http://127.0.0.1:$3" \\
+          --listen-metrics-urls "http://127.0.0.1:$4" --initial-cluster "$peers" \\
+          --heartbeat-interval 50 --election-timeout 500 >"$folder/$1.log" 2>&1
+      }
+      member a "$1" "$5" "$3" & one=$!
+      member b "$2" "$6" "$4" & two=$!
+      healthy() { curl -fsS --noproxy '*' -m 5 "http://127.0.0.1:$1/health" 2>&1 | grep -q '"true"'; }
+      for _ in $(seq 1200); do healthy "$metrics1" && healthy "$metrics2" && break; sleep 0.1; done
+      \(word(1)); echo ---
+      \(word(2)); echo ---
+      \(metrics) >"$folder/together"
+      kill "$two"; wait "$two"
+      for _ in $(seq 1200); do healthy "$metrics1" || break; sleep 0.1; done
+      \(word(1)); echo ---
+      cat "$folder/together"; echo ---
+      \(metrics)
+      """
+  }
+}

@@ -1,0 +1,311 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+@testable import HelixK3s
+@testable import HelixManifests
+@testable import HelixRun
+@testable import HelixStatus
+@testable import HelixUpgradeController
+
+/// What real programs printed, in short, and what it must be understood as.
+///
+/// Each file names where it was published and the release that said it. Words of k3s, etcd and kubectl that
+/// the product looks for belong here, and never come from the lab.
+struct Recording: Sendable, CustomTestStringConvertible {
+  let name: String
+  /// What reads it: a case of `RecordingTests.understood`.
+  let reader: String
+  let meaning: String
+  let text: String
+
+  static let all: [Recording] = {
+    let folder = K3sCase.fixtures.appending(path: "recordings")
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
+    return names.sorted().compactMap { try? Recording(folder.appending(path: $0)) }
+  }()
+
+  private init(_ file: URL) throws {
+    let parts = try String(contentsOf: file, encoding: .utf8).split(
+      separator: "\n\n", maxSplits: 1)
+    let head = FactLines(String(parts[0]))
+    name = file.deletingPathExtension().lastPathComponent
+    reader = try #require(head["reader:"])
+    meaning = try #require(head["means:"])
+    text = String(try #require(parts.last))
+  }
+
+  var testDescription: String { name }
+
+  /// What a description or a piece of YAML says of one object, by the paths that our own queries ask for.
+  var object: [String: String] {
+    var object = [".metadata.name": "server-1"]
+    var labels: [String] = []
+    var yaml: [Substring: String] = [:]
+    let paths = [
+      "Name:": ".metadata.name", "Kubelet Version:": ".status.nodeInfo.kubeletVersion",
+      "Unschedulable:": ".spec.unschedulable",
+    ]
+    func condition(_ type: String, _ status: String, _ reason: String) {
+      object[#".status.conditions[?(@.type=="\#(type)")].status"#] = status
+      object[#".status.conditions[?(@.type=="\#(type)")].reason"#] = reason
+    }
+    for line in text.split(separator: "\n") {
+      let cells = line.split(separator: "  ").map { $0.trimmingCharacters(in: .whitespaces) }
+      let label = (cells.last ?? "").split(separator: "=")
+      let field = (cells.last ?? "").split(separator: ": ")
+      if let path = paths[cells[0]] {
+        object[path] = cells[1]
+      } else if cells.count == 6 {
+        condition(cells[0], cells[1], cells[4])
+      } else if cells[0] == "Warning" {
+        // The event of a job that has failed repeats the reason in its condition.
+        condition("Failed", "True", cells[1])
+      } else if label.count == 2 {
+        labels.append(#""\#(label[0])":"\#(label[1])""#)
+      } else if field.count == 2 {
+        yaml[field[0]] = field[1].filter { $0 != "\"" }
+      }
+    }
+    if let type = yaml["type"] { condition(type, yaml["status"] ?? "", yaml["reason"] ?? "") }
+    object[".metadata.labels"] = "{\(labels.joined(separator: ","))}"
+    object["member"] = yaml["etcd.k3s.cattle.io/node-name"]
+    return object
+  }
+}
+
+@Suite("recorded output of k3s, etcd and kubectl")
+struct RecordingTests {
+  private let host: ShellHost
+
+  init() throws {
+    host = try ShellHost()
+    try host.program("systemctl", "exit 0")
+  }
+
+  @Test("a recording gets the right diagnosis", arguments: Recording.all)
+  func understood(_ recording: Recording) throws {
+    let says = "cat <<'END'\n\(recording.text)END"
+    let meaning: String
+    switch recording.reader {
+    case "journal":
+      try host.program("systemctl", "case \"$*\" in *LoadState*k3s.service) echo =loaded ;; esac")
+      try host.program("journalctl", says)
+      meaning = found(
+        try host.run(.run(script: JoinDiagnosis.diagnosis.script)).output, JoinDiagnosis.diagnosis)
+    case "upgrade": meaning = found(recording.text, UpgradeDiagnosis.diagnosis)
+    case "etcd": meaning = try etcd(recording)
+    case "version":
+      try host.program("k3s", says)
+      meaning = try #require(try host.ask(InstalledBinary.fact)?.version).description
+    case "pods": meaning = try pods(recording)
+    case "node": meaning = try node(recording.object)
+    case "member": meaning = try member(recording.object)
+    case "job":
+      try kubectl("jobs", recording.object)
+      let job = try #require(try host.ask(UpgradeObjects.fact)?.jobs.first)
+      meaning = "a job of \(job.plan) that brings \(job.node) to \(job.version)"
+    case "events":
+      try kubectl("jobs", recording.object)
+      meaning = found(
+        try host.run(.run(script: UpgradeDiagnosis.diagnosis.script)).output,
+        UpgradeDiagnosis.diagnosis)
+    case "pod-events": meaning = try podEvents(recording)
+    case "conflicts": meaning = try conflicts(recording)
+    default: meaning = "no such reader"
+    }
+    #expect(meaning == recording.meaning)
+  }
+
+  /// What a wait makes of what its diagnosis printed.
+  private func found(_ output: String, _ diagnosis: TimeoutDiagnosis) -> String {
+    var watch = WaitPolicy(interval: .seconds(1))
+    watch.diagnosed(output, by: diagnosis)
+    guard let sign = watch.finding?.sign else { return "no fault" }
+    return sign.cause + (sign.isFatal ? "; waiting is in vain" : "")
+  }
+
+  private func etcd(_ recording: Recording) throws -> String {
+    let metrics = try #require(
+      try EtcdMetrics.fact.parse(FactAnswer(status: 0, output: recording.text + "asked")))
+    return "a \(metrics.isLeader ? "leader" : "follower") that"
+      + " \(metrics.isLearner ? "learns" : "votes"); \(metrics.leaderChanges ?? 0) changes of the leader"
+  }
+
+  /// What a Deployment's wait makes of an event as `kubectl describe` shows it: type, reason, age, source.
+  private func podEvents(_ recording: Recording) throws -> String {
+    let words = recording.text.split(separator: " ")
+    let event = "\(words[1]): \(words.dropFirst(4).joined(separator: " "))"
+    try host.program(
+      "k3s",
+      """
+      case "$*" in *' get events '*) printf '%s\\t%s\\t%s\\n' \(["web-1", String(words[0]), event]
+        .map(shellQuoted).joined(separator: " ")) other-1 Warning 'FailedMount: x' ;; esac
+      """)
+    let ran = try host.run(.run(script: PodDiagnosis.diagnosis.script(of: ["shop", "web"])))
+    return found(ran.output, PodDiagnosis.diagnosis)
+  }
+
+  /// The API itself leaves out what a query does not ask for; all but the running ones have failed.
+  private func pods(_ recording: Recording) throws -> String {
+    let rows = recording.text.split(separator: "\n").map { "default \($0)" }
+    let running = rows.filter { $0.contains("Running") }
+    // A pod of a job is never restarted always, and so the controller's are told by their names.
+    let ofJobs = rows.filter { $0.hasPrefix("default apply-") }
+    let printed = { (rows: [String]) in
+      rows.isEmpty ? ":" : "printf '%s\\n' \(rows.map(shellQuoted).joined(separator: " "))"
+    }
+    try host.program(
+      "k3s",
+      """
+      case "$*" in
+      *readyz*) printf ok ;;
+      *status.phase=Failed,spec.restartPolicy!=Always*) \(printed(ofJobs)) ;;
+      *status.phase!=Failed*) \(printed(running)) ;;
+      *' pods '*) \(printed(rows)) ;;
+      esac
+      """)
+    let pods = try #require(try host.ask(ClusterMessages.fact).pods)
+    return pods.count == 0 ? "none is in trouble" : "\(pods.count) are in trouble"
+  }
+
+  /// Has kubectl answer our own queries about one object; what is not recorded of it stays empty.
+  private func kubectl(_ kind: String, _ object: [String: String]) throws {
+    let values = object.map { path, value in
+      "s|{\(path.replacingOccurrences(of: "[", with: #"\["#))}|\(value)|g"
+    }
+    // Of a template for several kinds, only the part for nodes applies.
+    let edits =
+      ["s|^jsonpath=||", #"/kind=="Node"/s|{end}.*||"#] + values + [
+        #"s|{"\\t"}|\t|g"#, #"s|{"\\n"}|\n|g"#, "s|{[.re][^}]*}||g",
+      ]
+    try host.program(
+      "k3s",
+      """
+      for query; do :; done
+      case "$*" in
+      *readyz*) printf ok ;;
+      *' get \(kind)'[\\ ,]*)
+        printf %s "$query" | sed \(edits.map { "-e \(shellQuoted($0))" }.joined(separator: " ")) ;;
+      esac
+      """)
+  }
+
+  private func node(_ object: [String: String]) throws -> String {
+    try kubectl("nodes", object)
+    let live = try #require(try host.ask(NodeList.fact)?.nodes.values.first)
+    let condition = try #require(try host.ask(ClusterMessages.fact).conditions?.values.first)
+    let part = live.isVoter.map { $0 ? "a voter" : "a learner" } ?? "no member of etcd"
+    let health = live.isReady ? "ready" : live.isHeard ? "heard and not ready" : "not heard"
+    return [
+      condition.isServer ? "a server" : nil, part,
+      condition.reason.isEmpty ? nil : "\(health): \(condition.reason)", live.version?.description,
+    ].compactMap(\.self).joined(separator: ", ")
+  }
+
+  /// How a node counts for another server, whose etcd lists it by the name on record, or else, after a
+  /// reset, itself alone.
+  private func member(_ object: [String: String]) throws -> String {
+    try kubectl("nodes", object)
+    try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
+    try host.program(
+      "curl",
+      """
+      case "$*" in
+      */health) echo '{"health":"true"}' ;;
+      */db/info) echo '{"members":[{"ID":1,"name":"\(object["member"] ?? "server-9-0a1b2c3d")"}]}' ;;
+      esac
+      """)
+    let word = EtcdStatus(try host.run(.run(script: K3sQuorum.script)).output)
+    var tracker = QuorumTracker(seats: [QuorumCheck.Server(host: "server-9", node: "server-9")])
+    tracker.take(["server-9": try #require(word)], at: .zero)
+    return tracker.votes.voters.contains("server-1") ? "a voter" : "no member of etcd"
+  }
+
+  private func conflicts(_ recording: Recording) throws -> String {
+    let cluster = try K3sCaseCluster("server server-1 server")
+    let api = ClusterAPI(
+      cluster: try K3sCluster(
+        try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: []))
+    let object = ClusterObject(
+      api: api,
+      manifest: ManifestObject(
+        apiVersion: "apps/v1", kind: "Deployment", namespace: "default", name: "podinfo",
+        body: Mapping(), location: cluster.here))
+    return ApplyFailure(object: object, live: nil, message: recording.text).conflicts.map {
+      "\($0.manager) manages \($0.fields.joined(separator: ", "))"
+    }.joined(separator: "; ")
+  }
+
+  @Test(
+    "a server that ended often while others were away, and runs by now, is not put back",
+    arguments: [
+      (true, "no fault"),
+      (false, "k3s keeps exiting on this node; waiting is in vain"),
+    ])
+  func endings(_ isActive: Bool, _ meaning: String) throws {
+    try host.program(
+      "systemctl",
+      """
+      case "$*" in
+      *NRestarts*) echo =7 ;;
+      is-active*) exit \(isActive ? 0 : 3) ;;
+      esac
+      """)
+    let diagnosis = JoinDiagnosis.afterRestart
+    #expect(found(try host.run(.run(script: diagnosis.script)).output, diagnosis) == meaning)
+  }
+
+  @Test("errors that a server sent to others or has recovered from are ignored")
+  func past() throws {
+    try host.program("systemctl", "case \"$*\" in *LoadState*k3s.service) echo =loaded ;; esac")
+    try host.program(
+      "journalctl",
+      """
+      cat <<'END'
+      level=info msg="Failed to test data store connection: this server is a not a member of the etcd cluster. Found []"
+      level=info msg="k3s is up and running"
+      level=error msg="Sending HTTP/1.1 401 response to 10.0.0.21:40112: not authorized"
+      END
+      """)
+    let diagnosis = JoinDiagnosis.diagnosis
+    #expect(found(try host.run(.run(script: diagnosis.script)).output, diagnosis) == "no fault")
+  }
+
+  @Test("where a cluster has IPv6 alone, etcd is asked on [::1]")
+  func loopback() throws {
+    try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
+    try host.program(
+      "curl", #"case "$*" in *'//[::1]:2381/health') echo '{"health":"true"}' ;; *) exit 7 ;; esac"#
+    )
+    #expect(try host.ask(K3sHostState.fact).etcdIsHealthy == true)
+    let cluster = try K3sCaseCluster("server master-1 server")
+    let k3s = try K3sCluster(
+      try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
+    let server = K3sNode(
+      cluster: k3s, member: k3s.servers[0], role: .server, location: cluster.here)
+    #expect(try host.run(.wait(HealthGate(node: server).etcdIsHealthy)).status == 0)
+  }
+
+  @Test("there are recordings, and no advice uninstalls k3s")
+  func advice() {
+    #expect(Recording.all.count >= 47)
+    for sign in JoinDiagnosis.afterRestart.knownErrors + UpgradeDiagnosis.diagnosis.knownErrors {
+      #expect(!sign.remedy.contains("uninstall.sh"), "\(sign.pattern)")
+    }
+  }
+
+  @Test(
+    "advice names the setting or command that helps",
+    arguments: [
+      ("CA cert validation failed", "tls-san"), ("not authorized", "agent-token"),
+      ("etcdserver: no leader", "--lost"),
+    ])
+  func remedies(_ line: String, _ word: String) throws {
+    let remedy = try #require(JoinDiagnosis.diagnosis.newestSign(in: [line])).sign.remedy
+    #expect(remedy.contains(word) && !remedy.contains("reset"))
+  }
+}

@@ -1,0 +1,118 @@
+import Foundation
+import HelixPlan
+import TestSupport
+import Testing
+
+@testable import HelixK3s
+@testable import HelixK3sOps
+
+/// The scripts of rotations, with the real openssl.
+@Suite("keys that change, on a host")
+struct RotationShellTests {
+  private let host: ShellHost
+  private static let tls = "var/lib/rancher/k3s/server/tls"
+  private static let new = "var/lib/rancher/k3s/server/rotate-ca/tls"
+  private static let names = [
+    "server-ca", "client-ca", "request-header-ca", "etcd/server-ca", "etcd/peer-ca",
+  ]
+
+  /// A server with the authorities that k3s makes: one certificate each, which signs itself.
+  init() throws {
+    host = try ShellHost()
+    let made = try shell(
+      """
+      mkdir -p etcd
+      for name in \(Self.names.joined(separator: " ")); do
+        openssl ecparam -name prime256v1 -genkey -noout -out "$name.key"
+        openssl req -x509 -new -key "$name.key" -subj "/CN=k3s-${name#etcd/}@1" -days 3650 -out "$name.crt" \\
+          -addext keyUsage=critical,digitalSignature,keyCertSign
+      done
+      """)
+    #expect(made.status == 0, "\(made.all)")
+  }
+
+  private func shell(_ script: String) throws -> ProcessResult {
+    try run(
+      script: "set -e\nmkdir -p \(host.path(Self.tls))\ncd \(host.path(Self.tls))\n\(script)")
+  }
+
+  private func make() throws {
+    let made = try host.run(.run(script: "set -e\n\(AuthorityRotation.make)"))
+    try #require(made.status == 0, "\(made.all)")
+  }
+
+  private func hash(_ file: String) throws -> String {
+    try shell("\(ShellLibrary.caHash)\nhelix_ca_hash <\(file)").output
+  }
+
+  @Test(
+    "new authorities are good for whoever trusts any of those before, and have the hash of their root"
+  )
+  func authorities() throws {
+    let first = host.path("first")
+    _ = try shell("cp -r . \(first)")
+    for _ in 1...3 {
+      try make()
+      let new = host.path(Self.new)
+      let checked = try shell(
+        """
+        for name in \(Self.names.joined(separator: " ")); do
+          # A certificate of the new authority, shown with what vouches for it.
+          openssl ecparam -name prime256v1 -genkey -noout -out \(new)/leaf.key
+          openssl req -new -key \(new)/leaf.key -subj /CN=leaf -out \(new)/leaf.csr
+          openssl x509 -req -in \(new)/leaf.csr -CA "\(new)/$name.crt" -CAkey "\(new)/$name.key" \\
+            -set_serial 1 -days 1 -out \(new)/leaf.crt 2>/dev/null
+          for trust in "\(first)/$name.crt" "$name.crt" "\(new)/$name.crt"; do
+            openssl verify -CAfile "$trust" -untrusted "\(new)/$name.crt" \(new)/leaf.crt
+          done
+        done
+        rm \(new)/leaf.*
+        # The third certificate is the root that signs itself.
+        awk '/BEGIN/ { number++ } number == 3' \(new)/server-ca.crt | openssl x509 -outform DER |
+          sha256sum | cut -c1-64 >\(host.path("root"))
+        """)
+      #expect(checked.status == 0, "\(checked.all)")
+      #expect(try hash("\(new)/server-ca.crt") == host.read("root"))
+      // An interrupted run goes on with the same ones.
+      let before = try hash("\(new)/server-ca.crt")
+      try make()
+      #expect(try hash("\(new)/server-ca.crt") == before)
+      // In force, they are the old ones of the next rotation.
+      _ = try shell("cp -r \(new)/. .")
+    }
+  }
+
+  @Test("one certificate is hashed as it is, and what is none has no hash")
+  func single() throws {
+    #expect(try hash("server-ca.crt") == shell("sha256sum <server-ca.crt | cut -c1-64").output)
+    #expect(
+      try shell("echo none >none\n\(ShellLibrary.caHash)\nhelix_ca_hash <none").output.isEmpty)
+  }
+
+  @Test("the stages of a key of Secrets go on where an earlier run was cut short")
+  func stages() throws {
+    // Its second call fails, as when the client gives up early.
+    try host.program(
+      "k3s",
+      """
+      stage=\(host.path("stage"))
+      case $2 in
+      status) printf '{\\n\\t"stage": "%s",\\n\\t"activekey": "aescbckey"\\n}\\n' "$(cat "$stage")" ;;
+      prepare | rotate) echo "$2" >"$stage"; exit 1 ;;
+      reencrypt) echo reencrypt_active >"$stage"; (sleep 1; echo reencrypt_finished >"$stage") & ;;
+      esac
+      """)
+    try host.write("start", to: "stage")
+    for command in SecretsKeyRotation.Command.allCases {
+      let script = BackgroundScript("stage", script: command.script, timeout: 60)
+      for _ in 1...2 {
+        let ran = try host.run(.launch(script))
+        #expect(ran.status == 0, "\(ran.all)")
+        #expect(try host.read("stage") == "\(command.result)\n")
+      }
+    }
+    #expect(
+      try host.calls.filter { !$0.contains("status") }.map { $0.split(separator: " ")[1] }
+        == ["prepare", "rotate", "reencrypt"])
+  }
+}

@@ -1,0 +1,69 @@
+import HelixModel
+import HelixPlan
+import Testing
+
+@Suite("an API address that the servers hold")
+struct SharedAddressTests {
+  private static let address = "192.0.2.100"
+  private static let unheld = "source 192.0.2.1\ninterface eth0\n"
+  private static let held = "holds\n\(unheld)"
+
+  /// The plan where servers say this of the address, and the others that it is free.
+  private func plan(_ answers: [HostName: String], profile: String = "fresh") throws -> Plan {
+    var cluster = try K3sCaseCluster(
+      (1...3).map { "server master-\($0) \(profile)" }.joined(separator: "\n"))
+    cluster.endpoint = Self.address
+    cluster.holdsEndpoint = true
+    let observation = try cluster.observation { host, fact in
+      guard "\(fact)".hasPrefix("shared-address") else { return nil }
+      return "\(answers[host] ?? Self.unheld)whole\n"
+    }
+    return try FeatureTests.plan(cluster, observation)
+  }
+
+  @Test("is taken where nobody holds it, one server after the other in rank")
+  func free() throws {
+    let texts = try configurations(plan([:]))
+    #expect(texts.count == 3)
+    let priorities = texts.values.compactMap { $0.firstMatch(of: /priority (\d+)/)?.1 }
+    #expect(Set(priorities).count == 3)
+    #expect(texts.values.allSatisfy { $0.contains("state BACKUP\n  nopreempt") })
+  }
+
+  @Test(
+    "is refused while somebody else has it",
+    arguments: [
+      ("answered\n\(unheld)", "another machine holds \(address)"),
+      (held, "\(address) is held by master-2 already"),
+      ("elsewhere\n\(unheld)", "\(address) is in another network than master-2"),
+      ("\(unheld)config vrrp_instance mine {\n", "master-2 has a keepalived of its own"),
+    ])
+  func refused(answer: String, summary: String) throws {
+    let refusals = try plan(["master-2": answer]).refusals
+    #expect(refusals.map(\.summary).contains(summary), "\(refusals)")
+  }
+
+  @Test("a firewall between two holders is named")
+  func twice() throws {
+    let answers = try configurations(plan([:])).mapValues { text in
+      let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
+      return "\(Self.held)active\n" + lines.map { "config \($0)\n" }.joined()
+    }
+    let check =
+      "check #!/bin/sh\ncheck exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version\n"
+    let plan = try plan(answers.mapValues { $0 + check })
+    #expect(
+      plan.warnings.contains { $0.reason?.contains("drops VRRP") == true }, "\(plan.warnings)")
+  }
+
+  /// What the plan writes for keepalived, by server.
+  private func configurations(_ plan: Plan) throws -> [HostName: String] {
+    var texts: [HostName: String] = [:]
+    for step in plan.graph.steps {
+      for case .write(let file) in step.instructions where file.path.hasSuffix("/keepalived.conf") {
+        texts[try #require(step.host)] = file.content.plain
+      }
+    }
+    return texts
+  }
+}

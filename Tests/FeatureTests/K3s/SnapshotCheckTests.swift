@@ -1,0 +1,97 @@
+import HelixModel
+import HelixPlan
+import TestSupport
+import Testing
+
+@testable import HelixK3s
+@testable import HelixK3sOps
+
+@Suite("checking a snapshot at the destination")
+struct SnapshotCheckTests {
+  private static let keys = """
+    server-config etcd-s3-access-key {access}
+    server-config etcd-s3-secret-key {secret}
+    """
+  private let host: ShellHost
+
+  /// Fills a bucket with one snapshot of the token `password`, plain, compressed and truncated.
+  private func fillBucket(password: String) throws {
+    let ran = try host.apply([
+      .run(
+        script: """
+          mkdir -p "$ROOT/bucket" && cd "$ROOT/bucket"
+          { printf '\\000/bootstrap/%s\\000' "$(printf \(password) | sha256sum | cut -c1-12)"; seq 9999; } >plain
+          python3 -m zipfile -c one.zip plain
+          head -c 2000 one.zip >truncated.zip
+          """)
+    ])
+    try #require(ran.status == 0, "\(ran.all)")
+  }
+
+  init() throws {
+    host = try ShellHost()
+    try host.program(
+      "curl",
+      """
+      [ "$1 $2 $3" = '-K - -o' ] && cat >"$ROOT/request" || exit 2
+      name=$(sed -n 's|^url = "https://s3.us-east-1.amazonaws.com/backups/at%20home/\\(.*\\)"|\\1|p' "$ROOT/request")
+      grep -qx 'user = "access-value:secret-value"' "$ROOT/request" && cp "$ROOT/bucket/$name" "$4" || exit 22
+      """)
+  }
+
+  private func compare(_ name: String, keys: String = Self.keys) throws -> ComparisonOutcome {
+    let inventory = try K3sCaseCluster(
+      """
+      server master-1 fresh
+      server-config etcd-s3 true
+      server-config etcd-s3-bucket backups
+      \(keys)
+      """
+    ).inventory
+    let cluster = try K3sCluster(
+      try #require(inventory.cluster), inventory: inventory, managed: [])
+    var facts = FactReader(observation: Observation(), fingerprints: PlainFingerprints())
+    return try SnapshotCheck(cluster: cluster, name: name, folder: "at home", location: nil)
+      .compare(&facts)
+  }
+
+  /// Runs the check, and expects that it leaves no file and puts no secret into an argument.
+  private func check(_ name: String) throws -> ProcessResult {
+    guard case .change(let change) = try compare(name) else { throw Diagnostic("no change") }
+    let ran = try host.apply(change.steps.flatMap(\.instructions))
+    #expect(try host.files(below: ["var/lib"]).isEmpty)
+    let left = try host.apply([.run(script: "ls /var/lib/helix-infra")])
+    #expect(left.output.isEmpty, "\(left.all)")
+    #expect(try host.calls.allSatisfy { !$0.contains("-value") })
+    return ran
+  }
+
+  @Test("accepts a snapshot only of the current token", arguments: ["plain", "one.zip"])
+  func token(name: String) throws {
+    try fillBucket(password: "k3s-token-value")
+    let accepted = try check(name)
+    #expect(accepted.status == 0, "\(accepted.all)")
+    try fillBucket(password: "older")
+    let refused = try check(name)
+    #expect(refused.status == 1 && refused.errors.contains("another token"), "\(refused.all)")
+  }
+
+  @Test(
+    "reports a snapshot that is missing or damaged",
+    arguments: [
+      ("missing", "cannot download s3://backups/at home/missing"), ("truncated.zip", "damaged"),
+    ])
+  func unusable(name: String, message: String) throws {
+    try fillBucket(password: "k3s-token-value")
+    let ran = try check(name)
+    #expect(ran.status == 1 && ran.errors.contains(message), "\(ran.all)")
+  }
+
+  @Test("is refused without keys for S3")
+  func withoutKeys() throws {
+    guard case .refused(let why) = try compare("plain", keys: "") else {
+      throw Diagnostic("not refused")
+    }
+    #expect(why.remedy?.contains("etcd-s3-access-key") == true)
+  }
+}

@@ -1,0 +1,225 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import TestSupport
+import Testing
+
+@testable import HelixK3s
+@testable import HelixK3sOps
+
+/// Runs the scripts that save and restore snapshots against a k3s that fails where the real one does.
+@Suite("saving and restoring snapshots")
+struct SnapshotShellTests {
+  private static let directory = "var/lib/rancher/snapshots"
+  private static let customDirectory = "server-config etcd-snapshot-dir /\(directory)"
+  private static let s3 = "server-config etcd-s3 true\nserver-config etcd-s3-bucket backups"
+  private let host: ShellHost
+
+  init() throws {
+    host = try ShellHost()
+    try host.program("systemctl", "true")
+    try host.write("", to: "etc/rancher/k3s/config.yaml")
+  }
+
+  private func steps(_ operation: (any ClusterOperation)?, _ settings: String...) throws -> [Step] {
+    var cluster = try K3sCaseCluster(
+      (["server master-1 server"] + settings).joined(separator: "\n"))
+    cluster.operation = operation
+    let observation = try cluster.observation { _, fact in
+      fact == "k3s-snapshot-directory" ? "absent\n" : fact == "k3s-snapshots" ? "asked\n" : nil
+    }
+    return try plan(cluster, observation).graph.steps
+  }
+
+  private func exists(_ path: String) -> Bool {
+    FileManager.default.fileExists(atPath: host.path(path))
+  }
+
+  // MARK: - Saving
+
+  /// Installs `k3s etcd-snapshot` and `k3s kubectl`, which lists the file `objects`.
+  ///
+  /// Keys of the config become flags (k3s pkg/configfilearg), one flag may not have two names (urfave/cli), and
+  /// only the default directory is created (pkg/etcd/snapshot.go, `snapshotDir`).
+  ///
+  /// `serverFlag` is `server` from fe465cc83, `etcd-server` from 37830fe17, and none before.
+  private func installK3s(serverFlag: String = "etcd-server", port: Int = 6443) throws {
+    try host.write("    server: https://127.0.0.1:\(port)\n", to: "etc/rancher/k3s/k3s.yaml")
+    try host.program(
+      "k3s",
+      """
+      if [ "$1" = kubectl ]; then exec python3 "$ROOT/kubectl.py" "$@"; fi
+      flag='\(serverFlag)' default=$ROOT/var/lib/rancher/k3s/server/db/snapshots
+      setting() { sed -n "s/^$1: //p" "$ROOT/etc/rancher/k3s/config.yaml"; }
+      server=$(setting "$flag")
+      shift 2
+      while [ $# -gt 0 ]; do
+        case $1 in
+        --help) echo "   --dir value"; [ -z "$flag" ] || echo "   --$flag value, -s value"; exit ;;
+        --name) name=$2 ;;
+        --dir) [ -z "$(setting etcd-snapshot-dir)" ] || { echo 'Cannot use two forms of the same flag' >&2; exit 1; }
+          directory=$2 ;;
+        --etcd-snapshot-dir) directory=$2 ;;
+        "--$flag") server=$2 ;;
+        *) echo "flag provided but not defined: $1" >&2; exit 1 ;;
+        esac
+        shift 2
+      done
+      [ -z "$flag" ] || case ${server:-https://127.0.0.1:6443} in
+      https://127.0.0.1:\(port)) ;;
+      https://127.0.0.1:*) echo 'connection refused' >&2; exit 1 ;;
+      *) echo "saved on $server"; exit ;;
+      esac
+      [ "$directory" != "$default" ] || mkdir -p "$default"
+      # File times come from a coarser clock than `date`.
+      touch -d '+1 second' "$directory/$name-master-1-1766200000"
+      """)
+    try host.write(
+      #"""
+      import json, os, re, sys
+      template = re.fullmatch(r"jsonpath=\{range \.items\[\*\]\}(.*)\{end\}", sys.argv[-1], re.S)[1]
+      for item in json.load(open(os.environ["ROOT"] + "/objects")):
+          print(re.sub(r"\{(.*?)\}", lambda path: item.get(path[1], ""), template), end="")
+      """#, to: "kubectl.py")
+  }
+
+  /// An ETCDSnapshotFile by its JSONPaths (k3s pkg/etcd/snapshot/types.go, `ToETCDSnapshotFile`).
+  private func object(
+    _ name: String, in place: String?, second: Int = 0, error: String? = nil
+  ) -> [String: String] {
+    [
+      ".spec.snapshotName": name, ".spec.location": place.map { "\($0)/\(name)" } ?? "",
+      ".status.creationTime": "1970-01-01T00:00:0\(second)Z",
+      ".status.readyToUse": "\(error == nil)", ".status.error.message": error ?? "",
+    ]
+  }
+
+  private func list(_ objects: [String: String]...) throws {
+    try host.write(String(decoding: JSONEncoder().encode(objects), as: UTF8.self), to: "objects")
+  }
+
+  private func save(_ settings: String = "") throws -> ProcessResult {
+    try host.apply(
+      steps(SaveSnapshot(name: "kept", copyDirectory: nil), settings).flatMap(\.instructions))
+  }
+
+  @Test("saves into a configured directory that does not exist yet")
+  func configuredDirectory() throws {
+    try installK3s()
+    try host.write("etcd-snapshot-dir: /\(Self.directory)\n", to: "etc/rancher/k3s/config.yaml")
+    let ran = try save(Self.customDirectory)
+    #expect(ran.status == 0 && exists("\(Self.directory)/kept-master-1-1766200000"), "\(ran.all)")
+  }
+
+  @Test(
+    "saves on the local server, whatever server its config joins",
+    arguments: ["", "server", "etcd-server"], [6443, 7443])
+  func localServer(flag: String, port: Int) throws {
+    try installK3s(serverFlag: flag, port: port)
+    try host.write("server: https://192.0.2.12:\(port)\n", to: "etc/rancher/k3s/config.yaml")
+    let ran = try save()
+    #expect(ran.status == 0, "\(ran.all)")
+  }
+
+  @Test("apply creates the configured directory, for scheduled snapshots")
+  func scheduledSnapshots() throws {
+    let creating = try steps(nil, Self.customDirectory).filter {
+      $0.id.address.kind == "k3s-snapshot-directory"
+    }
+    #expect(try host.apply(creating.flatMap(\.instructions)).status == 0)
+    #expect(exists(Self.directory) && creating.allSatisfy { $0.spends == nil })
+  }
+
+  @Test("`etcd save` succeeds only if the snapshot was uploaded to S3")
+  func upload() throws {
+    try installK3s()
+    let name = "kept-master-1-1766200000"
+    let others = (object(name, in: "file:///snapshots"), object("older", in: "s3://backups"))
+    try list(others.0, others.1, object(name, in: "s3://backups"))
+    #expect(try save(Self.s3).status == 0)
+    try list(others.0, others.1)
+    #expect(try save(Self.s3).status == 1)
+    try list(others.0, others.1, object(name, in: "s3://backups", error: "Access Denied."))
+    let ran = try save(Self.s3)
+    #expect(ran.status == 1 && ran.errors.contains("Access Denied."), "\(ran.all)")
+  }
+
+  @Test(
+    "status counts no failed upload as a snapshot, and reads the newest error",
+    arguments: ["s3://backups", nil])
+  func failedUpload(place: String?) throws {
+    try installK3s()
+    try list(
+      object("good", in: "s3://backups", second: 1),
+      object("second", in: place, second: 3, error: "Access Denied."),
+      object("first", in: place, second: 2, error: "timed out"),
+      object("second", in: "file:///snapshots", second: 4))
+    #expect(try host.askRaw(CopiedSnapshot.fact).1 == "saved 1\nfailed 3 Access Denied.\n")
+  }
+
+  @Test("status does not take a failed list of snapshots for an empty one")
+  func unreadSnapshots() throws {
+    try installK3s()
+    try host.program("k3s", "exit 1")
+    #expect(try host.askRaw(CopiedSnapshot.fact).1 == "unread\n")
+  }
+
+  // MARK: - Restoring
+
+  /// Runs the reset of a failover on a new machine.
+  ///
+  /// k3s requires `--token` or K3S_TOKEN there (pkg/cli/server/server.go), downloads only into a directory that
+  /// exists, and from 4cc440f2c to v1.37.0 looks for the downloaded archive at a wrong path (k3s issue 14526).
+  private func restore(_ name: String, _ settings: String = "") throws -> ProcessResult {
+    let directory = settings.isEmpty ? "var/lib/rancher/k3s/server/db/snapshots" : Self.directory
+    try host.program(
+      "k3s",
+      """
+      [ "$K3S_TOKEN" = k3s-token-value ] || { echo 'please pass --token to complete the restoration'; exit 1; }
+      directory=$ROOT/\(directory) s3=yes
+      mkdir -p "$ROOT/var/lib/rancher/k3s/server/db/etcd" "$ROOT/var/lib/rancher/k3s/server/db/snapshots"
+      for word; do
+        case $word in --cluster-reset-restore-path=*) path=${word#*=} ;; --etcd-s3=false) s3= ;; esac
+      done
+      if [ -n "$s3" ]; then
+        [ -d "$directory" ] || { echo "stat $directory: no such file or directory"; exit 1; }
+        cp "$ROOT/bucket/$path" "$directory" || exit 1
+        path=$directory/$path
+      fi
+      case $path in *.zip) echo "open $directory$path: no such file or directory"; exit 1 ;; esac
+      cp "$path" "$ROOT/restored" && echo 'restart without --cluster-reset flag now'
+      """)
+    try host.write("data", to: "bucket/plain")
+    _ = try host.apply([.run(script: #"cd "$ROOT/bucket" && python3 -m zipfile -c one.zip plain"#)])
+    let inventory = try K3sCaseCluster("server master-1 fresh\n\(Self.s3)\n\(settings)").inventory
+    let cluster = try K3sCluster(
+      try #require(inventory.cluster), inventory: inventory, managed: [])
+    let restore = SnapshotRestore(
+      cluster: cluster, name: name, part: .data(folder: "home"), location: nil)
+    let source = SnapshotRestore.Source(server: cluster.servers[0], path: name, isRemote: true)
+    let reset = restore.change(source, [], []).steps.first { $0.id.name == "reset" }
+    return try host.apply(try #require(reset).instructions)
+  }
+
+  @Test("restores on a new machine, without the token in any argument")
+  func newMachine() throws {
+    let ran = try restore("plain")
+    #expect(ran.status == 0, "\(ran.all)")
+    #expect(try host.calls.allSatisfy { !$0.contains("k3s-token-value") })
+  }
+
+  @Test(
+    "restores from S3 into a configured directory, compressed or not",
+    arguments: ["plain", "one.zip"])
+  func fromS3(name: String) throws {
+    let ran = try restore(name, Self.customDirectory)
+    try #require(ran.status == 0, "\(ran.all)")
+    #expect(try host.read("restored") == "data")
+  }
+
+  @Test("a restore whose download fails is not tried again")
+  func failedDownload() throws {
+    #expect(try restore("missing.zip").status == 1)
+    #expect(try host.calls.count { $0.hasPrefix("server ") } == 1)
+  }
+}

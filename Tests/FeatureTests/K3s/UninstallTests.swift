@@ -1,0 +1,133 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+@testable import HelixK3s
+
+@Suite(
+  "uninstalling k3s beside real mounts", .needsRootOrUserNamespace)
+struct UninstallTests {
+  /// The kill and uninstall scripts that are on the host.
+  enum Scripts: CaseIterable { case released, current, missing }
+
+  private let host: RelocatedHost
+  private static let data = "/var/lib/rancher/k3s"
+  private static let uninstallScript = K3sPaths.uninstallScript(.agent)
+
+  init() throws {
+    host = try RelocatedHost()
+    try host.root.write("precious", to: "share/keep")
+    try host.root.write("node", to: "var/lib/rancher/k3s/agent/state")
+  }
+
+  private func install(_ scripts: Scripts) throws {
+    let released = { (name: String) in
+      try String(
+        contentsOf: K3sCase.fixtures.appending(path: "released-scripts/\(name).txt"),
+        encoding: .utf8)
+    }
+    switch scripts {
+    case .released:
+      try host.install(released("k3s-killall"), at: K3sPaths.killScript)
+      try host.install(released("k3s-agent-uninstall"), at: Self.uninstallScript)
+    case .current:
+      try host.install(NodeScripts.kill, at: K3sPaths.killScript)
+      try host.install(NodeScripts.uninstall(.agent), at: Self.uninstallScript)
+    case .missing: break
+    }
+  }
+
+  private func mount(at path: String) -> String {
+    "mkdir -p '\(path)'; mount --bind share '\(path)'"
+  }
+
+  private func uninstall(after setup: String) throws -> ProcessResult {
+    try host.runIsolated("\(setup)\n\(try #require(NodeScripts.uninstallation(.agent).script))")
+  }
+
+  private var isShareIntact: Bool { host.root.text(of: "share/keep") == "precious" }
+  private var isInstalled: Bool { host.root.text(of: "var/lib/rancher/k3s/agent/state") == "node" }
+
+  @Test(
+    "a mount below a deleted directory is named, and nothing is deleted",
+    arguments: Scripts.allCases,
+    [
+      "\(data)/storage/shared", "\(data)/storage/my share", "\(data)/server/db/snapshots",
+      "/etc/rancher/k3s/certs", "/etc/rancher/node/a", "/run/flannel/a", "/var/lib/cni/a",
+      "/var/lib/kubelet/a",
+    ])
+  func refuses(_ scripts: Scripts, _ path: String) throws {
+    try install(scripts)
+    let result = try uninstall(after: mount(at: path))
+    #expect(result.status != 0 && result.errors.contains(path), "\(result.all)")
+    #expect(isShareIntact && isInstalled)
+  }
+
+  @Test("a mount is found when /var/lib/rancher is a symbolic link")
+  func symbolicLink() throws {
+    try install(.released)
+    let result = try uninstall(
+      after: """
+        mv /var/lib/rancher 'big disk'; ln -s "$PWD/big disk" /var/lib/rancher
+        \(mount(at: "\(Self.data)/storage/shared"))
+        """)
+    #expect(result.status != 0 && isShareIntact, "\(result.all)")
+  }
+
+  @Test("the uninstall script refuses when it is run by hand")
+  func byHand() throws {
+    try install(.current)
+    let result = try host.runIsolated(
+      "\(mount(at: "\(Self.data)/storage/shared"))\n\(Self.uninstallScript)")
+    #expect(result.status != 0 && isShareIntact && isInstalled, "\(result.all)")
+  }
+
+  @Test(
+    "pod volumes are unmounted and keep their contents, also when stacked or named with spaces",
+    arguments: [Scripts.released, .current])
+  func podVolumes(_ scripts: Scripts) throws {
+    try install(scripts)
+    let mounts = ["a/stacked", "a/stacked", "b/with 1 space"].map {
+      mount(at: "/var/lib/kubelet/pods/\($0)")
+    }
+    let result = try uninstall(after: mounts.joined(separator: "\n"))
+    #expect(result.status == 0 && isShareIntact && !isInstalled, "\(result.all)")
+  }
+
+  @Test("containerd's own mounts do not block the removal")
+  func containerdMounts() throws {
+    try install(.current)
+    let mounts = [
+      "tmpmounts/containerd-mount1",
+      "io.containerd.snapshotter.v1.stargz/snapshotter/snapshots/1/fs",
+    ]
+    .map { mount(at: "\(Self.data)/agent/containerd/\($0)") }
+    let result = try uninstall(after: mounts.joined(separator: "\n"))
+    #expect(result.status == 0 && isShareIntact && !isInstalled, "\(result.all)")
+  }
+
+  @Test(
+    "a data directory that is itself a mount is emptied, and a mount next to it is ignored",
+    arguments: Scripts.allCases)
+  func dedicatedDisk(_ scripts: Scripts) throws {
+    try install(scripts)
+    let result = try uninstall(
+      after: "mount --bind \(Self.data) \(Self.data)\n\(mount(at: "\(Self.data)-backups"))")
+    #expect(result.status == 0 && isShareIntact && !isInstalled, "\(result.all)")
+  }
+
+  @Test("a host without iptables uses the one that k3s bundles")
+  func bundledIptables() throws {
+    try install(.current)
+    let tools = "\(Self.data)/data/0123/bin/aux"
+    try host.install(
+      "#!/bin/sh\nprintf '%s\\n' '-A INPUT -j KUBE-FIREWALL' '-A INPUT -j own'\n",
+      at: "\(tools)/iptables-save")
+    try host.install("#!/bin/sh\ncat >restored\n", at: "\(tools)/iptables-restore")
+    _ = try host.runIsolated(K3sPaths.killScript)
+    #expect(host.root.text(of: "restored") == "-A INPUT -j own\n")
+  }
+}

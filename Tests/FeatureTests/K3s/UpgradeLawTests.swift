@@ -1,0 +1,175 @@
+import HelixModel
+import HelixPlan
+import Testing
+
+@testable import HelixK3s
+
+/// What must hold for every upgrade over SSH, whatever cluster.yaml says of it.
+@Suite("laws of upgrades over SSH")
+struct UpgradeLawTests {
+  static let upgrades: [Upgrade] = [1, 2, 3].flatMap { concurrency in
+    ["", " drain=60", " cordon=false"].flatMap { words in
+      [0, 1, 3, 7].map { agents in
+        Upgrade(concurrency: concurrency, words: words, agents: agents)
+      }
+    }
+  }
+
+  /// Planned once for all laws.
+  private static let plans = Dictionary(
+    uniqueKeysWithValues: upgrades.map { upgrade in (upgrade, Result { try upgrade.planAnew() }) })
+
+  struct Upgrade: CustomTestStringConvertible, Hashable, Sendable {
+    var concurrency: Int
+    var words: String
+    var agents: Int
+
+    var testDescription: String { "\(agents) agents, \(concurrency) at once,\(words)" }
+
+    func plan() throws -> Plan { try UpgradeLawTests.plans[self]?.get() ?? planAnew() }
+
+    fileprivate func planAnew() throws -> Plan {
+      let servers = (1...3).map { "server master-\($0) server\n" }.joined()
+      let agents = (0..<agents).map { "agent worker-\($0 + 1) agent\n" }.joined()
+      let cluster = try K3sCaseCluster(
+        """
+        version v1.29.15+k3s1
+        runs v1.29.1+k3s2
+        upgrade-servers concurrency=\(concurrency)\(words)
+        upgrade-agents concurrency=\(concurrency)\(words)
+        endpoint 192.0.2.10
+        config kubelet-arg [image-gc-high-threshold=55]
+        server-config disable [traefik,servicelb]
+        server-config secrets-encryption true
+        \(servers)\(agents)
+        """)
+      return try FeatureTests.plan(cluster, cluster.observation { _, _ in nil })
+    }
+  }
+
+  @Test(
+    "no two servers are away at once, and no agent before all of them are back", arguments: upgrades
+  )
+  func serversThenAgents(_ upgrade: Upgrade) throws {
+    let turns = try Turns(upgrade.plan().graph)
+    #expect(turns.hosts.count == 3 + upgrade.agents)
+    for (place, server) in ["master-1", "master-2", "master-3"].enumerated() {
+      let others = turns.hosts.filter { $0 > HostName(server) }
+      for other in others { #expect(turns.ends(HostName(server), before: other), "\(place)") }
+    }
+  }
+
+  @Test("no more agents are down at once than cluster.yaml allows", arguments: upgrades)
+  func concurrency(_ upgrade: Upgrade) throws {
+    let turns = try Turns(upgrade.plan().graph)
+    let agents = (0..<upgrade.agents).map { HostName("worker-\($0 + 1)") }
+    for (place, agent) in agents.enumerated() {
+      let together = agents.filter {
+        $0 != agent && !turns.ends($0, before: agent) && !turns.ends(agent, before: $0)
+      }
+      // As many stand beside it as may, before it and behind it.
+      #expect(together.count <= (place == 0 ? 0 : 2 * (upgrade.concurrency - 1)))
+      if place >= upgrade.concurrency {
+        for earlier in agents[...(place - upgrade.concurrency)] {
+          #expect(turns.ends(earlier, before: agent), "\(earlier) before \(agent)")
+        }
+      }
+    }
+  }
+
+  @Test("cordoned nodes are uncordoned, even if the restart fails", arguments: upgrades)
+  func cordons(_ upgrade: Upgrade) throws {
+    let steps = try upgrade.plan().graph.steps
+    let cordons = steps.filter { $0.id.address.kind == K3sDrain.kind }
+    let uncordons = steps.filter { $0.id.address.kind == K3sUncordon.kind }
+    #expect(cordons.count == (upgrade.words == " cordon=false" ? 0 : 3 + upgrade.agents))
+    #expect(cordons.map(\.id.address.host) == uncordons.map(\.id.address.host))
+    for (cordon, uncordon) in zip(cordons, uncordons) {
+      #expect(!cordon.undo.isEmpty && uncordon.after == [cordon.id])
+      let service = uncordon.follows.map(\.address)
+      #expect(service == cordon.id.address.host.map { [ClusterState.service($0)] })
+    }
+  }
+
+  @Test(
+    "every restart looks at what the node runs, and only the first is watched", arguments: upgrades)
+  func restarts(_ upgrade: Upgrade) throws {
+    let steps = try upgrade.plan().graph.steps
+    let restarts = steps.filter { $0.id.name == "restart" }
+    #expect(restarts.count == 3 + upgrade.agents)
+    var watched: [HostName?] = []
+    for restart in restarts {
+      let scripts = restart.instructions.compactMap { instruction -> String? in
+        if case .launch(let launch) = instruction { launch.script } else { nil }
+      }
+      #expect(scripts.count == 1 && scripts[0].contains("version=v1.29.15+k3s1"))
+      if scripts[0].contains("as the first with this change") { watched.append(restart.host) }
+    }
+    #expect(watched == (upgrade.agents > 0 ? ["master-1", "worker-1"] : ["master-1"]))
+  }
+
+  @Test("one snapshot comes before everything else", arguments: upgrades)
+  func snapshot(_ upgrade: Upgrade) throws {
+    let graph = try upgrade.plan().graph
+    let saves = graph.steps.filter { $0.id.address == ClusterSnapshot.address }
+    let save = try #require(saves.first)
+    #expect(saves.count == 1)
+    let known = Dictionary(uniqueKeysWithValues: graph.steps.map { ($0.id, $0) })
+    for step in graph.steps where step.id != save.id {
+      #expect(step.waits(for: save.id, among: known), "\(step.id)")
+    }
+  }
+
+  @Test("a config that changes restarts nodes in place, and nothing is saved for it")
+  func configAlone() throws {
+    let cluster = try K3sCaseCluster(
+      """
+      upgrade-servers drain=60
+      upgrade-agents drain=60
+      endpoint 192.0.2.10
+      config kubelet-arg [image-gc-high-threshold=70]
+      server-config disable [traefik,servicelb]
+      server-config secrets-encryption true
+      server master-1 server
+      agent worker-1 agent
+      """)
+    let steps = try FeatureTests.plan(cluster, cluster.observation { _, _ in nil }).graph.steps
+    #expect(steps.contains { $0.id.name == "restart" })
+    #expect(steps.allSatisfy { $0.undo.isEmpty })
+    let kinds = Set(steps.map(\.id.address.kind))
+    #expect(kinds.isDisjoint(with: [K3sDrain.kind, K3sUncordon.kind, "snapshot"]))
+  }
+}
+
+/// From where each host's turn begins to where it has ended.
+private struct Turns {
+  let hosts: [HostName]
+  private let steps: [StepID: Step]
+
+  init(_ graph: StepGraph) {
+    steps = Dictionary(uniqueKeysWithValues: graph.steps.map { ($0.id, $0) })
+    hosts = Set(graph.steps.compactMap(\.id.address.host)).sorted()
+  }
+
+  /// Whether every step of one host's turn has succeeded before any of the other's begins.
+  func ends(_ host: HostName, before other: HostName) -> Bool {
+    let earlier = steps.values.filter { $0.id.address.host == host }
+    let later = steps.values.filter { $0.id.address.host == other }
+    return later.allSatisfy { step in
+      earlier.allSatisfy { step.waits(for: $0.id, among: steps) }
+    }
+  }
+}
+
+extension Step {
+  /// Whether another step must have succeeded before this one begins.
+  func waits(for other: StepID, among steps: [StepID: Step]) -> Bool {
+    var open = after
+    var seen: Set<StepID> = []
+    while let next = open.popLast() {
+      if next == other { return true }
+      if seen.insert(next).inserted { open += steps[next]?.after ?? [] }
+    }
+    return false
+  }
+}

@@ -1,0 +1,64 @@
+import Foundation
+import HelixModel
+import TestSupport
+import Testing
+
+@testable import HelixKubernetes
+
+@Suite("an object as YAML")
+struct ManifestTextTests {
+  /// Prints each document of a file as JSON, as PyYAML reads it.
+  private static let reader = """
+    import json, sys, yaml
+    for text in open(sys.argv[1], newline="").read().split("\\0"):
+        print(json.dumps(yaml.safe_load(text), sort_keys=True, ensure_ascii=False))
+    """
+
+  @Test("PyYAML reads back what was written, whatever the text")
+  func roundTrip() throws {
+    var random = SeededGenerator(seed: 5)
+    let texts = awkwardTexts(1000, seed: 4)
+    let objects = (0..<tries(400)).map { _ in mapping(texts, depth: 3, &random) }
+    let scratch = try ScratchFolder()
+    try scratch.write(objects.map(ManifestText.write).joined(separator: "\0"), to: "objects")
+    let ran = try run("/usr/bin/python3", ["-c", Self.reader, scratch.file("objects")])
+    #expect(ran.status == 0, "\(ran.errors)")
+    let lines = ran.output.utf8.split(separator: UInt8(ascii: "\n"))
+    try #require(lines.count == objects.count)
+    for (object, line) in zip(objects, lines) {
+      let read = try JSONReader.read(String(decoding: line, as: UTF8.self))
+      #expect(
+        JSONText.write(read) == JSONText.write(.mapping(object)), "\(ManifestText.write(object))")
+    }
+  }
+
+  private func mapping(
+    _ texts: [String], depth: Int, _ random: inout SeededGenerator
+  ) -> Mapping {
+    var mapping = Mapping()
+    for _ in 0...Int.random(in: 0...3, using: &random) {
+      let key = texts[Int.random(in: texts.indices, using: &random)]
+      mapping.set(.init(key: key, keyLocation: here, value: node(texts, depth: depth, &random)))
+    }
+    return mapping
+  }
+
+  private func node(
+    _ texts: [String], depth: Int, _ random: inout SeededGenerator
+  ) -> YAMLNode {
+    let text = texts[Int.random(in: texts.indices, using: &random)]
+    let value: Value =
+      switch Int.random(in: 0...(depth > 0 ? 7 : 5), using: &random) {
+      case 0: .integer(Int.random(in: -9...99999, using: &random))
+      case 1: .bool(Bool.random(using: &random))
+      case 2: depth > 0 ? .list([]) : .null
+      case 3: .text(text + "\n" + text)
+      case 4, 5: .text(text)
+      case 6: .list((0...2).map { _ in node(texts, depth: depth - 1, &random) })
+      default: .mapping(self.mapping(texts, depth: depth - 1, &random))
+      }
+    return YAMLNode(value, at: here)
+  }
+
+  private let here = SourceLocation(file: "test", line: 1, column: 1)
+}

@@ -1,0 +1,92 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+import Testing
+
+/// Objects that a phase only begins, and that others go on with.
+@Suite("objects that are left to others")
+struct OthersObjectsTests {
+  private static let chart = "cluster/object:helmchart.helm.cattle.io/kube-system/cilium"
+  private static let entry = "helmchart.helm.cattle.io__kube-system__cilium"
+  private static let hers = live("kustomize-controller", version: "2.0.0")
+  private static let ours = live("helix-infra", version: "2.0.0")
+
+  private static func live(_ manager: String, version: String) -> String {
+    #"{"apiVersion":"helm.cattle.io/v1","kind":"HelmChart","metadata":{"name":"cilium","#
+      + #""namespace":"kube-system","managedFields":[{"manager":"\#(manager)","operation":"Apply","#
+      + #""fieldsV1":{"f:spec":{"f:version":{}}}}]},"spec":{"version":"\#(version)"}}"#
+  }
+
+  /// The reasons of a plan, where the cluster says this of the chart, of its phase, and of what was applied.
+  private func reasons(
+    object: String, phases: String = "", applied: String = "", phase: [[String]],
+    isListed: Bool = true
+  ) throws -> [String: String] {
+    var cluster = try K3sCaseCluster("server master-1 server")
+    let metadata = "\"metadata\":{\"name\":\"cilium\",\"namespace\":\"kube-system\"}"
+    let body = try JSONReader.read(
+      "{\"apiVersion\":\"helm.cattle.io/v1\",\"kind\":\"HelmChart\",\(metadata),\"spec\":{\"version\":\"1.0.0\"}}"
+    )
+    cluster.objects =
+      isListed
+      ? [
+        ManifestObject(
+          apiVersion: "helm.cattle.io/v1", kind: "HelmChart", namespace: "kube-system",
+          name: "cilium", body: try #require(body.mapping), location: cluster.here)
+      ] : []
+    cluster.phases = phase
+    let observation = try cluster.observation { _, fact in
+      switch "\(fact)" {
+      case "phases": "\(phases)whole\n"
+      case "applied-objects": "\(applied)whole\n"
+      case "object": "\(object)\nwhole\n"
+      default: nil
+      }
+    }
+    return Dictionary(
+      try plan(cluster, observation).changes.map { ("\($0.address)", $0.reason) },
+      uniquingKeysWith: { first, _ in first })
+  }
+
+  @Test(
+    "are not compared with their files again",
+    arguments: [
+      // It was left by an earlier run, and stays so without phases, too.
+      ("same", "left \(entry)\n", [[String]]()),
+      ("live\n\(hers)\nafter\n\(ours)", "", [["network", "1", "once"]]),
+      ("live\n\(hers)\nrefused\nApply failed with 1 conflict", "", [["network", "1", "once"]]),
+      ("absent", "release kube-system/cilium\n", [["network", "1", "once"]]),
+    ])
+  func left(object: String, phases: String, phase: [[String]]) throws {
+    let reasons = try reasons(object: object, phases: phases, phase: phase)
+    #expect(reasons[Self.chart] == "it is left to others")
+  }
+
+  @Test("an install of ours that failed is still ours")
+  func failedInstall() throws {
+    let reasons = try reasons(
+      object: "live\n\(Self.ours)\nafter\n\(Self.live("helix-infra", version: "1.0.0"))",
+      phases: "release kube-system/cilium\n", phase: [["network", "1", "once"]])
+    #expect(reasons[Self.chart] == "it differs")
+  }
+
+  @Test("what joins a phase later is waited for, and left")
+  func joined() throws {
+    let reasons = try reasons(
+      object: "absent", phases: "ready network\n", phase: [["network", "1", "once"]])
+    #expect(
+      reasons["cluster/phase:network"]
+        == "later phases wait until it is ready, and is then left to others")
+  }
+
+  @Test("they are not deleted when their files and phases are gone")
+  func removed() throws {
+    let applied =
+      "entry \(Self.entry) helm.cattle.io/v1 HelmChart kube-system cilium\nstale \(Self.entry) ours\n"
+    let kept = try reasons(
+      object: "same", phases: "left \(Self.entry)\n", applied: applied, phase: [], isListed: false)
+    #expect(kept[Self.chart] == nil)
+    let deleted = try reasons(object: "same", applied: applied, phase: [], isListed: false)
+    #expect(deleted[Self.chart]?.contains("no longer in any file") == true)
+  }
+}

@@ -1,0 +1,212 @@
+import HelixModel
+import TestSupport
+import Testing
+
+@testable import HelixK3s
+
+@Suite("the upgrade path between two releases")
+struct UpgradePathTests {
+  private static let place = SourceLocation(file: "inventory/cluster.yaml", line: 3, column: 12)
+
+  private static func next(
+    servers: [String], agents: [String] = [], wanted: String, through: [String] = []
+  ) throws -> UpgradePath.Next {
+    UpgradePath.next(
+      servers: try rungs("master", servers), agents: try rungs("worker", agents),
+      wanted: try located(wanted), by: .inventory(through: try through.map(located)))
+  }
+
+  private static func rungs(_ name: String, _ tags: [String]) throws -> [UpgradePath.NodeRelease] {
+    try tags.enumerated().map { number, tag in
+      UpgradePath.NodeRelease("\(name)-\(number + 1)", try #require(K3sVersion(tag)))
+    }
+  }
+
+  private static func located(_ tag: String) throws -> Located<K3sVersion> {
+    Located(try #require(K3sVersion(tag)), at: place)
+  }
+
+  private static func words(_ next: UpgradePath.Next) -> String {
+    switch next {
+    case .arrived: "arrived"
+    case .hop(let hop): "\(hop.from) to \(hop.to), \(hop.description)"
+    case .refused(let why): "\(why.summary) | \(why.reason ?? "") | \(why.remedy ?? "")"
+    }
+  }
+
+  @Test(
+    "every hop begins where the lowest node is",
+    arguments: [
+      (["v1.29.15+k3s1"], ["v1.29.15+k3s1"], [], "v1.29.15+k3s1", "arrived"),
+      (["v1.29.1+k3s2"], [], [], "v1.29.15+k3s1", "v1.29.1+k3s2 to v1.29.15+k3s1, hop 1 of 1"),
+      (
+        ["v1.28.5+k3s1", "v1.28.5+k3s1"], ["v1.28.5+k3s1"], ["v1.29.15+k3s1"], "v1.30.14+k3s2",
+        "v1.28.5+k3s1 to v1.29.15+k3s1, hop 1 of 2"
+      ),
+      // Cut short: the servers are done, an agent is not.
+      (
+        ["v1.29.15+k3s1"], ["v1.28.5+k3s1", "v1.29.15+k3s1"], ["v1.29.15+k3s1"], "v1.30.14+k3s2",
+        "v1.28.5+k3s1 to v1.29.15+k3s1, hop 1 of 2"
+      ),
+      // Cut short between two servers.
+      (
+        ["v1.29.15+k3s1", "v1.28.5+k3s1"], [], ["v1.29.15+k3s1"], "v1.30.14+k3s2",
+        "v1.28.5+k3s1 to v1.29.15+k3s1, hop 1 of 2"
+      ),
+      (
+        ["v1.29.15+k3s1"], ["v1.29.15+k3s1"], ["v1.29.15+k3s1"], "v1.30.14+k3s2",
+        "v1.29.15+k3s1 to v1.30.14+k3s2, hop 1 of 1"
+      ),
+      // A stop that everybody is past is none.
+      (
+        ["v1.29.15+k3s1"], [], ["v1.29.1+k3s2"], "v1.30.14+k3s2",
+        "v1.29.15+k3s1 to v1.30.14+k3s2, hop 1 of 1"
+      ),
+      ([], [], [], "v1.30.14+k3s2", "arrived"),
+    ] as [([String], [String], [String], String, String)])
+  func hops(
+    servers: [String], agents: [String], through: [String], wanted: String, words: String
+  ) throws {
+    let next = try Self.next(servers: servers, agents: agents, wanted: wanted, through: through)
+    #expect(Self.words(next) == words)
+  }
+
+  @Test("no node is downgraded, not even an agent")
+  func downgrade() throws {
+    let next = try Self.next(
+      servers: ["v1.29.1+k3s1"], agents: ["v1.29.1+k3s2"], wanted: "v1.29.1+k3s1")
+    guard case .refused(let why) = next else {
+      Issue.record("\(next)")
+      return
+    }
+    #expect(why.summary == "worker-1 runs v1.29.1+k3s2, newer than v1.29.1+k3s1")
+    #expect(why.place == .source(Self.place))
+  }
+
+  @Test(
+    "a minor that is left out is refused with the releases to stop at",
+    arguments: [
+      (["v1.28.5+k3s1"], [], [], "v1.30.14+k3s2", "through: [v1.29.15+k3s1]"),
+      (["v1.27.5+k3s1"], [], [], "v1.30.14+k3s2", "through: [v1.28.15+k3s1, v1.29.15+k3s1]"),
+      (["v1.28.5+k3s1"], [], ["v1.29.15+k3s1"], "v1.31.14+k3s1", "through: [v1.30.14+k3s2]"),
+      (["v1.33.1+k3s1"], [], [], "v1.35.4+k3s1", "through: [v1.33.7+k3s3, v1.34.13+k3s1]"),
+      // The servers' own release is the one to name.
+      (["v1.29.9+k3s1"], ["v1.28.5+k3s1"], [], "v1.30.14+k3s2", "through: [v1.29.9+k3s1]"),
+      (["v1.30.9+k3s1"], ["v1.28.5+k3s1"], [], "v1.30.14+k3s2", "k3s-agent-uninstall.sh"),
+    ] as [([String], [String], [String], String, String)])
+  func skips(
+    servers: [String], agents: [String], through: [String], wanted: String, fix: String
+  ) throws {
+    let next = try Self.next(servers: servers, agents: agents, wanted: wanted, through: through)
+    guard case .refused(let why) = next else {
+      Issue.record("\(next)")
+      return
+    }
+    #expect(try #require(why.remedy).contains(fix))
+  }
+
+  private static let ladder = [
+    "v1.30.14+k3s2", "v1.31.14+k3s1", "v1.32.13+k3s1", "v1.33.13+k3s2", "v1.34.13+k3s1",
+    "v1.35.10+k3s1", "v1.36.6+k3s1",
+  ]
+
+  @Test("the way from v1.29 to the newest release is named whole, and each hop of it is allowed")
+  func wholeWay() throws {
+    let newest = "v1.37.2+k3s1"
+    let first = try Self.next(servers: ["v1.29.15+k3s1"], wanted: newest)
+    #expect(Self.words(first).contains("through: [\(Self.ladder.joined(separator: ", "))]"))
+    for (from, to) in zip(["v1.29.15+k3s1"] + Self.ladder, Self.ladder + [newest]) {
+      let next = try Self.next(servers: [from, from], wanted: newest, through: Self.ladder)
+      #expect(Self.words(next).hasPrefix("\(from) to \(to), hop 1 of"))
+    }
+  }
+
+  @Test(
+    "no server starts an etcd for which the others are too old",
+    arguments: [
+      ("v1.32.3+k3s1", "v1.33.13+k3s2", "through: [v1.32.13+k3s1]"),
+      ("v1.33.1+k3s1", "v1.34.13+k3s1", "through: [v1.33.7+k3s3]"),
+      ("v1.36.1+k3s1", "v1.37.2+k3s1", "through: [v1.36.6+k3s1]"),
+    ])
+  func etcd(from: String, to: String, fix: String) throws {
+    let refused = Self.words(try Self.next(servers: [from, from], wanted: to))
+    #expect(refused.contains("it brings etcd 3.") && refused.contains(fix), "\(refused)")
+    // One server has it already: there is nothing left to be careful of.
+    let underWay = Self.words(try Self.next(servers: [to, from], wanted: to))
+    #expect(underWay == "\(from) to \(to), hop 1 of 1")
+  }
+
+  @Test("random ways up never start an etcd before every server is ready for it")
+  func anyWay() throws {
+    var random = SeededGenerator(seed: 11)
+    for _ in 0..<2000 {
+      let start = K3sVersion(
+        major: 1, minor: .random(in: 28...37, using: &random),
+        patch: .random(in: 0...14, using: &random),
+        build: 1)
+      let end = K3sVersion(
+        major: 1, minor: .random(in: start.minor...38, using: &random),
+        patch: .random(in: 0...14, using: &random), build: 1)
+      guard start < end else { continue }
+      let place = Self.place
+      let stops = KnownReleases.stops(from: start, to: end)
+      let next = UpgradePath.next(
+        servers: [.init("a", start)], agents: [], wanted: Located(end, at: place),
+        by: .inventory(through: stops.map { Located($0, at: place) }))
+      guard case .hop(let hop) = next else { continue }
+      for (from, to) in zip([start, hop.to] + hop.then, [hop.to] + hop.then) {
+        #expect(UpgradePath.isOneHop(from: from, to: to), "\(start) to \(end)")
+        let (running, new) = (KnownReleases.etcd(of: from), KnownReleases.etcd(of: to))
+        let isReady =
+          running.minor == new.minor || new.minor == 6 && running >= .init(minor: 5, patch: 26)
+          || new.minor == 7 && running >= .init(minor: 6, patch: 11) || new.minor > 7
+        #expect(isReady || running.minor > new.minor, "\(from) to \(to)")
+      }
+    }
+  }
+
+  /// etcd's rules, whatever happens: versions one minor apart at most, and a new minor only beside members that
+  /// forget for good who was removed (etcd's upgrade guides, and its blog on "zombie members").
+  @Test(
+    "runs that end half-way, servers that are replaced and changed minds break none of etcd's rules"
+  )
+  func crashes() throws {
+    var random = SeededGenerator(seed: 28)
+    for _ in 0..<400 {
+      var servers = [K3sVersion](
+        repeating: K3sVersion(
+          major: 1, minor: .random(in: 28...36, using: &random), patch: 1, build: 1),
+        count: [1, 3, 5].randomElement(using: &random)!)
+      for _ in 0..<12 {
+        let end = try #require(KnownReleases.newest(ofMinor: .random(in: 29...37, using: &random)))
+        let oldest = try #require(servers.min())
+        let through = oldest < end ? KnownReleases.stops(from: oldest, to: end) : []
+        let next = UpgradePath.next(
+          servers: servers.enumerated().map { .init("master-\($0.offset)", $0.element) },
+          agents: [],
+          wanted: Located(end, at: Self.place),
+          by: .inventory(through: through.map { Located($0, at: Self.place) }))
+        guard case .hop(let hop) = next else { continue }
+        // The run ends, or the power does, after some of them.
+        for place in servers.indices.prefix(.random(in: 0...servers.count, using: &random))
+        where servers[place] < hop.to {
+          let new = KnownReleases.etcd(of: hop.to)
+          for other in servers.map(KnownReleases.etcd) where other.minor < new.minor {
+            #expect(new.minor - other.minor == 1, "\(servers) to \(hop.to)")
+            let isSafe =
+              new.minor == 6
+              ? other >= .init(minor: 5, patch: 26) : other >= .init(minor: 6, patch: 11)
+            #expect(
+              isSafe || servers.contains { KnownReleases.etcd(of: $0).minor >= new.minor },
+              "\(servers)")
+          }
+          servers[place] = hop.to
+        }
+        // A new machine joins with a release that one of the others has.
+        if let release = servers.randomElement(using: &random) {
+          servers[servers.indices.randomElement(using: &random)!] = release
+        }
+      }
+    }
+  }
+}
