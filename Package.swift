@@ -110,8 +110,10 @@ let package = Package(
       "HelixManifests", ["HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"]),
     module("HelixK3sOps", ["HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"]),
     module("HelixAnsible", ["HelixK3s", "HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
-    module("HelixK3s", ["HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec", "HelixYAML"]),
-    module("HelixKubernetes", ["HelixModel", "HelixPlan", "HelixSpec"]),
+    module(
+      "HelixK3s", ["HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec", "HelixYAML"],
+      hasScripts: true),
+    module("HelixKubernetes", ["HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
     module("HelixHost", ["HelixModel", "HelixPlan", "HelixSpec"]),
 
     // The user's files

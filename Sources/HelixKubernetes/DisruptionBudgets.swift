@@ -45,7 +45,7 @@ extension DisruptionBudgets {
   package static let fact = Fact<DisruptionBudgets?>(
     "k3s-evictions",
     command: """
-      \(Kubectl.shell)
+      \(ScriptLibrary.kubectl)
       if helix_served && helix_budgets=$(\(blocking)); then
         printf '%s\n' "$helix_budgets" | sed -n '/./s/^/budget\t/p'
         printf '%s\n' "$helix_budgets" | cut -f1 | sort -u | while read -r helix_space; do
@@ -91,7 +91,7 @@ extension DisruptionBudgets {
 
   /// Names on standard error what let no pod go, after a drain that did not come to its end.
   package static let blockedPodsScript = """
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     \(blocking) | awk 'NR == 1 { print "PodDisruptionBudgets that allow no eviction:" }
       { print "  " $1 "/" $2 }' >&2
     """

@@ -1,3 +1,4 @@
+package import HelixModel
 import HelixSpec
 
 /// Runs the kubectl of k3s on a server.
@@ -9,11 +10,9 @@ package enum Kubectl {
   package static let command =
     "$([ \(link) -ef \(K3sPaths.binary) ] && echo \(link) || echo \(K3sPaths.binary) kubectl)"
   private static let link = "/usr/local/bin/kubectl"
+}
 
-  /// `helix_kubectl` is a server's kubectl, which never waits long for an API that hangs, and
-  /// `helix_served` tells whether the server runs at all.
-  package static let shell = """
-    helix_kubectl() { timeout 60 \(command) --request-timeout=20s "$@"; }
-    helix_served() { [ -x \(K3sPaths.binary) ] && systemctl is-active --quiet k3s.service; }
-    """
+extension ScriptLibrary {
+  /// Defines `helix_kubectl` and `helix_served`.
+  package static let kubectl = ScriptLibrary("kubectl.sh", PackageResources.kubectl_sh)
 }

@@ -98,7 +98,7 @@ package struct AutoscalerService: Resource {
       Wait(
         "helix-autoscaler answers",
         script: """
-          \(ShellLibrary.http)
+          \(ScriptLibrary.http)
           helix_http 127.0.0.1 8087 /healthz || {
             journalctl -u \(Self.unit) -n 5 --no-pager -o cat
             exit 1
@@ -142,7 +142,7 @@ extension AutoscalerService {
   /// Takes cluster-autoscaler out of the cluster first, where that answers.
   fileprivate static let removal = """
     # remove helix-autoscaler, and cluster-autoscaler with it
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     if helix_served; then
       helix_kubectl -n kube-system delete --ignore-not-found deployment/\(AutoscalerObjects.name) \\
         configmap/\(AutoscalerObjects.configMap) serviceaccount/\(AutoscalerObjects.name) \\

@@ -104,7 +104,7 @@ struct JoinScript {
       hostname "$name" && echo "$name" >/etc/hostname
       \(file(K3sPaths.token, "0600", token.followed(by: "\n")))
       \(file(K3sPaths.config, "0600", settings.rendered))
-      \(Self.compact(ShellLibrary.https))
+      \(Self.compact(ScriptLibrary.https.description))
       waited=0
       until helix_https \(server)/cacerts >/dev/null; do
         [ $((waited % 60)) -ne 0 ] ||

@@ -115,7 +115,7 @@ package struct PoolSteps {
     let wait = Wait(
       "\(state.created.joined(separator: ", ")) \(state.created.count == 1 ? "is" : "are") ready",
       script: """
-        \(Kubectl.shell)
+        \(ScriptLibrary.kubectl)
         for node in \(names); do
           case $(helix_kubectl get node "$node" \\
             -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}' 2>&1) in

@@ -69,7 +69,7 @@ extension AppliedObjects {
   // A map in kubectl's jsonpath is compact JSON, and neither keys nor values hold quotes or commas.
   private static func command(_ wanted: [String]) -> String {
     #"""
-    \#(Kubectl.shell)
+    \#(ScriptLibrary.kubectl)
     helix_wanted=\#(shellQuoted(" \(wanted.joined(separator: " ")) "))
     \#(ownershipScript)
     if ! helix_served; then
@@ -255,7 +255,7 @@ struct AppliedObjectsConfigMap: Resource {
     return StdinScript(
       "record the applied objects",
       script: """
-        \(Kubectl.shell)
+        \(ScriptLibrary.kubectl)
         helix_kubectl apply --server-side --force-conflicts --field-manager=\(LiveObject.manager) -f -
         """,
       input: TemplateText(json + "\n"))

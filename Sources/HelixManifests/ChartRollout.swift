@@ -108,7 +108,7 @@ extension ChartRollout {
   // The Job's log traces its commands with their `--set` values, so only the last error is printed
   // (k3s-io/klipper-helm `entry`). A container that has just restarted has the error in its previous log.
   private static let script = """
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     \(PodDiagnosis.shell)
     \(shell)
     helix_job=helm-install-$2

@@ -22,7 +22,7 @@ struct ClusterNamespace: Resource {
     Fact<String?>(
       "namespace:\(name)",
       command: """
-        \(Kubectl.shell)
+        \(ScriptLibrary.kubectl)
         if ! helix_served; then
           echo absent
         elif helix_phase=$(helix_kubectl get namespace \(shellQuoted(name)) --ignore-not-found \\
@@ -58,7 +58,7 @@ struct ClusterNamespace: Resource {
 
   private func creation(on host: HostName) -> ResourceChange {
     let script = """
-      \(Kubectl.shell)
+      \(ScriptLibrary.kubectl)
       [ -n "$(helix_kubectl get namespace \(shellQuoted(name)) --ignore-not-found -o name)" ] ||
         helix_kubectl create namespace \(shellQuoted(name)) --field-manager=helix-infra
       """

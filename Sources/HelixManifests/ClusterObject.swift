@@ -360,7 +360,8 @@ extension ClusterObject {
       let record = expiringJob.recordCompletion
       instructions.append(
         differs
-          ? apply(json, after: isLeft + [record]) : .run(script: "\(Kubectl.shell)\n\(record)"))
+          ? apply(json, after: isLeft + [record])
+          : .run(script: "\(ScriptLibrary.kubectl)\n\(record)"))
       instructions = instructions.map(expiringJob.skippedIfExpired)
     }
     return ResourceChange(
@@ -382,7 +383,7 @@ extension ClusterObject {
       StdinScript(
         "apply \(title)",
         script: """
-          \(Kubectl.shell)
+          \(ScriptLibrary.kubectl)
           \(Self.applyShell)
           helix_force=\(steering.forcesConflicts ? "--force-conflicts" : "")
           helix_input=$(cat)

@@ -168,7 +168,7 @@ extension ClusterSecret {
   /// The values are in variables alone, for argv and files can be read.
   private var applyAndReadBack: String {
     """
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     umask 077
     manifest=$(cat)
     printf '%s\\n' "$manifest" | helix_kubectl apply --server-side --force-conflicts \\
@@ -190,7 +190,7 @@ extension ClusterSecret {
 
   private var removeCopy: String {
     """
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     [ -z "$(\(kubectlHere) get secret \(shellQuoted(manifest.name)) --ignore-not-found -o name)" ] ||
       \(kubectlHere) annotate secret \(shellQuoted(manifest.name)) \\
         \(shellQuoted(LiveSecret.lastApplied + "-")) >/dev/null

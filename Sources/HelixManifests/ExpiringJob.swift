@@ -31,7 +31,7 @@ struct ExpiringJob {
 
   /// Removes a recorded value, so that the Job runs again.
   static func forget(_ completion: String) -> Instruction {
-    .run(script: "\(Kubectl.shell)\n\(PhaseRecord.patch(#""\#(entry(completion))":null"#))")
+    .run(script: "\(ScriptLibrary.kubectl)\n\(PhaseRecord.patch(#""\#(entry(completion))":null"#))")
   }
 
   var withoutTTL: Mapping { ClusterObject.applied(manifest).replacing(Self.ttlPath, with: nil) }
@@ -77,7 +77,7 @@ struct ExpiringJob {
   }
 
   private var readRecord: String {
-    "\(Kubectl.shell)\n\(PhaseRecord.read([Self.entry(completion)]))"
+    "\(ScriptLibrary.kubectl)\n\(PhaseRecord.read([Self.entry(completion)]))"
   }
 
   private static func entry(_ completion: String) -> String {

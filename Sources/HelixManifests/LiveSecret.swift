@@ -41,7 +41,7 @@ struct LiveSecret: Sendable, Hashable {
       #"  printf 'annotation %s %s\n' \#(shellQuoted(key)) "$(helix_part \#(number + 7) | helix_fingerprint)""#
     }
     return #"""
-      \#(Kubectl.shell)
+      \#(ScriptLibrary.kubectl)
       # Whoever reads lines needs an end of the last one.
       helix_entries() {
         { helix_part "$1"; echo; } | tr ',' '\n' | sed -n 's/^{*"\([^"]*\)":"\([^"]*\)"}*$/\1 \2/p'
@@ -142,7 +142,7 @@ package struct ClusterAgeKeys: Sendable, Hashable {
   private static func command(_ name: String) -> String {
     let each = #"{range .items[*]}{.metadata.namespace}{" "}{.data}{"\n"}{end}"#
     return #"""
-      \#(Kubectl.shell)
+      \#(ScriptLibrary.kubectl)
       if helix_served && helix_found=$(helix_kubectl get secrets -A \
         --field-selector \#(shellQuoted("metadata.name=\(name)")) -o jsonpath=\#(shellQuoted(each)))
       then

@@ -8,7 +8,7 @@ extension ManifestObject {
 
   /// POSIX sh that asks a server's kubectl for this object.
   func asking(_ flags: String) -> String {
-    "\(Kubectl.shell)\n\(kubectl("get \(flags)"))"
+    "\(ScriptLibrary.kubectl)\n\(kubectl("get \(flags)"))"
   }
 
   /// A POSIX sh pipeline that runs `helix_kubectl` on this object.

@@ -39,7 +39,7 @@ enum ObjectAdoption {
     return .run(
       script: #"""
         # remove kubectl as a field manager of \#(manifest.title)
-        \#(Kubectl.shell)
+        \#(ScriptLibrary.kubectl)
         for helix_attempt in 1 2 3 4 5; do
           helix_entries=$(\#(manifest.kubectl("get --show-managed-fields -o jsonpath=\(shellQuoted(entries))")))
           helix_patch=$(printf '%s\n' "$helix_entries" | awk -F / '

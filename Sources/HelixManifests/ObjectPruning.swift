@@ -105,7 +105,7 @@ struct ObjectRemoval: Resource {
       shellQuoted(String($0))
     }
     return """
-      \(Kubectl.shell)
+      \(ScriptLibrary.kubectl)
       \(AppliedObjects.ownershipScript)
       set -- \(words.joined(separator: " "))
       """
@@ -140,7 +140,7 @@ struct ObjectRemoval: Resource {
     let key = JSONText.write(.text(AppliedObjects.key(of: object)))
     return """
       # forget \(title)
-      \(Kubectl.shell)
+      \(ScriptLibrary.kubectl)
       helix_kubectl -n \(AppliedObjects.namespace) patch configmap \(AppliedObjects.name) \\
         --type=merge --field-manager=\(LiveObject.manager) -p \(shellQuoted(#"{"data":{\#(key):null}}"#))
       """

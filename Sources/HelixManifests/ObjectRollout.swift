@@ -55,7 +55,7 @@ package struct ObjectRollout {
 
   private var reading: String {
     """
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     helix_states=$(printf '%s\\n' \(shellQuoted(subject.stub)) |
       helix_kubectl get \(query ?? "-f -") -o jsonpath=\(shellQuoted(Self.states))) || exit 1
     \(Self.split("$helix_states"))

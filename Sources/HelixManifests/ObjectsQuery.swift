@@ -29,7 +29,7 @@ enum ObjectsQuery {
 
   /// Answers as `FactRequest.together` says, with what `LiveObject` reads.
   static let script = """
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     \(ClusterObject.applyShell)
     helix_tab=$(printf '\\t')
     helix_column() { printf '%s\\n' "$helix_lines" | cut -f "$1"; }

@@ -77,7 +77,9 @@ struct PhaseGate: Resource {
       steps: [
         Step(
           StepID(address, "changed"), title: "end the phase \(name)", host: host,
-          instructions: [.run(script: "\(Kubectl.shell)\n\(PhaseRecord.note(name, left: []))")])
+          instructions: [
+            .run(script: "\(ScriptLibrary.kubectl)\n\(PhaseRecord.note(name, left: []))")
+          ])
       ])
     change.dependencies += Dependency.on(objects.map(\.address), .succeededIfChanged)
     return change
@@ -95,7 +97,7 @@ struct PhaseGate: Resource {
           Wait(
             "\(path) answers \(text)",
             script: """
-              \(Kubectl.shell)
+              \(ScriptLibrary.kubectl)
               helix_answer=$(helix_kubectl get --raw \(shellQuoted(path)) 2>&1) || helix_failed=1
               printf '%s\\n' "$helix_answer" | tail -n 5
               [ -z "${helix_failed:-}" ] || exit 1
@@ -119,7 +121,7 @@ struct PhaseGate: Resource {
         """
     }
     return
-      ([Kubectl.shell] + marks
+      ([ScriptLibrary.kubectl.description] + marks
       + [PhaseRecord.note(name, left: phase.isOnce ? phase.objects : [])]).joined(separator: "\n")
   }
 }
@@ -149,7 +151,7 @@ struct PhaseRecord: Sendable, Hashable {
   static let fact = Fact<PhaseRecord>(
     "phases",
     command: #"""
-      \#(Kubectl.shell)
+      \#(ScriptLibrary.kubectl)
       if helix_served; then
         helix_data=$(helix_kubectl -n \#(AppliedObjects.namespace) get configmap \#(name) \
           --ignore-not-found -o jsonpath='{.data}') &&
@@ -191,7 +193,7 @@ struct PhaseRecord: Sendable, Hashable {
     let patch = #"{"data":{"ready.\#(phase)":null,"was-ready.\#(phase)":"\#(phase)"}}"#
     return """
       # record that the phase \(phase) is changing
-      \(Kubectl.shell)
+      \(ScriptLibrary.kubectl)
       \(read(["ready.\(phase)"]))
       [ -z "$helix_recorded" ] ||
         helix_kubectl -n \(AppliedObjects.namespace) patch configmap \(name) --type merge -p \(shellQuoted(patch))

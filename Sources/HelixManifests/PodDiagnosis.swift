@@ -9,7 +9,7 @@ package enum PodDiagnosis {
   static let name = "pods"
 
   package static let diagnosis = TimeoutDiagnosis(
-    name: name, script: "\(Kubectl.shell)\n\(shell)\nhelix_pods \"$1\" \"$2\"",
+    name: name, script: "\(ScriptLibrary.kubectl)\n\(shell)\nhelix_pods \"$1\" \"$2\"",
     knownErrors: knownErrors)
 
   /// POSIX sh that defines `helix_pods NAMESPACE NAME`, which prints the evidence.

@@ -14,8 +14,9 @@
 /// - Precondition: The script declares exactly the given inputs and libraries.
 package func renderScript(
   _ source: [UInt8], _ inputs: [String: any ScriptInput] = [:], arguments: [String] = [],
-  libraries: [String: String] = [:]
+  using libraries: [ScriptLibrary] = []
 ) -> String {
+  let libraries = Dictionary(uniqueKeysWithValues: libraries.map { ($0.name, $0.description) })
   var unused = Set(inputs.keys).union(libraries.keys)
   if !arguments.isEmpty { unused.insert(argumentsLine) }
   func take<Value>(_ name: String, from values: [String: Value]) -> Value? {
@@ -39,6 +40,22 @@ package func renderScript(
   }
   precondition(unused.isEmpty, "a script does not declare \(unused.sorted())")
   return lines.joined(separator: "\n")
+}
+
+/// Shell functions that scripts share. A short inline script interpolates it.
+package struct ScriptLibrary: Sendable, CustomStringConvertible {
+  /// The name of its file, by which scripts include it.
+  let name: String
+  /// The rendered functions.
+  package let description: String
+
+  package init(
+    _ name: String, _ source: [UInt8], _ inputs: [String: any ScriptInput] = [:],
+    using libraries: [ScriptLibrary] = []
+  ) {
+    self.name = name
+    description = renderScript(source, inputs, using: libraries)
+  }
 }
 
 /// A value that a script takes as a variable.

@@ -36,7 +36,7 @@ struct DrainTimeoutRepair {
     let patch = #"{"spec":{"drain":{"timeout":\#(wanted.map { JSONText.write($0) } ?? "null")}}}"#
     return .run(
       script: """
-        \(Kubectl.shell)
+        \(ScriptLibrary.kubectl)
         helix_kubectl -n \(ControllerObjects.namespace) patch \(UpgradePlanCRD.name) \(UpgradePlanObject.agentsName) \\
           --type=merge -p \(shellQuoted(patch)) >/dev/null
         """)

@@ -48,7 +48,7 @@ package struct UpgradeBlockers: Sendable, Hashable {
   // A job that fails again and again leaves a pod each time: one look at all of them, and one at what
   // the newest has written. Containers of k3s-upgrade leave no message in their status.
   private static let command = """
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     helix_own() { helix_kubectl -n \(ControllerObjects.namespace) "$@"; }
     if helix_served; then
       helix_pods=$(helix_own get pods -l upgrade.cattle.io/plan -o jsonpath=\(shellQuoted(podRow)))

@@ -22,7 +22,7 @@ package enum UpgradeDiagnosis {
   // they tell of, so only those of pods that are looked at count. A job that fails again and again
   // leaves a pod each time: its newest one tells, and nothing when that has succeeded.
   private static let script = """
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     helix_served || { echo "k3s does not run here"; exit 0; }
     helix_of="upgrade.cattle.io/plan${1:+=$1}${2:+,upgrade.cattle.io/node=$2}"
     helix_own() { helix_kubectl -n \(ControllerObjects.namespace) "$@"; }

@@ -121,7 +121,7 @@ extension UpgradeObjects {
     summary: { $0.map(\.summary) ?? "no answer" })
 
   private static let command = """
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     helix_in="-n \(ControllerObjects.namespace)"
     if ! helix_served; then echo silent
     elif helix_kubectl get nodes -o jsonpath=\(shellQuoted(nodeRow)) &&

@@ -257,7 +257,7 @@ extension UpgradePlanSteps {
       .feed(
         StdinScript(
           "apply UpgradePlan \(wanted.name)",
-          script: "\(Kubectl.shell)\nhelix_kubectl apply \(flags) -f -",
+          script: "\(ScriptLibrary.kubectl)\nhelix_kubectl apply \(flags) -f -",
           input: TemplateText(JSONText.write(.mapping(object.body)) + "\n")))
     ]
     let spec = object.body["spec"]?.mapping ?? Mapping()
@@ -268,7 +268,7 @@ extension UpgradePlanSteps {
     instructions.append(
       .run(
         script: """
-          \(Kubectl.shell)
+          \(ScriptLibrary.kubectl)
           helix_kubectl -n \(ControllerObjects.namespace) patch \(UpgradePlanCRD.name) \(wanted.name) \\
             --type=merge -p \(shellQuoted(patch)) >/dev/null
           """))

@@ -94,7 +94,7 @@ struct UpgradeScripts: Sendable {
     """
     # the controller asks a channel every 15 minutes; now it asks at once
     set -e
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     helix_unasked=$(\(own) get \(UpgradePlanCRD.name) \(name) \\
       -o jsonpath=\(shellQuoted(Self.path(".metadata.annotations.", NodeLabels.unasked))))
     [ -n "$helix_unasked" ] || exit 0
@@ -119,7 +119,7 @@ struct UpgradeScripts: Sendable {
     ])
     return """
       set -e
-      \(Kubectl.shell)
+      \(ScriptLibrary.kubectl)
       \(tag)
       \(hash)
       helix_plan=$(\(own) get \(UpgradePlanCRD.name) \(name) --ignore-not-found \\
@@ -235,7 +235,7 @@ struct UpgradeScripts: Sendable {
   var freeAgents: String {
     """
     set -e
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     \(tag)
     [ -n "$helix_tag" ] || exit 0
     helix_nodes=$(helix_kubectl get nodes -l \(shellQuoted(nodes)) -o jsonpath=\(shellQuoted(nodeRows())))
@@ -258,7 +258,7 @@ struct UpgradeScripts: Sendable {
     let node = shellQuoted(server)
     return """
       set -e
-      \(Kubectl.shell)
+      \(ScriptLibrary.kubectl)
       \(ended("Failed", on: node))
       [ -z "$helix_ended" ] || \(own) delete job --ignore-not-found $helix_ended
       helix_node=$(helix_kubectl get node \(node) \\
@@ -292,7 +292,7 @@ struct UpgradeScripts: Sendable {
     return """
       # what operators had cordoned is cordoned again
       set -e
-      \(Kubectl.shell)
+      \(ScriptLibrary.kubectl)
       \(settling)
       helix_nodes=$(helix_kubectl get nodes -o jsonpath=\(shellQuoted(rows)))
       printf '%s\\n' "$helix_nodes" | while IFS='|' read -r node before; do
@@ -308,7 +308,7 @@ struct UpgradeScripts: Sendable {
     return """
       # jobs to a release that is given up are ended
       set -e
-      \(Kubectl.shell)
+      \(ScriptLibrary.kubectl)
       helix_rows=$(\(givenUp) -o jsonpath=\(shellQuoted(row)))
       printf '%s\\n' "$helix_rows" | while IFS='|' read -r job node; do
         case \(names) in *" $node "*) \(own) delete job --ignore-not-found "$job" ;; esac
@@ -323,7 +323,7 @@ struct UpgradeScripts: Sendable {
   func retry(_ jobs: [String]) -> String {
     """
     set -e
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     \(own) delete job --ignore-not-found \(jobs.map(shellQuoted).joined(separator: " "))
     \(touch)
     """

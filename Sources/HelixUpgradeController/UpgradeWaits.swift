@@ -11,7 +11,7 @@ extension UpgradeScripts {
       Wait(
         "system-upgrade-controller has processed \(name)",
         script: """
-          \(Kubectl.shell)
+          \(ScriptLibrary.kubectl)
           helix_latest=$(\(own) get \(UpgradePlanCRD.name) \(name) -o jsonpath='{.status.latestVersion}')
           [ "$helix_latest" = \(release.imageTag) ]
           """,
@@ -20,7 +20,7 @@ extension UpgradeScripts {
       Wait(
         "system-upgrade-controller has polled the channel of \(name), as it does every 15 minutes",
         script: """
-          \(Kubectl.shell)
+          \(ScriptLibrary.kubectl)
           \(asked(channel, by: name))
           [ -n "$helix_tag" ]
           """,
@@ -38,7 +38,7 @@ extension UpgradeScripts {
     return .run(
       script: """
         set -e
-        \(Kubectl.shell)
+        \(ScriptLibrary.kubectl)
         \(tag)
         [ -n "$helix_tag" ] || { echo "it is unknown where the channel leads" >&2; exit 1; }
         helix_rows=$(helix_kubectl get nodes -o jsonpath=\(shellQuoted(rows))) ||
@@ -58,7 +58,7 @@ extension UpgradeScripts {
     Wait(
       "\(node) runs \(description)",
       script: """
-        \(Kubectl.shell)
+        \(ScriptLibrary.kubectl)
         \(tag)
         helix_version=$(helix_kubectl get node \(shellQuoted(node)) \\
           -o jsonpath='{.status.nodeInfo.kubeletVersion}') || exit 1
@@ -78,7 +78,7 @@ extension UpgradeScripts {
       "the upgrade's job on \(node) is over"
         + (plan.uncordons ? " and \(node) is schedulable again" : ""),
       script: """
-        \(Kubectl.shell)
+        \(ScriptLibrary.kubectl)
         helix_row=$(\(own) get \(UpgradePlanCRD.name)/\(name) \(shellQuoted("node/\(node)")) \\
           -o jsonpath=\(shellQuoted(row))) || exit 1
         IFS='|' read -r latest mark cordoned before <<END
@@ -102,7 +102,7 @@ extension UpgradeScripts {
     return Wait(
       "\(nodes.count == 1 ? nodes[0] : "\(nodes.count) agents") run \(description)",
       script: """
-        \(Kubectl.shell)
+        \(ScriptLibrary.kubectl)
         \(tag)
         \(hash)
         helix_rows=$(helix_kubectl get nodes -o jsonpath=\(shellQuoted(rows))) || exit 1

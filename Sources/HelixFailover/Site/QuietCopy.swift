@@ -34,7 +34,7 @@ struct QuietCopy: Resource {
   private var script: String {
     """
     set -e
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     images='{range .items[*]}{.metadata.namespace} {.metadata.name} {.spec.template.spec.containers[*].image}{"\\n"}{end}'
     for kind in deployments statefulsets daemonsets; do
       all=$(helix_kubectl get "$kind" -A -o jsonpath="$images")

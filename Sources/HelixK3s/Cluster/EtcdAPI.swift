@@ -1,38 +1,9 @@
+import HelixModel
 package import HelixPlan
 import HelixSpec
 
 /// What a server's own etcd is told through its JSON API, with k3s's own client certificate.
 package enum EtcdAPI {
-  /// Shell functions that call etcd and read its responses.
-  ///
-  /// `helix_etcd_api PATH JSON [SECONDS]` prints the response. The API is on port 2382, and in older versions on the
-  /// client port (k3s pkg/etcd/etcd.go, `listenClientHTTPURLs`); in an IPv6 cluster it is on [::1].
-  ///
-  /// `helix_fields KEY…` reads JSON and prints one line for each object that has the first key: the values of the
-  /// keys, and `-` for a missing one. It drops all whitespace, because from etcd 3.6 the spacing differs from build to
-  /// build (protobuf-go internal/encoding/json/encode.go).
-  package static let shell = #"""
-    \#(ShellLibrary.http)
-    helix_etcd_api() {
-      for helix_port in 2382 2379; do
-        for helix_host in 127.0.0.1 '[::1]'; do
-          helix_request "${3:-10}" "https://$helix_host:$helix_port/v3/$1" \#(K3sPaths.server)/tls/etcd "$2" && return
-        done
-      done
-      return 1
-    }
-    helix_fields() {
-      tr -d ' \t\r\n' | tr '{' '\n' | awk -v names="$*" '
-        function value(name,  text) {
-          if (!match($0, "\"" name "\":\"?[^\",}]+")) return "-"
-          text = substr($0, RSTART, RLENGTH); sub(/^"[^"]*":"?/, "", text)
-          return text
-        }
-        BEGIN { count = split(names, keys, " ") }
-        value(keys[1]) != "-" { for (i = 1; i <= count; i++) printf "%s%s", value(keys[i]), (i < count ? " " : "\n") }'
-    }
-    """#
-
   /// `helix_members` sets `members` to lines of `ID NAME IS-LEARNER`, and `own` to the ID of the local member.
   ///
   /// It fails if etcd does not respond, or if the response does not list the local member.
@@ -53,7 +24,7 @@ package enum EtcdAPI {
   package static func removal(ofMember node: String) -> String {
     #"""
     # remove the member \#(node) from etcd
-    \#(shell)
+    \#(ScriptLibrary.etcdAPI)
     \#(members)
     list() { helix_members || { echo 'etcd did not list its members; see: journalctl -u k3s' >&2; exit 1; }; }
     named() { printf '%s\n' "$members" | grep '^[0-9]* \#(node.replacing(".", with: #"\."#))-[0-9a-f]\{8\} '; }
@@ -90,7 +61,7 @@ package enum EtcdLeadership {
   /// Has another voter lead, where this server does; a server that cannot is stopped all the same.
   package static let handOver = """
     # let another server lead etcd
-    \(EtcdAPI.shell)
+    \(ScriptLibrary.etcdAPI)
     \(EtcdAPI.members)
     leads() { helix_http 127.0.0.1 2381 /metrics | grep -q '^etcd_server_is_leader 1'; }
     rm -f \(mark)

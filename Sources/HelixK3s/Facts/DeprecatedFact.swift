@@ -26,7 +26,7 @@ package struct DeprecatedAPIs: Sendable, Hashable {
     Fact<DeprecatedAPIs>(
       "k3s-deprecated",
       command: """
-        \(Kubectl.shell)
+        \(ScriptLibrary.kubectl)
         if helix_served; then
           case $(timeout 10 \(K3sPaths.binary) --version 2>/dev/null) in
           'k3s version v\(wanted.major).\(wanted.minor).'*) ;;

@@ -26,8 +26,8 @@ package enum EndpointProbe: Sendable, Hashable {
   // The pipe to cat ends with the last asker; dash's `wait` hangs where SIGCHLD came in blocked.
   private static func command(_ targets: [String]) -> String {
     """
-    \(ShellLibrary.caHash)
-    \(ShellLibrary.https)
+    \(ScriptLibrary.caHash)
+    \(ScriptLibrary.https)
     for helix_target in \(targets.map(shellQuoted).joined(separator: " ")); do
       (
         helix_bundle=$(helix_https "https://$helix_target/cacerts"; printf %s $?)

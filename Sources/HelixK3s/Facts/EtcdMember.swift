@@ -1,3 +1,4 @@
+import HelixModel
 import HelixPlan
 import HelixSpec
 
@@ -39,8 +40,8 @@ package enum EtcdMember: Sendable, Hashable {
   /// pull request 10001). Where etcd does not answer, older releases list the server alone, without an
   /// ID. What was removed from etcd while it ran leaves a tombstone, and rejoins by itself.
   static let script = """
-    \(EtcdAPI.shell)
-    \(ShellLibrary.localServer)
+    \(ScriptLibrary.etcdAPI)
+    \(ScriptLibrary.localServer)
     helix_etcd() {
       [ -d \(K3sPaths.etcdMember) ] || { echo etcd absent; return; }
       if helix_http 127.0.0.1 2381 /health | grep -q '"health": *"true"'; then echo etcd healthy

@@ -20,7 +20,7 @@ package struct EtcdMetrics: Sendable, Hashable {
   package static let fact = Fact<EtcdMetrics?>(
     "etcd-metrics",
     command: """
-      \(ShellLibrary.http)
+      \(ScriptLibrary.http)
       [ ! -d \(K3sPaths.etcdMember) ] || helix_http 127.0.0.1 2381 /metrics | grep -E '\(wanted)'
       echo asked
       """,

@@ -75,9 +75,9 @@ extension K3sHostState {
   private static func command(before: String) -> String {
     """
     \(EtcdMember.script)
-    \(ShellLibrary.caHash)
-    \(ShellLibrary.token)
-    \(ShellLibrary.tokenKey)
+    \(ScriptLibrary.caHash)
+    \(ScriptLibrary.token)
+    \(ScriptLibrary.tokenKey)
     \(HostSettings.script)
     helix_start= helix_serves=
     helix_units=$(systemctl show -p Id -p ActiveState -p UnitFileState -p MainPID -p InvocationID \\

@@ -1,4 +1,5 @@
 import HelixKubernetes
+import HelixModel
 
 /// Answers all facts about the cluster's nodes with one `kubectl get nodes`.
 package enum NodeQuery {
@@ -6,7 +7,7 @@ package enum NodeQuery {
   ///
   /// An answer is the template's lines followed by `answered`, or `silent` if the API does not return the list.
   static let program = #"""
-    \#(Kubectl.shell)
+    \#(ScriptLibrary.kubectl)
     helix_queries=$(cat)
     helix_template=$(printf '%s\n' "$helix_queries" | cut -f 2 | sed '$!s/$/helix-next{"\\n"}/' | tr -d '\n')
     if helix_served &&

@@ -15,7 +15,7 @@ struct TokenFile: Sendable, Hashable {
   static let fact = Fact<TokenFile?>(
     "k3s-token",
     command: """
-      \(ShellLibrary.token)
+      \(ScriptLibrary.token)
       if [ -f \(K3sPaths.token) ]; then
         stat -c 'mode %a %U' \(K3sPaths.token)
         # k3s trims the file; a pasted token may also end in a no-break space.

@@ -154,7 +154,7 @@ extension K3sLabelsAndTaints {
     }
     let goneLabels = live.marks.labels.keys.filter { wanted.labels[$0] == nil }.sorted()
     let goneTaints = live.marks.taints.keys.filter { wanted.taints[$0] == nil }.sorted()
-    var lines = ["# label and taint \(node.name)", Kubectl.shell]
+    var lines = ["# label and taint \(node.name)", ScriptLibrary.kubectl.description]
     let lasting = live.remembered.union(wanted.names)
     if lasting != wanted.names, lasting != live.remembered { lines.append(remember(lasting)) }
     if lasting == wanted.names { lines.append(remember(wanted.names)) }

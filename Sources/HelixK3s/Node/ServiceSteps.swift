@@ -129,7 +129,7 @@ extension ServiceSteps {
   private var caHash: String {
     """
     set -e
-    \(ShellLibrary.caHash)
+    \(ScriptLibrary.caHash)
     helix_ca_hash <\(K3sPaths.serverCA)
     """
   }

@@ -113,7 +113,7 @@ extension HealthGate {
     Wait(
       "etcd on \(node.host) is healthy",
       script: """
-        \(ShellLibrary.http)
+        \(ScriptLibrary.http)
         [ ! -d \(K3sPaths.etcdMember) ] ||
           helix_http 127.0.0.1 2381 /health | grep -q '"health": *"true"'
         """,

@@ -23,7 +23,7 @@ package enum HookMark: String {
   private func annotate(_ nodes: [String], _ change: String) -> Instruction {
     .run(
       script: """
-        \(Kubectl.shell)
+        \(ScriptLibrary.kubectl)
         for helix_node in \(nodes.map(shellQuoted).joined(separator: " ")); do
           helix_found=$(helix_kubectl get node "$helix_node" --ignore-not-found -o name) || exit 1
           [ -z "$helix_found" ] ||
@@ -184,7 +184,7 @@ package struct AfterAllHook: Resource {
     return Wait(
       "no node is away",
       script: """
-        \(Kubectl.shell)
+        \(ScriptLibrary.kubectl)
         helix_nodes=$(helix_kubectl get nodes -o jsonpath=\(shellQuoted(row))) || exit 1
         ! printf '%s\\n' "$helix_nodes" | grep '^[a-z]' | grep -v '^[a-z]* True [^ ]* $' >&2
         """, timeout: 60, interval: 2)

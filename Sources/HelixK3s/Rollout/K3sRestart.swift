@@ -176,7 +176,7 @@ extension K3sRestart {
 
   private var functions: String {
     """
-    \(ShellLibrary.http)
+    \(ScriptLibrary.http)
     uptime() { read -r up _ </proc/uptime; echo "${up%%.*}"; }
     evidence() (
     \(JoinDiagnosis.afterRestart.script)

@@ -39,7 +39,7 @@ package struct NodeDrain: Sendable {
       script: """
         # uncordon \(node.name), if it was us who cordoned it
         set -e
-        \(Kubectl.shell)
+        \(ScriptLibrary.kubectl)
         helix_for=$(helix_kubectl get node \(name) --ignore-not-found \\
           -o jsonpath='{.metadata.annotations.\(Self.annotationPath)}')
         [ -z "$helix_for" ] || helix_kubectl patch node \(name) --type merge \\
@@ -51,7 +51,7 @@ package struct NodeDrain: Sendable {
   private var cordon: String {
     """
     set -e
-    \(Kubectl.shell)
+    \(ScriptLibrary.kubectl)
     helix_node=$(helix_kubectl get node \(name) \\
       -o jsonpath='cordoned={.spec.unschedulable} for={.metadata.annotations.\(Self.annotationPath)}')
     case $helix_node in

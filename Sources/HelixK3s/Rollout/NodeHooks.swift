@@ -163,7 +163,7 @@ package struct AfterHook: K3sResource {
     wait.timeout = 120
     wait.script = """
       \(wait.script) || exit 1
-      \(Kubectl.shell)
+      \(ScriptLibrary.kubectl)
       helix_cordon=$(helix_kubectl get node \(shellQuoted(node.name)) \\
         -o jsonpath='{.metadata.annotations.\(NodeDrain.annotationPath)}') && [ -z "$helix_cordon" ]
       """

@@ -57,7 +57,7 @@ package struct SnapshotList: Sendable, Hashable {
 
   private static func command(_ cluster: K3sCluster, _ host: HostName) -> String {
     """
-    \(ShellLibrary.tokenKey)
+    \(ScriptLibrary.tokenKey)
     helix_key=$(helix_snapshot_key <\(K3sPaths.serverToken) 2>/dev/null)
     for helix_file in \(shellQuoted(folder(of: cluster, on: host)))/*; do
       [ -f "$helix_file" ] || continue
@@ -83,7 +83,7 @@ package struct SnapshotList: Sendable, Hashable {
   /// peer. 37830fe17 (v1.29.7) renamed the flag to `--etcd-server`, which defaults to port 6443 whatever the config
   /// sets. Older versions have neither flag.
   private static let program = #"""
-    \#(ShellLibrary.localServer)
+    \#(ScriptLibrary.localServer)
     helix_etcd_snapshot() {
       helix_seconds=$1
       shift

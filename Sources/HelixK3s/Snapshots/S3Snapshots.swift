@@ -10,7 +10,7 @@ package enum S3Snapshots {
   /// A failed upload also has an object, which k3s keeps for 24 hours: `readyToUse` is false, the hash is missing,
   /// and so is the location if k3s could not connect (k3s pkg/etcd/snapshot.go, pkg/etcd/snapshot/types.go).
   static let shell = #"""
-    \#(Kubectl.shell)
+    \#(ScriptLibrary.kubectl)
     helix_s3_snapshots() {
       helix_list=$(helix_kubectl get etcdsnapshotfiles.k3s.cattle.io -o jsonpath='{range .items[*]}\#(row)
     {end}') || return 1
@@ -59,7 +59,7 @@ package struct CopiedSnapshot: Sendable, Hashable {
     "k3s-copied-snapshot",
     command: #"""
       \#(S3Snapshots.shell)
-      \#(ShellLibrary.tokenKey)
+      \#(ScriptLibrary.tokenKey)
       helix_served || exit 0
       helix_key=$(helix_snapshot_key <\#(K3sPaths.serverToken) 2>/dev/null)
       helix_rows=$(helix_s3_snapshots 2>/dev/null) || echo unread

@@ -128,7 +128,7 @@ extension AuthorityRotation {
     # That of a run which was killed may still be at work.
     exec 8<\(K3sPaths.server)
     flock 8
-    \(ShellLibrary.caHash)
+    \(ScriptLibrary.caHash)
     # Those of an interrupted run are as good, unless they are in force already.
     if [ ! -e \(folder)/whole ] ||
       [ "$(helix_ca_hash <\(folder)/tls/server-ca.crt)" = "$(helix_ca_hash <\(K3sPaths.serverCA))" ]
@@ -178,13 +178,13 @@ extension AuthorityRotation {
     """
 
   private static let hash = """
-    \(ShellLibrary.caHash)
+    \(ScriptLibrary.caHash)
     helix_ca_hash <\(folder)/tls/server-ca.crt
     """
 
   private static let note = """
     read -r new
-    \(ShellLibrary.caHash)
+    \(ScriptLibrary.caHash)
     \(record)
     mkdir -p "$(dirname \(K3sPaths.authorities))"
     old=$(helix_ca_hash <\(K3sPaths.serverCA))

@@ -104,7 +104,7 @@ extension TokenRotation {
   private static let keeping = """
     set -eu
     umask 077
-    \(ShellLibrary.token)
+    \(ScriptLibrary.token)
     new=$(cat)
     # Some releases take a token with which they cannot start (k3s issue 12982).
     if [ -z "$new" ] || printf '%s\\n' "$new" | grep -qE '^K10|::|^[a-z0-9]{6}\\.[a-z0-9]{16}$'; then
@@ -129,9 +129,9 @@ extension TokenRotation {
   private var rotating: String {
     """
     set -eu
-    \(ShellLibrary.token)
-    \(EtcdAPI.shell)
-    \(ShellLibrary.tokenKey)
+    \(ScriptLibrary.token)
+    \(ScriptLibrary.etcdAPI)
+    \(ScriptLibrary.tokenKey)
     new=$(cat)
     key=$(printf '%s' "$new" | helix_snapshot_key)
     quoted() { printf '%s' "$1" | sed 's/[\\\\"]/\\\\&/g'; }

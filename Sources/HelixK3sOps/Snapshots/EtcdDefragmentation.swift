@@ -63,7 +63,7 @@ struct EtcdDefragmentation: Resource {
 
   /// `full` prints the IDs of the members with a NOSPACE alarm, and fails if etcd does not list its alarms.
   private static let alarms = #"""
-    \#(EtcdAPI.shell)
+    \#(ScriptLibrary.etcdAPI)
     full() {
       alarms=$(helix_etcd_api maintenance/alarm '{"action":"GET"}') || return
       printf '%s' "$alarms" | helix_fields memberID alarm | sed -n 's/ NOSPACE$//p'

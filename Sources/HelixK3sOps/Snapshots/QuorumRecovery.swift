@@ -26,7 +26,7 @@ struct QuorumRecovery: Resource {
   private static let revision = Fact<Int?>(
     "k3s-etcd-revision",
     command: """
-      \(ShellLibrary.http)
+      \(ScriptLibrary.http)
       helix_http 127.0.0.1 2381 /metrics |
         awk '$1 == "etcd_debugging_mvcc_current_revision" { printf "revision %.0f\\n", $2 }'
       """,

@@ -86,7 +86,7 @@ extension SnapshotCheck {
   /// Reads a token from one line of stdin, and defines `content`, which prints the snapshot uncompressed.
   static func reading(_ path: String) -> String {
     """
-    \(ShellLibrary.tokenKey)
+    \(ScriptLibrary.tokenKey)
     key=$(helix_snapshot_key)
     # k3s compresses to a zip of one file, which gzip reads.
     content() {

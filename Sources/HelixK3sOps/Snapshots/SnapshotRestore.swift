@@ -299,7 +299,7 @@ extension SnapshotRestore {
       ] + gate.onNode.map { .wait($0) } + [
         .learn(
           JoinPoint.Identity.name,
-          script: "set -e\n\(ShellLibrary.caHash)\nhelix_ca_hash <\(K3sPaths.serverCA)"),
+          script: "set -e\n\(ScriptLibrary.caHash)\nhelix_ca_hash <\(K3sPaths.serverCA)"),
         .feed(
           StdinScript(
             "record the CA in force", script: Self.record,
@@ -325,7 +325,7 @@ extension SnapshotRestore {
       [
         .run(
           script: """
-            \(Kubectl.shell)
+            \(ScriptLibrary.kubectl)
             while read -r name id <&3; do
               [ -n "$name" ] || continue
               found=$(helix_kubectl get node "$name" --ignore-not-found \\
@@ -385,7 +385,7 @@ extension SnapshotRestore {
           StdinScript(
             "compare the cluster of \(host)",
             script: """
-              \(ShellLibrary.caHash)
+              \(ScriptLibrary.caHash)
               \(Self.record)
               [ -s \(own) ] || exit 0
               aside=before-restore-$(date +%s)

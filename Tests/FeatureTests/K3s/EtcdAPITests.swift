@@ -197,7 +197,7 @@ struct EtcdAPITests {
   @Test("reads the key of the cluster's token", arguments: Variant.allCases)
   func tokenKey(_ variant: Variant) throws {
     let ran = try Server(variant).run(
-      "\(EtcdAPI.shell)\n\(ShellLibrary.tokenKey)\nhelix_token_in_etcd")
+      "\(ScriptLibrary.etcdAPI)\n\(ScriptLibrary.tokenKey)\nhelix_token_in_etcd")
     #expect(ran.output == "0123456789ab", "\(ran.all)")
   }
 
@@ -219,7 +219,7 @@ struct EtcdAPITests {
       .run(
         script: """
           command() { [ "$2" = wget ]; }
-          \(ShellLibrary.http)
+          \(ScriptLibrary.http)
           helix_http 127.0.0.1 2381 /health
           """)
     ])

@@ -60,7 +60,7 @@ struct QuorumLossTests {
           member a "$1" "$2" "$3" & pids=$!
           member b "$4" "$5" "$6" & pids="$pids $!"
           await "$3/health" '"true"'
-          \(EtcdAPI.shell)
+          \(ScriptLibrary.etcdAPI)
           helix_etcd_api() { return 1; }
           query() {
           \(query)

@@ -74,8 +74,8 @@ struct RealEtcdTests {
     }.joined(separator: "\n")
     let ran = try three(
       """
-      \(asking(EtcdAPI.shell))
-      \(ShellLibrary.tokenKey)
+      \(asking(ScriptLibrary.etcdAPI.description))
+      \(ScriptLibrary.tokenKey)
       list() { helix_etcd_api cluster/member/list '{}' | tr '{' '\\n' | grep -c '"name":'; }
       key=$(printf '/bootstrap/%s' "$(echo secret | helix_snapshot_key)" | base64 -w0)
       helix_etcd_api kv/put "{\\"key\\":\\"$key\\",\\"value\\":\\"eA==\\"}" >/dev/null
@@ -113,7 +113,7 @@ struct RealEtcdTests {
     guard case .run(let script)? = step.instructions.first else { throw Diagnostic("no script") }
     let ran = try three(
       """
-      \(asking(EtcdAPI.shell))
+      \(asking(ScriptLibrary.etcdAPI.description))
       size() { ask metrics | awk -v name="etcd_mvcc_db_total_size_in_$1" '$1 == name { printf "%.0f", $2 }'; }
       is_small() { [ "$(size "$1")" -lt 1000000 ]; }
       value=$(head -c 90000 /dev/zero | base64 -w0)

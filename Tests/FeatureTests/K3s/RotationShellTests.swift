@@ -1,4 +1,5 @@
 import Foundation
+import HelixModel
 import HelixPlan
 import TestSupport
 import Testing
@@ -42,7 +43,7 @@ struct RotationShellTests {
   }
 
   private func hash(_ file: String) throws -> String {
-    try shell("\(ShellLibrary.caHash)\nhelix_ca_hash <\(file)").output
+    try shell("\(ScriptLibrary.caHash)\nhelix_ca_hash <\(file)").output
   }
 
   @Test(
@@ -86,7 +87,7 @@ struct RotationShellTests {
   func single() throws {
     #expect(try hash("server-ca.crt") == shell("sha256sum <server-ca.crt | cut -c1-64").output)
     #expect(
-      try shell("echo none >none\n\(ShellLibrary.caHash)\nhelix_ca_hash <none").output.isEmpty)
+      try shell("echo none >none\n\(ScriptLibrary.caHash)\nhelix_ca_hash <none").output.isEmpty)
   }
 
   @Test("the stages of a key of Secrets go on where an earlier run was cut short")

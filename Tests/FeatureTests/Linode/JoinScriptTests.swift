@@ -1,3 +1,4 @@
+import HelixModel
 import TestSupport
 import Testing
 
@@ -10,7 +11,7 @@ struct JoinScriptTests {
     "its scripts stay valid without comments and indentation, and leave room for the user's part")
   func size() throws {
     let scripts = [
-      NodeScripts.kill, ShellLibrary.https, MetadataRules.text,
+      NodeScripts.kill, ScriptLibrary.https.description, MetadataRules.text,
     ].map(JoinScript.compact)
     #expect(try unreadable(scripts) == "")
     // Pools whose user data was accepted with this many bytes of these scripts must stay valid.

@@ -112,7 +112,7 @@ extension RealObjectsTests {
     let upstream = deployment.json.replacingOccurrences(of: #""type": "Recreate""#, with: "")
     try api.kubectl("create namespace \(ControllerObjects.namespace)")
     let installed = try api.server.perform(
-      "\(Kubectl.shell)\nprintf %s \(shellQuoted(upstream)) | helix_kubectl apply -f -")
+      "\(ScriptLibrary.kubectl)\nprintf %s \(shellQuoted(upstream)) | helix_kubectl apply -f -")
     try #require(installed.status == 0, "\(installed.all)")
     try converge([ClusterObject(api: api.api, manifest: deployment.manifest)], on: api)
   }
@@ -183,7 +183,7 @@ extension RealObjectsTests {
     let job = ClusterObject(
       api: api.api, manifest: manifest, phase: ManifestPhase(objects: [manifest]))
     let completion = try #require(ExpiringJob(manifest)).recordCompletion
-    try #require(try api.server.perform("\(Kubectl.shell)\n\(completion)").status == 0)
+    try #require(try api.server.perform("\(ScriptLibrary.kubectl)\n\(completion)").status == 0)
     // The run ends after the namespace, which comes after the record.
     let record = AppliedObjectsConfigMap(
       api: api.api, objects: [manifest], prune: true, location: nil)
@@ -207,7 +207,7 @@ extension RealObjectsTests {
     #expect(try api.server.perform(reopen).status == 0)
     #expect(try api.server.perform(wait.script, stopping: false).status != 0)
     let note = PhaseRecord.note(api.namespace, left: [])
-    #expect(try api.server.perform("\(Kubectl.shell)\n\(note)\n\(reopen)").status == 0)
+    #expect(try api.server.perform("\(ScriptLibrary.kubectl)\n\(note)\n\(reopen)").status == 0)
     #expect(try api.plan([gate]).pending.count == 1)
     #expect(try api.server.perform(wait.script, stopping: false).status == 0)
   }

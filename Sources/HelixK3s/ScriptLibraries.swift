@@ -1,0 +1,18 @@
+package import HelixModel
+
+/// The shell functions that facts and steps of k3s share; each file documents its functions.
+extension ScriptLibrary {
+  /// The only HTTP client on hosts.
+  package static let request = ScriptLibrary("request.sh", PackageResources.request_sh)
+  package static let http = ScriptLibrary("http.sh", PackageResources.http_sh, using: [.request])
+  package static let https = ScriptLibrary("https.sh", PackageResources.https_sh, using: [.request])
+  package static let etcdAPI = ScriptLibrary(
+    "etcd-api.sh", PackageResources.etcd_api_sh, using: [.http])
+  package static let localServer = ScriptLibrary(
+    "local-server.sh", PackageResources.local_server_sh)
+  package static let caHash = ScriptLibrary(
+    "ca-hash.sh", PackageResources.ca_hash_sh,
+    ["helix_find_root": renderScript(PackageResources.root_certificate_awk)])
+  package static let token = ScriptLibrary("token.sh", PackageResources.token_sh)
+  package static let tokenKey = ScriptLibrary("token-key.sh", PackageResources.token_key_sh)
+}
