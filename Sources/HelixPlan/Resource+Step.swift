@@ -40,3 +40,10 @@ extension Step {
       spends: spends, brings: brings, timeout: timeout + waits)
   }
 }
+
+extension Instruction {
+  /// Returns a script that events and errors show by its title, which becomes its first comment.
+  package static func run(titled title: String, _ script: String) -> Instruction {
+    .run(script: "# \(singleSpaced(title))\n\(script)")
+  }
+}
