@@ -24,7 +24,7 @@ struct UpgradePlanSteps {
   /// that the controller is at already.
   private var turns: [UpgradeNode] {
     let underWay = pending.filter(rollout.isUnderWay)
-    let places = clusterState.inTurns(rollout.cluster.servers).enumerated().map {
+    let places = clusterState.inRolloutOrder(rollout.cluster.servers).enumerated().map {
       ($1.nodeName, $0)
     }
     let order = Dictionary(places, uniquingKeysWith: { first, _ in first })

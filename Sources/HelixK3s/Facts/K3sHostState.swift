@@ -40,9 +40,9 @@ package struct K3sHostState: Sendable, Hashable {
   /// Files that changed after the running process started.
   var newerFiles: [String]
   /// Whether k3s was restarted with other files, and has not been seen healthy with them.
-  var isOnTrial = false
-  /// The latest change that was taken back.
-  var takenBack: TakenBack?
+  var hasUnverifiedFiles = false
+  /// The latest change that was rolled back.
+  var rolledBack: RolledBackChange?
   /// The site that took the cluster over, where a failover has stopped k3s here.
   package var movedTo: String?
   var settings = HostSettings()
@@ -190,8 +190,8 @@ extension K3sHostState {
       votes: votes, apiIsReady: !lines.has("api-not-ready"),
       passwordIsRejected: lines.has("password-rejected"),
       started: lines["started"].flatMap { Int($0) },
-      newerFiles: lines.all("newer"), isOnTrial: lines.has("on-trial"),
-      takenBack: lines["taken-back"].flatMap(TakenBack.init), movedTo: lines["moved"],
+      newerFiles: lines.all("newer"), hasUnverifiedFiles: lines.has("on-trial"),
+      rolledBack: lines["taken-back"].flatMap(RolledBackChange.init), movedTo: lines["moved"],
       settings: HostSettings(lines), agentPassword: lines["agent-password"],
       failingChecks: lines.all("api-failing"))
   }
@@ -211,8 +211,8 @@ extension K3sHostState {
     parts += upgrading.map { "an upgrade job on \($0)" }
     if passwordIsRejected { parts.append("node password rejected") }
     if let tokenPassword { parts.append("token \(short(tokenPassword))") }
-    if isOnTrial { parts.append("not seen healthy with its files") }
-    if let takenBack { parts.append("took \(takenBack.digest) back") }
+    if hasUnverifiedFiles { parts.append("not seen healthy with its files") }
+    if let rolledBack { parts.append("took \(rolledBack.digest) back") }
     if let movedTo { parts.append("moved to \(movedTo)") }
     parts += newerFiles.map { "\($0) changed since the start" }
     return parts.isEmpty ? "no k3s" : parts.joined(separator: ", ")

@@ -110,7 +110,7 @@ package struct K3sService: K3sResource {
   /// Why k3s must not take up another release now that an interrupted run has put there: nobody answers for
   /// the cluster.
   private func upgradeWhileStopped(_ context: NodeContext) -> Diagnostic? {
-    guard context.clusterState.isStopped, context.state.isOnTrial,
+    guard context.clusterState.isStopped, context.state.hasUnverifiedFiles,
       context.state.newerFiles.contains(K3sPaths.binary)
     else { return nil }
     return Diagnostic(
@@ -140,7 +140,7 @@ package struct K3sService: K3sResource {
     if need.isRestart {
       steps.watch = node.cluster.turns.watch
       change.canarySteps = steps.all
-      change.confirmationReason = context.state.takenBack?.doubt(of: files, on: node)
+      change.confirmationReason = context.state.rolledBack?.doubt(of: files, on: node)
     }
     // An agent that is stopped waits for nobody.
     if node.role == .server || need.kind != .resume {

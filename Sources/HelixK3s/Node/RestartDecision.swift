@@ -35,7 +35,7 @@ struct RestartDecision {
           FieldChange("process", before: "running", after: "restarted"))
       } else if let lack = Self.lack(unit, node, context) {
         self.init(.wait, lack, FieldChange("node", before: "not ready", after: "ready"))
-      } else if context.state.isOnTrial {
+      } else if context.state.hasUnverifiedFiles {
         self.init(
           .wait, "a run was interrupted before it was seen healthy with its new files",
           FieldChange("files", before: "on trial", after: "proven"))
@@ -58,7 +58,7 @@ struct RestartDecision {
       .filter { $0 != K3sPaths.registries || node.cluster.registries != nil }
       .map { "\($0) is newer than the process" }
     let reasons = changing + newer
-    guard state.isOnTrial, reasons.isEmpty, !clusterState.isWell(node, state) else {
+    guard state.hasUnverifiedFiles, reasons.isEmpty, !clusterState.isWell(node, state) else {
       return reasons
     }
     return ["a run was interrupted that has changed it, and it is unhealthy"]

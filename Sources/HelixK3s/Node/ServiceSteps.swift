@@ -42,9 +42,9 @@ package struct ServiceSteps {
     if need.isRestart { return [restart.instruction] }
     // Never waiting, because a k3s that cannot join would block for ever. What an agent that joins lacks is seen
     // better from a server, which knows it not yet or well.
-    let waits = role == .server || context.state.isOnTrial ? gate.onNode : [gate.runs]
+    let waits = role == .server || context.state.hasUnverifiedFiles ? gate.onNode : [gate.runs]
     return [.run(script: Self.startOrder(unit))] + waits.map { .wait($0) }
-      + (context.state.isOnTrial ? [.run(script: K3sRestart.settleHealthy)] : [])
+      + (context.state.hasUnverifiedFiles ? [.run(script: K3sRestart.settleHealthy)] : [])
   }
 
   private var restart: K3sRestart {

@@ -91,7 +91,7 @@ extension K3sRestart {
     if go_back; then
       end=\(End.takenBack.rawValue)
       sign=$(printf '%s\\n' "$why" | grep -oF \(Self.signs) | tail -n 1)
-      printf '%s %s\\n' \(TakenBack.digest(of: files)) "$sign" >\(K3sPaths.takenBack)
+      printf '%s %s\\n' \(RolledBackChange.digest(of: files)) "$sign" >\(K3sPaths.takenBack)
     fi
     settle
     printf '%s\\n' "$why"
@@ -108,7 +108,7 @@ extension K3sRestart {
       [ -z "${end:-}" ] || exit "$end"
       for file in \(list); do [ ! -e "\(K3sPaths.next("$file"))" ] || end=new; done
       if [ "${end:-}" != new ]; then
-        printf '%s\\n' \(TakenBack.digest(of: files)) >\(K3sPaths.takenBack)
+        printf '%s\\n' \(RolledBackChange.digest(of: files)) >\(K3sPaths.takenBack)
         exit \(End.takenBack.rawValue)
       fi
     fi
@@ -290,7 +290,7 @@ extension K3sRestart {
 }
 
 /// A change that was taken back on a host, as the script notes it there.
-struct TakenBack: Sendable, Hashable {
+struct RolledBackChange: Sendable, Hashable {
   let digest: String
   /// What k3s said that tells the cause; empty where nothing did.
   let sign: String

@@ -92,14 +92,14 @@ extension ClusterState {
   /// restarts possible: first those whose etcd does not vote, then those that only vote. What an
   /// interrupted run has begun with is ended next, and etcd's leader comes last, so that the leadership moves
   /// once. Servers of one sort go in the order of the inventory.
-  package func inTurns(_ servers: [K3sCluster.Member]) -> [K3sCluster.Member] {
+  package func inRolloutOrder(_ servers: [K3sCluster.Member]) -> [K3sCluster.Member] {
     guard isRunning else { return servers }
     return Health.allCases.flatMap { health in servers.filter { self.health($0) == health } }
   }
 
   /// The servers that this plan may change and whose turn comes before a node's.
   func servers(before node: K3sNode) -> [HostName] {
-    inTurns(cluster.managedServers).prefix { $0.host != node.host }.map(\.host)
+    inRolloutOrder(cluster.managedServers).prefix { $0.host != node.host }.map(\.host)
   }
 
   /// How a server takes part in a cluster that lives, in the order of their turns.

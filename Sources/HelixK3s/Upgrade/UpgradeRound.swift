@@ -121,7 +121,7 @@ private struct Members {
     let running = clusterState.nodes[member.nodeName]?.version ?? installed
     if installed != target { return clusterState.isStopped ? nil : min(installed, running) }
     // The file was put there by a run that was interrupted before the node was healthy with it.
-    let isNew = state.isOnTrial || state.newerFiles.contains(K3sPaths.binary)
+    let isNew = state.hasUnverifiedFiles || state.newerFiles.contains(K3sPaths.binary)
     return running != target && isNew ? running : nil
   }
 

@@ -37,7 +37,7 @@ struct SecretsKeyRotation: Resource {
       return .refused(undeclared(stranger))
     }
     // In the order of their restarts the first one; where none runs, one has to be repaired first.
-    let server = clusterState.inTurns(clusterState.runningServers).first?.host
+    let server = clusterState.inRolloutOrder(clusterState.runningServers).first?.host
     let command = server == nil ? nil : stage.command(isNew: isNew)
     guard command != nil || !stage.stuck.isEmpty else {
       return .unchanged(

@@ -110,8 +110,8 @@ struct K3sRestartTests {
     #expect(try host.read(Self.config) == "old\n")
     #expect(throws: (any Error).self) { try host.read(Self.registries) }
     let state = try host.ask(K3sHostState.fact)
-    #expect(!state.isOnTrial)
-    let taken = try #require(state.takenBack)
+    #expect(!state.hasUnverifiedFiles)
+    let taken = try #require(state.rolledBack)
     let cluster = try K3sCaseCluster("server master-1 server\nagent worker-1 agent")
     let k3s = try K3sCluster(
       try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
@@ -129,7 +129,7 @@ struct K3sRestartTests {
     let ran = try host.run(restart(with: [Self.registries: "mirrors\n"]))
     #expect(ran.status == 82, "\(ran.all)")
     #expect(throws: (any Error).self) { try host.read(Self.registries) }
-    #expect(try host.ask(K3sHostState.fact).takenBack == nil)
+    #expect(try host.ask(K3sHostState.fact).rolledBack == nil)
   }
 
   @Test("where nothing changes, or the data allows no way back, nothing is taken back")
@@ -154,7 +154,7 @@ struct K3sRestartTests {
     #expect(try host.read("\(Self.binary).prev") == old && host.read(Self.binary) == new)
     // It put the release there, noted its name, and was killed.
     try host.write("v1.29.15+k3s1\n", to: Self.trial)
-    #expect(try host.ask(K3sHostState.fact).isOnTrial)
+    #expect(try host.ask(K3sHostState.fact).hasUnverifiedFiles)
     try host.write("bad\n", to: Self.config)
     let bad = try host.run(self.restart(with: [:]))
     #expect(bad.status == 82, "\(bad.all)")
@@ -184,7 +184,7 @@ struct K3sRestartTests {
       let ran = try host.run(restart(with: files))
       #expect(ran.status == end, "\(ran.all)")
       #expect(try host.read(Self.config) == config)
-      #expect(try !host.ask(K3sHostState.fact).isOnTrial)
+      #expect(try !host.ask(K3sHostState.fact).hasUnverifiedFiles)
     }
   }
 
