@@ -92,7 +92,7 @@ package struct AnsiblePlays: Resource {
           "\(gate.name)-settled",
           "wait until \(gate.host) is back, and the others are past a change of etcd's leader",
           on: gate.host, after: steps.suffix(1).map(\.id),
-          [.wait(Self.hasNoRestartAhead), .wait(EtcdLeadership.isSettled)],
+          [.wait(Self.hasNoRestartAhead), .wait(EtcdLeadership.settled)],
           timeout: Self.hasNoRestartAhead.timeout + 120))
     }
     return steps

@@ -8,11 +8,14 @@ extension ScriptLibrary {
   package static let https = ScriptLibrary("https.sh", PackageResources.https_sh, using: [.request])
   package static let etcdAPI = ScriptLibrary(
     "etcd-api.sh", PackageResources.etcd_api_sh, using: [.http])
+  package static let etcdMembers = ScriptLibrary(
+    "etcd-members.sh", PackageResources.etcd_members_sh, using: [.etcdAPI])
   package static let localServer = ScriptLibrary(
     "local-server.sh", PackageResources.local_server_sh)
   package static let caHash = ScriptLibrary(
     "ca-hash.sh", PackageResources.ca_hash_sh,
     ["helix_find_root": renderScript(PackageResources.root_certificate_awk)])
   package static let token = ScriptLibrary("token.sh", PackageResources.token_sh)
-  package static let tokenKey = ScriptLibrary("token-key.sh", PackageResources.token_key_sh)
+  package static let tokenKey = ScriptLibrary(
+    "token-key.sh", PackageResources.token_key_sh, using: [.token])
 }

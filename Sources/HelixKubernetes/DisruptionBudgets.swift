@@ -44,16 +44,7 @@ package struct DisruptionBudgets: Sendable, Hashable {
 extension DisruptionBudgets {
   package static let fact = Fact<DisruptionBudgets?>(
     "k3s-evictions",
-    command: """
-      \(ScriptLibrary.kubectl)
-      if helix_served && helix_budgets=$(\(blocking)); then
-        printf '%s\n' "$helix_budgets" | sed -n '/./s/^/budget\t/p'
-        printf '%s\n' "$helix_budgets" | cut -f1 | sort -u | while read -r helix_space; do
-          [ -n "$helix_space" ] || continue
-          helix_kubectl get pods -n "$helix_space" -o jsonpath=\(shellQuoted(podRow)) || exit 1
-        done && echo answered || echo silent
-      else echo silent; fi
-      """,
+    command: renderScript(PackageResources.evictions_fact_sh, using: [.disruptionBudgets]),
     parse: parse, summary: { $0.map(\.summary) ?? "no answer" })
 
   /// Found in the selector of a budget that Longhorn has for the pods that serve a node's volumes.
@@ -62,39 +53,9 @@ extension DisruptionBudgets {
   /// drain it is no obstacle (longhorn-manager controller/instance_manager_controller.go).
   package static let liftedInDrain = #""longhorn.io/component":"instance-manager""#
 
-  /// Only where something blocks are pods asked for: there may be thousands.
-  ///
-  /// A budget without a selector covers no pod. One that allows no disruption still allows the eviction of
-  /// an unready pod, if its policy is `AlwaysAllow` or if it has enough healthy pods (kubernetes/kubernetes
-  /// pkg/registry/core/pod/storage/eviction.go).
-  private static let blocking = """
-    helix_kubectl get poddisruptionbudgets -A -o jsonpath=\(shellQuoted(budgetRow)) |
-        awk -F '\t' -v lifted=\(shellQuoted(liftedInDrain)) '
-          $1 == "row" && $2 + 0 == 0 && $5 != "" && !index($5, lifted) {
-            unready = $6 == "AlwaysAllow" || ($8 + 0 > 0 && $7 + 0 >= $8 + 0)
-            print $3 "\t" $4 "\t" $5 (unready ? "\tallows-unready" : "")
-          }
-          $1 == "end" { end = 1 }
-          END { exit !end }'
-    """
-
-  private static let budgetRow =
-    #"{range .items[*]}row{"\t"}{.status.disruptionsAllowed}{"\t"}{.metadata.namespace}{"\t"}"#
-    + #"{.metadata.name}{"\t"}{.spec.selector}{"\t"}{.spec.unhealthyPodEvictionPolicy}{"\t"}"#
-    + #"{.status.currentHealthy}{"\t"}{.status.desiredHealthy}{"\n"}{end}end{"\n"}"#
-
-  private static let podRow =
-    #"{range .items[*]}pod{"\t"}{.metadata.namespace}{"\t"}{.metadata.name}{"\t"}"#
-    + #"{.spec.nodeName}{"\t"}{.status.phase}{"\t"}{.metadata.ownerReferences[0].kind}{"\t"}"#
-    + #"{.metadata.labels}{"\t"}{.status.conditions[?(@.type=="Ready")].status}{"\t"}"#
-    + #"{.metadata.deletionTimestamp}{"\n"}{end}"#
-
-  /// Names on standard error what let no pod go, after a drain that did not come to its end.
-  package static let blockedPodsScript = """
-    \(ScriptLibrary.kubectl)
-    \(blocking) | awk 'NR == 1 { print "PodDisruptionBudgets that allow no eviction:" }
-      { print "  " $1 "/" $2 }' >&2
-    """
+  /// Lists the blocking budgets on stderr.
+  package static let blockedPodsScript =
+    "\(ScriptLibrary.disruptionBudgets)\nhelix_report_blocking_budgets"
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> DisruptionBudgets? {

@@ -13,6 +13,10 @@ package enum Kubectl {
 }
 
 extension ScriptLibrary {
-  /// Defines `helix_kubectl` and `helix_served`.
+  /// Defines `helix_kubectl`, `helix_kubectl_within` and `helix_served`.
   package static let kubectl = ScriptLibrary("kubectl.sh", PackageResources.kubectl_sh)
+  /// Defines `helix_blocking_budgets` and `helix_report_blocking_budgets`.
+  package static let disruptionBudgets = ScriptLibrary(
+    "disruption-budgets.sh", PackageResources.disruption_budgets_sh,
+    ["helix_lifted_budget": DisruptionBudgets.liftedInDrain], using: [.kubectl])
 }

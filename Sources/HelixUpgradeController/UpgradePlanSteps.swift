@@ -221,7 +221,7 @@ extension UpgradePlanSteps {
     ]
     instructions +=
       gate.onNode.map { .wait($0) } + [
-        .wait(scripts.isDone(node.name)), .wait(EtcdLeadership.isSettled),
+        .wait(scripts.isDone(node.name)), .wait(EtcdLeadership.settled),
       ]
     if wanted.uncordons { instructions.append(.run(script: scripts.settle([node.name]))) }
     return resource.step(

@@ -4,18 +4,6 @@ import HelixSpec
 
 /// What a server's own etcd is told through its JSON API, with k3s's own client certificate.
 package enum EtcdAPI {
-  /// `helix_members` sets `members` to lines of `ID NAME IS-LEARNER`, and `own` to the ID of the local member.
-  ///
-  /// It fails if etcd does not respond, or if the response does not list the local member.
-  package static let members = #"""
-    helix_members() {
-      members=$(helix_etcd_api cluster/member/list '{}') || return
-      own=$(printf '%s' "$members" | helix_fields member_id)
-      members=$(printf '%s' "$members" | helix_fields ID name isLearner)
-      [ -n "$own" ] && printf '%s\n' "$members" | grep -q "^$own "
-    }
-    """#
-
   /// Takes the member of a node out that the cluster does not have any more; never one that learns or answers.
   ///
   /// k3s calls a member after its node, with eight digits behind (pkg/etcd/etcd.go, `setName`). Whether one
@@ -24,8 +12,7 @@ package enum EtcdAPI {
   package static func removal(ofMember node: String) -> String {
     #"""
     # remove the member \#(node) from etcd
-    \#(ScriptLibrary.etcdAPI)
-    \#(members)
+    \#(ScriptLibrary.etcdMembers)
     list() { helix_members || { echo 'etcd did not list its members; see: journalctl -u k3s' >&2; exit 1; }; }
     named() { printf '%s\n' "$members" | grep '^[0-9]* \#(node.replacing(".", with: #"\."#))-[0-9a-f]\{8\} '; }
     list
@@ -61,8 +48,7 @@ package enum EtcdLeadership {
   /// Has another voter lead, where this server does; a server that cannot is stopped all the same.
   package static let handOver = """
     # let another server lead etcd
-    \(ScriptLibrary.etcdAPI)
-    \(EtcdAPI.members)
+    \(ScriptLibrary.etcdMembers)
     leads() { helix_http 127.0.0.1 2381 /metrics | grep -q '^etcd_server_is_leader 1'; }
     rm -f \(mark)
     if leads; then
@@ -78,7 +64,7 @@ package enum EtcdLeadership {
     """
 
   /// Longer than a server's k3s takes to end that has lost its leases to a leader that stopped.
-  package static let isSettled = Wait(
+  package static let settled = Wait(
     "the other servers are past the change of etcd's leader",
     script: """
       [ ! -e \(mark) ] || [ $(($(date +%s) - $(stat -c %Y \(mark)))) -ge 15 ]

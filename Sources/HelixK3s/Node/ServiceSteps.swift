@@ -78,7 +78,7 @@ extension ServiceSteps {
     if need.isRestart {
       instructions =
         [.run(script: EtcdLeadership.handOver)] + instructions
-        + [.wait(EtcdLeadership.isSettled), .wait(gate.others(context.clusterState))]
+        + [.wait(EtcdLeadership.settled), .wait(gate.others(context.clusterState))]
     }
     if context.membership == .initialise {
       instructions += [.wait(tokenIsThere), .learn(JoinPoint.Identity.name, script: caHash)]

@@ -145,7 +145,7 @@ extension OSUpdate {
     var before: [Instruction] = []
     if node.role == .server {
       before = [.run(script: EtcdLeadership.handOver)]
-      gate += [.wait(EtcdLeadership.isSettled), .wait(health.others(context.clusterState))]
+      gate += [.wait(EtcdLeadership.settled), .wait(health.others(context.clusterState))]
     }
     func add(_ name: String, _ title: String, on host: HostName, _ instructions: [Instruction]) {
       let isServer = node.role == .server && host == node.host

@@ -1,16 +1,26 @@
-# `helix_token FILE` prints the CA hash and the keyed fingerprint of the password in a token,
-# never the token; `helix_read_token FILE` sets `helix_hash` and `helix_rest` to both.
-helix_read_token() {
-  helix_rest=$(cat "$1") || return
-  helix_hash=
+# Shell functions that read k3s tokens.
+#
+# `helix_parse_token TOKEN` splits `K10CA-HASH::USER:PASSWORD` into `helix_hash`, `helix_user` and `helix_rest`, the
+# password. A short token is only a password.
+helix_parse_token() {
+  helix_hash='' helix_user='' helix_rest=$1
   case $helix_rest in
   K10*::*)
     helix_rest=${helix_rest#K10}
     helix_hash=${helix_rest%%::*}
     helix_rest=${helix_rest#*::}
-    case $helix_rest in *:*) helix_rest=${helix_rest#*:} ;; esac ;;
+    # shellcheck disable=SC2034  # Callers read helix_user.
+    case $helix_rest in *:*) helix_user=${helix_rest%%:*} helix_rest=${helix_rest#*:} ;; esac ;;
   esac
 }
+
+# `helix_read_token FILE` does the same for the token in a file.
+helix_read_token() {
+  helix_rest=$(cat "$1") || return
+  helix_parse_token "$helix_rest"
+}
+
+# `helix_token FILE` prints the CA hash and the keyed fingerprint of the password, never the token.
 helix_token() {
   helix_read_token "$1" || return
   printf 'token-ca %s\n' "$helix_hash"

@@ -79,7 +79,7 @@ struct EtcdDefragmentation: Resource {
     #"""
     # defragment etcd
     \#(alarms)
-    \#(EtcdAPI.members)
+    \#(ScriptLibrary.etcdMembers)
     fail() { echo "$1" >&2; exit 1; }
     size() {
       helix_http 127.0.0.1 2381 /metrics |

@@ -1,8 +1,19 @@
-# `helix_kubectl ARGUMENT…` runs the kubectl of a server, with a time limit for an API that hangs.
+# Shell functions that run the kubectl of k3s.
 #
-# It prefers the link, for the reason that `Kubectl.command` gives.
-# shellcheck disable=SC2046,SC3013  # The command may be two words; dash and BusyBox have -ef.
-helix_kubectl() { timeout 60 $([ /usr/local/bin/kubectl -ef /usr/local/bin/k3s ] && echo /usr/local/bin/kubectl || echo /usr/local/bin/k3s kubectl) --request-timeout=20s "$@"; }
+# `helix_kubectl_within SECONDS ARGUMENT…` runs kubectl with a time limit, through its link where the host has one.
+#
+# k3s-upgrade fails when a second command line has "k3s " and then "server" or "agent" (k3s-io/k3s-upgrade
+# scripts/upgrade.sh, `get_k3s_process_info`), as a node's name may.
+helix_kubectl_within() {
+  helix_kubectl_limit=$1
+  shift
+  # shellcheck disable=SC3013  # dash and BusyBox have -ef.
+  if [ /usr/local/bin/kubectl -ef /usr/local/bin/k3s ]; then timeout "$helix_kubectl_limit" /usr/local/bin/kubectl "$@"
+  else timeout "$helix_kubectl_limit" /usr/local/bin/k3s kubectl "$@"; fi
+}
+
+# `helix_kubectl ARGUMENT…` runs the kubectl of a server, with a time limit for an API that hangs.
+helix_kubectl() { helix_kubectl_within 60 --request-timeout=20s "$@"; }
 
 # `helix_served` succeeds if the server runs.
 helix_served() { [ -x /usr/local/bin/k3s ] && systemctl is-active --quiet k3s.service; }
