@@ -23,6 +23,8 @@ package struct Catalogue: Sendable {
   package var diagnoses: [TimeoutDiagnosis]
   package var nodeAddOns: [NodeAddOn] = []
   package var preflights: [Preflight] = []
+  /// Pseudo-hosts whose commands run on this machine, such as a cloud's CLI.
+  package var localHosts: Set<HostName> = []
 
   /// The features below the application layer.
   package static let core = Catalogue(
@@ -34,6 +36,9 @@ package struct Catalogue: Sendable {
       JoinDiagnosis.diagnosis, JoinDiagnosis.afterRestart, PodDiagnosis.diagnosis,
       ChartRollout.diagnosis, UpgradeDiagnosis.diagnosis, PoolSteps.diagnosis,
     ])
+
+  /// The types of provider instructions that a saved plan may contain.
+  static let providerChanges: [any ProviderChange.Type] = [LinodeChange.self]
 
   /// Resource types that come to differ although no user has changed a file or a host.
   static let changingByThemselves: Set<String> = [

@@ -201,7 +201,7 @@ private struct Page<Element: Decodable>: Decodable {
   let pages: Int
 }
 
-extension LinodeClient: LinodeService {
+extension LinodeClient {
   private struct Machines: Encodable {
     let machines: [LinodeMachine]
     let otherNames: [String]
@@ -210,6 +210,7 @@ extension LinodeClient: LinodeService {
   /// Without networks where its rules say anything else.
   private struct Rules: Encodable { let networks: [String]? }
 
+  /// Answers a query in JSON, with the property names of `LinodeMachine` and `LinodeType` as keys.
   package func answer(_ query: LinodeQuery) async throws -> String {
     let data: Data
     switch query {

@@ -7,6 +7,7 @@ extension Catalogue {
     catalogue.roles.append(AWSFailoverRole.self)
     catalogue.diagnoses.append(MachineGroup.diagnosis)
     catalogue.nodeAddOns.append(SiteCheck.resources)
+    catalogue.localHosts.insert(.aws)
     catalogue.preflights.append { inventory, secrets, observation in
       try await ClusterRecordFile(inventory, secrets)?
         .checkActiveSite(inventory.place, seen: observation.flatMap(SeenGeneration.highest)) ?? []

@@ -1,3 +1,4 @@
+import HelixCloud
 import HelixKubernetes
 import HelixModel
 import HelixSpec

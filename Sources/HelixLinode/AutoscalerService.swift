@@ -1,3 +1,4 @@
+import HelixCloud
 import HelixK3s
 import HelixKubernetes
 package import HelixModel

@@ -1,3 +1,4 @@
+import HelixCloud
 import HelixK3s
 package import HelixModel
 package import HelixPlan

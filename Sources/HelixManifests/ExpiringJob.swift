@@ -71,7 +71,7 @@ struct ExpiringJob {
     case .wait(var wait):
       wait.script = check + wait.script
       return .wait(wait)
-    case .launch, .reboot, .write, .install, .upload, .download, .learn, .fetch, .linode:
+    case .launch, .reboot, .write, .install, .upload, .download, .learn, .fetch, .provider:
       return instruction
     }
   }

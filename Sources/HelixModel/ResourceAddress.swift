@@ -7,11 +7,7 @@ package struct HostName: Hashable, Sendable, Codable, RawRepresentable {
 
   /// The machine helix-infra itself runs on, reached through a local shell.
   package static let controller = HostName("localhost")
-  /// Linode's API, where a plan asks it like a host.
-  package static let linode = HostName("linode")
-  /// The aws CLI of the machine helix-infra runs on, with its user's settings.
-  package static let aws = HostName("aws")
-  /// The same for Ansible.
+  /// The same machine for Ansible, with the user's whole environment.
   package static let ansible = HostName("ansible-playbook")
   /// The same for commands that the inventory names; with a space, which the name of no real host has.
   package static let here = HostName("this machine")
@@ -31,7 +27,7 @@ package struct ResourceAddress: Hashable, Sendable {
   package enum Scope: Hashable, Sendable {
     case host(HostName)
     case cluster
-    /// A cloud or another provider, by its word: `linode`, `aws`.
+    /// A cloud or another provider, by one of `providerNames`.
     case provider(String)
   }
 

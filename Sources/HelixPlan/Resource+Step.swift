@@ -32,7 +32,7 @@ extension Step {
       case .wait(let wait): sum + wait.timeout
       case .launch(let launch): sum + launch.timeout
       case .reboot(let reboot): sum + reboot.timeout
-      case .run, .feed, .write, .install, .upload, .download, .learn, .fetch, .linode: sum
+      case .run, .feed, .write, .install, .upload, .download, .learn, .fetch, .provider: sum
       }
     }
     self.init(

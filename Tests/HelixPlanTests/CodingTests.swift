@@ -63,6 +63,31 @@ struct CodingTests {
     #expect(again.graph == plan.graph)
   }
 
+  private struct Resize: ProviderChange {
+    static let provider = "cloud"
+    var size: Int
+    var summary: String { "resize" }
+  }
+
+  @Test("a provider's instruction is coded under its name, and only known providers are decoded")
+  func providerInstruction() throws {
+    let instruction = Instruction.provider(AnyProviderChange(Resize(size: 2)))
+    let json = try JSONEncoder().encode(instruction)
+    #expect(String(decoding: json, as: UTF8.self) == #"{"cloud":{"size":2}}"#)
+
+    let decoder = JSONDecoder()
+    #expect(throws: DecodingError.self) { try decoder.decode(Instruction.self, from: json) }
+    decoder.userInfo[AnyProviderChange.knownTypes] = [Resize.self] as [any ProviderChange.Type]
+    let decoded = try decoder.decode(Instruction.self, from: json)
+    #expect(decoded == instruction)
+    #expect(decoded != .provider(AnyProviderChange(Resize(size: 3))))
+    for invalid in [#"{"other":{"size":2}}"#, #"{"cloud":{}}"#] {
+      #expect(throws: DecodingError.self) {
+        try decoder.decode(Instruction.self, from: Data(invalid.utf8))
+      }
+    }
+  }
+
   @Test("the document has no compiler-generated keys")
   func documentedKeysOnly() throws {
     let text = String(decoding: try JSONEncoder().encode(try plan()), as: UTF8.self)

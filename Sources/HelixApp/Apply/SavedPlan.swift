@@ -72,8 +72,10 @@ extension SavedPlan {
         reason: "its format is \(head.plan.format); this version reads \(Plan.currentFormat)",
         remedy: "make the plan again")
     }
+    let decoder = JSONDecoder()
+    decoder.userInfo[AnyProviderChange.knownTypes] = Catalogue.providerChanges
     do {
-      return try JSONDecoder().decode(SavedPlan.self, from: data)
+      return try decoder.decode(SavedPlan.self, from: data)
     } catch {
       throw invalid(
         "\"\(path)\" is damaged", reason: "parts of the saved plan are missing or malformed",

@@ -2,6 +2,7 @@ import Foundation
 import HelixArtifacts
 import HelixCloud
 import HelixK3s
+import HelixLinode
 import HelixModel
 package import HelixPlan
 package import HelixRun
@@ -36,7 +37,7 @@ package struct CommandContext {
       key: try FingerprintKeyFile(environment: environment).key(), secrets: self.secrets)
     connections = try await HostConnections(
       project.inventory.hosts, connection, changing: project.changed,
-      ansible: try await project.ansibleEnvironment(),
+      ansible: try await project.ansibleEnvironment(), localHosts: project.catalogue.localHosts,
       secrets: self.secrets)
     artifacts = try ReleaseArtifactStore(
       origin: project.inventory.cluster?.k3s.artifacts ?? .releases,
@@ -151,8 +152,8 @@ package struct CommandContext {
     ask: @escaping @Sendable (Question) async -> SecretValue?
   ) async -> RunSummary {
     let context = RunContext(
-      shells: connections.shells, secrets: secrets, artifacts: artifacts, linode: linode,
-      kubeconfigs: KubeconfigMerger(),
+      shells: connections.shells, secrets: secrets, artifacts: artifacts,
+      providers: [.linode(linode)], kubeconfigs: KubeconfigMerger(),
       diagnoses: project.catalogue.diagnosesByName, home: HomeDirectory.path,
       run: run, fence: fence, permit: permit, ask: ask)
     // A restart writes no secret, and what a host says when it fails may hold one all the same.

@@ -17,7 +17,7 @@ package struct HostConnections {
   /// - Throws: a `Diagnostic` when one is unknown, or nobody can be asked for one.
   package init(
     _ hosts: [Host], _ options: ConnectionSettings, changing changed: Set<HostName> = [],
-    ansible: ExtraEnvironment = ExtraEnvironment(),
+    ansible: ExtraEnvironment = ExtraEnvironment(), localHosts: Set<HostName> = [],
     secrets: @autoclosure () throws -> any SecretStore
   ) async throws {
     var known = hosts
@@ -46,7 +46,7 @@ package struct HostConnections {
     var ansible = ansible
     ansible.files["ANSIBLE_BECOME_PASSWORD_FILE"] = asked?.connection.becomeMethod.password
     shells = HostShells(
-      hosts: hosts, remote: remote, ansible: ansible,
+      hosts: hosts, remote: remote, ansible: ansible, localHosts: localHosts,
       isPermanent: SSHShellProvider.isAboutHostKey)
   }
 

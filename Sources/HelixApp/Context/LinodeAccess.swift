@@ -1,7 +1,9 @@
 import Foundation
 import HelixCloud
+import HelixLinode
 package import HelixModel
 package import HelixPlan
+import HelixRun
 import HelixSecrets
 package import HelixSpec
 
@@ -29,6 +31,31 @@ extension LinodeClient {
       return .answered(answers)
     } catch {
       return .unreachable(error as? Diagnostic ?? Diagnostic("\(error)"))
+    }
+  }
+}
+
+extension ProviderHandler {
+  /// Applies changes through Linode's API; `client` is nil if the project does not use Linode.
+  static func linode(_ client: LinodeClient?) -> ProviderHandler {
+    ProviderHandler(for: LinodeChange.self) { change, fill in
+      guard let client else {
+        throw Diagnostic(
+          "there is no access to Linode", reason: "the inventory has no linode.yaml any more",
+          remedy: "plan again")
+      }
+      switch change {
+      case .create(let creation):
+        let cluster = try await fill(creation.cluster, "the machines' tags")
+        let userData = try await fill(creation.userData, "the machines' user data")
+        for name in creation.names {
+          try await client.create(
+            name, from: creation.template,
+            cluster: String(decoding: cluster.reveal(), as: UTF8.self), userData: userData)
+        }
+      case .delete(let id, _): try await client.deleteMachine(id)
+      case .write(let firewall): try await client.write(firewall)
+      }
     }
   }
 }

@@ -1,6 +1,11 @@
 import HelixModel
 import HelixPlan
 
+extension HostName {
+  /// The pseudo-host that runs the aws CLI on this machine, with the user's settings.
+  static let aws = HostName("aws")
+}
+
 /// How scripts call the user's own `aws` CLI, and what it means when that fails.
 enum AWSCommand {
   /// `helix_aws` prints the JSON that the CLI prints; where it fails, an object with the key `failed`.

@@ -36,8 +36,9 @@ struct Site {
     _ requests: [HostName: [FactRequest]],
     followUp: (Observation) -> [HostName: [FactRequest]] = { _ in [:] }
   ) async throws -> Observation {
-    try await HostConnections(inventory.hosts, settings.connection, secrets: secrets)
-      .observe(requests, followUp: followUp)
+    try await HostConnections(
+      inventory.hosts, settings.connection, localHosts: [.aws], secrets: secrets
+    ).observe(requests, followUp: followUp)
   }
 
   /// Returns the status of the cluster, and the highest generation of its record that a server has seen.

@@ -26,8 +26,8 @@ package enum Instruction: Hashable, Sendable {
   case learn(LearnedName, script: String)
   /// Runs a script that changes nothing, and keeps its output in a local file.
   case fetch(Fetch)
-  /// Changes something at Linode, through its API.
-  case linode(LinodeChange)
+  /// Makes a change through a provider's API, from this machine.
+  case provider(AnyProviderChange)
 }
 
 extension Instruction {
@@ -36,7 +36,7 @@ extension Instruction {
     switch self {
     case .feed(let feed): feed.input
     case .write(let file): file.content
-    case .run, .launch, .reboot, .install, .upload, .download, .wait, .learn, .fetch, .linode: nil
+    case .run, .launch, .reboot, .install, .upload, .download, .wait, .learn, .fetch, .provider: nil
     }
   }
 }
@@ -61,7 +61,7 @@ extension Instruction: EnumCodable {
     case .learn(let name, let script):
       try container.encode(Learning(name: name, script: script), as: "learn")
     case .fetch(let fetch): try container.encode(fetch, as: "fetch")
-    case .linode(let change): try container.encode(change, as: "linode")
+    case .provider(let change): try container.encode(change.base, as: change.provider)
     }
   }
 
@@ -82,8 +82,9 @@ extension Instruction: EnumCodable {
       let learning = try container.decode(Learning.self, forKey: word)
       return .learn(learning.name, script: learning.script)
     case "fetch": return .fetch(try container.decode(Fetch.self, forKey: word))
-    case "linode": return .linode(try container.decode(LinodeChange.self, forKey: word))
-    default: return nil
+    case let provider:
+      return try AnyProviderChange(provider: provider, from: container.superDecoder(forKey: word))
+        .map(Instruction.provider)
     }
   }
 }

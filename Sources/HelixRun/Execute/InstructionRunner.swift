@@ -35,7 +35,7 @@ struct InstructionRunner: Sendable {
     case .wait(let wait): try await self.wait(wait)
     case .learn(let name, let script): try await learn(name, from: script)
     case .fetch(let fetch): try await self.fetch(fetch)
-    case .linode(let change): try await self.change(change)
+    case .provider(let change): try await apply(change)
     }
   }
 
@@ -162,6 +162,13 @@ extension InstructionRunner {
       }
     try file.write(text, mode: fetch.mode)
   }
+
+  private func apply(_ change: AnyProviderChange) async throws {
+    guard let handler = context.providers.first(where: { $0.provider == change.provider }) else {
+      throw Diagnostic("no handler for the provider \"\(change.provider)\"", remedy: "plan again")
+    }
+    try await handler.apply(change.base) { try await filledIn($0, for: $1) }
+  }
 }
 
 extension InstructionRunner {
@@ -224,7 +231,7 @@ extension Instruction {
     case .wait(let wait): "wait until \(wait.condition)"
     case .learn(let name, let script): "learn \(name.rawValue) from \(firstLine(of: script))"
     case .fetch(let fetch): "fetch \(fetch.localPath)"
-    case .linode(let change): change.summary
+    case .provider(let change): change.base.summary
     }
   }
 }
@@ -255,28 +262,5 @@ private func meaning(ofStatus status: Int) -> (reason: String, remedy: String?)?
   case 137: ("it was killed", "see whether the host ran out of memory: journalctl -k")
   case 143: ("it was terminated", nil)
   default: nil
-  }
-}
-
-extension InstructionRunner {
-  /// Changes something at Linode, from this machine.
-  func change(_ change: LinodeChange) async throws {
-    guard let linode = context.linode else {
-      throw Diagnostic(
-        "there is no access to Linode", reason: "the inventory has no linode.yaml any more",
-        remedy: "plan again")
-    }
-    switch change {
-    case .create(let creation):
-      let cluster = try await filledIn(creation.cluster, for: "the machines' tags")
-      let userData = try await filledIn(creation.userData, for: "the machines' user data")
-      for name in creation.names {
-        try await linode.create(
-          name, from: creation.template,
-          cluster: String(decoding: cluster.reveal(), as: UTF8.self), userData: userData)
-      }
-    case .delete(let id, _): try await linode.deleteMachine(id)
-    case .write(let firewall): try await linode.write(firewall)
-    }
   }
 }

@@ -9,8 +9,7 @@ package struct RunContext: Sendable {
   let shells: HostShells
   let secrets: any SecretStore
   let artifacts: any ArtifactStore
-  /// Nil where no plan has to do with Linode.
-  let linode: (any LinodeService)?
+  let providers: [ProviderHandler]
   let kubeconfigs: any KubeconfigMerging
   let diagnoses: [String: TimeoutDiagnosis]
   let home: String
@@ -31,7 +30,7 @@ package struct RunContext: Sendable {
   /// with the lock of the cluster.
   package init(
     shells: HostShells, secrets: any SecretStore, artifacts: any ArtifactStore,
-    linode: (any LinodeService)? = nil,
+    providers: [ProviderHandler] = [],
     kubeconfigs: any KubeconfigMerging, diagnoses: [String: TimeoutDiagnosis], home: String,
     clock: any RunClock = SystemClock(), nonce: @escaping @Sendable () -> String = randomNonce,
     run: RunIdentity = .here("apply"), fence: Fence? = nil,
@@ -41,7 +40,7 @@ package struct RunContext: Sendable {
     self.shells = shells
     self.secrets = secrets
     self.artifacts = artifacts
-    self.linode = linode
+    self.providers = providers
     self.kubeconfigs = kubeconfigs
     self.diagnoses = diagnoses
     self.home = home

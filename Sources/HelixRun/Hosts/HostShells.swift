@@ -7,15 +7,18 @@ package struct HostShells: Sendable {
   private let local: any Shell
   private let isPermanent: @Sendable (Diagnostic) -> Bool
   private let ansible: ExtraEnvironment
+  /// Pseudo-hosts whose commands run on this machine with the user's whole environment.
+  private let localHosts: Set<HostName>
 
   /// The way to `hosts`; `isPermanent` tells whether one that failed so will not come back by itself.
   package init(
     hosts: [Host], remote: any ShellProvider, local: any Shell = LocalShell(),
-    ansible: ExtraEnvironment = ExtraEnvironment(),
+    ansible: ExtraEnvironment = ExtraEnvironment(), localHosts: Set<HostName> = [],
     isPermanent: @escaping @Sendable (Diagnostic) -> Bool = { _ in false }
   ) {
     self.isPermanent = isPermanent
     self.ansible = ansible
+    self.localHosts = localHosts.union([.here])
     self.hosts = Dictionary(hosts.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
     self.remote = remote
     self.local = local
@@ -29,8 +32,8 @@ package struct HostShells: Sendable {
     }
     switch name {
     case .controller: return local
-    case .aws, .here: return LocalShell.withWholeEnvironment(as: name)
     case .ansible: return LocalShell.withWholeEnvironment(as: name, ansible)
+    case _ where localHosts.contains(name): return LocalShell.withWholeEnvironment(as: name)
     default: throw unknown(name)
     }
   }
@@ -74,7 +77,7 @@ package struct HostShells: Sendable {
 
   /// A host that an inventory calls `localhost` is a host like any other.
   private func isController(_ name: HostName) -> Bool {
-    [.aws, .ansible, .controller, .here].contains(name) && hosts[name] == nil
+    ([.ansible, .controller].contains(name) || localHosts.contains(name)) && hosts[name] == nil
   }
 
   private func unknown(_ name: HostName) -> Diagnostic {

@@ -1,4 +1,5 @@
 import Foundation
+import HelixCloud
 import HelixModel
 import HelixPlan
 import HelixSpec

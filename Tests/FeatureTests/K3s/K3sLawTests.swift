@@ -107,7 +107,7 @@ extension Instruction {
     case .wait(let wait): wait.timeout
     case .launch(let launch): launch.timeout
     case .reboot(let reboot): reboot.timeout
-    case .run, .feed, .write, .install, .upload, .download, .learn, .fetch, .linode: 0
+    case .run, .feed, .write, .install, .upload, .download, .learn, .fetch, .provider: 0
     }
   }
 
@@ -120,7 +120,7 @@ extension Instruction {
     case .feed(let feed): feed.script
     case .fetch(let fetch): fetch.script
     case .download(let download): download.script
-    case .reboot, .write, .install, .upload, .linode: nil
+    case .reboot, .write, .install, .upload, .provider: nil
     }
   }
 }

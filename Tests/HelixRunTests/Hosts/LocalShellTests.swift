@@ -132,13 +132,22 @@ struct LocalShellTests {
     #expect(!shells.isHere("here"))
   }
 
+  @Test("a pseudo-host is local and unprivileged only if the caller names it")
+  func pseudoHosts() async throws {
+    let shells = HostShells(hosts: [], remote: ScriptedProvider([]), localHosts: ["cloud"])
+    #expect(try await shells.shell(to: "cloud") is LocalShell)
+    #expect(shells.become(on: "cloud") == .never)
+    await #expect(throws: Diagnostic.self) { try await shells.shell(to: "other") }
+  }
+
   @Test("Ansible alone gets the sudo password that was asked for")
   func becomePassword() async throws {
     let shells = HostShells(
       hosts: [], remote: ScriptedProvider([]),
       ansible: ExtraEnvironment(
-        files: ["ANSIBLE_BECOME_PASSWORD_FILE": SecretValue(Array("horse".utf8))]))
-    for (host, expected) in [(HostName.ansible, "horse"), (.aws, ""), (.controller, "")] {
+        files: ["ANSIBLE_BECOME_PASSWORD_FILE": SecretValue(Array("horse".utf8))]),
+      localHosts: ["cloud"])
+    for (host, expected) in [(HostName.ansible, "horse"), ("cloud", ""), (.controller, "")] {
       let file = "${ANSIBLE_BECOME_PASSWORD_FILE-/dev/null}"
       let said = try await shells.shell(to: host).run(
         Command(

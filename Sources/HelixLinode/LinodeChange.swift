@@ -1,6 +1,17 @@
+package import HelixCloud
 package import HelixModel
+import HelixPlan
 
-/// One thing to change at Linode.
+extension HostName {
+  /// The pseudo-host whose facts Linode's API answers.
+  package static let linode = HostName("linode")
+}
+
+extension Instruction {
+  static func linode(_ change: LinodeChange) -> Instruction { .provider(AnyProviderChange(change)) }
+}
+
+/// A change that is made through Linode's API.
 package enum LinodeChange: Hashable, Sendable {
   case create(MachineCreation)
   case delete(id: Int, name: String)
@@ -25,8 +36,9 @@ package struct MachineCreation: Hashable, Sendable, Codable {
   }
 }
 
-extension LinodeChange {
-  /// A description of the change, for events and errors.
+extension LinodeChange: ProviderChange {
+  package static let provider = "linode"
+
   package var summary: String {
     switch self {
     case .create(let creation): "create \(creation.names.joined(separator: ", ")) at Linode"

@@ -1,20 +1,4 @@
-/// Linode's API as plans need it: facts to read, machines and firewalls to change.
-package protocol LinodeService: Sendable {
-  /// Answers a query in JSON, with the keys that the values below have here.
-  func answer(_ query: LinodeQuery) async throws -> String
-  /// Creates a machine, unless one of its name is there already.
-  ///
-  /// - Returns: its id.
-  /// - Throws: a `Diagnostic`, also when the machine of that name belongs to somebody else.
-  @discardableResult
-  func create(
-    _ name: String, from template: MachineTemplate, cluster: String, userData: SecretValue
-  ) async throws -> Int
-  /// Deletes a machine; one that is gone already is no error.
-  func deleteMachine(_ id: Int) async throws
-  /// Creates a firewall, or gives the one with its label these rules.
-  func write(_ firewall: LinodeFirewall) async throws
-}
+package import HelixModel
 
 /// What a plan asks of Linode's API.
 package enum LinodeQuery: Hashable, Sendable {
@@ -88,7 +72,7 @@ package struct LinodeMachine: Hashable, Sendable, Encodable {
 }
 
 extension LinodeMachine {
-  /// Reads a machine in an answer of `LinodeService`.
+  /// Reads a machine in an answer to a `LinodeQuery`.
   package init?(_ json: YAMLNode) {
     let json = json.mapping
     guard let id = json?.number("id"), let name = json?["name"]?.text,
@@ -129,7 +113,7 @@ package struct LinodeType: Hashable, Sendable, Encodable {
 extension LinodeType: CustomStringConvertible {
   package var description: String { "\(id) \(price) \(memory) \(disk) \(cores)" }
 
-  /// Reads a type in an answer of `LinodeService`.
+  /// Reads a type in an answer to a `LinodeQuery`.
   package init?(_ json: YAMLNode) {
     let json = json.mapping
     guard let id = json?["id"]?.text, let price = json?.number("price"),
@@ -150,87 +134,4 @@ package struct LinodeFirewall: Hashable, Sendable, Codable {
     self.label = label
     self.networks = networks
   }
-}
-
-/// All that makes a machine of a pool but its name and its user data.
-package struct MachineTemplate: Hashable, Sendable, Codable {
-  package var pool: String
-  /// The cluster's name; two clusters may share one.
-  package var cluster: String
-  package var region: String
-  package var type: String
-  package var image: String
-  /// The firewall's label.
-  package var firewall: String
-  package var authorizedKeys: [String]
-  /// Tells machines of an earlier template from new ones.
-  package var digest: String
-
-  package init(
-    pool: String, cluster: String, region: String, type: String, image: String, firewall: String,
-    authorizedKeys: [String], digest: String
-  ) {
-    self.pool = pool
-    self.cluster = cluster
-    self.region = region
-    self.type = type
-    self.image = image
-    self.firewall = firewall
-    self.authorizedKeys = authorizedKeys
-    self.digest = digest
-  }
-}
-
-extension MachineTemplate {
-  /// Before it is encoded, as Linode's own cluster provider keeps to it; the API's docs say "65535 bytes, or about
-  /// 16kb encoded", which cannot both be.
-  private static let maximumUserDataSize = 16_384
-
-  /// - Throws: a `Diagnostic` when user data is longer than Linode takes.
-  package static func check(userDataSize size: Int, of pool: String) throws(Diagnostic) {
-    guard size > maximumUserDataSize else { return }
-    throw Diagnostic(
-      "the user data of \(pool) has \(size) bytes", reason: "Linode takes \(maximumUserDataSize)",
-      remedy: "make the file that linode.yaml names as user-data shorter, or let it download")
-  }
-
-  /// The lowest free numbers behind the pool's name.
-  ///
-  /// Labels are unique in an account, so two who create the same machine get one.
-  package static func names(_ count: Int, pool: String, taken: Set<String>) -> [String] {
-    var names: [String] = []
-    var number = 1
-    while names.count < count {
-      let name = "\(pool)-\(number)"
-      if !taken.contains(name) { names.append(name) }
-      number += 1
-    }
-    return names
-  }
-}
-
-/// How many machines pools are to have: a ConfigMap, so that all servers and helix-infra agree.
-package enum PoolSizes {
-  package static let name = "helix-infra-pools"
-  /// The label that names a node's pool.
-  package static let label = "helix.infra/pool"
-  /// Stands in user data where the token goes that a machine joins with.
-  package static let joinTokenMark = "@HELIX_JOIN_TOKEN@"
-
-  /// POSIX sh that saves a size, for a server.
-  package static func script(pool: String, size: Int) -> String {
-    """
-    # save the size \(size) of the pool \(pool)
-    set -e
-    k3s kubectl -n kube-system get configmap \(name) -o name >/dev/null 2>&1 ||
-      k3s kubectl -n kube-system create configmap \(name) >/dev/null
-    k3s kubectl -n kube-system patch configmap \(name) --type merge \\
-      -p '{"data":{"\(pool)":"\(size)"}}' >/dev/null
-    """
-  }
-}
-
-/// The Secret with the certificate by which cluster-autoscaler and `helix-autoscaler` know each other.
-package enum AutoscalerCertificate {
-  package static let name = "cluster-autoscaler-externalgrpc"
 }

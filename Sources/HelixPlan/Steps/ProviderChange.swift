@@ -1,0 +1,42 @@
+/// A change that a provider's API makes, such as a cloud's.
+///
+/// A feature defines the type, and the application layer registers a handler for it.
+package protocol ProviderChange: Hashable, Sendable, Codable {
+  /// The provider's name, which is the instruction's key in saved plans.
+  static var provider: String { get }
+  /// A description of the change, for events and errors.
+  var summary: String { get }
+}
+
+/// A type-erased `ProviderChange`.
+package struct AnyProviderChange: Hashable, Sendable {
+  package let base: any ProviderChange
+
+  package init(_ base: some ProviderChange) { self.base = base }
+
+  package var provider: String { type(of: base).provider }
+
+  package static func == (left: Self, right: Self) -> Bool {
+    AnyHashable(left.base) == AnyHashable(right.base)
+  }
+
+  package func hash(into hasher: inout Hasher) { base.hash(into: &hasher) }
+}
+
+extension AnyProviderChange {
+  /// The key in a decoder's `userInfo` of the types that a plan may contain, as
+  /// `[any ProviderChange.Type]`.
+  package static let knownTypes: CodingUserInfoKey = {
+    guard let key = CodingUserInfoKey(rawValue: "provider changes") else {
+      preconditionFailure("every string is a valid key")
+    }
+    return key
+  }()
+
+  /// Decodes a change; returns nil if the decoder knows no type for the provider.
+  init?(provider: String, from decoder: any Decoder) throws {
+    let types = decoder.userInfo[Self.knownTypes] as? [any ProviderChange.Type] ?? []
+    guard let type = types.first(where: { $0.provider == provider }) else { return nil }
+    base = try type.init(from: decoder)
+  }
+}

@@ -1,0 +1,25 @@
+package import HelixModel
+package import HelixPlan
+
+/// Applies the changes of one provider.
+package struct ProviderHandler: Sendable {
+  /// Fills in the secrets and learned values of a text; errors refer to the text by `name`.
+  package typealias Fill =
+    @Sendable (_ text: TemplateText, _ name: String) async throws ->
+    SecretValue
+
+  let provider: String
+  let apply: @Sendable (any ProviderChange, Fill) async throws -> Void
+
+  package init<Change: ProviderChange>(
+    for _: Change.Type, apply: @escaping @Sendable (Change, Fill) async throws -> Void
+  ) {
+    provider = Change.provider
+    self.apply = { change, fill in
+      guard let change = change as? Change else {
+        preconditionFailure("two types of changes have the provider \(Change.provider)")
+      }
+      try await apply(change, fill)
+    }
+  }
+}
