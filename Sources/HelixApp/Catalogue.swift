@@ -9,9 +9,6 @@ import HelixUpgradeController
 
 /// The roles of helix-infra, and what modules above the application layer add to a run.
 package struct Catalogue: Sendable {
-  /// Returns further resources for the hosts that get the k3s role.
-  package typealias NodeAddOn =
-    @Sendable ([HostName], Inventory) throws(Diagnostics) -> [any Resource]
   /// Returns warnings, or throws if the inventory's hosts must not be changed now.
   ///
   /// The observation is nil when the check is repeated after approval.
@@ -21,7 +18,7 @@ package struct Catalogue: Sendable {
   package var roles: [any BuiltInRole.Type]
   /// The diagnoses of waits that time out.
   package var diagnoses: [TimeoutDiagnosis]
-  package var nodeAddOns: [NodeAddOn] = []
+  package var nodeAddOns: [any NodeAddOn.Type] = []
   package var preflights: [Preflight] = []
   /// Pseudo-hosts whose commands run on this machine, such as a cloud's CLI.
   package var localHosts: Set<HostName> = []
@@ -93,7 +90,14 @@ package struct Catalogue: Sendable {
     for hosts: [HostName], _ inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {
     var resources: [any Resource] = []
-    for addOn in nodeAddOns { resources += try addOn(hosts, inventory) }
+    for addOn in nodeAddOns { resources += try addOn.resources(on: hosts, in: inventory) }
     return resources
   }
+}
+
+/// Resources that another feature adds to the hosts that get the k3s role.
+package protocol NodeAddOn: Sendable {
+  static func resources(
+    on hosts: [HostName], in inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource]
 }

@@ -6,8 +6,8 @@ extension Catalogue {
     var catalogue = self
     catalogue.roles.append(AWSFailoverRole.self)
     catalogue.diagnoses.append(MachineGroup.diagnosis)
-    catalogue.nodeAddOns.append(SiteCheck.resources)
     catalogue.localHosts.insert(.aws)
+    catalogue.nodeAddOns.append(SiteCheck.self)
     catalogue.preflights.append { inventory, secrets, observation in
       try await ClusterRecordFile(inventory, secrets)?
         .checkActiveSite(inventory.place, seen: observation.flatMap(SeenGeneration.highest)) ?? []
@@ -15,3 +15,5 @@ extension Catalogue {
     return catalogue
   }
 }
+
+extension SiteCheck: NodeAddOn {}
