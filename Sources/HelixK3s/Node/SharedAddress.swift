@@ -156,14 +156,6 @@ extension SharedAddress {
 
     """
 
-  /// POSIX sh for a host that leaves the cluster: it would go on taking the address.
-  static let removal = """
-    if grep -qs '^\(mark)' \(config); then
-      systemctl disable --quiet --now keepalived || true
-      rm -f \(config) \(check)
-    fi
-    """
-
   private func step(_ text: String) -> Step {
     step(
       "keepalived", "let \(member.host) hold \(value) when it is its turn", on: member.host,

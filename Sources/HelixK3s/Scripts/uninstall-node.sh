@@ -1,0 +1,55 @@
+# Stops k3s, uninstalls it with its data, and removes the files that helix-infra added to the node.
+#
+# It exits with 78 and lists the mount points if the contents of a mount would be deleted.
+
+# The path of the uninstall script for the role of the node.
+installed_script=${installed_script?}
+
+. kill-k3s.sh
+
+# `mounts_below DIRECTORY…` prints the mount points that `rm -r` would enter. The stored scripts have a copy.
+#
+# A directory that is itself a mount does not count: that is a disk for k3s, or the kubelet's own bind mount.
+# `rm --one-file-system` is no substitute, since it enters a bind mount of the same file system.
+mounts_below() {
+  for top; do
+    parent=$(readlink -f "${top%/*}") || continue
+    top=$parent/${top##*/}
+    top=${top%/}/ awk '{ gsub(/\\040/, " ", $2) } index($2, ENVIRON["top"]) == 1 { print $2 }' /proc/self/mounts
+  done
+}
+
+helix_kill_k3s
+
+# These are the directories that an uninstall script deletes, and the one that a kill script deletes.
+mounted=$(mounts_below /etc/rancher/k3s /etc/rancher/node /run/k3s /run/flannel /var/lib/rancher/k3s /var/lib/kubelet \
+  /var/lib/cni/)
+if [ -n "$mounted" ]; then
+  printf '%s\n' 'unmount these first, or their contents would be deleted:' "$mounted" >&2
+  exit 78
+fi
+
+# The installed script is preferred: the official installer's removes more than ours.
+if [ -x "$installed_script" ]; then
+  "$installed_script"
+else
+  sh -s <<'HELIX_UNINSTALL'
+. k3s-uninstall.sh
+HELIX_UNINSTALL
+fi
+
+# The next owner of the machine must not learn the cluster's tokens.
+state=/var/lib/helix-infra
+rm -f "$state/k3s-trial" "$state/k3s-trial.lock" "$state/k3s-taken-back" /usr/local/bin/k3s.next \
+  "$state/k3s-tokens" "$state/k3s-tokens.key" "$state/k3s-authorities"
+
+# Remove the check for the active site; see `SiteCheckFiles`.
+systemctl disable --quiet --now helix-place.timer 2>/dev/null || true
+rm -f "$state/place-request" "$state/place-check" /etc/systemd/system/k3s.service.d/helix-place.conf \
+  /etc/systemd/system/helix-place.service /etc/systemd/system/helix-place.timer "$state/place" "$state/place-generation"
+
+# Otherwise the host would keep claiming the virtual IP; see `SharedAddress`.
+if grep -qs '^# Written by helix-infra' /etc/keepalived/keepalived.conf; then
+  systemctl disable --quiet --now keepalived || true
+  rm -f /etc/keepalived/keepalived.conf /etc/keepalived/k3s-api
+fi
