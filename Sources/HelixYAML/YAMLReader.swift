@@ -32,7 +32,7 @@ package enum YAMLReader {
   /// The value of a text in JSON; one with what only Python writes there, such as `NaN`, is read as YAML.
   package static func readJSON(_ text: String, file: String) throws(Diagnostics) -> YAMLNode {
     let bytes = Array(text.utf8)
-    guard let (tree, padded) = try? JSONParser.parse(bytes) else {
+    guard let (tree, padded) = try? TextTree.parseJSON(bytes) else {
       return try read(text, file: file).first
         ?? YAMLNode(.null, at: SourceLocation(file: file))
     }

@@ -1,3 +1,5 @@
+import HelixModel
+
 /// The text of a YAML scalar: quotes, escapes and line folding undone.
 package struct YAMLScalar {
   /// The document, with anything behind it.

@@ -28,6 +28,7 @@ struct JSONReaderTests {
   func loneSurrogates() throws {
     #expect(try JSONReader.read(#""\ud83dx""#).text == "\u{FFFD}x")
     #expect(try JSONReader.read(#""\ude00""#).text == "\u{FFFD}")
+    #expect(try JSONReader.read(#""\ud83d\u0041""#).text == "\u{FFFD}A")
   }
 
   @Test(

@@ -89,7 +89,7 @@ extension SOPSText {
   }
 
   init(json bytes: [UInt8], file: String) throws(ParseError) {
-    let (tree, text) = try JSONParser.parse(bytes)
+    let (tree, text) = try TextTree.parseJSON(bytes)
     try self.init(tree, text: text, bytes: bytes, format: .json, file: file)
   }
 

@@ -20,7 +20,7 @@ package indirect enum SOPSTree: Hashable, Sendable {
   /// Reads a value of any kind from JSON; a whole number stays one.
   package init(json bytes: [UInt8], file: String) throws(Diagnostic) {
     do {
-      let (tree, text) = try JSONParser.parse(bytes)
+      let (tree, text) = try TextTree.parseJSON(bytes)
       self = TreeValue(tree: tree, scalar: YAMLScalar(text: text, isJSON: true)).subtree(0)
     } catch {
       throw error.diagnostic(format: .json, file: file, bytes: bytes)

@@ -223,22 +223,11 @@ enum SSHConfigValue {
 
   /// `90`, `90s`, `1m30s`.
   static func time(_ text: String) -> Duration? {
-    let units: [Unicode.Scalar: Int] = ["s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604_800]
-    var (seconds, digits) = (0, "")
-    for letter in text.lowercased().unicodeScalars {
-      if letter.isASCII, letter.isNumber {
-        digits.append(letter)
-      } else {
-        guard let unit = units[letter], let number = Int(digits), number < 1 << 31 else {
-          return nil
-        }
-        seconds += number * unit
-        digits = ""
-      }
-    }
-    guard !text.isEmpty, digits.isEmpty || Int(digits) != nil else { return nil }
-    seconds += Int(digits).map { min($0, 1 << 31) } ?? 0
-    return seconds < 1 << 31 ? .seconds(seconds) : nil
+    let syntax = DurationSyntax(
+      units: ["s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604_800], numbersBelow: 1 << 31)
+    // A final number without a unit is in seconds.
+    let seconds = syntax.seconds(text.lowercased()) ?? syntax.seconds(text.lowercased() + "s")
+    return seconds.flatMap { $0 < 1 << 31 ? .seconds($0) : nil }
   }
 
   static func flag(_ text: String) -> Bool? {

@@ -26,7 +26,7 @@ extension SOPSText {
   private static func wrapped(_ bytes: [UInt8], file: String) -> SOPSText? {
     let blanks: [UInt8] = [0x20, 0x09, 0x0A, 0x0D]
     guard bytes.first(where: { !blanks.contains($0) }) == UInt8(ascii: "{"),
-      let (tree, text) = try? JSONParser.parse(bytes),
+      let (tree, text) = try? TextTree.parseJSON(bytes),
       let wrapped = try? SOPSText(tree, text: text, bytes: bytes, format: .binary, file: file),
       wrapped.metadata != nil, wrapped.items.contains(where: { $0.place == [.key("data")] })
     else { return nil }

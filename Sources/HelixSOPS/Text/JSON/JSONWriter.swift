@@ -1,3 +1,4 @@
+import HelixModel
 import HelixYAML
 
 /// Writes values as JSON, which YAML's brackets take as well.
