@@ -4,6 +4,8 @@ package import HelixPlan
 package import HelixSpec
 
 /// `node remove` and `--lost`: removes nodes from the cluster permanently.
+///
+/// `NodeRemoval` lists the phases for each node.
 package struct RemoveNodes: ClusterOperation {
   let names: [String]
   /// Whether their machines are gone and must never start again.
@@ -22,31 +24,31 @@ package struct RemoveNodes: ClusterOperation {
     let leaving = names.map { $0.lowercased() }.uniqued().map { name in
       LeavingNode(name: name, declared: all.first { $0.name == name })
     }
-    // Each takes etcd to another number of voters, so they go one by one.
-    var resources: [any Resource] = all.filter { node in !leaving.contains { $0.name == node.name }
+    let leavingNames = leaving.map(\.name)
+
+    let recoverQuorum =
+      isLost ? [QuorumRecovery(cluster: cluster, lost: names, location: spec.name.location)] : []
+    let repointRemainingNodes = all.filter { !leavingNames.contains($0.name) }
+      .map { K3sServerURL(node: $0, leaving: leavingNames) }
+    // Each removal changes the number of voting members, so nodes are removed one at a time.
+    var removals: [NodeRemoval] = []
+    for node in leaving {
+      removals.append(
+        NodeRemoval(
+          cluster: cluster, leaving: node, removedEarlier: removals.map(\.name),
+          allRemoved: leavingNames, isLost: isLost,
+          serverURLs: repointRemainingNodes.map(\.address),
+          after: removals.suffix(1).map(\.address)))
     }
-    .map { K3sServerURL(node: $0, leaving: leaving.map(\.name)) }
-    let addresses = resources.map(\.address)
-    if isLost {
-      resources.insert(
-        QuorumRecovery(cluster: cluster, lost: names, location: spec.name.location), at: 0)
-    }
-    var before: [ResourceAddress] = []
-    for (place, node) in leaving.enumerated() {
-      let removal = NodeRemoval(
-        cluster: cluster, leaving: node, ahead: leaving.prefix(place).map(\.name),
-        with: leaving.map(\.name), isLost: isLost, rewritten: addresses, after: before)
-      before = [removal.address]
-      resources.append(removal)
-    }
-    return resources
+    let phases: [[any Resource]] = [recoverQuorum, repointRemainingNodes, removals]
+    return phases.flatMap(\.self)
   }
 }
 
-/// A node that is to go, by its name in the cluster.
+/// A node to remove, by its name in the cluster.
 struct LeavingNode: Sendable {
   var name: String
-  /// Nil for a node that is in no inventory: nobody can log in to its machine.
+  /// Nil for a node that is in no inventory, whose machine helix-infra cannot log in to.
   var declared: K3sNode?
 
   var host: HostName { declared?.host ?? HostName(name) }

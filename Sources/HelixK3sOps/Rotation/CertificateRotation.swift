@@ -3,24 +3,25 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// A snapshot before the certificates of all nodes are made anew, each in its node's turn.
+/// Checks that certificates can be rotated, and saves a snapshot; `RotateCertificates` lists the phases.
 struct CertificateRotation: Resource {
   static let address = ResourceAddress(.cluster, kind: "certificates")
   let cluster: K3sCluster
 
-  static let isDone = Fact.isRecent(K3sPaths.rotatedCertificates, id: "k3s-certificates-rotated")
+  static let recentlyRotated = Fact.recentlyWritten(
+    K3sPaths.rotatedCertificates, id: "k3s-certificates-rotated")
 
   var address: ResourceAddress { Self.address }
   var requiredFacts: [FactQuery] {
     cluster.facts.clusterState
-      + cluster.members.map { FactQuery(Self.isDone, on: $0.host) }
+      + cluster.members.map { FactQuery(Self.recentlyRotated, on: $0.host) }
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
     var old: [String] = []
     for member in cluster.members where facts.isReachable(member.host) {
-      if try !facts.read(Self.isDone, on: member.host) { old.append(member.nodeName) }
+      if try !facts.read(Self.recentlyRotated, on: member.host) { old.append(member.nodeName) }
     }
     guard !old.isEmpty else {
       return .unchanged(reason: "all certificates were rotated within the last hour")
@@ -31,10 +32,10 @@ struct CertificateRotation: Resource {
     let checks = RotationChecks(cluster: cluster, subject: "a certificate")
     if let why = try checks.conflict(&facts) { return .refused(why) }
     // k3s issue 9785.
-    if let release = clusterState.releases(of: cluster.agents, before: [28: 9, 29: 4]).min() {
+    if let version = clusterState.versions(of: cluster.agents, before: [28: 9, 29: 4]).min() {
       return .refused(
         Diagnostic(
-          "k3s \(release) cannot make the certificates of its agents anew",
+          "k3s \(version) cannot make the certificates of its agents anew",
           reason: "its certificate rotate only works on servers",
           remedy: "upgrade to v1.28.9, v1.29.4 or later first"))
     }

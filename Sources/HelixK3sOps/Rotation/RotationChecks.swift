@@ -52,11 +52,11 @@ struct RotationChecks {
       at: place)
   }
 
-  /// Why the release is too old for the changes that other servers must take from etcd at their restart.
+  /// Returns the refusal if k3s is too old for a change that the other servers must load from etcd when they restart.
   ///
-  /// Until then, a server whose config names another one took the keys of that one's disk (k3s issue 11233).
-  func oldRelease(_ clusterState: ClusterState) -> Diagnostic? {
-    let old = clusterState.releases(of: cluster.servers, before: [29: 15, 30: 11, 31: 7, 32: 3])
+  /// In those versions, a server whose config names another server copies the keys from its disk (k3s issue 11233).
+  func oldVersion(_ clusterState: ClusterState) -> Diagnostic? {
+    let old = clusterState.versions(of: cluster.servers, before: [29: 15, 30: 11, 31: 7, 32: 3])
       .min()
     // A single server takes its own keys, but may not start with another CA (k3s issue 11014).
     guard cluster.servers.count > 1 || cluster.rotation?.subject == .authorities, let old else {
@@ -71,8 +71,8 @@ struct RotationChecks {
 }
 
 extension Fact where Value == Bool {
-  /// Whether a file was written within the last hour, in which the same command goes on instead of beginning again.
-  static func isRecent(_ path: String, id: String) -> Self {
+  /// Whether a file was written within the last hour, during which the same command resumes instead of starting again.
+  static func recentlyWritten(_ path: String, id: String) -> Self {
     Fact(
       id,
       command:
@@ -82,8 +82,10 @@ extension Fact where Value == Bool {
 }
 
 extension ClusterState {
-  /// Releases of nodes that do not have what came to each of some minor releases with a patch, and to all later ones.
-  func releases(of members: [K3sCluster.Member], before patches: [Int: Int]) -> [K3sVersion] {
+  /// Returns the versions of nodes that lack a fix.
+  ///
+  /// `patches` maps a minor version to its first patch with the fix; later minor versions all have it.
+  func versions(of members: [K3sCluster.Member], before patches: [Int: Int]) -> [K3sVersion] {
     members.compactMap { nodes[$0.nodeName]?.version }.filter { version in
       version.minor <= patches.keys.max() ?? 0 && version.patch < patches[version.minor] ?? .max
     }

@@ -2,6 +2,10 @@ package import HelixK3s
 package import HelixModel
 package import HelixPlan
 
+// The phases of each rotation. `restart` contains the files of every node and its rolling restart, servers first.
+
+// MARK: - Token
+
 /// `token rotate`: gives the cluster the current value of its token secret.
 package struct RotateToken: KeyRotation {
   package let subject = RotationSubject.token
@@ -12,17 +16,31 @@ package struct RotateToken: KeyRotation {
   package func phases(of cluster: K3sCluster, restart: [any Resource]) -> [any Resource] {
     let isServerToken = { (resource: any Resource) in (resource as? K3sToken)?.node.role == .server
     }
-    let phases: [[any Resource]] = [
-      [TokenRotation(cluster: cluster)],
-      restart.filter(isServerToken),
-      restart.filter { !isServerToken($0) },
-      [NewTokenSnapshot(cluster: cluster)],
-    ]
+    let changeToken = [TokenRotation(cluster: cluster)]
+    // Every server needs the new file before any restarts, because it cannot start with the old token.
+    let writeServerTokenFiles = restart.filter(isServerToken)
+    let restartNodes = restart.filter { !isServerToken($0) }
+    let saveSnapshot = [NewTokenSnapshot(cluster: cluster)]
+    let phases: [[any Resource]] = [changeToken, writeServerTokenFiles, restartNodes, saveSnapshot]
     return phases.flatMap(\.self)
   }
 }
 
+extension TokenRotation {
+  /// The steps of the phase `changeToken`, in order.
+  func steps(to token: TemplateText, on server: HostName) -> [Step] {
+    inOrder([
+      keepBothTokens(token),
+      changeTokenInEtcd(to: token, on: server),
+    ])
+  }
+}
+
+// MARK: - Encryption key
+
 /// `secrets-encrypt rotate-keys`: advances the rotation of the encryption key by one stage.
+///
+/// The command repeats the phases for each stage: prepare, rotate and reencrypt.
 package struct RotateSecretsKey: KeyRotation {
   package let subject = RotationSubject.secretsKey
   package var address: ResourceAddress { SecretsKeyRotation.address }
@@ -32,8 +50,9 @@ package struct RotateSecretsKey: KeyRotation {
   package init(isNew: Bool) { self.isNew = isNew }
 
   package func phases(of cluster: K3sCluster, restart: [any Resource]) -> [any Resource] {
-    [SecretsKeyRotation(cluster: cluster, isNew: isNew)] + restart
-      + [SecretsKeysMatch(cluster: cluster)]
+    let advanceStage = SecretsKeyRotation(cluster: cluster, isNew: isNew)
+    let waitUntilKeysMatch = SecretsKeysMatch(cluster: cluster)
+    return [advanceStage] + restart + [waitUntilKeysMatch]
   }
 
   package func requiredFacts(of node: K3sNode) -> [FactQuery] {
@@ -47,7 +66,9 @@ package struct RotateSecretsKey: KeyRotation {
       ? "the key of Secrets changes" : nil
   }
 
-  /// Returns the operation of the next round. A round that only repaired servers started nothing.
+  /// Returns the operation of the next round.
+  ///
+  /// A round that only repaired servers started nothing.
   package func next(after plan: Plan) -> RotateSecretsKey {
     let commands = SecretsKeyRotation.Command.allCases.map { StepID(address, $0.rawValue) }
     let isRepair = plan.changes.contains {
@@ -57,6 +78,20 @@ package struct RotateSecretsKey: KeyRotation {
   }
 }
 
+extension SecretsKeyRotation {
+  /// The steps of the phase `advanceStage`, in order.
+  ///
+  /// Without a command, it only repairs servers that cannot start.
+  func steps(_ command: Command?, _ stage: SecretsKeyStage, on server: HostName) -> [Step] {
+    inOrder([
+      repairServers(stage.stuck) + (command == .prepare ? saveSnapshot(on: server) : []),
+      runStage(command, stage, on: server),
+    ])
+  }
+}
+
+// MARK: - Certificates
+
 /// `certificate rotate`: renews the certificates of all nodes.
 package struct RotateCertificates: KeyRotation {
   package let subject = RotationSubject.certificates
@@ -65,20 +100,24 @@ package struct RotateCertificates: KeyRotation {
   package init() {}
 
   package func phases(of cluster: K3sCluster, restart: [any Resource]) -> [any Resource] {
-    [CertificateRotation(cluster: cluster)] + restart
+    let saveSnapshot = CertificateRotation(cluster: cluster)
+    // Each node renews its certificates as part of its restart.
+    return [saveSnapshot] + restart
   }
 
   package func requiredFacts(of node: K3sNode) -> [FactQuery] {
-    [FactQuery(CertificateRotation.isDone, on: node.host)]
+    [FactQuery(CertificateRotation.recentlyRotated, on: node.host)]
   }
 
   package func restartReason(
     of node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> String? {
-    try facts.read(CertificateRotation.isDone, on: node.host)
+    try facts.read(CertificateRotation.recentlyRotated, on: node.host)
       ? nil : "its certificates are made anew"
   }
 }
+
+// MARK: - Certificate authorities
 
 /// `certificate rotate-ca`: replaces the certificate authorities.
 package struct RotateAuthorities: KeyRotation {
@@ -88,7 +127,9 @@ package struct RotateAuthorities: KeyRotation {
   package init() {}
 
   package func phases(of cluster: K3sCluster, restart: [any Resource]) -> [any Resource] {
-    [AuthorityRotation(cluster: cluster)] + restart + [NewAuthoritiesSnapshot(cluster: cluster)]
+    let replaceAuthorities = AuthorityRotation(cluster: cluster)
+    let saveSnapshotAndCleanUp = NewAuthoritiesSnapshot(cluster: cluster)
+    return [replaceAuthorities] + restart + [saveSnapshotAndCleanUp]
   }
 
   package func restartReason(
@@ -101,5 +142,17 @@ package struct RotateAuthorities: KeyRotation {
     of cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> Bool {
     try AuthorityRotation.begins(cluster, &facts)
+  }
+}
+
+extension AuthorityRotation {
+  /// The steps of the phase `replaceAuthorities`, in order.
+  func steps(on server: HostName) -> [Step] {
+    inOrder([
+      saveSnapshot(on: server),
+      createAuthorities(on: server),
+      recordBothHashes(),
+      storeInDatastore(on: server),
+    ])
   }
 }

@@ -3,11 +3,11 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Brings the rotation of the key that encrypts Secrets a stage further, or begins one.
+/// Starts a rotation of the key that encrypts Secrets, or advances it by one stage; `RotateSecretsKey` lists the phases.
 ///
-/// A stage changes the keys of one server; the others take them at their restart, and only then may the next stage
-/// begin. So a run does one stage and the restarts behind it, and finds out from the servers how far the last one
-/// came. `rotate-keys` would be one command, and a crash in it can lose the new key (k3s issue 13763).
+/// A stage changes the keys of one server. The others load them when they restart, and only then may the next stage
+/// start. So a run performs one stage and its rolling restart, and reads the progress of the last run from the servers.
+/// `rotate-keys` would be one command, but a crash in it can lose the new key (k3s issue 13763).
 struct SecretsKeyRotation: Resource {
   static let address = ResourceAddress(.cluster, kind: "secrets-key")
   let cluster: K3sCluster
@@ -20,7 +20,7 @@ struct SecretsKeyRotation: Resource {
     let clusterState = try ClusterState.read(cluster, &facts)
     let stage = try SecretsKeyStage.read(cluster, &facts)
     let checks = RotationChecks(cluster: cluster, subject: "the key of Secrets")
-    if stage.stuck.isEmpty, let why = try checks.obstacle(&facts) ?? checks.oldRelease(clusterState)
+    if stage.stuck.isEmpty, let why = try checks.obstacle(&facts) ?? checks.oldVersion(clusterState)
     {
       return .refused(why)
     }
@@ -29,14 +29,14 @@ struct SecretsKeyRotation: Resource {
       return .refused(secretbox)
     }
     if let host = stage.holdsUnknownKey { return .refused(unknownKey(host)) }
-    // k3s compares the keys of all nodes that are servers, whoever knows of them.
+    // k3s compares the keys of all servers, including those that are in no inventory.
     let declared = Set(cluster.servers.map(\.nodeName))
     if let stranger = clusterState.nodes.filter({ $0.value.secretsKeys != nil }).keys.sorted()
       .first(where: { !declared.contains($0) })
     {
       return .refused(undeclared(stranger))
     }
-    // In the order of their restarts the first one; where none runs, one has to be repaired first.
+    // The first server of the rollout. If none is running, one must be repaired first.
     let server = clusterState.inRolloutOrder(clusterState.runningServers).first?.host
     let command = server == nil ? nil : stage.command(isNew: isNew)
     guard command != nil || !stage.stuck.isEmpty else {
@@ -52,7 +52,6 @@ struct SecretsKeyRotation: Resource {
   private func change(
     _ command: Command?, _ stage: SecretsKeyStage, on server: HostName
   ) -> ResourceChange {
-    var steps = stage.stuck.map(repair)
     var fields = stage.stuck.map {
       FieldChange(
         "\(K3sPaths.secretsKey) on \($0)", before: "newer than in etcd",
@@ -60,27 +59,12 @@ struct SecretsKeyRotation: Resource {
     }
     if let command {
       fields.append(FieldChange("stage", before: stage.name, after: command.result))
-      if command == .prepare {
-        steps.append(
-          SnapshotList.save(
-            StepID(address, "snapshot"), as: "before-secrets-key", of: cluster, on: server))
-      }
-      let script = BackgroundScript(
-        "secrets-encrypt \(command)", script: command.script, timeout: 3 * 3600,
-        failures: [
-          1: Diagnostic(
-            "k3s on \(server) has not finished the stage \(command)",
-            remedy: "run the same command again: it goes on where the servers are")
-        ])
-      steps.append(
-        step(
-          command.rawValue, "\(command.title), on \(server)", on: server, after: steps.map(\.id),
-          (stage.stuck.isEmpty ? [] : [.wait(SecretsKeysMatch.match)]) + [.launch(script)]))
     }
     return ResourceChange(
       .replace, fields: fields,
       reason: command.map { "stage \($0.number) of 3" } ?? "k3s does not start with them",
-      warnings: command == nil || command == .reencrypt ? [] : [restarts], steps: steps)
+      warnings: command == nil || command == .reencrypt ? [] : [restarts],
+      steps: steps(command, stage, on: server))
   }
 
   private var restarts: Diagnostic {
@@ -128,26 +112,9 @@ struct SecretsKeyRotation: Resource {
       reason: "k3s can do it in one command alone, and a crash in that can lose the new key",
       remedy: "see https://docs.k3s.io/cli/secrets-encrypt")
   }
-
-  /// k3s ends while its keys are newer than those in the datastore, where a stage was cut short before they were
-  /// saved; all that are in use are there (k3s pkg/cluster/bootstrap.go, `ReconcileBootstrapData`).
-  private func repair(_ host: HostName) -> Step {
-    let node = cluster.node(.init(host: host, address: ""), .server, at: cluster.version.location)
-    let takeAway = """
-      aside=$(date +%s)
-      for file in \(K3sPaths.secretsKey) \(K3sPaths.secretsState); do
-        [ ! -e "$file" ] || mv "$file" "$file.$aside"
-      done
-      systemctl reset-failed k3s.service 2>/dev/null || :
-      systemctl --no-block restart k3s.service
-      """
-    return step(
-      "repair-\(host)", "let k3s on \(host) take its keys from etcd", on: host,
-      [.run(script: takeAway)] + HealthGate(node: node).onNode.map { .wait($0) }, brings: host)
-  }
 }
 
-/// The end of a stage: no server is left with other keys.
+/// Completes a stage by waiting until all servers have the same keys.
 struct SecretsKeysMatch: Resource {
   static let match = Wait(
     "all servers have the same keys",
@@ -181,13 +148,13 @@ struct SecretsKeysMatch: Resource {
 // MARK: - Stages
 
 extension SecretsKeyRotation {
-  /// What k3s is told, one after the other.
+  /// The subcommands of `k3s secrets-encrypt`, in order.
   enum Command: String, CaseIterable {
     case prepare, rotate, reencrypt
 
     var number: Int { (Self.allCases.firstIndex(of: self) ?? 0) + 1 }
 
-    /// How k3s calls the stage that it leads to.
+    /// The stage that k3s reports afterwards.
     var result: String { self == .reencrypt ? "reencrypt_finished" : rawValue }
 
     var title: String {
@@ -198,32 +165,58 @@ extension SecretsKeyRotation {
       }
     }
 
-    /// The client gives up after 10 s, though k3s may go on; a failure's reason stands in the journal alone.
     var script: String {
-      """
-      stage() {
-        \(K3sPaths.binary) secrets-encrypt status -o json | sed -n 's/.*"stage": *"\\([a-z_]*\\)".*/\\1/p'
-      }
-      tries=0 begun=$(date -u +%Y-%m-%dT%H:%M:%SZ)
-      until now=$(stage); [ "$now" = \(result) ]; do
-        case $now in
-        # Nothing else tells that the work behind it has failed.
-        reencrypt_request | reencrypt_active)
-          failed=$(\(K3sPaths.binary) kubectl get events -A --field-selector reason=SecretsUpdateError \\
-            -o jsonpath='{range .items[*]}{.lastTimestamp} {.message}{"\\n"}{end}' 2>/dev/null |
-            awk -v begun="$begun" '$1 > begun') || :
-          [ -z "$failed" ] || { echo "$failed" >&2; exit 1; } ;;
-        *)
-          if [ "$tries" -ge 5 ]; then
-            journalctl -u k3s -n 200 -o cat | grep 'secret-encrypt error' | tail -n 1 >&2
-            exit 1
-          fi
-          tries=$((tries + 1))
-          \(K3sPaths.binary) secrets-encrypt \(rawValue) || : ;;
-        esac
-        sleep 2
-      done
-      """
+      renderScript(
+        PackageResources.rotate_secrets_key_sh, ["subcommand": rawValue, "result": result])
     }
+  }
+}
+
+// MARK: - Steps
+
+extension SecretsKeyRotation {
+  /// Restarts servers that cannot start, with the keys from the datastore.
+  ///
+  /// k3s exits while its keys are newer than those in the datastore, which happens if a stage was interrupted before it
+  /// saved them. The datastore has all keys that are in use (k3s pkg/cluster/bootstrap.go, `ReconcileBootstrapData`).
+  func repairServers(_ hosts: [HostName]) -> [Step] {
+    let moveKeysAside = """
+      aside=$(date +%s)
+      for file in \(K3sPaths.secretsKey) \(K3sPaths.secretsState); do
+        [ ! -e "$file" ] || mv "$file" "$file.$aside"
+      done
+      systemctl reset-failed k3s.service 2>/dev/null || :
+      systemctl --no-block restart k3s.service
+      """
+    return hosts.map { host in
+      let node = cluster.node(.init(host: host, address: ""), .server, at: cluster.version.location)
+      return step(
+        "repair-\(host)", "let k3s on \(host) take its keys from etcd", on: host,
+        [.run(script: moveKeysAside)] + HealthGate(node: node).onNode.map { .wait($0) },
+        brings: host)
+    }
+  }
+
+  func saveSnapshot(on server: HostName) -> [Step] {
+    [
+      SnapshotList.save(
+        StepID(address, "snapshot"), as: "before-secrets-key", of: cluster, on: server)
+    ]
+  }
+
+  func runStage(_ command: Command?, _ stage: SecretsKeyStage, on server: HostName) -> [Step] {
+    guard let command else { return [] }
+    let script = BackgroundScript(
+      "secrets-encrypt \(command)", script: command.script, timeout: 3 * 3600,
+      failures: [
+        1: Diagnostic(
+          "k3s on \(server) has not finished the stage \(command)",
+          remedy: "run the same command again: it goes on where the servers are")
+      ])
+    return [
+      step(
+        command.rawValue, "\(command.title), on \(server)", on: server,
+        (stage.stuck.isEmpty ? [] : [.wait(SecretsKeysMatch.match)]) + [.launch(script)])
+    ]
   }
 }

@@ -2,8 +2,9 @@ import HelixK3s
 import HelixModel
 import HelixPlan
 
-/// Gives the disk back what etcd keeps of deleted data: server by server, since each answers nobody meanwhile,
-/// and etcd's leader last.
+/// Defragments etcd to reclaim disk space.
+///
+/// A member serves no requests meanwhile, so it defragments one member at a time, and the leader last.
 struct EtcdDefragmentation: Resource {
   let cluster: K3sCluster
   let location: SourceLocation?
@@ -19,40 +20,26 @@ struct EtcdDefragmentation: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
-    var turns: [(server: K3sCluster.Member, etcd: EtcdMetrics)] = []
-    // One that is full answers, though it is not healthy.
+    var members: [(server: K3sCluster.Member, etcd: EtcdMetrics)] = []
+    // A member that is over its quota responds, although it is unhealthy.
     for server in cluster.servers where clusterState.silent[server.host] == nil {
       if let etcd = try facts.read(EtcdMetrics.fact, on: server.host) {
-        turns.append((server, etcd))
+        members.append((server, etcd))
       }
     }
-    guard !turns.isEmpty else {
+    guard !members.isEmpty else {
       return .refused(
         Diagnostic(
           "no etcd of \(cluster.name) answers", reason: "only one that runs can be defragmented",
           remedy: "start the servers; see: helix-infra status"))
     }
-    turns = turns.filter { !$0.etcd.isLeader } + turns.filter(\.etcd.isLeader)
-    var steps: [Step] = []
-    for (server, _) in turns {
-      let node = cluster.node(server, .server, at: location ?? cluster.version.location)
-      let healthy = HealthGate(node: node).etcdIsHealthy
-      let isLast = server == turns.last?.server
-      steps.append(
-        step(
-          server.nodeName, "defragment etcd on \(server.host)", on: server.host,
-          after: steps.suffix(1).map(\.id),
-          isLast
-            ? [.run(script: Self.script(clearing: "[0-9]*")), .wait(healthy)]
-            : [
-              .run(script: Self.script(clearing: "$own")), .wait(Self.toleratingNoSpace(healthy)),
-            ],
-          spends: .voter(server.host), brings: server.host, timeout: 660))
-    }
+    members = members.filter { !$0.etcd.isLeader } + members.filter(\.etcd.isLeader)
+    let steps = inOrder(
+      members.map { [defragment($0.server, isLast: $0.server == members.last?.server)] })
     return .change(
       ResourceChange(
         .update,
-        fields: turns.map { server, etcd in
+        fields: members.map { server, etcd in
           FieldChange(
             "etcd on \(server.host)", before: etcd.databaseBytes.map(Self.size),
             after: etcd.usedBytes.map { "about \(Self.size($0))" })
@@ -61,51 +48,17 @@ struct EtcdDefragmentation: Resource {
 
   private static func size(_ bytes: Int) -> String { "\(bytes >> 20) MiB" }
 
-  /// `full` prints the IDs of the members with a NOSPACE alarm, and fails if etcd does not list its alarms.
-  private static let alarms = #"""
-    \#(ScriptLibrary.etcdAPI)
-    full() {
-      alarms=$(helix_etcd_api maintenance/alarm '{"action":"GET"}') || return
-      printf '%s' "$alarms" | helix_fields memberID alarm | sed -n 's/ NOSPACE$//p'
-    }
-    """#
-
-  /// Defragments the local member, and verifies that its database shrank and that the alarms are cleared.
-  ///
-  /// A member that is still over its quota raises its alarm again at the next write (etcd
-  /// server/etcdserver/apply), so only the last step can require that no member has one. `members` is a pattern for the
-  /// IDs of the members that must have no alarm afterwards.
-  private static func script(clearing members: String) -> String {
-    #"""
-    # defragment etcd
-    \#(alarms)
-    \#(ScriptLibrary.etcdMembers)
-    fail() { echo "$1" >&2; exit 1; }
-    size() {
-      helix_http 127.0.0.1 2381 /metrics |
-        awk -v name="etcd_mvcc_db_total_size_in_$1" '$1 == name { printf "%.0f\n", $2 }' | grep . ||
-        fail 'etcd did not report the size of its database; see: journalctl -u k3s'
-    }
-    helix_members || fail 'etcd did not list its members; see: journalctl -u k3s'
-    before=$(size bytes)
-    used=$(size use_in_bytes)
-    helix_etcd_api maintenance/defragment '{}' 600 >/dev/null ||
-      fail 'etcd did not defragment its database; see: journalctl -u k3s'
-    after=$(size bytes)
-    # New writes can take up a small gain at once.
-    if [ $((before - used)) -gt $((before / 4 + 1048576)) ] && [ "$after" -ge "$before" ]; then
-      fail "the database of etcd still has $after bytes, of which $used were in use; see: journalctl -u k3s"
-    fi
-    # No member accepts writes while any member has this alarm.
-    for member in $(full); do
-      helix_etcd_api maintenance/alarm \
-        "{\"action\":\"DEACTIVATE\",\"memberID\":\"$member\",\"alarm\":\"NOSPACE\"}" >/dev/null || true
-    done
-    remaining=$(full) || fail 'etcd did not list its alarms; see: journalctl -u k3s'
-    if [ -n "$remaining" ] && printf '%s\n' "$remaining" | grep -qx "\#(members)"; then
-      fail 'etcd still has a NOSPACE alarm; if its data exceeds the quota, raise quota-backend-bytes in etcd-arg'
-    fi
-    """#
+  private func defragment(_ server: K3sCluster.Member, isLast: Bool) -> Step {
+    let node = cluster.node(server, .server, at: location ?? cluster.version.location)
+    let healthy = HealthGate(node: node).etcdIsHealthy
+    let script = renderScript(
+      PackageResources.etcd_defragment_sh, ["is_last": isLast], using: [.etcdMembers, .etcdAlarms])
+    return step(
+      server.nodeName, "defragment etcd on \(server.host)", on: server.host,
+      [
+        .run(titled: "defragment etcd", script),
+        .wait(isLast ? healthy : Self.toleratingNoSpace(healthy)),
+      ], spends: .voter(server.host), brings: server.host, timeout: 660)
   }
 
   /// Also accepts a member that is unhealthy only until the other members are defragmented.
@@ -113,7 +66,12 @@ struct EtcdDefragmentation: Resource {
   /// Listing alarms goes through Raft, so a response shows that the member takes part in the quorum.
   private static func toleratingNoSpace(_ healthy: Wait) -> Wait {
     var wait = healthy
-    wait.script = "\(alarms)\n[ -z \"$(full)\" ] || exit 0\n\(healthy.script)"
+    wait.script = """
+      \(ScriptLibrary.etcdAPI)
+      \(ScriptLibrary.etcdAlarms)
+      [ -z "$(helix_full_members)" ] || exit 0
+      \(healthy.script)
+      """
     return wait
   }
 }

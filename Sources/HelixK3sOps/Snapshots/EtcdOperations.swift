@@ -63,7 +63,7 @@ package struct RestoreSnapshot: ClusterOperation {
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
     return [
       SnapshotRestore(
-        cluster: cluster, name: name, sha256: sha256, anyRelease: allowsNewerVersion,
+        cluster: cluster, name: name, sha256: sha256, allowsNewerVersion: allowsNewerVersion,
         location: spec.name.location)
     ]
   }

@@ -88,6 +88,41 @@ struct LeavingAndRestoreTests {
     #expect(files.count == 1 && files.keys.allSatisfy { $0.contains("-before-restore-") })
   }
 
+  @Test(
+    "an agent restarts after a restore, unless it belonged to another cluster",
+    arguments: [true, false])
+  func agentRejoins(isSameCluster: Bool) throws {
+    let agent = "var/lib/rancher/k3s/agent"
+    try host.write("-----BEGIN CERTIFICATE-----", to: "\(agent)/server-ca.crt")
+    let hash = isSameCluster ? "sha256sum <\(K3sPaths.agentCA) | cut -c1-64" : "echo another"
+    for case .feed(let feed) in try step("detach-worker-1", of: "restore-a-snapshot").instructions {
+      #expect(try host.apply([.run(script: "\(hash) | {\n\(feed.script)\n}")]).status == 0)
+    }
+    let call = isSameCluster ? "--no-block restart" : "stop"
+    #expect(try host.calls == ["\(call) k3s-agent.service"])
+    let files = try host.files(below: [agent])
+    #expect(files.keys.map { $0.contains("/before-restore-") } == [!isSameCluster])
+  }
+
+  @Test("a restore deletes the nodes of replaced machines, and unreachable nodes of no inventory")
+  func staleNodes() throws {
+    let etcd = "var/lib/rancher/k3s/server/db/etcd"
+    try host.write("", to: "\(etcd)/helix-restored")
+    try host.program(
+      "k3s",
+      #"""
+      case $* in
+      *'get node worker-1 '*) echo another-machine ;;
+      *'get nodes '*) printf '%s Unknown\n' master-1 retired ;;
+      esac
+      """#)
+    let ran = try host.apply(try step("forget", of: "restore-a-snapshot").instructions)
+    #expect(ran.status == 0, "\(ran.all)")
+    let deleted = try host.calls.compactMap { $0.firstMatch(of: /delete node (\S+)/)?.1 }
+    #expect(deleted == ["worker-1", "retired"])
+    #expect(try host.files(below: [etcd]).isEmpty)
+  }
+
   @Test("data that an interrupted run has restored is not restored again")
   func restoredOnce() throws {
     let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)

@@ -153,7 +153,7 @@ struct RealEtcdTests {
     let restore = SnapshotRestore(
       cluster: cluster, name: "the data that is left", sha256: nil,
       location: cluster.version.location)
-    let work = restore.change(.init(server: cluster.servers[0], path: nil), [], [])
+    let work = restore.change(from: .init(server: cluster.servers[0], path: nil))
     let launch = work.steps.flatMap(\.instructions).compactMap { instruction -> BackgroundScript? in
       if case .launch(let script) = instruction { script } else { nil }
     }

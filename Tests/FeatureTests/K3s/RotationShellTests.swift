@@ -38,7 +38,7 @@ struct RotationShellTests {
   }
 
   private func make() throws {
-    let made = try host.run(.run(script: "set -e\n\(AuthorityRotation.make)"))
+    let made = try host.run(.run(script: "set -e\n\(AuthorityRotation.createScript)"))
     try #require(made.status == 0, "\(made.all)")
   }
 
@@ -88,6 +88,40 @@ struct RotationShellTests {
     #expect(try hash("server-ca.crt") == shell("sha256sum <server-ca.crt | cut -c1-64").output)
     #expect(
       try shell("echo none >none\n\(ScriptLibrary.caHash)\nhelix_ca_hash <none").output.isEmpty)
+  }
+
+  private func instructions(_ name: String, of fixture: String) throws -> [Instruction] {
+    let fixture = try #require(K3sCase.all.first { $0.name == fixture })
+    let steps = try plan(fixture.cluster, fixture.observation()).graph.steps
+    return try #require(steps.first { $0.id.name == name }).instructions
+  }
+
+  @Test("records the old and the new CA once, also when the step is repeated")
+  func recordedHashes() throws {
+    for case .feed(let feed) in try instructions("note-master-1", of: "rotate-ca") {
+      let record = Instruction.run(script: "echo new | {\n\(feed.script)\n}")
+      #expect(try host.apply([record, record]).status == 0)
+    }
+    #expect(try host.read("var/lib/helix-infra/k3s-authorities") == hash("server-ca.crt") + "new\n")
+  }
+
+  @Test("keeps both tokens, and passes them to curl only on stdin")
+  func token() throws {
+    try host.write("K10abc::server:old-value\n", to: "var/lib/rancher/k3s/server/token")
+    try host.program("curl", #"case $* in *' -K - '*) cat >"$ROOT/request" ;; *) exit 7 ;; esac"#)
+    let ran = try host.apply(
+      instructions("keep-master-1", of: "token-changes")
+        + instructions("rotate", of: "token-changes"))
+    try #require(ran.status == 0, "\(ran.all)")
+    #expect(try host.read("var/lib/helix-infra/k3s-tokens") == "old-value\nk3s-token-value\n")
+    #expect(
+      try host.read("request") == #"""
+        user = "server:old-value"
+        data = "{\"newToken\":\"k3s-token-value\"}"
+
+        """#)
+    #expect(try host.calls.last?.hasSuffix(" https://127.0.0.1:6443/v1-k3s/token") == true)
+    #expect(try host.calls.allSatisfy { !$0.contains("-value") })
   }
 
   @Test("the stages of a key of Secrets go on where an earlier run was cut short")

@@ -197,7 +197,7 @@ struct SnapshotShellTests {
     let restore = SnapshotRestore(
       cluster: cluster, name: name, part: .data(folder: "home"), location: nil)
     let source = SnapshotRestore.Source(server: cluster.servers[0], path: name, isRemote: true)
-    let reset = restore.change(source, [], []).steps.first { $0.id.name == "reset" }
+    let reset = restore.change(from: source).steps.first { $0.id.name == "reset" }
     return try host.apply(try #require(reset).instructions)
   }
 

@@ -1,12 +1,14 @@
 import HelixK3s
 import HelixModel
 
+// MARK: - Refusals
+
 extension SnapshotRestore {
-  func unreachable(_ host: HostName, _ silence: Diagnostic?) -> Diagnostic {
+  func unreachable(_ host: HostName, _ failure: Diagnostic?) -> Diagnostic {
     Diagnostic(
       "\(host) cannot be reached, so nothing is restored",
       reason:
-        "\(silence?.summary ?? "it is silent"); if it still runs, there would be two clusters",
+        "\(failure?.summary ?? "it is silent"); if it still runs, there would be two clusters",
       remedy: "bring \(host) back; if its machine is off for good, add --lost \(host)",
       at: .host(host, address: nil))
   }
@@ -28,7 +30,7 @@ extension SnapshotRestore {
         + " cluster of that token, and restore there", at: server.place)
   }
 
-  /// k3s refuses it itself, when all servers are stopped (pkg/etcd/s3).
+  /// k3s would refuse it too, but only after all servers are stopped (pkg/etcd/s3).
   var settingsInCluster: Diagnostic {
     Diagnostic(
       "k3s cannot fetch \(name) from S3",
@@ -48,7 +50,17 @@ extension SnapshotRestore {
 // MARK: - Warnings
 
 extension SnapshotRestore {
-  var unchecked: Diagnostic {
+  func warnings(_ source: Source) -> [Diagnostic] {
+    let others = part == .whole ? cluster.servers.count - 1 : 0
+    return [
+      source.isRemote && part == .whole ? unchecked : nil,
+      source.hasOldKeys ? bringsOldKeys : nil,
+      others == 0 ? nil : joinLater(others),
+      cluster.turns.hasCommands ? hooksSkipped : nil,
+    ].compactMap(\.self)
+  }
+
+  private var unchecked: Diagnostic {
     Diagnostic(
       "\(name) is fetched from S3 when all servers are stopped",
       reason: "its release can only be checked there",
@@ -56,7 +68,7 @@ extension SnapshotRestore {
       severity: .warning)
   }
 
-  var bringsOldKeys: Diagnostic {
+  private var bringsOldKeys: Diagnostic {
     Diagnostic(
       "\(name) brings back the certificate authorities and the key of Secrets of its time",
       reason: "they were replaced since, and whoever has taken the old ones could use them again",
@@ -64,16 +76,13 @@ extension SnapshotRestore {
         + " helix-infra secrets-encrypt rotate-keys", severity: .warning)
   }
 
-  var notInTurns: [Diagnostic] {
-    guard cluster.turns.hasCommands else { return [] }
-    return [
-      Diagnostic(
-        "the commands of turns do not run around a restore", reason: "all servers stop at once",
-        remedy: "run them yourself if the nodes need them", severity: .warning)
-    ]
+  private var hooksSkipped: Diagnostic {
+    Diagnostic(
+      "the commands of turns do not run around a restore", reason: "all servers stop at once",
+      remedy: "run them yourself if the nodes need them", severity: .warning)
   }
 
-  func joinLater(_ others: Int) -> Diagnostic {
+  private func joinLater(_ others: Int) -> Diagnostic {
     Diagnostic(
       "\(others) server\(others == 1 ? " joins" : "s join") again with the next apply",
       reason: "until then etcd has one voter",

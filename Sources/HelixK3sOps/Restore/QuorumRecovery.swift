@@ -2,8 +2,9 @@ import HelixK3s
 import HelixModel
 import HelixPlan
 
-/// Brings etcd back after most of its members were lost for good: one server that is left goes on alone
-/// with the data that it has (`k3s server --cluster-reset`).
+/// Recovers etcd after most of its members were lost permanently.
+///
+/// It runs the phases of `SnapshotRestore` on the remaining server with the newest data, and uses that data as the snapshot.
 struct QuorumRecovery: Resource {
   /// Without the nodes that are lost.
   let cluster: K3sCluster
@@ -20,7 +21,7 @@ struct QuorumRecovery: Resource {
       + cluster.lostServerQueries
   }
 
-  /// How far the data of a server goes: without a quorum its etcd still tells its metrics.
+  /// The revision of a server's data, from the metrics that etcd reports even without a quorum.
   ///
   /// mawk limits `%d` to 2^31 - 1, which a revision can exceed.
   private static let revision = Fact<Int?>(
@@ -59,8 +60,8 @@ struct QuorumRecovery: Resource {
     let best = revisions.max { ($0.revision ?? 0) < ($1.revision ?? 0) }
     guard let server = best?.server else { return .unchanged(reason: "no server has data") }
     var change = restore.change(
-      .init(server: server, path: nil),
-      cluster.agents.map(\.host).filter(facts.isReachable), [])
+      from: .init(server: server, path: nil),
+      .init(agents: cluster.agents.map(\.host).filter(facts.isReachable)))
     let names = lost.joined(separator: ", ")
     change.action = .update
     change.fields = [FieldChange("etcd", before: "without quorum", after: "\(server.host) alone")]
@@ -87,7 +88,7 @@ struct QuorumRecovery: Resource {
 }
 
 extension K3sCluster {
-  /// What any host finds at the addresses of the lost servers.
+  /// Probes the addresses of the lost servers.
   private var lostServed: Fact<[String: EndpointProbe]> {
     EndpointProbe.fact(lost.addresses.map(authority), id: "k3s-lost-served")
   }
@@ -96,7 +97,7 @@ extension K3sCluster {
     lost.addresses.isEmpty ? [] : members.map { FactQuery(lostServed, on: $0.host) }
   }
 
-  /// Why no server may be reset: one that is said to be lost still answers some host.
+  /// Returns the refusal of a reset if any host still reaches a server that is declared lost.
   func livingLostServer(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     guard !lost.addresses.isEmpty else { return nil }
     for member in members where facts.isReachable(member.host) {

@@ -1,0 +1,32 @@
+import HelixK3s
+import HelixModel
+import HelixSpec
+
+extension K3sHostState {
+  /// Whether k3s runs on the host, is enabled, or has left data.
+  var hasK3s: Bool {
+    datastore != nil || serverCA != nil || agentCA != nil
+      || units.values.contains { $0.isActive || $0.isStarting || $0.isEnabled }
+  }
+}
+
+extension ClusterState {
+  /// Returns the refusal to delete anything on a host that belongs to another cluster.
+  func foreignCluster(of host: HostName, _ state: K3sHostState) -> Diagnostic? {
+    guard ca != nil, let other = state.serverCA ?? state.agentCA, !isOurs(other) else { return nil }
+    return Diagnostic(
+      "\(host) belongs to another cluster",
+      reason: "its CA hash is \(short(other)), and its data would be deleted",
+      remedy: "check the inventory", at: .host(host, address: address(of: host)))
+  }
+
+  /// The refusal for the removal of a node; an agent can leave whatever the servers' layout is.
+  func layoutRefusal(forRemovalOf leaving: LeavingNode, _ state: K3sHostState?) -> Diagnostic? {
+    guard let node = leaving.declared else {
+      let isInEtcd = nodes[leaving.name]?.etcd != nil || orphans.contains(leaving.name)
+      return isInEtcd ? unsupportedLayout : nil
+    }
+    return node.role == .server
+      ? unsupportedLayout : state?.unsupportedLayout(of: node.member, .agent)
+  }
+}

@@ -1,0 +1,81 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Finds the data that a restore starts from.
+extension SnapshotRestore {
+  /// The server that is reset, and the data that it is reset to.
+  struct Source {
+    var server: K3sCluster.Member
+    /// Nil for the server's own data.
+    var path: String?
+    /// Whether k3s downloads the snapshot from S3.
+    var isRemote = false
+    /// Whether keys of the cluster were rotated after the snapshot was saved.
+    var hasOldKeys = false
+  }
+
+  /// Names the snapshot that a run has restored and not yet started from, so that the next run resumes there.
+  ///
+  /// It is in the restored data directory, so that it is moved or deleted with that data.
+  static let markerFile = "\(K3sPaths.etcd)/helix-restored"
+
+  static let restored = Fact<Bool>(
+    "k3s-restored", command: "[ ! -e \(markerFile) ] || echo yes",
+    parse: { (answer) throws(Diagnostic) in FactLines(answer.output).has("yes") },
+    summary: { $0 ? "restored" : "" })
+
+  func snapshots(on server: K3sCluster.Member) -> Fact<SnapshotList> {
+    SnapshotList.fact(of: cluster, on: server.host)
+  }
+
+  /// Returns the first server that has restored data and has not started from it.
+  func findRestoredServer(_ facts: inout FactReader) throws(Diagnostic) -> K3sCluster.Member? {
+    var first: K3sCluster.Member?
+    for server in cluster.servers where try facts.read(Self.restored, on: server.host) {
+      first = first ?? server
+    }
+    return first
+  }
+
+  /// Finds the snapshot on the servers or in S3, or returns the reason to refuse the restore.
+  func findSnapshot(_ facts: inout FactReader) throws(Diagnostic) -> Result<Source, Diagnostic> {
+    guard let first = cluster.servers.first else { return .failure(unknown([])) }
+    var all: [(server: K3sCluster.Member, snapshot: EtcdSnapshot)] = []
+    var includesS3 = false
+    var keysChanged: [Int] = []
+    for server in cluster.servers {
+      let list = try facts.read(snapshots(on: server), on: server.host)
+      all += list.snapshots.map { (server, $0) }
+      if let changed = list.keysChanged { keysChanged.append(changed) }
+      includesS3 = includesS3 || list.includesS3
+    }
+    let changed = keysChanged.min() ?? 0
+    if sha256 != nil {
+      let file = name.split(separator: "/").last.map(String.init) ?? name
+      // k3s appends the time to the name.
+      let saved = file.split(separator: "-").last?.split(separator: ".").first.flatMap { Int($0) }
+      return .success(
+        Source(
+          server: first, path: "\(SnapshotList.folder(of: cluster, on: first.host))/\(file)",
+          hasOldKeys: saved ?? .max <= changed))
+    }
+    let found = all.filter { $0.snapshot.name == name }
+    let opened = found.filter { $0.snapshot.token != .other }
+    // A copy on disk is preferred, because it can be checked before anything stops.
+    if let (server, snapshot) = opened.first(where: { !$0.snapshot.isRemote }) ?? opened.first {
+      return .success(
+        Source(
+          server: server, path: snapshot.isRemote ? name : snapshot.location,
+          isRemote: snapshot.isRemote,
+          hasOldKeys: snapshot.saved <= changed))
+    }
+    if let foreign = found.first { return .failure(anotherToken(foreign.server)) }
+    // Only a running server can list the snapshots in S3.
+    guard !includesS3, cluster.serverSettings["etcd-s3"]?.texts == ["true"] else {
+      return .failure(unknown(all.map(\.snapshot.name)))
+    }
+    return .success(Source(server: first, path: name, isRemote: true))
+  }
+}

@@ -1,0 +1,157 @@
+import HelixK3s
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The steps of each phase of a restore.
+extension SnapshotRestore {
+  /// Uploads a local file, and checks the snapshot.
+  ///
+  /// Only a file on the server can be checked.
+  func checkSnapshot(_ source: Source) -> [Step] {
+    guard let path = source.path, !source.isRemote else { return [] }
+    let script = renderScript(
+      PackageResources.restore_check_sh,
+      [
+        "snapshot": path, "allows_newer_version": allowsNewerVersion,
+        "secret_name": cluster.token.rawValue,
+      ], using: [.tokenKey, .snapshotFile])
+    let check = StdinScript("check that \(name) can be restored", script: script, input: tokenLine)
+    let host = source.server.host
+    return [
+      step(
+        "check", "check the snapshot, its release and its token on \(host)", on: host,
+        upload(to: path) + [.feed(check)], timeout: 3600)
+    ]
+  }
+
+  /// Stops all servers, and moves the data of the others aside.
+  ///
+  /// The data is moved before the reset: after an interruption, the others could otherwise start the old cluster again.
+  func stopServers(keepingDataOf host: HostName) -> [Step] {
+    // A running k3s has started from the data that an earlier run restored.
+    let stop = Instruction.run(
+      script: """
+        if systemctl is-active --quiet k3s.service; then rm -f \(Self.markerFile); fi
+        ! systemctl cat k3s.service >/dev/null 2>&1 || systemctl stop k3s.service
+        """)
+    let moveDataAside = Instruction.run(
+      script: """
+        [ ! -d \(K3sPaths.etcd) ] ||
+          mv \(K3sPaths.etcd) "\(K3sPaths.etcd)-before-restore-$(date +%s)"
+        """)
+    return cluster.servers.map { server in
+      let keepsData = server.host == host
+      return step(
+        "stop-\(server.host)",
+        keepsData ? "stop k3s on \(host)" : "stop k3s on \(server.host) and set its data aside",
+        on: server.host, keepsData ? [stop] : [stop, moveDataAside], timeout: 300)
+    }
+  }
+
+  /// Runs `k3s server --cluster-reset` in the background.
+  func resetEtcd(to source: Source) -> [Step] {
+    let host = source.server.host
+    let script = renderScript(
+      PackageResources.restore_reset_sh,
+      [
+        "marker": "\(name) \(sha256 ?? "")", "snapshot": source.path ?? "",
+        "is_remote": source.isRemote, "uses_own_data": source.path == nil,
+        "directory": SnapshotList.folder(of: cluster, on: host), "s3_flag": s3Flag(source),
+      ])
+    return [
+      step(
+        "reset", "restore \(name) on \(host)", on: host,
+        [
+          .write(FileWrite(path: K3sPaths.token, content: tokenLine, mode: "0600")),
+          .launch(BackgroundScript("restore \(name)", script: script, timeout: 3600)),
+        ])
+    ]
+  }
+
+  /// Starts the restored server, waits until it is healthy, and reads and records the CA of the snapshot.
+  func startServer(_ server: K3sCluster.Member) -> [Step] {
+    let gate = HealthGate(node: node(server))
+    let start: [Instruction] = [
+      .run(
+        script: """
+          systemctl enable --quiet k3s.service
+          systemctl reset-failed k3s.service 2>/dev/null || true
+          systemctl --no-block start k3s.service
+          """),
+      .wait(gate.answers),
+      // The snapshot may contain the node password of an earlier machine.
+      .run(script: NodeDeletion(name: server.nodeName).deletePassword),
+    ]
+    let recordCA: [Instruction] = [
+      .learn(
+        JoinPoint.Identity.name,
+        script: "set -e\n\(ScriptLibrary.caHash)\nhelix_ca_hash <\(K3sPaths.serverCA)"),
+      .feed(
+        StdinScript(
+          "record the CA in force",
+          script:
+            "\(ScriptLibrary.caHistory)\nread -r wanted\nhelix_record_restored_ca \"$wanted\"",
+          input: caHashLine)),
+    ]
+    return [
+      step(
+        "start", "start \(cluster.name) on \(server.host)", on: server.host,
+        start + gate.onNode.map { .wait($0) } + recordCA)
+    ]
+  }
+
+  /// Deletes the nodes whose names belong to other machines now, and unreachable nodes that are in no inventory.
+  func deleteStaleNodes(on host: HostName, _ peers: Peers) -> [Step] {
+    let script = renderScript(
+      PackageResources.restore_delete_nodes_sh,
+      [
+        "machines": peers.machines.map { "\($0.name) \($0.id)" }.joined(separator: "\n"),
+        "declared": cluster.members.map(\.nodeName).joined(separator: " "),
+      ], using: [.kubectl])
+    return [
+      step(
+        "forget", "delete the nodes of machines that are gone, on \(host)", on: host,
+        [.run(titled: "delete the nodes of machines that are gone", script)], timeout: 300)
+    ]
+  }
+
+  /// Prepares the other servers and the agents to join the restored server.
+  func prepareToRejoin(_ restored: HostName, _ peers: Peers) -> [Step] {
+    func prepare(_ host: HostName, _ role: K3sNodeRole, title: String) -> Step {
+      let script = renderScript(
+        PackageResources.restore_rejoin_sh, ["role": role.rawValue], using: [.caHash, .caHistory])
+      return step(
+        "detach-\(host)", title, on: host,
+        [.feed(StdinScript("compare the cluster of \(host)", script: script, input: caHashLine))],
+        timeout: 300)
+    }
+    let servers = cluster.servers.map(\.host).filter { $0 != restored }
+    return servers.map { prepare($0, .server, title: "prepare \($0) to join again") }
+      + peers.agents.map { prepare($0, .agent, title: "let \($0) register again") }
+  }
+
+  func node(_ server: K3sCluster.Member) -> K3sNode {
+    cluster.node(
+      server, .server, at: location ?? SourceLocation(file: name, line: 1, column: 1))
+  }
+
+  private var tokenLine: TemplateText { "\(secret: cluster.token.coded(.trimmed))\n" }
+  private var caHashLine: TemplateText { "\(learned: JoinPoint.Identity.name)\n" }
+
+  private func upload(to path: String) -> [Instruction] {
+    guard let sha256 else { return [] }
+    return [
+      .run(script: "umask 077; mkdir -p \"$(dirname \(shellQuoted(path)))\""),
+      .upload(FileUpload(localPath: name, path: path, sha256: sha256)),
+    ]
+  }
+
+  /// The flag that selects where k3s looks for the snapshot; flags override its config.
+  private func s3Flag(_ source: Source) -> String {
+    guard source.isRemote else { return "--etcd-s3=false" }
+    guard case .data(let folder) = part else { return "" }
+    return "--etcd-s3-folder=\(folder)"
+  }
+}

@@ -1,0 +1,142 @@
+package import HelixK3s
+package import HelixModel
+package import HelixPlan
+
+/// Restores a cluster from a snapshot; `steps` lists the phases.
+///
+/// One server is reset to the snapshot. The others keep their old data under another name, and join again with the next
+/// apply. This also restores a cluster on other machines (docs.k3s.io/cli/etcd-snapshot).
+package struct SnapshotRestore: Resource {
+  let cluster: K3sCluster
+  /// The name of a snapshot, or the path of a local file.
+  let name: String
+  /// The checksum of the local file; nil for a name.
+  let sha256: String?
+  /// Whether a newer k3s than the installed one may have written the snapshot.
+  let allowsNewerVersion: Bool
+  let part: Part
+  package let location: SourceLocation?
+
+  package init(
+    cluster: K3sCluster, name: String, sha256: String? = nil, allowsNewerVersion: Bool = false,
+    part: Part = Part.whole, location: SourceLocation?
+  ) {
+    self.cluster = cluster
+    self.name = name
+    self.sha256 = sha256
+    self.allowsNewerVersion = allowsNewerVersion
+    self.part = part
+    self.location = location
+  }
+
+  /// The phases to run.
+  ///
+  /// A failover runs them in two parts, and stops the former site in between.
+  package enum Part: Sendable, Hashable {
+    case whole
+    /// Restores a snapshot from this folder of the bucket, and starts nothing.
+    case data(folder: String)
+    /// Starts the server whose data is restored already.
+    case start
+  }
+
+  /// The nodes that join the restored server again.
+  struct Peers {
+    /// The reachable agents.
+    var agents: [HostName] = []
+    /// The machine ID of every other reachable node, by the name of the node.
+    var machines: [(name: String, id: String)] = []
+  }
+
+  /// The phases of a restore, in order.
+  private func steps(from source: Source, _ peers: Peers) -> [Step] {
+    let server = source.server
+    let restoreData = [
+      checkSnapshot(source),
+      stopServers(keepingDataOf: server.host),
+      resetEtcd(to: source),
+    ]
+    let startCluster = [
+      startServer(server),
+      deleteStaleNodes(on: server.host, peers) + prepareToRejoin(server.host, peers),
+    ]
+    switch part {
+    case .whole: return inOrder(restoreData + startCluster)
+    case .data: return inOrder(restoreData)
+    case .start: return inOrder(startCluster)
+    }
+  }
+
+  package var address: ResourceAddress { ResourceAddress(.cluster, kind: "restore") }
+
+  package var requiredFacts: [FactQuery] {
+    let lists = cluster.servers.map { FactQuery(snapshots(on: $0), on: $0.host) }
+    let machines = cluster.members.map { FactQuery(MachineFacts.fact, on: $0.host) }
+    let markers =
+      part == .start ? cluster.servers.map { FactQuery(Self.restored, on: $0.host) } : []
+    return cluster.facts.clusterState + lists + machines + cluster.lostServerQueries + markers
+  }
+
+  /// The installation of k3s, if the same run installs the cluster.
+  package var dependencies: [Dependency] {
+    guard cluster.startsFromSnapshot, let first = cluster.servers.first else { return [] }
+    return Dependency.on(K3sService(node: node(first)).parts.map(\.address))
+  }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    if let layout = clusterState.unsupportedLayout { return .refused(layout) }
+    if let host = clusterState.silent.keys.min() {
+      return .refused(unreachable(host, clusterState.silent[host]))
+    }
+    if let alive = try cluster.livingLostServer(&facts) { return .refused(alive) }
+    let source: Source
+    switch part {
+    case .whole:
+      if let bare = cluster.servers.first(where: { clusterState.versions[$0.host] == nil }) {
+        return .refused(notInstalled(bare.host))
+      }
+      switch try findSnapshot(&facts) {
+      case .success(let found): source = found
+      case .failure(let why): return .refused(why)
+      }
+    case .data:
+      guard let first = cluster.servers.first else { return .refused(unknown([])) }
+      source = Source(server: first, path: name, isRemote: true)
+    case .start:
+      guard let server = try findRestoredServer(&facts) else {
+        return .unchanged(reason: "it has started from its data")
+      }
+      source = Source(server: server)
+    }
+    if source.isRemote, cluster.serverSettings["etcd-s3-config-secret"] != nil {
+      return .refused(settingsInCluster)
+    }
+    return .change(change(from: source, try peers(of: source.server.host, &facts)))
+  }
+
+  private func peers(of host: HostName, _ facts: inout FactReader) throws(Diagnostic) -> Peers {
+    let agents = cluster.agents.filter { facts.isReachable($0.host) }
+    var peers = Peers(agents: agents.map(\.host))
+    for member in cluster.servers + agents where member.host != host {
+      peers.machines.append(
+        (member.nodeName, try facts.read(MachineFacts.fact, on: member.host).machineID))
+    }
+    return peers
+  }
+
+  func change(from source: Source, _ peers: Peers = Peers()) -> ResourceChange {
+    let steps = steps(from: source, peers)
+    if part == .start {
+      return ResourceChange(
+        .update, fields: [FieldChange("data", after: "of the snapshot that was restored")],
+        reason: "\(cluster.name) has not started from it yet", steps: steps)
+    }
+    return ResourceChange(
+      .replace,
+      fields: [FieldChange("data", before: "of now", after: "of \(name)")],
+      reason: "as asked",
+      disruption: "stops all servers; what was written since the snapshot is lost to the cluster",
+      warnings: warnings(source), steps: steps)
+  }
+}

@@ -1,0 +1,8 @@
+import HelixModel
+
+/// The shell functions that operations share; each file documents its functions.
+extension ScriptLibrary {
+  static let caHistory = ScriptLibrary("ca-history.sh", PackageResources.ca_history_sh)
+  static let etcdAlarms = ScriptLibrary("etcd-alarms.sh", PackageResources.etcd_alarms_sh)
+  static let snapshotFile = ScriptLibrary("snapshot-file.sh", PackageResources.snapshot_file_sh)
+}

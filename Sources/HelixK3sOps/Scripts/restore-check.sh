@@ -1,0 +1,30 @@
+# Checks that the installed k3s and the token on stdin can restore a snapshot. Prints only errors.
+
+# The path of the snapshot on this host.
+snapshot=${snapshot?}
+allows_newer_version=${allows_newer_version?}
+# The name of the token's secret, for messages.
+secret_name=${secret_name?}
+
+. token-key.sh
+. snapshot-file.sh
+
+key=$(helix_snapshot_key)
+
+# k3s cannot read what a newer version has written. etcd stores the version of a node twice, as fields 7 and 8
+# of its NodeSystemInfo (k8s.io/api/core/v1/generated.proto).
+own=$(/usr/local/bin/k3s --version | sed -n 's/^k3s version \([^ ]*\).*/\1/p')
+newest=$(
+  {
+    echo "$own"
+    helix_snapshot_content "$snapshot" | LC_ALL=C grep -aoE ':.v[0-9]+\.[0-9]+\.[0-9]+[-.a-z0-9]*\+k3s[0-9]+B' |
+      LC_ALL=C sed 's/^:.//; s/B$//'
+  } | sort -uV | tail -n 1
+)
+if ! $allows_newer_version && [ "$newest" != "$own" ]; then
+  echo "k3s $newest has written to the snapshot, and $own is installed: bring the servers to that" \
+    "release first, or if it was only tried and rolled back, use --any-release" >&2
+  exit 1
+fi
+
+helix_verify_snapshot "$snapshot" "$key" "$secret_name"

@@ -1,0 +1,123 @@
+# Resets the etcd of a stopped server to a snapshot with `k3s server --cluster-reset`, and prints the last lines of
+# its output. If the reset fails, the old data is moved back.
+
+# Identifies the snapshot in the file helix-restored, so that the next run resumes after the reset.
+marker=${marker?}
+# The path of the snapshot, or its name in S3.
+snapshot=${snapshot?}
+# Whether k3s downloads the snapshot.
+is_remote=${is_remote?}
+# Whether the snapshot is created from this server's own database instead.
+uses_own_data=${uses_own_data?}
+# The server's snapshot directory, into which k3s downloads.
+directory=${directory?}
+# The flag that overrides the S3 settings of the config; empty to keep them.
+s3_flag=${s3_flag?}
+
+if [ "$(cat /var/lib/rancher/k3s/server/db/etcd/helix-restored 2>/dev/null)" = "$marker" ]
+then echo 'an earlier run has restored it'; exit 0; fi
+
+umask 077
+# This file contains secrets. Its name is fixed, so that the next run deletes what a killed run left.
+config=/run/helix-restore.yaml
+# This file is next to the data, because /run may be too small.
+unpacked=/var/lib/rancher/k3s/server/db/helix-snapshot
+trap 'rm -rf "$config" "$config.d" "$unpacked"' EXIT
+rm -rf "$config" "$config.d" "$unpacked"
+
+# Copy the config, because k3s refuses a reset while the config names a server.
+for file in /etc/rancher/k3s/config.yaml /etc/rancher/k3s/config.yaml.d/*.yaml /etc/rancher/k3s/config.yaml.d/*.yml; do
+  [ -f "$file" ] || continue
+  copy=$config
+  [ "$file" = /etc/rancher/k3s/config.yaml ] || { mkdir -p "$config.d"; copy=$config.d/${file##*/}; }
+  # With a log file, k3s would report its success there and not in its output.
+  grep -vE '^["'\'']?(server|cluster-init|log|alsologtostderr|etcd-s3-config-secret)["'\'']?[[:blank:]]*:' \
+    "$file" >"$copy" || true
+done
+
+# Collect the flags that are in the unit and not in the config, as the official installer writes them.
+set -f
+set --
+skips=
+for word in $(systemctl show -p ExecStart k3s.service |
+  sed -n 's/.*argv\[\]=[^ ]* server \(.*\) ; ignore_errors.*/\1/p'); do
+  case $word in
+  --server | -s | --token | -t | --config | -c | --log | -l) skips=yes ;;
+  --server=* | --token=* | --config=* | --log=* | --cluster-init*) ;;
+  *) if [ -n "$skips" ]; then skips=; else set -- "$@" "$word"; fi ;;
+  esac
+done
+set +f
+
+# k3s downloads only into a directory that exists.
+# shellcheck disable=SC2174  # The umask gives the parents the same mode.
+if $is_remote; then mkdir -p -m 700 -- "$directory"; fi
+
+# Export the variables of the service that S3 may need; the others conflict with the reset.
+for file in /etc/default/k3s /etc/sysconfig/k3s /etc/systemd/system/k3s.service.env; do
+  [ -f "$file" ] || continue
+  while IFS= read -r line || [ -n "$line" ]; do
+    case ${line%%=*} in HTTP_PROXY | HTTPS_PROXY | NO_PROXY | AWS_[A-Z_]*[A-Z]) ;; *) continue ;; esac
+    case ${line%%=*} in *[!A-Z_]*) continue ;; esac
+    value=${line#*=}
+    case $value in \"*\" | "'"*"'") value=${value#?}; value=${value%?} ;; esac
+    export "${line%%=*}=$value"
+  done <"$file"
+done
+
+# A reset in place can keep former members (k3s issue 11992), whereas a restore creates new data. A snapshot is
+# etcd's database file followed by its SHA-256 (etcdctl/snapshot/v3_snapshot.go).
+if $uses_own_data; then
+  snapshot=$unpacked
+  cp --reflink=auto /var/lib/rancher/k3s/server/db/etcd/member/snap/db "$snapshot" || exit 1
+  for byte in $(sha256sum <"$snapshot" | cut -c1-64 | sed 's/../& /g'); do
+    # shellcheck disable=SC2059  # The format is the octal escape of the byte.
+    printf "\\$(printf %03o "0x$byte")"
+  done >"$unpacked.sum"
+  cat "$unpacked.sum" >>"$snapshot" && rm "$unpacked.sum" || exit 1
+fi
+
+# `restore SNAPSHOT FLAG…` runs the reset and sets `said` to its output; a failure moves the old data back.
+restore() {
+  from=$1 said=
+  shift
+  # Some versions look for a compressed snapshot in the wrong directory (k3s issue 14526).
+  case $from in /*.zip | /*.gz)
+    gzip -dc <"$from" >"$unpacked" || return
+    from=$unpacked ;;
+  esac
+  rm -f /var/lib/rancher/k3s/server/db/reset-flag
+  olds=$(ls -d /var/lib/rancher/k3s/server/db/etcd-old-* 2>/dev/null) || true
+  # Without server/token, k3s restores only with `--token` or K3S_TOKEN; `token-file` does not count (k3s
+  # pkg/cli/server/server.go, 03485632e).
+  said=$(K3S_TOKEN=$(cat /etc/rancher/k3s/token) /usr/local/bin/k3s server --config "$config" "$@" \
+    --cluster-reset-restore-path="$from" 2>&1) || true
+  printf '%s\n' "$said" | tail -n 30
+  # After a successful reset, k3s prints this and exits with or without an error (pkg/cli/server/server.go,
+  # pkg/etcd/etcd.go).
+  case $said in *'restart without --cluster-reset'*) return 0 ;; esac
+  # Partly restored data is unusable, so the next attempt starts from the old data.
+  for old in /var/lib/rancher/k3s/server/db/etcd-old-*; do
+    # shellcheck disable=SC2086,SC2116  # echo joins the lines with spaces.
+    case " $(echo $olds) " in *" $old "*) continue ;; esac
+    [ -d "$old" ] || continue
+    [ ! -e /var/lib/rancher/k3s/server/db/etcd ] ||
+      mv /var/lib/rancher/k3s/server/db/etcd "/var/lib/rancher/k3s/server/db/etcd-failed-$(date +%s)" || exit
+    mv "$old" /var/lib/rancher/k3s/server/db/etcd || exit
+  done
+  return 1
+}
+
+set -- "$@" --cluster-reset
+restore "$snapshot" "$@" ${s3_flag:+"$s3_flag"} || {
+  # k3s has downloaded the archive, and looks for it at a wrong path (k3s issue 14526, from 4cc440f2c).
+  [ -f "$directory/$snapshot" ] && case $snapshot/$said in
+  *.zip/*'no such file or directory'*) restore "$directory/$snapshot" "$@" --etcd-s3=false ;;
+  *) false ;;
+  esac
+} || {
+  echo 'k3s has not restored the data: mend what it says, and run the same command again.'
+  echo 'The old data is kept on each server; docs/backup-and-restore.md has the way back to it.'
+  exit 1
+} >&2
+printf '%s\n' "$marker" >/var/lib/rancher/k3s/server/db/etcd/helix-restored

@@ -1,0 +1,27 @@
+# Changes the token of the cluster to the one on stdin. Prints the response of k3s.
+#
+# It sends the request of `k3s token rotate`, because that command would show the token in the process list (k3s
+# pkg/cli/token/token.go, `Rotate`; pkg/server/token.go, `tokenRequestHandler`).
+
+api_port=${api_port?}
+
+. etcd-api.sh
+. token-key.sh
+
+set -eu
+new=$(cat)
+key=$(printf '%s' "$new" | helix_snapshot_key)
+quoted() { printf '%s' "$1" | sed 's/[\\"]/\\&/g'; }
+# An interrupted run may have changed it already.
+if [ "$(helix_token_in_etcd)" != "$key" ]; then
+  command -v curl >/dev/null || { echo 'there is no curl; install it' >&2; exit 1; }
+  helix_read_token /var/lib/rancher/k3s/server/token
+  # `helix_request` cannot send a PUT, and would put both tokens into arguments.
+  curl -fsS --noproxy '*' -m 60 --cacert /var/lib/rancher/k3s/server/tls/server-ca.crt -X PUT -K - \
+    "https://127.0.0.1:$api_port/v1-k3s/token" <<END
+user = "server:$(quoted "$helix_rest")"
+data = "$(quoted "{\"newToken\":\"$(quoted "$new")\"}")"
+END
+fi
+# This file identifies the current token while etcd is unreachable.
+echo "$key" >/var/lib/helix-infra/k3s-tokens.key
