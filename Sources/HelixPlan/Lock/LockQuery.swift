@@ -1,21 +1,16 @@
-import HelixModel
+package import HelixModel
 
-/// How a server's copy of a cluster's lock is read: the shell that tells of it, here and wherever a
-/// copy is changed.
+/// Reads a server's copy of the cluster lock.
 package enum LockQuery {
-  /// The word before a script's verdict.
+  /// The first word of the line with a script's verdict.
   static let mark = "helix-lock"
 
-  /// Where a host of the cluster keeps the highest number that was shown to it.
+  /// The file in which a host of the cluster stores the highest run number that it has seen.
   package static let fence = "\(HostPaths.state)/fence"
 
-  /// Reports who holds it; changes nothing.
+  /// Prints the lock and its holder; changes nothing.
   package static func script(fence: String = fence) -> String {
-    """
-    \(shell(fence: fence))
-    helix_look
-    helix_tell seen
-    """
+    "\(library(fence: fence))\nhelix_print_lock seen"
   }
 
   /// A server's copy of the lock, read with other facts.
@@ -29,42 +24,9 @@ package enum LockQuery {
     },
     summary: { lock in lock.holder.map { "\(lock.state.rawValue), \($0.run.who)" } ?? "free" })
 
-  /// Defines what reads a server's copy into variables, and what tells of it.
-  package static func shell(fence: String) -> String {
-    """
-    dir=\(HostPaths.state)
-    wall=\(fence)
-    lock=$dir/lock
-    helix_number() { case $1 in ''|*[!0-9]*) number=0 ;; *) number=$1 ;; esac; }
-    helix_look() {
-    \(HostPaths.uptimeScript)
-    fence=0 highest=0 run= mine=0 booted= taken=0 renewed=0 ttl=0 state=free
-    if [ -s "$wall" ]; then read -r number _ <"$wall" || :; helix_number "$number"; fence=$number; fi
-    if [ -s "$lock/highest" ]; then read -r number <"$lock/highest" || :; helix_number "$number"; highest=$number; fi
-    [ -f "$lock/holder" ] || return 0
-    while read -r key value; do
-    helix_number "$value"
-    case $key in
-    run) run=$value ;;
-    boot) booted=$value ;;
-    number) mine=$number ;;
-    taken) taken=$number ;;
-    renewed) renewed=$number ;;
-    ttl) ttl=$number ;;
-    esac
-    done <"$lock/holder"
-    state=expired
-    [ "$booted" = "$boot" ] && [ "$fence" -le "$mine" ] || return 0
-    if [ "$up" -ge "$renewed" ] && [ $((up - renewed)) -le "$ttl" ]; then state=live; fi
-    }
-    helix_tell() {
-    echo "\(mark) $1 $state"
-    [ ! -f "$lock/holder" ] || cat "$lock/holder"
-    echo "uptime $up"
-    echo "now-boot $boot"
-    echo "fence $fence"
-    echo "highest $highest"
-    }
-    """
+  /// The shell functions that read and print the lock.
+  package static func library(fence: String = fence) -> ScriptLibrary {
+    ScriptLibrary(
+      "lock-state.sh", PackageResources.lock_state_sh, ["fence_file": fence], using: [.bootClock])
   }
 }

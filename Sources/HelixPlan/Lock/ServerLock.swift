@@ -112,21 +112,16 @@ extension [String: String] {
   fileprivate func number(_ key: String) -> Int { self[key].flatMap { Int($0) } ?? 0 }
 }
 
-/// Where on a host helix-infra keeps what must outlive connections, and by what the host tells its
-/// age and its boots.
+/// Paths on hosts; the script files contain them literally.
 package enum HostPaths {
-  /// For root alone.
+  /// The state that outlives connections, which only root can read.
   package static let state = "/var/lib/helix-infra"
-  package static let uptime = "/proc/uptime"
   package static let bootID = "/proc/sys/kernel/random/boot_id"
+}
 
-  /// Shell that puts the seconds since the host's start in `up` and the boot's name in `boot`.
-  ///
-  /// Wall clocks play no part: they jump, and differ between machines.
-  package static let uptimeScript = """
-    read -r up _ <\(uptime); up=${up%%.*}
-    read -r boot <\(bootID)
-    """
+extension ScriptLibrary {
+  /// Reads the uptime and the boot ID.
+  package static let bootClock = ScriptLibrary("boot-clock.sh", PackageResources.boot_clock_sh)
 }
 
 /// The identity of a run: stored with every lock it holds and every long step it starts.

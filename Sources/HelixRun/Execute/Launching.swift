@@ -13,18 +13,43 @@ extension InstructionRunner {
     // Where no connection can be lost, nothing needs to outlive it.
     guard become == .root else { return try await run(launch.script) }
     let scripts = LaunchScripts(launch, of: step.id, run: context.run)
+    // The record of what is running on the host.
+    var awaited = scripts
     do {
       var state = try await begin(scripts)
       await report(state)
-      while let next = try await follow(state, scripts) { state = next }
+      while true {
+        awaited.key = state.earlierKey ?? scripts.key
+        if state.earlierKey != nil {
+          try await awaitEarlierLaunch(awaited)
+          awaited = scripts
+          state = try await begin(scripts)
+          await report(state)
+        } else {
+          guard let next = try await follow(state, scripts) else { return }
+          state = next
+        }
+      }
     } catch {
       if Task.isCancelled {
         await note(
-          "\"\(launch.title)\" keeps running; see it there with: systemctl status \(scripts.unit)"
+          "\"\(launch.title)\" keeps running; see it there with: systemctl status \(awaited.unit)"
         )
       }
       throw error
     }
+  }
+
+  /// Waits for a launch of the same step with another script, whose result does not count as ours.
+  ///
+  /// A rollback is the exception: the plan predates it, so it cannot have approved another attempt.
+  private func awaitEarlierLaunch(_ earlier: LaunchScripts) async throws {
+    let state = try await watch(earlier)
+    let rolledBack = BackgroundScript.takenBack
+    if state.status == rolledBack, earlier.launch.failures?[rolledBack] != nil {
+      throw ended(state, earlier)
+    }
+    await note("the earlier run has ended; starting \"\(earlier.launch.title)\"")
   }
 
   /// The script that begins it may be sent again: it never begins what runs.
@@ -135,7 +160,7 @@ extension InstructionRunner {
       timeout: .seconds(20))
     guard (try? await patiently { try await execute(command) })?.status != 0 else { return }
     try Task.checkCancellation()
-    await note("it succeeded, but its record in \(scripts.folder) could not be marked as seen")
+    await note("it succeeded, but its record in \(scripts.directory) could not be marked as seen")
   }
 
   private func ended(_ state: LaunchState, _ scripts: LaunchScripts) -> Diagnostic {

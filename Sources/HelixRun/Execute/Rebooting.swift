@@ -1,57 +1,11 @@
 import HelixModel
 import HelixPlan
 
-/// The scripts of a reboot that happens once, even when requested again.
-struct RebootScripts {
-  let step: StepID
-  let run: RunIdentity
-
-  /// The word before what the script says.
-  static let mark = "helix-reboot"
-
-  private var record: String { "\(HostPaths.state)/reboots/\(slug(step.description))" }
-
-  /// Orders the reboot unless this run has done so for this step and the host has come up since;
-  /// says which, and from which boot.
-  ///
-  /// The order is carried out a moment later, so that the answer still gets through.
-  var order: String {
-    """
-    \(HostPaths.uptimeScript)
-    \(HostPaths.keeping)
-    record=\(record)
-    owner= before=
-    [ ! -s "$record" ] || read -r owner before <"$record" || :
-    if [ "$owner" = \(shellQuoted(run.id)) ] && [ "$before" != "$boot" ]; then
-    echo "\(Self.mark) done $before"
-    exit 0
-    fi
-    umask 077
-    mkdir -p "${record%/*}"
-    helix_keep "$record" \(shellQuoted(run.id))" $boot"
-    echo "\(Self.mark) ordered $boot"
-    \(Self.command)
-    """
-  }
-
-  /// Reboots a moment after the shell has ended.
-  static let command = """
-    if [ -d /run/systemd/system ] && command -v systemd-run >/dev/null; then
-    systemd-run --quiet --collect --no-block /bin/sh -c 'sleep 1; systemctl reboot'
-    else
-    setsid /bin/sh -c 'sleep 1; reboot' </dev/null >/dev/null 2>&1 &
-    fi
-    """
-
-  /// Says which boot the host is in; changes nothing.
-  static let ask = "cat \(HostPaths.bootID)"
-}
-
 extension InstructionRunner {
   private static let attempts = 5
   private static let interval: Duration = .seconds(2)
-  /// What one asking may take, login included; a host on its way down may leave it without an answer.
-  private static let longestAsking: Duration = .seconds(15)
+  /// The timeout of one query, including the login; a host that is shutting down may never respond.
+  private static let queryTimeout: Duration = .seconds(15)
 
   /// Reboots the host and waits until it answers from another boot.
   func reboot(_ reboot: Reboot) async throws {
@@ -82,11 +36,16 @@ extension InstructionRunner {
       remedy: "look at its console; when it is up, run apply again")
   }
 
-  /// - Returns: the boot that is to end; nil when that has happened already.
+  /// Orders the reboot, at most once for each step and run.
+  ///
+  /// - Returns: the current boot ID; nil if the host has already rebooted.
   private func order() async throws -> String? {
-    let scripts = RebootScripts(step: step.id, run: context.run)
+    let script = renderScript(
+      PackageResources.reboot_once_sh,
+      ["name": slug(step.id.description), "run_id": context.run.id],
+      using: [.bootClock, .atomicWrite])
     let command = Command.script(
-      ShellScript(scripts.order, .stopsOnFailure, fence: fence), .change, become: become,
+      ShellScript(script, .stopsOnFailure, fence: fence), .change, become: become,
       timeout: max(.seconds(1), min(.seconds(30), remaining)))
     var left = Self.attempts
     while true {
@@ -104,7 +63,7 @@ extension InstructionRunner {
 
   private func ordered(_ output: CommandOutput) throws -> String? {
     let words =
-      plainLines(output.output).last { $0.hasPrefix(RebootScripts.mark) }?
+      plainLines(output.output).last { $0.hasPrefix("helix-reboot") }?
       .split(separator: " ").map(String.init) ?? []
     guard output.status == 0, words.count == 3 else {
       throw failure(
@@ -114,9 +73,10 @@ extension InstructionRunner {
   }
 
   private func boot(until end: Duration) async throws -> String {
-    let limit = max(.seconds(1), min(Self.longestAsking, end - context.clock.now))
+    let limit = max(.seconds(1), min(Self.queryTimeout, end - context.clock.now))
     let command = Command.script(
-      ShellScript(RebootScripts.ask, .stopsOnFailure), .query, become: become, timeout: limit)
+      ShellScript("cat \(HostPaths.bootID)", .stopsOnFailure), .query, become: become,
+      timeout: limit)
     // A question is asked again on a new connection, which may take longer than the question.
     return try await withTimeout(limit * 2, clock: context.clock) {
       plainLines(try await execute(command).output).last ?? ""

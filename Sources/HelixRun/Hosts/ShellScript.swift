@@ -13,11 +13,8 @@ package struct ShellScript: Sendable {
     case continuesOnFailure
   }
 
-  /// The same words and tools on every host, whoever logs in.
-  static let environment = """
-    LC_ALL=C PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-    export LC_ALL PATH
-    """
+  /// Sets the locale and the search path.
+  static let environment = ScriptLibrary.shellEnvironment.description
 
   package let text: String
 

@@ -12,12 +12,10 @@ package struct Fence: Hashable, Sendable {
   /// The hosts of the cluster.
   let members: Set<HostName>
 
-  /// The status with which a host refuses a run whose time is over.
+  /// The exit status with which a host refuses a run, because it has seen a newer one.
   static let refused = 87
-  /// The status with which a host says that it could not remember this run.
-  static let unkept = 86
 
-  /// The word before the number and the owner of the run that a host has seen.
+  /// The first word of the line with the number and the owner of the newer run.
   private static let mark = "helix-fence"
 
   /// A host outside the cluster may serve several, whose numbers have nothing to do with each other.
@@ -26,11 +24,7 @@ package struct Fence: Hashable, Sendable {
       ? LockQuery.fence : "\(LockQuery.fence)-\(slug(cluster))-\(shortDigest(cluster))"
   }
 
-  /// The beginning of every script that may change the host: goes on when no newer run was there,
-  /// and remembers that this one was.
-  ///
-  /// Two runs may come at the same moment, so the file is changed under a lock, and only ever to a
-  /// higher number.
+  /// The start of every script that may change the host; it exits if the host has seen a newer run.
   func prefix(on host: HostName) -> String {
     """
     \(Self.function)
@@ -39,28 +33,7 @@ package struct Fence: Hashable, Sendable {
     """
   }
 
-  private static let function = """
-    helix_fence() (
-    umask 077
-    look() {
-    seen=0 who=
-    [ ! -s "$1" ] || read -r seen who <"$1" || :
-    case $seen in ''|*[!0-9]*) seen=0 ;; esac
-    }
-    \(HostPaths.keeping)
-    look "$3"
-    if [ "$seen" -lt "$1" ]; then
-    mkdir -p "${3%/*}" && exec 9>>"${3%/*}/mutex" && flock -w 10 9 ||
-    { echo "the run's number could not be kept: it needs flock of util-linux, and ${3%/*}/mutex" >&2; exit \(unkept); }
-    look "$3"
-    if [ "$seen" -lt "$1" ]; then
-    helix_keep "$3" "$1 $2" || { echo "the run's number could not be kept in $3" >&2; exit \(unkept); }
-    seen=$1
-    fi
-    fi
-    [ "$seen" -eq "$1" ] || { echo "\(mark) $seen $who" >&2; exit \(refused); }
-    )
-    """
+  private static let function = renderScript(PackageResources.fence_sh, using: [.atomicWrite])
 
   /// What a refusal means; nil when a command failed for a reason of its own.
   func refusal(_ output: CommandOutput, by host: HostName) -> Diagnostic? {

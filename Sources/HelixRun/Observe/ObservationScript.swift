@@ -48,7 +48,7 @@ package struct ObservationScript: Sendable {
         "set +a; unset \(FactPrelude.keyVariable); \(FactPrelude.keyVariable)=\(keyWord); "
           + "helix_whole=\(nonce)",
         "\(FactPrelude.nowVariable)=\(now)",
-        ShellScript.environment, FactPrelude.script, checkingTools, framing, "{",
+        ShellScript.environment, FactPrelude.script, framing, "{",
       ] + facts + [
         // Said only when the first line arrived: start-up files of a shell may read it away, and
         // every fingerprint would be made without the key.
@@ -57,30 +57,10 @@ package struct ObservationScript: Sendable {
     return SecretValue(script.joined(separator: "\n"))
   }
 
-  /// Ends where files will have to be compared and cannot be.
-  ///
-  /// Uploads do without sha256sum where there is openssl, and a file that is not there yet needs
-  /// none: found out only later, its lack would keep every further plan from being made.
-  private var checkingTools: String {
-    guard requests.contains(where: \.comparesFiles) else { return "" }
-    return "command -v sha256sum >/dev/null || { printf '\\n%s \(Self.lack)\\n' \(nonce); exit; }"
-  }
-
-  private static let lack = "has no sha256sum"
-
-  /// One process for each fact and no more: on small machines that is most of what a plan costs.
   private var framing: String {
-    """
-    helix_nonce=\(nonce)
-    helix_begin() { printf '\\n%s begin %s\\n' "$helix_nonce" "$1"; }
-    helix_end() { printf '\\n%s end %s %s\\n' "$helix_nonce" "$1" "$2"; }
-    helix_fact() {
-      helix_begin "$1"
-      (eval "$2") </dev/null 2>/dev/null
-      helix_end "$1" "$?"
-    }
-    helix_facts() { (eval "$1") 2>/dev/null; }
-    """
+    renderScript(
+      PackageResources.fact_frames_sh,
+      ["helix_nonce": nonce, "helix_compares_files": requests.contains(where: \.comparesFiles)])
   }
 }
 
@@ -90,7 +70,7 @@ extension ObservationScript {
   /// - Throws: a `Diagnostic` without a place when the last frame is missing.
   package func answers(in output: String) throws(Diagnostic) -> [FactID: FactAnswer] {
     let frames = Frames(output, nonce: nonce)
-    if frames.words.contains(Self.lack) { throw toolMissing }
+    if frames.words.contains("has no sha256sum") { throw toolMissing }
     var answers: [FactID: FactAnswer] = [:]
     for (index, request) in requests.enumerated() {
       guard let answer = frames.answers[index] else {

@@ -1,0 +1,55 @@
+# Writes stdin to a file. Only root can read the content until the owner and mode are set, and the file
+# gets its name only after it is on the disk.
+#
+#   $1 path
+#   $2 mode, followed by any changes that chmod makes to it
+#   $3 owner
+#   $4 group
+#   $5 size, which distinguishes a cut connection from the end of the content
+#   $6 nonce
+#   $7 the attributes of an existing file that are preserved
+#   $8 a command that validates the new file, with %s for its path
+#   $9 the mode of missing parent directories, which then get the file's owner
+
+set -eu
+umask 077
+path=$1 mode=$2 owner=$3 group=$4 size=$5 kept=$7 check=$8 directory_mode=$9
+directory=${path%/*}
+part=$directory/.${path##*/}.helix-$6
+if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
+set --
+missing=$directory
+while [ -n "$missing" ] && [ ! -d "$missing/" ]; do
+  set -- "$missing" "$@"
+  missing=${missing%/*}
+done
+if [ $# -gt 0 ]; then
+  (umask 022; mkdir -p "$directory")
+  if [ -n "$directory_mode" ]; then chown "$owner:$group" "$@"; chmod "$directory_mode" "$@"; fi
+fi
+rm -f "$directory/.${path##*/}.helix-"*
+trap 'rm -f "$part"' EXIT
+trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 143' TERM
+cat >"$part"
+arrived=$(wc -c <"$part")
+if [ "$arrived" -ne "$size" ]; then echo "only $arrived of $size bytes arrived" >&2; exit 1; fi
+# A directory with the set-group-ID bit has given its group to the temporary file.
+case " $kept " in *" group "*) group=$(stat -c %g "$part") ;; esac
+[ ! -e "$path" ] || case " $kept " in *" content "*) exit 0 ;; esac
+# A symbolic link is replaced, so the attributes of its target do not apply.
+[ ! -f "$path" ] || [ -L "$path" ] || for what in $kept; do
+  case $what in
+    mode) mode=$(stat -c %a "$path")${mode#"${mode%% *}"} ;;
+    owner) owner=$(stat -c %u "$path") ;;
+    group) group=$(stat -c %g "$path") ;;
+  esac
+done
+chown "$owner:$group" "$part"
+for change in $mode; do chmod "$change" "$part"; done
+if [ -n "$check" ] && ! sh -c "${check%%%s*}$part${check#*%s}" >&2; then
+  echo "validation failed: $check" >&2
+  exit 1
+fi
+sync "$part" 2>/dev/null || sync
+mv -f "$part" "$path"
+sync "$directory/" 2>/dev/null || :

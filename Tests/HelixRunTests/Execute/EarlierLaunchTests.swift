@@ -1,0 +1,131 @@
+import HelixModel
+import HelixPlan
+import TestSupport
+import Testing
+
+@testable import HelixRun
+
+@Suite("a background step that is running with another script")
+struct EarlierLaunchTests {
+  /// The script in the fixture, which runs until the test writes `exit-status`.
+  private static let releasedScript = """
+    cd /var/lib/helix-infra
+    echo 'released started' >>events
+    while [ ! -s exit-status ]; do sleep 0.1; done
+    echo 'released ended' >>events
+    exit "$(cat exit-status)"
+    """
+  private static let newScript = "echo new >>/var/lib/helix-infra/events"
+  private static let started = "released started\n"
+  private static let ended = started + "released ended\n"
+
+  /// Starts `web-1/test#only` with the exact input that 4621a412 sends to `sh -s`.
+  private func hostWithReleasedStep(in scratch: borrowing ScratchFolder) async throws -> FakeHost {
+    let machine = try FakeHost("web-1", in: scratch)
+    let bytes = try #require(try contents(of: fixture("launch-4621a412.txt")))
+    _ = try await machine.run(
+      Command("sh -s", input: .text(String(decoding: bytes, as: UTF8.self))))
+    try #require(await eventually { machine.text(of: "state/events") == Self.started })
+    return machine
+  }
+
+  private func launch(_ script: String = newScript) -> Instruction {
+    .launch(
+      BackgroundScript(
+        "restart", script: script, timeout: 60, keepsResult: true,
+        failures: [81: Diagnostic("the change was rolled back")]))
+  }
+
+  /// Returns when the run has reported the earlier launch and polled the host.
+  private func waitUntilAttached(_ run: TestRun, to machine: FakeHost) async {
+    #expect(
+      await eventually {
+        run.log.notes.first?.hasPrefix("still running, started ") == true
+          && machine.commands.contains { $0.effect == .query }
+      })
+  }
+
+  @Test("waits for a step of a released version, then runs its own script", arguments: [0, 7])
+  func waits(status: Int) async throws {
+    let scratch = try ScratchFolder()
+    let machine = try await hostWithReleasedStep(in: scratch)
+    let run = TestRun(shells: [machine], clock: SystemClock())
+    let performing = Task { try await run.perform(launch()) }
+    await waitUntilAttached(run, to: machine)
+    #expect(machine.text(of: "state/events") == Self.started)
+    try machine.put("\(status)\n", in: "state/exit-status")
+    try await performing.value
+    #expect(machine.text(of: "state/events") == Self.ended + "new\n")
+    #expect(
+      run.log.notes == [
+        "still running, started 0 s ago by run released (bob on laptop)",
+        "the earlier run has ended; starting \"restart\"",
+      ])
+  }
+
+  @Test("uses the result of a released version if the script is the same")
+  func sameScript() async throws {
+    let scratch = try ScratchFolder()
+    let machine = try await hostWithReleasedStep(in: scratch)
+    let run = TestRun(shells: [machine], clock: SystemClock())
+    let performing = Task { try await run.perform(launch(Self.releasedScript)) }
+    await waitUntilAttached(run, to: machine)
+    try machine.put("0\n", in: "state/exit-status")
+    try await performing.value
+    #expect(machine.text(of: "state/events") == Self.ended)
+  }
+
+  @Test("does not retry a change that the other script rolls back")
+  func rolledBack() async throws {
+    let scratch = try ScratchFolder()
+    let machine = try await hostWithReleasedStep(in: scratch)
+    let run = TestRun(shells: [machine], clock: SystemClock())
+    let performing = Task { try await run.perform(launch()) }
+    await waitUntilAttached(run, to: machine)
+    try machine.put("81\n", in: "state/exit-status")
+    let error = await #expect(throws: Diagnostic.self) { try await performing.value }
+    #expect(error?.summary == "the change was rolled back")
+    #expect(machine.text(of: "state/events") == Self.ended)
+    // The finished record does not affect the next run.
+    try await TestRun(shells: [machine], identity: runIdentity("run-2")).perform(launch())
+    #expect(machine.text(of: "state/events") == Self.ended + "new\n")
+  }
+
+  @Test("starts nothing after a timeout, and does not reuse the other script's success")
+  func timeout() async throws {
+    let scratch = try ScratchFolder()
+    let machine = try await hostWithReleasedStep(in: scratch)
+    let name = "web-1-test-only-" + shortDigest("web-1/test#only\n\(Self.releasedScript)")
+    let run = TestRun(shells: [machine], clock: SystemClock())
+    let error = await #expect(throws: Diagnostic.self) {
+      try await run.perform(launch(), timeout: 1)
+    }
+    #expect(error?.remedy == "see it there with: systemctl status helix-step-\(name)")
+    #expect(machine.text(of: "state/events") == Self.started)
+    try machine.put("0\n", in: "state/exit-status")
+    #expect(await eventually { machine.text(of: "state/steps/\(name)/status") != nil })
+    try await run.perform(launch())
+    #expect(machine.text(of: "state/events") == Self.ended + "new\n")
+  }
+
+  @Test(
+    "waits only for the same step, even if another has the same slug",
+    arguments: [("only", true), ("ONLY", false), ("only-2", false)])
+  func otherSteps(name: String, isAwaited: Bool) async throws {
+    let scratch = try ScratchFolder()
+    let machine = try FakeHost("web-1", in: scratch)
+    let other = LaunchScripts(
+      BackgroundScript("other", script: Self.releasedScript, timeout: 60), of: id(name),
+      run: runIdentity("run-0"))
+    _ = try await machine.run(
+      Command("sh -s", input: .text(ShellScript(other.begin, .stopsOnFailure).text)))
+    try #require(await eventually { machine.text(of: "state/events") == Self.started })
+    let run = TestRun(shells: [machine], clock: SystemClock())
+    let performing = Task { try await run.perform(launch()) }
+    if isAwaited { await waitUntilAttached(run, to: machine) } else { try await performing.value }
+    #expect(machine.text(of: "state/events") == Self.started + (isAwaited ? "" : "new\n"))
+    try machine.put("0\n", in: "state/exit-status")
+    try await performing.value
+    #expect(await eventually { machine.text(of: "state/steps/\(other.key)/status") != nil })
+  }
+}
