@@ -9,6 +9,7 @@ struct TestRun {
   var shells: [any Shell] = []
   var secrets = FixedSecrets()
   var artifacts = FixedArtifacts()
+  var providers: [ProviderHandler] = []
   var diagnoses: [String: TimeoutDiagnosis] = [:]
   var clock: any RunClock = ManualClock()
   var parallelism = 10
@@ -22,7 +23,8 @@ struct TestRun {
       shells: HostShells(
         hosts: shells.map { host($0.host) }, remote: ScriptedProvider(shells),
         local: ScriptedShell(.controller), isPermanent: { $0.summary == "another host key" }),
-      secrets: secrets, artifacts: artifacts, kubeconfigs: AppendingKubeconfigs(),
+      secrets: secrets, artifacts: artifacts, providers: providers,
+      kubeconfigs: AppendingKubeconfigs(),
       diagnoses: diagnoses, home: home, clock: clock, nonce: { "n0nce" },
       run: identity, fence: fence)
   }

@@ -1,0 +1,28 @@
+import Foundation
+import HelixPlan
+import HelixRun
+import Testing
+
+@testable import HelixApp
+
+@Suite("Linode instructions in saved plans")
+struct LinodeChangeTests {
+  @Test(
+    "reads and writes the released format",
+    arguments: [
+      (#"{"linode":{"delete":{"id":7,"name":"burst-1"}}}"#, "delete the machine burst-1 at Linode"),
+      (
+        #"{"linode":{"firewall":{"label":"helix-home","networks":["192.0.2.0/24"]}}}"#,
+        "write the firewall helix-home at Linode"
+      ),
+    ])
+  func releasedFormat(json: String, summary: String) throws {
+    let decoder = JSONDecoder()
+    decoder.userInfo[AnyProviderChange.knownTypes] = Catalogue.providerChanges
+    let instruction = try decoder.decode(Instruction.self, from: Data(json.utf8))
+    #expect(instruction.summary == summary)
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    #expect(String(decoding: try encoder.encode(instruction), as: UTF8.self) == json)
+  }
+}
