@@ -17,9 +17,6 @@ struct JoinScript {
   let installs: [ArtifactInstall]
   var token: TemplateText
 
-  /// How long a machine waits for the cluster before it leaves that to k3s.
-  private static let endpointTimeout = 600
-
   private var server: String { cluster.endpointURL ?? cluster.url(cluster.servers[0]) }
   private var serverAddress: String { cluster.endpoint ?? cluster.servers[0].address }
 
@@ -75,7 +72,8 @@ struct JoinScript {
       .filter { !$0.hasPrefix("# ") || $0.contains(GeneratedFile.mark) }.map { "\($0)\n" }.joined()
   }
 
-  private var script: TemplateText {
+  /// The program, after the functions with its files and the commands of the k3s role.
+  var script: TemplateText {
     let setup = K3sUnit(node: node).setupOfNewHost
     let registries = cluster.registries.map {
       FileWrite(path: K3sPaths.registries, content: $0.content, mode: "0600")
@@ -89,79 +87,40 @@ struct JoinScript {
         if file.mode == "0755" { file.content = TemplateText(Self.compact(file.content.shown)) }
         return file
       }
+    let start =
+      setup.scripts.map { "(\n\($0)\n)" }
+      + [ServiceSteps.startOrder("\(K3sNodeRole.agent.service).service")]
     return """
       #!/bin/sh
       # Makes this machine a node of \(cluster.name); written by helix-infra
-      set -eu
-      say() { echo "helix-infra: $*"; }
-      put() {
-        mkdir -p "${2%/*}"
-        (umask 077 && cat >"$2.new")
-        chmod "$1" "$2.new"
-        mv -f "$2.new" "$2"
+      put_config() {
+      \(put(K3sPaths.token, "0600", token.followed(by: "\n")))
+      \(put(K3sPaths.config, "0600", settings.rendered))
       }
-      name=$(cloud-init query ds.meta_data.label)
-      id=$(cloud-init query instance_id)
-      hostname "$name" && echo "$name" >/etc/hostname
-      \(file(K3sPaths.token, "0600", token.followed(by: "\n")))
-      \(file(K3sPaths.config, "0600", settings.rendered))
-      \(Self.compact(ScriptLibrary.https.description))
-      waited=0
-      until helix_https \(server)/cacerts >/dev/null; do
-        [ $((waited % 60)) -ne 0 ] ||
-          say '\(server) does not answer. Does user-data in linode.yaml set up the way to it?'
-        [ $waited -lt \(Self.endpointTimeout) ] || break
-        waited=$((waited + 5))
-        sleep 5
-      done
-      \(setsNodeIP ? addressLookup : "")
-      put 0600 \(K3sPaths.configFolder)/machine.yaml <<end
-      node-name: $name\(setsNodeIP ? "\nnode-ip: $address" : "")
-      kubelet-arg+:
-        - provider-id=linode://$id
-      end
-      \(installation)
-      \(joined(files.map { file($0.path, $0.mode, $0.content) }))
-      \(joined(setup.scripts.map { "(\n\($0)\n)" }))
-      \(ServiceSteps.startOrder("\(K3sNodeRole.agent.service).service"))
-      say "$name is joining \(cluster.name)"
+      put_files() {
+      \(joined(files.map { put($0.path, $0.mode, $0.content) }))}
+      start_agent() {
+      \(start.joined(separator: "\n"))
+      }
+      \(program)
 
       """
+  }
+
+  /// The part that is the same for every pool, apart from its inputs.
+  var program: String {
+    renderScript(
+      PackageResources.join_pool_machine_sh,
+      [
+        "cluster": cluster.name, "server": server, "server_host": serverAddress,
+        "sets_node_ip": setsNodeIP,
+      ], arguments: installs.flatMap { [url(of: $0.artifact), $0.path, $0.sha256, $0.mode] })
   }
 
   /// k3s chooses the addresses itself with `flannel-iface` or dual-stack, as on hosts (`NodeSettings`).
   private var setsNodeIP: Bool {
     let families = (cluster.serverSettings["cluster-cidr"]?.items ?? []).map { $0.contains(":") }
     return cluster.agentSettings["flannel-iface"] == nil && Set(families).count < 2
-  }
-
-  private var addressLookup: String {
-    """
-    # The address by which the cluster is reached, which may be that of a VPN.
-    address=$(getent ahosts \(shellQuoted(serverAddress)) | awk '{ print $1; exit }')
-    address=$(ip -o route get "$address" | sed -n 's/.* src \\([^ ]*\\).*/\\1/p')
-    """
-  }
-
-  private var installation: String {
-    """
-    fetch() {
-      if command -v curl >/dev/null; then curl -fsSL --retry 5 -o "$2" "$1"
-      else wget -q -O "$2" "$1"; fi
-    }
-    install_file() {
-      mkdir -p "${2%/*}"
-      fetch "$1" "$2.new" || { say "$1 cannot be downloaded"; exit 1; }
-      echo "$3  $2.new" | sha256sum -c --status || { say "$1 has another checksum"; exit 1; }
-      chmod "$4" "$2.new"
-      mv -f "$2.new" "$2"
-    }
-
-    """
-      + installs.map { install in
-        let words = [url(of: install.artifact), install.path, install.sha256, install.mode]
-        return "install_file \(words.map(shellQuoted).joined(separator: " "))"
-      }.joined(separator: "\n")
   }
 
   private func url(of artifact: ArtifactReference) -> String {
@@ -171,7 +130,7 @@ struct JoinScript {
     return ([mirror] + segments).joined(separator: "/")
   }
 
-  private func file(_ path: String, _ mode: String, _ content: TemplateText) -> TemplateText {
+  private func put(_ path: String, _ mode: String, _ content: TemplateText) -> TemplateText {
     "put \(mode) \(path) <<'end_of_file'\n\(content)end_of_file"
   }
 
@@ -210,25 +169,5 @@ enum MetadataRules {
       content: TemplateText("[Service]\nExecStartPre=\(script)\n")),
   ]
 
-  /// What the machine sends itself still gets there: Linode's CSI driver finds out where it runs.
-  static let text = """
-    #!/bin/sh
-    # Pods must not read this machine's user data; written by helix-infra
-    rule() {
-      number=$1
-      shift
-      # It is there already when the agent is only started again.
-      ip "$family" rule add pref "$number" to "$address" "$@" protocol kernel 2>/dev/null ||
-        ip "$family" rule show pref "$number" | grep -qF "$address"
-    }
-    close() {
-      family=$1 address=$2
-      rule 5 iif lo lookup main && rule 6 blackhole && return
-      echo "pods could read this machine's user data at $address" >&2
-      exit 1
-    }
-    close -4 169.254.169.254
-    [ ! -e /proc/net/if_inet6 ] || close -6 fd00:a9fe:a9fe::1
-
-    """
+  static let text = String(decoding: PackageResources.block_metadata_sh, as: UTF8.self)
 }

@@ -1,4 +1,6 @@
 import HelixModel
+import HelixPlan
+import HelixSpec
 import TestSupport
 import Testing
 
@@ -7,14 +9,77 @@ import Testing
 
 @Suite("the user data of pool machines")
 struct JoinScriptTests {
+  private let folder: ScratchFolder
+
+  init() throws { folder = try ScratchFolder() }
+
+  private func join(_ setting: String = "", installs: [ArtifactInstall] = []) throws -> JoinScript {
+    let declared = try K3sCaseCluster("server master-1 server\npool burst 1 1\n\(setting)")
+    return JoinScript(
+      cluster: try K3sCluster(
+        try #require(declared.inventory.cluster), inventory: declared.inventory, managed: []),
+      pool: declared.pools[0], mirror: "https://mirror.example", installs: installs, token: "t0ken")
+  }
+
+  /// An installation of the file that the stub of curl serves, if `sha256` is left out.
+  private func install(
+    _ file: String,
+    sha256: String = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
+  ) -> ArtifactInstall {
+    ArtifactInstall(
+      artifact: ArtifactReference(release: "v1", file: file, checksums: "sums"), sha256: sha256,
+      path: "/usr/local/bin/\(file)", mode: "0755")
+  }
+
+  /// Runs the script below a scratch root, with stubs for the machine's programs.
+  private func boot(_ join: JoinScript) throws -> ProcessResult {
+    let stubs = [
+      "cloud-init": #"case $2 in *label) echo burst-1 ;; *) echo 7 ;; esac"#,
+      "curl": #"[ "$4" != -o ] || printf abc >"$5""#, "getent": "echo 192.0.2.11 STREAM",
+      "ip": "echo 192.0.2.11 dev wg0 src 100.64.0.7 uid 0", "hostname": "",
+      "systemctl": "echo \"$*\" >>\(folder.file("systemctl.log"))",
+    ]
+    for (name, body) in stubs { _ = try folder.program("#!/bin/sh\n\(body)\n", name) }
+    var script = join.script.shown
+    for directory in ["/etc/", "/usr/local/", "/run/"] {
+      script = script.replacing(directory, with: folder.file("root") + directory)
+    }
+    _ = try folder.folder("root/etc")
+    return try run(script: script, environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
+  }
+
+  @Test(
+    "writes the node's files, installs k3s and starts the agent",
+    arguments: [("", "node-ip: 100.64.0.7\n"), ("config flannel-iface eth1", "")])
+  func joins(setting: String, nodeIP: String) throws {
+    let booted = try boot(join(setting, installs: [install("k3s"), install("images")]))
+    try #require(booted.status == 0, "\(booted.all)")
+    #expect(booted.output.hasPrefix("helix-infra: burst-1 is joining "))
+    #expect(folder.text(of: "root/etc/rancher/k3s/token") == "t0ken\n")
+    #expect(
+      folder.text(of: "root/etc/rancher/k3s/config.yaml.d/machine.yaml")
+        == "node-name: burst-1\n\(nodeIP)kubelet-arg+:\n  - provider-id=linode://7\n")
+    #expect(folder.text(of: "root/usr/local/bin/images") == "abc")
+    #expect(try folder.mode(of: "root/usr/local/bin/k3s") == 0o755)
+    #expect(folder.text(of: "root/etc/systemd/system/k3s-agent.service").contains("ExecStart="))
+    #expect(folder.text(of: "systemctl.log").hasSuffix("--no-block start k3s-agent.service\n"))
+  }
+
+  @Test("does not install a download with another checksum")
+  func checksum() throws {
+    let booted = try boot(
+      join(installs: [install("k3s", sha256: String(repeating: "0", count: 64))]))
+    #expect(booted.status == 1 && booted.output.contains("/v1/k3s has another checksum"))
+    #expect(folder.files(below: "root/usr/local/bin").allSatisfy { $0.hasSuffix("k3s.new") })
+  }
+
   @Test(
     "its scripts stay valid without comments and indentation, and leave room for the user's part")
   func size() throws {
-    let scripts = [
-      NodeScripts.kill, ScriptLibrary.https.description, MetadataRules.text,
-    ].map(JoinScript.compact)
+    let scripts =
+      [NodeScripts.kill, MetadataRules.text].map(JoinScript.compact) + [try join().program]
     #expect(try unreadable(scripts) == "")
     // Pools whose user data was accepted with this many bytes of these scripts must stay valid.
-    #expect(scripts.joined().utf8.count <= 3450)
+    #expect(scripts.joined().utf8.count <= 4695)
   }
 }
