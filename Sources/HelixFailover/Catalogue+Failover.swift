@@ -10,7 +10,7 @@ extension Catalogue {
     catalogue.nodeAddOns.append(SiteCheck.self)
     catalogue.preflights.append { inventory, secrets, observation in
       try await ClusterRecordFile(inventory, secrets)?
-        .checkActiveSite(inventory.place, seen: observation.flatMap(SeenGeneration.highest)) ?? []
+        .checkActiveSite(inventory.site, seen: observation.flatMap(SeenGeneration.highest)) ?? []
     }
     return catalogue
   }

@@ -6,7 +6,7 @@ import HelixModel
 package struct Failover {
   let home: Site
   let target: FailoverTarget
-  let snapshots: PlaceSnapshots
+  let snapshots: SiteSnapshots
   let file: ClusterRecordFile
   let choices: FailoverChoices
   private let settings: RunSettings
@@ -19,10 +19,12 @@ package struct Failover {
     _ name: String, _ choices: FailoverChoices, _ settings: RunSettings, _ ui: any FailoverInterface
   ) throws {
     home = try Site(settings.request.inventory, settings)
-    if let place = home.inventory.target { throw Diagnostics(Self.isTarget(place, home.path)) }
+    if let site = home.inventory.target {
+      throw Diagnostics(Self.targetInventoryRefusal(site, home.path))
+    }
     target = try FailoverTarget(name, in: home.inventory)
     try target.refuseOthersThanEC2()
-    snapshots = try PlaceSnapshots(home)
+    snapshots = try SiteSnapshots(home)
     guard let file = try ClusterRecordFile(home.inventory, home.secrets) else {
       throw Diagnostics(Self.noVersion(target))
     }
@@ -41,9 +43,9 @@ package struct Failover {
       at: target.target.name.location)
   }
 
-  private static func isTarget(_ place: String, _ path: String) -> Diagnostic {
+  private static func targetInventoryRefusal(_ site: String, _ path: String) -> Diagnostic {
     Diagnostic(
-      "\(path) has the machines of \(place)",
+      "\(path) has the machines of \(site)",
       reason: "a failover is decided from the inventory of the hosts at home",
       remedy: "leave out --inventory, or name the folder of hosts.yaml")
   }
@@ -104,7 +106,9 @@ package struct Failover {
   /// Brings up a copy of the cluster beside the running one, and takes it down again.
   package func drill() async throws {
     let situation = try await repairedSituation().situation
-    guard situation.record.mayRehearse else { throw Failure(.refused, isInUse(situation.record)) }
+    guard situation.record.mayRehearse else {
+      throw Failure(.refused, inUseRefusal(situation.record))
+    }
     let named = try choices.snapshot.map { try snapshots.named($0, of: [ClusterRecord.home]) }
     guard let snapshot = named ?? situation.newest else {
       throw noSnapshot(situation.record.place)
@@ -176,18 +180,18 @@ package struct Failover {
   private func holding(
     _ stored: StoredRecord, _ question: String, confirming reason: Diagnostic? = nil,
     _ edit: @Sendable (inout ClusterRecord) -> Void,
-    _ work: (ClusterMove<FailoverPlaces>) async throws -> Void
+    _ work: (ClusterMove<FailoverSites>) async throws -> Void
   ) async throws -> FailoverNotice.Phases {
     if let run = stored.record.run, !run.isGone {
       ui.show(.recordHeld(by: run))
-      if settings.autoApprove, !choices.takeOver { throw Failure(.locked, isHeld(by: run)) }
+      if settings.autoApprove, !choices.takeOver { throw Failure(.locked, heldRefusal(by: run)) }
     }
     let store = try await approve(question, confirming: reason)
     let held = try await HeldRecord(taking: stored, for: .here("failover"), store, edit)
     do {
-      let places = try FailoverPlaces(home, target, snapshots, held, settings, ui)
-      try await work(ClusterMove(places, held))
-      return places.phases
+      let sites = try FailoverSites(home, target, snapshots, held, settings, ui)
+      try await work(ClusterMove(sites, held))
+      return sites.phases
     } catch {
       await held.release()
       throw error

@@ -6,24 +6,15 @@ extension HostName {
   static let aws = HostName("aws")
 }
 
-/// How scripts call the user's own `aws` CLI, and what it means when that fails.
-enum AWSCommand {
-  /// `helix_aws` prints the JSON that the CLI prints; where it fails, an object with the key `failed`.
-  static func shell(region: String) -> String {
-    """
-    AWS_PAGER= AWS_DEFAULT_OUTPUT=json AWS_REGION=\(shellQuoted(region)) AWS_DEFAULT_REGION=$AWS_REGION
-    export AWS_PAGER AWS_DEFAULT_OUTPUT AWS_REGION AWS_DEFAULT_REGION
-    helix_json() { printf '"%s"' "$(printf '%s' "$1" | tr -s '[:cntrl:]' ' ' | sed 's/[\\"]/\\\\&/g')"; }
-    helix_aws() {
-      { helix_errors=$(aws "$@" 2>&1 >&3); } 3>&1 && return
-      helix_status=$?
-      printf '{"failed": %s, "profile": %s}\\n' "$(helix_json "$helix_errors")" \\
-        "$(helix_json "${AWS_PROFILE:-default}")"
-      return "$helix_status"
-    }
-    """
+extension ScriptLibrary {
+  /// The settings and functions with which scripts call the user's aws CLI.
+  static func awsCLI(region: String) -> ScriptLibrary {
+    ScriptLibrary("aws-cli.sh", PackageResources.aws_cli_sh, ["AWS_REGION": region])
   }
+}
 
+/// Parses the output and errors of `helix_aws`.
+enum AWSCommand {
   /// What a script of `helix_aws` has printed, a value for each answer.
   ///
   /// - Throws: why one of its calls has failed, or that it was cut short.
@@ -96,7 +87,7 @@ enum AWSAccount {
     Fact<String>(
       "aws-account",
       command: """
-        \(AWSCommand.shell(region: region))
+        \(ScriptLibrary.awsCLI(region: region))
         helix_aws sts get-caller-identity --query Account
         """,
       parse: { (answer) throws(Diagnostic) in

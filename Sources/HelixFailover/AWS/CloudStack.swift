@@ -99,30 +99,10 @@ struct CloudStack: Resource {
       ])
   }
 
-  /// A stack whose creation has failed can only be deleted, and holds nothing; nor does one that an
-  /// interrupted run has left with a change set alone.
   private var deployment: String {
-    """
-    \(AWSCommand.shell(region: region))
-    folder=$(mktemp -d)
-    trap 'rm -rf "$folder"' EXIT
-    # Without the newline that ends the text here: the next plan compares it to the letter.
-    printf '%s' "$(cat)" >"$folder/template.yaml"
-    status=$(helix_aws cloudformation describe-stacks --stack-name \(template.name) \\
-      --query 'Stacks[0].StackStatus') || true
-    case $status in '"ROLLBACK_COMPLETE"' | '"CREATE_FAILED"' | '"REVIEW_IN_PROGRESS"')
-      aws cloudformation delete-stack --stack-name \(template.name)
-      aws cloudformation wait stack-delete-complete --stack-name \(template.name) ;;
-    esac
-    aws cloudformation deploy --stack-name \(template.name) --template-file "$folder/template.yaml" \\
-      --capabilities CAPABILITY_NAMED_IAM --no-fail-on-empty-changeset \\
-      --tags \(shellQuoted("helix-cluster=\(cluster)")) || {
-      aws cloudformation describe-stack-events --stack-name \(template.name) --output text --query \\
-        "StackEvents[?ends_with(ResourceStatus, 'FAILED')].[LogicalResourceId, ResourceStatusReason]" |
-        head -n 5 >&2
-      exit 1
-    }
-    """
+    renderScript(
+      PackageResources.aws_deploy_stack_sh, ["stack": template.name, "cluster": cluster],
+      using: [.awsCLI(region: region)])
   }
 }
 
@@ -149,22 +129,9 @@ struct FormerStacks: Resource {
   private var fact: Fact<[Former]> {
     Fact<[Former]>(
       "aws-stacks:\(region)",
-      command: """
-        \(AWSCommand.shell(region: region))
-        helix_aws cloudformation describe-stacks --query 'Stacks[].{name: StackName, tags: Tags}' || exit
-        helix_aws autoscaling describe-auto-scaling-groups \\
-          --query 'AutoScalingGroups[].{name: AutoScalingGroupName, size: DesiredCapacity, tags: Tags}' || exit
-        # DescribeClusters takes at most 100 names, so the clusters of others are skipped.
-        services=$(helix_aws ecs list-clusters --output text \\
-          --query "clusterArns[?contains(@, '/\(StackTemplate.name(cluster, ""))')]") || {
-          # Credentials without access to ECS have deployed nothing there.
-          case $services in *AccessDenied*) services= ;; *) printf '%s\\n' "$services"; exit 1 ;; esac
-        }
-        [ -n "$services" ] || { echo '[]'; exit 0; }
-        # shellcheck disable=SC2086
-        helix_aws ecs describe-clusters --clusters $services \\
-          --query 'clusters[].{name: clusterName, size: runningTasksCount}'
-        """,
+      command: renderScript(
+        PackageResources.aws_stacks_fact_sh, ["prefix": StackTemplate.name(cluster, "")],
+        using: [.awsCLI(region: region)]),
       parse: { (answer) throws(Diagnostic) in
         let answers = try AWSCommand.answers(answer, count: 3).map { $0.list ?? [] }
         let stacks = answers[0].filter { AWSTags($0)["helix-cluster"] == self.cluster }
@@ -205,7 +172,7 @@ struct FormerStacks: Resource {
           step(
             "delete-\(stack.name)", "delete the stack \(stack.name)", on: .aws,
             run: """
-              \(AWSCommand.shell(region: region))
+              \(ScriptLibrary.awsCLI(region: region))
               aws cloudformation delete-stack --stack-name \(stack.name)
               aws cloudformation wait stack-delete-complete --stack-name \(stack.name)
               """, timeout: 3600)

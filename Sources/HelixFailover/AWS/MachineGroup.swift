@@ -36,7 +36,7 @@ struct MachineGroup: Resource {
     Fact<Machines?>(
       "aws-group:\(name)",
       command: """
-        \(AWSCommand.shell(region: region))
+        \(ScriptLibrary.awsCLI(region: region))
         helix_aws autoscaling describe-auto-scaling-groups --auto-scaling-group-names \(name) \\
           --query 'AutoScalingGroups[].DesiredCapacity' || exit
         helix_aws \(machines("pending,running,stopping,stopped,shutting-down", "Reservations[].Instances[].State.Name"))
@@ -71,21 +71,21 @@ struct MachineGroup: Resource {
       }
       return .change(
         change(
-          running, size, "its machines are needed", [.run(script: start(size)), isRunning(size)])
+          running, size, "its machines are needed", [start(size), waitUntilRunning(size)])
       )
     case .pause:
       guard let now, now.states.contains(where: { $0 != "stopped" }) else {
         return .unchanged(reason: "no machine runs")
       }
       return .change(
-        change(running, 0, "the cluster goes on elsewhere", [.run(script: pause), hasStopped]))
+        change(running, 0, "the cluster goes on elsewhere", [pause, waitUntilStopped]))
     case .end:
       guard let now, now.wanted > 0 || !now.states.isEmpty else {
         return .unchanged(reason: "it has no machines")
       }
       return .change(
         change(
-          now.states.count, 0, "its machines are no longer needed", [.run(script: end), hasEnded]))
+          now.states.count, 0, "its machines are no longer needed", [end, waitUntilTerminated]))
     }
   }
 
@@ -101,56 +101,39 @@ struct MachineGroup: Resource {
       ])
   }
 
-  /// A machine that AWS replaced by itself would come back without its node, and cost etcd a voter.
-  ///
-  /// The first server has the restored data, and servers are ordered by LaunchTime, which each start sets
-  /// (botocore's description of Instance). So stopped machines start in that order, each in its own second.
-  private func start(_ size: Int) -> String {
-    """
-    set -e
-    \(AWSCommand.shell(region: region))
-    aws autoscaling suspend-processes --auto-scaling-group-name \(name) \\
-      --scaling-processes ReplaceUnhealthy AZRebalance
-    stopped=$(aws \(machines("stopping,stopped", "Reservations[].Instances[].[LaunchTime, InstanceId]")) --output text)
-    for id in $(printf '%s\\n' "$stopped" | LC_ALL=C sort | cut -f 2); do
-      aws ec2 wait instance-stopped --instance-ids "$id"
-      sleep 1
-      aws ec2 start-instances --instance-ids "$id"
-    done
-    aws autoscaling set-desired-capacity --auto-scaling-group-name \(name) --desired-capacity \(size)
-    """
+  private func start(_ size: Int) -> Instruction {
+    .run(
+      titled: "start the machines of \(name)",
+      renderScript(
+        PackageResources.aws_start_machines_sh, ["group": name, "size": size],
+        using: [.awsCLI(region: region)]))
   }
 
-  /// EC2 refuses to stop a pending machine (cloud-custodian/cloud-custodian#6014), so those come last.
-  private var pause: String {
-    """
-    set -e
-    \(AWSCommand.shell(region: region))
-    listed=$(aws \(machines("pending,running", "Reservations[].Instances[].[State.Name, InstanceId]")) --output text)
-    for machine in $(printf '%s\\n' "$listed" | LC_ALL=C sort -r | tr '\\t' :); do
-      id=${machine#*:}
-      case $machine in pending:*) aws ec2 wait instance-running --instance-ids "$id" ;; esac
-      aws ec2 stop-instances --instance-ids "$id"
-    done
-    """
+  private var pause: Instruction {
+    .run(
+      titled: "stop the machines of \(name)",
+      renderScript(
+        PackageResources.aws_stop_machines_sh, ["group": name], using: [.awsCLI(region: region)]))
   }
 
-  private var end: String {
-    """
-    \(AWSCommand.shell(region: region))
-    aws autoscaling set-desired-capacity --auto-scaling-group-name \(name) --desired-capacity 0
-    """
+  private var end: Instruction {
+    .run(
+      titled: "terminate the machines of \(name)",
+      """
+      \(ScriptLibrary.awsCLI(region: region))
+      aws autoscaling set-desired-capacity --auto-scaling-group-name \(name) --desired-capacity 0
+      """)
   }
 
-  private func isRunning(_ size: Int) -> Instruction {
+  private func waitUntilRunning(_ size: Int) -> Instruction {
     count("running", size, "\(name) has \(size) running machines", diagnosis: Self.diagnosis.name)
   }
 
-  private var hasStopped: Instruction {
+  private var waitUntilStopped: Instruction {
     count("pending,running,stopping", 0, "the machines of \(name) stand still")
   }
 
-  private var hasEnded: Instruction {
+  private var waitUntilTerminated: Instruction {
     count("pending,running,stopping,stopped,shutting-down", 0, "\(name) has no machines")
   }
 
@@ -161,7 +144,7 @@ struct MachineGroup: Resource {
       Wait(
         condition,
         script: """
-          \(AWSCommand.shell(region: region))
+          \(ScriptLibrary.awsCLI(region: region))
           [ "$(aws \(machines(states, "length(Reservations[].Instances[])")))" = \(wanted) ]
           """,
         timeout: 900, interval: 5, diagnosis: diagnosis, of: [name, region]))

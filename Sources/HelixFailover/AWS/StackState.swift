@@ -38,49 +38,10 @@ enum StackState: Sendable, Hashable {
   /// and is deleted again.
   static func fact(_ template: StackTemplate, region: String) -> Fact<StackState> {
     Fact<StackState>(
-      "aws-stack:\(template.name)", command: command(template, region: region), parse: parse,
-      summary: \.description)
-  }
-
-  /// A stack's own template is what was sent, to the letter (GetTemplate, "TemplateStage: Original").
-  private static func command(_ template: StackTemplate, region: String) -> String {
-    """
-    \(AWSCommand.shell(region: region))
-    name=\(template.name)
-    # Without the newline that ends it, as it was sent.
-    template=$(printf '%s' \(shellQuoted(template.text)))
-    status=$(helix_aws cloudformation describe-stacks --stack-name "$name" \\
-      --query 'Stacks[0].StackStatus') || {
-      case $status in *'does not exist'*) echo '"absent"'; exit 0 ;; esac
-      printf '%s\\n' "$status"
-      exit 1
-    }
-    printf '%s\\n' "$status"
-    case $status in '"ROLLBACK_COMPLETE"' | *_FAILED'"' | *_IN_PROGRESS'"') exit 0 ;; esac
-    there=$(helix_aws cloudformation get-template --stack-name "$name" \\
-      --query TemplateBody --output text) || { printf '%s\\n' "$there"; exit 1; }
-    if [ "$there" = "$template" ]; then exit 0; fi
-    set -- --stack-name "$name" --change-set-name "helix-plan-$$"
-    made=$(helix_aws cloudformation create-change-set "$@" --capabilities CAPABILITY_NAMED_IAM \\
-      --template-body "$template") || { printf '%s\\n' "$made"; exit 1; }
-    trap 'helix_aws cloudformation delete-change-set "$@" >/dev/null' EXIT
-    while
-      state=$(helix_aws cloudformation describe-change-set "$@" --query Status) || {
-        printf '%s\\n' "$state"
-        exit 1
-      }
-      case $state in '"CREATE_PENDING"' | '"CREATE_IN_PROGRESS"') true ;; *) false ;; esac
-    do sleep 1; done
-    case $state in '"FAILED"')
-      why=$(helix_aws cloudformation describe-change-set "$@" --query StatusReason)
-      case $why in
-      # The words by which AWS's CLI knows an empty change set (awscli/customizations/cloudformation/deployer.py).
-      *"didn't contain changes"* | *'No updates are to be performed'*) ;;
-      *) printf '{"impossible": %s}\\n' "$why"; exit 0 ;;
-      esac ;;
-    esac
-    helix_aws cloudformation describe-change-set "$@" --query 'Changes[].ResourceChange'
-    """
+      "aws-stack:\(template.name)",
+      command: renderScript(
+        PackageResources.aws_stack_fact_sh, ["name": template.name, "template": template.text],
+        using: [.awsCLI(region: region)]), parse: parse, summary: \.description)
   }
 
   @Sendable

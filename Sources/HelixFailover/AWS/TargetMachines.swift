@@ -27,14 +27,6 @@ package enum TargetStage: Sendable, Hashable {
     default: return nil
     }
   }
-
-  /// Prints the tag of a group as JSON, or `null`.
-  static func reading(_ group: String) -> String {
-    """
-    helix_aws autoscaling describe-tags --query 'Tags[0].Value' \\
-      --filters Name=auto-scaling-group,Values=\(group) Name=key,Values=helix-infra
-    """
-  }
 }
 
 /// A running machine of a target.
@@ -73,75 +65,36 @@ package struct TargetMachines: Sendable, Hashable {
 
   static func fact(_ template: TargetTemplate) -> Fact<TargetMachines> {
     Fact<TargetMachines>(
-      "aws-machines:\(template.name)", command: command(template),
+      "aws-machines:\(template.name)",
+      command: renderScript(PackageResources.aws_machines_fact_sh, using: [library(template)]),
       parse: { (answer) throws(Diagnostic) in try parse(answer, of: template) },
       summary: { "\($0.all.map(\.id).joined(separator: " "))" })
   }
 
   /// Succeeds when every new machine has printed its host keys.
   static func haveKeys(_ template: TargetTemplate) -> String {
-    """
-    \(AWSCommand.shell(region: template.target.region.value))
-    \(selecting(template))
-    for id in $(aws ec2 describe-instances "$@" --output text --query \\
-      "\(withoutKey)"); do
-      case $(aws ec2 get-console-output --instance-id "$id" --latest 2>/dev/null ||
-        aws ec2 get-console-output --instance-id "$id" 2>/dev/null) in
-      *'END SSH HOST KEY KEYS'*) ;;
-      *) exit 1 ;;
-      esac
-    done
-    """
+    renderScript(PackageResources.aws_host_keys_printed_sh, using: [library(template)])
   }
-
-  /// Puts the filters for the target's machines in `$@`.
-  private static func selecting(_ template: TargetTemplate, _ states: String = "running") -> String
-  {
-    """
-    set -- --filters Name=instance-state-name,Values=\(states) \\
-      Name=tag:aws:autoscaling:groupName,Values=\(template.group("servers")),\(template.group("agents"))
-    """
-  }
-
-  private static let nodeTag = "helix-node"
-  fileprivate static let keyTag = "helix-host-key"
-  /// The query for the IDs of machines whose host key tag is absent or empty.
-  private static let withoutKey =
-    "Reservations[].Instances[] | [?!(Tags[?Key=='\(keyTag)' && Value!=''])].InstanceId"
 
   /// Succeeds when every machine is listed with its host key tag: EC2's API is eventually consistent
   /// (botocore's description of DescribeInstances).
   static func haveTags(_ template: TargetTemplate) -> String {
     """
-    \(AWSCommand.shell(region: template.target.region.value))
-    \(selecting(template))
-    untagged=$(aws ec2 describe-instances "$@" --output text --query "\(withoutKey)") && [ -z "$untagged" ]
+    \(library(template))
+    untagged=$(helix_machines_without_key aws) && [ -z "$untagged" ]
     """
   }
 
-  /// Only machines of the Nitro kind have newer output than the first, and no output is kept for long
-  /// (GetConsoleOutput), so the host key is noted in a tag.
-  ///
-  /// One call lists all states: a machine that changed its state between two calls would be in neither.
-  private static func command(_ template: TargetTemplate) -> String {
-    """
-    \(AWSCommand.shell(region: template.target.region.value))
-    \(TargetStage.reading(template.group("servers"))) || exit
-    \(selecting(template, "pending,running,stopping,stopped"))
-    helix_aws ec2 describe-instances "$@" --query 'Reservations[].Instances[].{state: State.Name,
-      id: InstanceId, started: LaunchTime, name: PublicDnsName, address: PublicIpAddress, tags: Tags}' || exit
-    \(selecting(template))
-    new=$(helix_aws ec2 describe-instances "$@" --output text --query \\
-      "\(withoutKey)") || { printf '%s\\n' "$new"; exit 1; }
-    for id in $new; do
-      for latest in --latest ''; do
-        console=$(aws ec2 get-console-output --instance-id "$id" $latest \\
-          --query '{id: InstanceId, console: Output}' 2>/dev/null) || continue
-        printf '%s\\n' "$console"
-        case $console in *'END SSH HOST KEY KEYS'*) break ;; esac
-      done
-    done
-    """
+  private static let nodeTag = "helix-node"
+  fileprivate static let keyTag = "helix-host-key"
+
+  private static func library(_ template: TargetTemplate) -> ScriptLibrary {
+    ScriptLibrary(
+      "aws-target.sh", PackageResources.aws_target_sh,
+      [
+        "server_group": template.group("servers"), "agent_group": template.group("agents"),
+        "key_tag": keyTag,
+      ], using: [.awsCLI(region: template.target.region.value)])
   }
 
   @Sendable
@@ -224,21 +177,22 @@ package struct TargetMachines: Sendable, Hashable {
   /// - Throws: a `Diagnostic` when the host key of one is not known.
   mutating func naming(_ target: String, region: String) throws(Diagnostic) -> String? {
     var calls: [String] = []
-    for place in all.indices where !all[place].isSetUp {
-      let role = all[place].role.rawValue
+    for index in all.indices where !all[index].isSetUp {
+      let role = all[index].role.rawValue
       let taken = Set(all.compactMap(\.node))
       let free = (1...).lazy.map { "\(target)-\(role)-\($0)" }.first { !taken.contains($0) }
-      let name = all[place].node ?? free ?? role
-      all[place].node = name
-      let tags = [(Self.nodeTag, name), (Self.keyTag, try all[place].requiredHostKey())].map {
+      let name = all[index].node ?? free ?? role
+      all[index].node = name
+      let tags = [(Self.nodeTag, name), (Self.keyTag, try all[index].requiredHostKey())].map {
         "{\"Key\": \(quoted($0)), \"Value\": \(quoted($1))}"
       }
       calls.append(
-        "aws ec2 create-tags --resources \(shellQuoted(all[place].id))"
+        "aws ec2 create-tags --resources \(shellQuoted(all[index].id))"
           + " --tags \(shellQuoted("[\(tags.joined(separator: ", "))]"))")
     }
     guard !calls.isEmpty else { return nil }
-    return (["set -e", AWSCommand.shell(region: region)] + calls).joined(separator: "\n")
+    return (["set -e", ScriptLibrary.awsCLI(region: region).description] + calls).joined(
+      separator: "\n")
   }
 }
 

@@ -37,7 +37,7 @@ private func environment(_ addresses: [String]) -> String {
     + " HELIX_ADDRESSES=\(shellQuoted(addresses.joined(separator: " ")))\n"
 }
 
-/// A command that must succeed before users are sent to a place.
+/// A command that must succeed before users are sent to a site.
 private struct ServiceCheck: Resource {
   let target: AWSSpec.Target
   let number: Int
@@ -68,7 +68,7 @@ private struct ServiceCheck: Resource {
   }
 }
 
-/// A command that sends users to a place.
+/// A command that sends users to a site.
 private struct UsersCommand: Resource {
   let target: AWSSpec.Target
   let command: String
@@ -124,7 +124,7 @@ struct DNSRecord: Resource {
     Fact<Current>(
       "aws-record:\(name)",
       command: """
-        \(AWSCommand.shell(region: region))
+        \(ScriptLibrary.awsCLI(region: region))
         helix_aws route53 list-resource-record-sets --hosted-zone-id \(shellQuoted(zone)) \\
           --start-record-name \(shellQuoted(listedName)) --max-items 10 --query ResourceRecordSets
         """,
@@ -195,7 +195,7 @@ struct DNSRecord: Resource {
       + "\"Type\":\"A\",\"TTL\":60,\"ResourceRecords\":[\(records)]}}]}"
     return """
       set -e
-      \(AWSCommand.shell(region: region))
+      \(ScriptLibrary.awsCLI(region: region))
       change=$(aws route53 change-resource-record-sets --hosted-zone-id \(shellQuoted(zone)) \\
         --change-batch \(shellQuoted(batch)) --query ChangeInfo.Id --output text)
       aws route53 wait resource-record-sets-changed --id "$change"

@@ -6,16 +6,16 @@ import HelixPlan
 /// What is known before anything is changed.
 package struct FailoverSituation {
   var stored: StoredRecord
-  /// Of the place that has the cluster.
-  var state: ClusterRecord.PlaceState
-  /// Whether servers of that place do not even answer SSH.
+  /// Of the site that has the cluster.
+  var state: ClusterRecord.SiteState
+  /// Whether servers of that site do not even answer SSH.
   var isCutOff: Bool
   package var survey: SiteSurvey
-  /// Whether the place that had it before still has its data.
+  /// Whether the site that had it before still has its data.
   var formerHasData: Bool
-  /// The newest snapshot that the place has saved.
+  /// The newest snapshot that the site has saved.
   package var newest: ClusterRecord.Snapshot?
-  /// The newest that each place has saved, whichever token opens it.
+  /// The newest that each site has saved, whichever token opens it.
   package var others: [ClusterRecord.Snapshot]
 
   package var record: ClusterRecord { stored.record }
@@ -39,13 +39,13 @@ extension Failover {
     case (nil, .success(let record)): stored = StoredRecord(record, version: survey.version)
     case (nil, .failure(let problem)): throw Failure(.refused, problem)
     }
-    let place = stored.record.place
-    if place != ClusterRecord.home { try writeHostsFile(of: place, survey) }
+    let site = stored.record.place
+    if site != ClusterRecord.home { try writeHostsFile(of: site, survey) }
     return FailoverSituation(
-      stored: stored, state: try survey.state(of: place),
-      isCutOff: survey.report(of: place)?.unreachableServers.isEmpty == false,
+      stored: stored, state: try survey.state(of: site),
+      isCutOff: survey.report(of: site)?.unreachableServers.isEmpty == false,
       survey: survey, formerHasData: try hasData(stored.record.former, survey),
-      newest: try snapshots.newest(of: place),
+      newest: try snapshots.newest(of: site),
       others: try snapshots.newestOfEach([ClusterRecord.home] + file.targets))
   }
 
@@ -56,10 +56,10 @@ extension Failover {
     try home.hostsFile(of: target).write(machines, for: .failover)
   }
 
-  private func hasData(_ place: String?, _ survey: SiteSurvey) throws -> Bool {
-    guard let place else { return false }
-    if place == ClusterRecord.home { return survey.home.placeState != .gone }
-    return try survey.machines(of: place).stopped > 0
+  private func hasData(_ site: String?, _ survey: SiteSurvey) throws -> Bool {
+    guard let site else { return false }
+    if site == ClusterRecord.home { return survey.home.siteState != .gone }
+    return try survey.machines(of: site).stopped > 0
   }
 
   /// Returns the repair that `--place` asks for.
@@ -82,12 +82,12 @@ extension Failover {
     let isHome = record.place == ClusterRecord.home
     if destination == ClusterRecord.home {
       guard !isHome || record.destination != nil || record.stage == .moving else {
-        throw Failure(.refused, isNotThere)
+        throw Failure(.refused, notThereRefusal)
       }
       let away = isHome ? record.target ?? record.destination ?? name : record.place
-      guard name == away else { throw Failure(.refused, isElsewhere(away)) }
+      guard name == away else { throw Failure(.refused, elsewhereRefusal(away)) }
     } else if isHome {
-      if situation.state == .running, !isPlanned { throw Failure(.refused, isHealthy(record)) }
+      if situation.state == .running, !isPlanned { throw Failure(.refused, healthyRefusal(record)) }
       // A move that stopped it before is gone on with as it was typed.
       if situation.state != .running, isPlanned, record.stage == .serving {
         throw Failure(.refused, cannotBePlanned)
@@ -120,7 +120,7 @@ extension Failover {
     return origin
   }
 
-  private func isHealthy(_ record: ClusterRecord) -> Diagnostic {
+  private func healthyRefusal(_ record: ClusterRecord) -> Diagnostic {
     Diagnostic(
       "\(cluster) runs at home", reason: "there would be two of it",
       remedy: "to move it all the same, after a last snapshot: --planned; "
@@ -138,43 +138,43 @@ extension Failover {
         + " is restored")
   }
 
-  private var isNotThere: Diagnostic {
+  private var notThereRefusal: Diagnostic {
     Diagnostic(
       "\(cluster) lives at home", reason: "no failover from there is on its way",
       remedy: "see where it is with: helix-infra failover status")
   }
 
-  private func isElsewhere(_ place: String) -> Diagnostic {
+  private func elsewhereRefusal(_ site: String) -> Diagnostic {
     Diagnostic(
       "\(cluster) does not come home from \(name)",
-      reason: "it is at \(place), or on its way there",
-      remedy: "helix-infra failover back \(place)")
+      reason: "it is at \(site), or on its way there",
+      remedy: "helix-infra failover back \(site)")
   }
 
   private func doesNotAnswer(
-    _ place: String, _ situation: FailoverSituation, _ newest: ClusterRecord.Snapshot
+    _ site: String, _ situation: FailoverSituation, _ newest: ClusterRecord.Snapshot
   ) -> Diagnostic {
     let remedy =
       situation.isCutOff
       ? "see that aws.yaml allows your network, and apply playbooks/failover.yaml"
-      : "see why: helix-infra status -i \(home.hostsFile(of: place).path)"
+      : "see why: helix-infra status -i \(home.hostsFile(of: site).path)"
     return Diagnostic(
       situation.isCutOff
-        ? "\(cluster) lives at \(place), whose servers run and do not answer SSH"
-        : "\(cluster) lives at \(place), where k3s does not answer",
+        ? "\(cluster) lives at \(site), whose servers run and do not answer SSH"
+        : "\(cluster) lives at \(site), where k3s does not answer",
       reason: "so no last snapshot can be saved",
       remedy: remedy
         + "; to lose what was written in the last \(span(max(0, Int(Date().timeIntervalSince1970) - newest.saved))):"
         + " --snapshot \(newest.name)")
   }
 
-  func isHeld(by run: RunIdentity) -> Diagnostic {
+  func heldRefusal(by run: RunIdentity) -> Diagnostic {
     Diagnostic(
       "\(run.who) decides where \(cluster) lives", reason: "that run may still be at work",
       remedy: "wait until it has ended; or if it never will, add --take-over")
   }
 
-  func isInUse(_ record: ClusterRecord) -> Diagnostic {
+  func inUseRefusal(_ record: ClusterRecord) -> Diagnostic {
     Diagnostic(
       "\(cluster) lives at \(record.place)\(record.destination.map { ", on its way to \($0)" } ?? "")",
       reason: "a drill would delete machines that it may need",
@@ -182,13 +182,13 @@ extension Failover {
         ?? "bring it home first: helix-infra failover back \(record.place)")
   }
 
-  func noSnapshot(_ place: String) -> Diagnostic {
+  func noSnapshot(_ site: String) -> Diagnostic {
     let token = snapshots.cluster.k3s.token.value.rawValue
     return Diagnostic(
-      "there is no snapshot of \(place) in \(snapshots.bucket.name) that the secret \"\(token)\" opens",
+      "there is no snapshot of \(site) in \(snapshots.bucket.name) that the secret \"\(token)\" opens",
       reason: "a snapshot is worthless without the token that was in force when it was saved",
       remedy: "check that the secret holds the cluster's token; if it does, save a snapshot:"
         + " helix-infra etcd save"
-        + (place == ClusterRecord.home ? "" : " -i \(home.hostsFile(of: place).path)"))
+        + (site == ClusterRecord.home ? "" : " -i \(home.hostsFile(of: site).path)"))
   }
 }

@@ -40,8 +40,8 @@ extension ClusterRecordFile {
 }
 
 extension Inventory {
-  /// The place whose hosts it has.
-  var place: String { target ?? ClusterRecord.home }
+  /// The site that its hosts belong to.
+  var site: String { target ?? ClusterRecord.home }
 }
 
 extension ClusterRecord {
@@ -56,7 +56,7 @@ extension ClusterRecord {
       remedy: "stop it with: \(nextCommand ?? command)")
   }
 
-  /// What to know before something is applied at a place.
+  /// What to know before something is applied at a site.
   ///
   /// - Throws: a `Failure` when the cluster is not there.
   fileprivate func warnings(at here: String, of cluster: String) throws -> [Diagnostic] {

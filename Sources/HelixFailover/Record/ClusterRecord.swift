@@ -1,16 +1,16 @@
 package import HelixPlan
 
-/// Where the cluster lives: one object beside its snapshots in S3 names the only place that may serve.
+/// The object in S3, next to the snapshots, that names the only site that may serve.
 package struct ClusterRecord: Hashable, Sendable, Codable {
-  /// The place that is no failover target.
+  /// The name of the primary site.
   package static let home = "home"
   /// Rises when older readers would misread it.
   package static let currentVersion = 1
 
   package enum Stage: String, Hashable, Sendable, Codable {
-    /// The cluster runs at its place, or may be started there.
+    /// The cluster runs at its site, or may be started there.
     case serving
-    /// It must not run anywhere: a snapshot is its state, on the way to another place.
+    /// It must not run anywhere: a snapshot is its state, on the way to another site.
     case moving
   }
 
@@ -20,7 +20,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     package var folder: String
     /// In seconds since 1970.
     package var saved: Int
-    /// The place whose state it is.
+    /// The site whose state it is.
     package var from: String
 
     package init(name: String, folder: String, saved: Int, from: String) {
@@ -35,6 +35,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   package var cluster: String
   /// The generation, which increases with every change.
   package var number = 0
+  /// The active site; the name is a stored key.
   package var place = Self.home
   package var stage = Stage.serving
   /// Where a run brings the cluster; nil when none is on its way.
@@ -43,13 +44,13 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   package var target: String?
   /// Whether it began with a cluster that was healthy at home.
   package var isPlanned: Bool?
-  /// The place that had the cluster before, until it has started at the new one.
+  /// The site that had the cluster before, until it has started at the new one.
   package var former: String?
   /// The last one that was chosen to go on with.
   package var snapshot: Snapshot?
   /// The target whose machines run a copy of the cluster.
   package var drill: String?
-  /// Who may change the record, and anything at the places.
+  /// Who may change the record, and anything at the sites.
   package var run: RunIdentity?
 
   package init(cluster: String) { self.cluster = cluster }
@@ -75,7 +76,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
 
   /// What a move begins with at its destination.
   package enum Origin: Hashable, Sendable {
-    /// Nothing: it runs there, and no other place has had it.
+    /// Nothing: it runs there, and no other site has had it.
     case neverLeft
     /// The data that is there already.
     case ownData
@@ -84,20 +85,20 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     case snapshot(Snapshot)
   }
 
-  /// What is known of the place that has the cluster.
-  package enum PlaceState: Sendable {
+  /// What is known of the site that has the cluster.
+  package enum SiteState: Sendable {
     case running
     case silent
     /// It has no data of a cluster: its machines were deleted, or are new.
     case gone
   }
 
-  /// What a move begins with; nil when no snapshot is left of a place that does not answer.
+  /// What a move begins with; nil when no snapshot is left of a site that does not answer.
   ///
-  /// `newest` is the newest snapshot that the place itself has saved, and `formerHasData` whether the place
+  /// `newest` is the newest snapshot that the site itself has saved, and `formerHasData` whether the site
   /// before still has what it had.
   package func origin(
-    for destination: String, _ state: PlaceState, newest: Snapshot?, formerHasData: Bool
+    for destination: String, _ state: SiteState, newest: Snapshot?, formerHasData: Bool
   ) -> Origin? {
     if destination == place, state != .gone {
       let isMeantElsewhere = self.destination.map { $0 != place } ?? false

@@ -34,7 +34,7 @@ struct ClusterRecordFile: ClusterRecordStore {
     }
   }
 
-  var key: String { ClusterRecordPlace.key(cluster) }
+  var key: String { ClusterRecordPath.key(cluster) }
 
   /// - Throws: a `Diagnostic` when this `aws` cannot write on a condition; S3 is not asked.
   func refuseOlderCLI() throws {
@@ -109,13 +109,13 @@ struct ClusterRecordFile: ClusterRecordStore {
   }
 
   /// Each generation leaves an empty object here, which outlasts the deletion or rollback of the record.
-  private var generationPrefix: String { "\(ClusterRecordPlace.folder(cluster))/generations/" }
+  private var generationPrefix: String { "\(ClusterRecordPath.directory(cluster))/generations/" }
 
   /// Returns the highest generation that the bucket has had; nil if it shows no trace of a record.
   ///
   /// Call it before `fetch()`, so that a concurrent write cannot make the record look outdated.
   func highestGeneration() async throws -> Int? {
-    let folder = "\(ClusterRecordPlace.folder(cluster))/"
+    let folder = "\(ClusterRecordPath.directory(cluster))/"
     let answer = try await ask(["list-objects-v2", "--prefix", folder, "--query", "Contents[].Key"])
     // Credentials that may only read the record are enough for a plan.
     if answer.errors.contains("(AccessDenied)") { return nil }

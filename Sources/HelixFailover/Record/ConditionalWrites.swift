@@ -13,7 +13,7 @@ extension ClusterRecordFile {
   /// Writes to a scratch key with conditions that are false, for which S3 answers 412
   /// (botocore's description of PutObject, `IfMatch` and `IfNoneMatch`).
   func probeConditionalWrites() async throws -> ConditionalWrites {
-    let put = ["put-object", "--key", "\(ClusterRecordPlace.folder(cluster))/probe/conditions"]
+    let put = ["put-object", "--key", "\(ClusterRecordPath.directory(cluster))/probe/conditions"]
     let created = try await ask(put)
     guard created.status == 0 else { throw unreachable(created.errors) }
     let otherETag = "\"\(String(repeating: "0", count: 32))\""

@@ -40,7 +40,7 @@ package struct RecordEvidence: Hashable, Sendable {
   /// If that site is not running, or another target has machines, the record describes an unfinished move
   /// to the site. `failover apply` or `failover back` completes it, with an approval of its own.
   package func repairedRecord(
-    of cluster: String, site: String, state: ClusterRecord.PlaceState, target: String
+    of cluster: String, site: String, state: ClusterRecord.SiteState, target: String
   ) -> ClusterRecord {
     var record = ClusterRecord(cluster: cluster)
     record.number = generation ?? 0

@@ -34,7 +34,7 @@ package struct RecordRepair {
     case .success(let record) where record.place == site: return nil
     case .success where survey.version == nil:
       problem = Diagnostic("\(request.cluster) has no cluster record")
-    case .success(let record): throw Failure(.refused, Self.isSound(record))
+    case .success(let record): throw Failure(.refused, Self.soundRecordRefusal(record))
     }
     let state = try survey.state(of: site)
     var record = survey.evidence.repairedRecord(
@@ -69,7 +69,7 @@ package struct RecordRepair {
       ?? "it has saved no snapshot"
   }
 
-  private static func isSound(_ record: ClusterRecord) -> Diagnostic {
+  private static func soundRecordRefusal(_ record: ClusterRecord) -> Diagnostic {
     Diagnostic(
       "\(record.cluster) lives at \(record.place)",
       reason: "--place only repairs a record that is missing, outdated or undecodable",

@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// k3s on a host whose cluster lives elsewhere; or free to start, where `movedTo` is nil.
+/// Stops k3s on a host because another site is active, or lets it start if `movedTo` is nil.
 struct K3sStop: Resource {
   let host: HostName
   let movedTo: String?
@@ -29,7 +29,7 @@ struct K3sStop: Resource {
         steps: [
           step(
             movedTo == nil ? "free" : "stop", title, on: host,
-            run: movedTo.map(stopping) ?? "rm -f \(K3sPaths.moved)", timeout: 300)
+            [movedTo.map(stop) ?? .run(script: "rm -f \(K3sPaths.moved)")], timeout: 300)
         ]))
   }
 
@@ -46,22 +46,10 @@ struct K3sStop: Resource {
         at: .host(host, address: nil)))
   }
 
-  /// Stops k3s and every container, keeps them from coming back with the machine, and leaves word of where
-  /// the cluster is now.
-  ///
-  /// What can be done is done, though a disk may not be written to any more.
-  private func stopping(for place: String) -> String {
-    """
-    status=0
-    { mkdir -p /etc/rancher && echo \(shellQuoted(place)) >\(K3sPaths.moved); } || true
-    for unit in k3s k3s-agent; do
-      systemctl cat "$unit.service" >/dev/null 2>&1 || continue
-      systemctl stop "$unit.service" || status=1
-      systemctl disable --quiet "$unit.service" || true
-    done
-    \(NodeScripts.killing)
-    exit "$status"
-    """
+  func stop(activeSite: String) -> Instruction {
+    .run(
+      titled: "stop k3s and all containers",
+      renderScript(PackageResources.fence_host_sh, ["active_site": activeSite], using: [.killK3s]))
   }
 }
 
@@ -87,7 +75,7 @@ struct StoredGeneration: Resource {
           // A disk that is full or read-only must not prevent a failover.
           step(
             "write", "store the generation of the cluster record on \(host)", on: host,
-            run: "\(SiteCheckFiles.generationShell)\nremember \(generation) || true")
+            run: "\(ScriptLibrary.siteGeneration)\nremember \(generation) || true")
         ]))
   }
 }

@@ -18,7 +18,7 @@ struct QuietCopy: Resource {
         .update, fields: [FieldChange("what acts outside the cluster", after: "stopped")],
         reason: "the cluster that it was copied from runs",
         steps: [
-          step("stop", "stop what would act on production", on: host, run: script, timeout: 600)
+          step("stop", "stop what would act on production", on: host, [stop], timeout: 600)
         ]))
   }
 
@@ -31,35 +31,12 @@ struct QuietCopy: Resource {
     "velero", "system-upgrade-controller", "alertmanager", "prometheus-operator/",
   ]
 
-  private var script: String {
-    """
-    set -e
-    \(ScriptLibrary.kubectl)
-    images='{range .items[*]}{.metadata.namespace} {.metadata.name} {.spec.template.spec.containers[*].image}{"\\n"}{end}'
-    for kind in deployments statefulsets daemonsets; do
-      all=$(helix_kubectl get "$kind" -A -o jsonpath="$images")
-      printf '%s\\n' "$all" | while read -r namespace name images; do
-        [ -n "$name" ] || continue
-        case \(shellQuoted(" \(others.joined(separator: " ")) ")) in
-        *" $namespace/$name "*) ;;
-        *) printf '%s\\n' "$images" | grep -qE \(shellQuoted(Self.actors.joined(separator: "|"))) || continue ;;
-        esac
-        case $kind in
-        # A daemon set has no size: no node has this label.
-        daemonsets) patch='{"spec":{"template":{"spec":{"nodeSelector":{"helix.infra/drill":"none"}}}}}' ;;
-        *) patch='{"spec":{"replicas":0}}' ;;
-        esac
-        helix_kubectl -n "$namespace" patch "$kind" "$name" --type merge -p "$patch"
-      done
-    done
-    for kind in cronjobs jobs; do
-      all=$(helix_kubectl get "$kind" -A \\
-        -o jsonpath='{range .items[*]}{.metadata.namespace} {.metadata.name}{"\\n"}{end}')
-      printf '%s\\n' "$all" | while read -r namespace name; do
-        [ -z "$name" ] ||
-          helix_kubectl -n "$namespace" patch "$kind" "$name" --type merge -p '{"spec":{"suspend":true}}'
-      done
-    done
-    """
+  var stop: Instruction {
+    .run(
+      titled: "stop the workloads that act outside the cluster",
+      renderScript(
+        PackageResources.quiet_copy_sh,
+        ["actors": Self.actors.joined(separator: "|"), "others": others.joined(separator: " ")],
+        using: [.kubectl]))
   }
 }

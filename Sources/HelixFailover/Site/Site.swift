@@ -82,7 +82,7 @@ struct Site {
 
 extension StatusReport {
   /// A failover marks empty hosts too, which makes their status unclear rather than new.
-  var placeState: ClusterRecord.PlaceState { mayServe ? .running : hasNoData ? .gone : .silent }
+  var siteState: ClusterRecord.SiteState { mayServe ? .running : hasNoData ? .gone : .silent }
 
   /// Whether k3s runs on a server, with or without quorum.
   var runsK3s: Bool {

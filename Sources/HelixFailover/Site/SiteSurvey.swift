@@ -29,8 +29,8 @@ package struct SiteSurvey {
   }
 
   /// - Throws: a `Diagnostic` when the site has servers that could not be examined.
-  func state(of site: String) throws(Diagnostic) -> ClusterRecord.PlaceState {
-    if let report = report(of: site) { return report.placeState }
+  func state(of site: String) throws(Diagnostic) -> ClusterRecord.SiteState {
+    if let report = report(of: site) { return report.siteState }
     let machines = try machines(of: site)
     for server in machines.all where server.role == .server { _ = try server.requiredHostKey() }
     // Stopped machines have their data.

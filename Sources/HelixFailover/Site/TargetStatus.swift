@@ -61,9 +61,9 @@ package struct TargetStatus {
   }
 
   private mutating func checkSnapshot(_ home: Site, _ record: ClusterRecord?, now: Int) throws {
-    let snapshots = try PlaceSnapshots(home)
-    let place = record?.place ?? ClusterRecord.home
-    guard let newest = try snapshots.newestOfEach([place]).first ?? record?.snapshot else {
+    let snapshots = try SiteSnapshots(home)
+    let site = record?.place ?? ClusterRecord.home
+    guard let newest = try snapshots.newestOfEach([site]).first ?? record?.snapshot else {
       throw Diagnostic(
         "there is no snapshot to start from", remedy: "save one: helix-infra etcd save",
         at: location)

@@ -3,7 +3,7 @@
 
 extension World {
   /// What one run does in the world.
-  struct Hands: ClusterPlaces {
+  struct Hands: ClusterSites {
     let world: World
     let held: HeldRecord
 

@@ -140,7 +140,7 @@ actor World: ClusterRecordStore {
       targetsWithMachines: ["a", "b"].filter { places[$0]?.hasMachines == true })
   }
 
-  /// What the script on the servers does with the record; PlaceCheckTests runs the script itself.
+  /// What the script on the servers does with the record; SiteCheckTests runs the script itself.
   private func readRecord(_ place: inout Place, at name: String) {
     guard place.reads, let record, record.number >= place.generation ?? 0 else { return }
     place.generation = record.number
@@ -219,7 +219,7 @@ actor World: ClusterRecordStore {
     try? await happens(25) && place != ClusterRecord.home ? rehearse(at: place) : bring(to: place)
   }
 
-  func state(of name: String) -> ClusterRecord.PlaceState {
+  func state(of name: String) -> ClusterRecord.SiteState {
     guard let place = places[name] else { return .gone }
     if !place.hasMachines || place.data == nil { return .gone }
     return place.isOn && place.isReachable && place.runs && !place.isCopy ? .running : .silent

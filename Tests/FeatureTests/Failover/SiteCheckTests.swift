@@ -5,11 +5,12 @@ import HelixSpec
 import TestSupport
 import Testing
 
+@testable import HelixFailover
 @testable import HelixK3s
 
 /// The script that servers at home run before k3s and every minute, with answers of S3 as curl gives them.
-@Suite("servers at home read where the cluster lives")
-struct PlaceCheckTests {
+@Suite("the site check")
+struct SiteCheckTests {
   private let folder: ScratchFolder
 
   init() throws { folder = try ScratchFolder() }
@@ -140,7 +141,7 @@ struct PlaceCheckTests {
   func stoppedOverSSH() throws {
     try folder.write("frankfurt\n", to: "moved")
     #expect(try check("", status: "404").status == 1)
-    _ = try run("\(SiteCheckFiles.generationShell)\nremember 6\nremember 2")
+    _ = try run("\(ScriptLibrary.siteGeneration)\nremember 6\nremember 2")
     #expect(try check("home", generation: 5).status == 1)
     #expect(text("moved") == "frankfurt\n")
   }

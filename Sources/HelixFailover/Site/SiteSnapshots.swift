@@ -3,8 +3,8 @@ import HelixK3s
 import HelixModel
 import HelixSpec
 
-/// The snapshots of a cluster by the places that have saved them, each in a folder of its own.
-struct PlaceSnapshots {
+/// The snapshots of a cluster by the sites that have saved them, each in a folder of its own.
+struct SiteSnapshots {
   let bucket: SnapshotBucket
   let secrets: any SecretStore
   let cluster: ClusterSpec
@@ -28,22 +28,22 @@ struct PlaceSnapshots {
     secrets = home.secrets
   }
 
-  private func bucket(of place: String) -> SnapshotBucket {
+  private func bucket(of site: String) -> SnapshotBucket {
     var own = bucket
-    if place != ClusterRecord.home { own.folder = TargetHostsFile.folder(of: place) }
+    if site != ClusterRecord.home { own.folder = TargetHostsFile.folder(of: site) }
     return own
   }
 
-  private func snapshot(_ snapshot: EtcdSnapshot, of place: String) -> ClusterRecord.Snapshot {
+  private func snapshot(_ snapshot: EtcdSnapshot, of site: String) -> ClusterRecord.Snapshot {
     ClusterRecord.Snapshot(
-      name: snapshot.name, folder: bucket(of: place).folder, saved: snapshot.savedByName,
-      from: place)
+      name: snapshot.name, folder: bucket(of: site).folder, saved: snapshot.savedByName,
+      from: site)
   }
 
-  /// The newest of a place that the token in force opens.
-  func newest(of place: String) throws -> ClusterRecord.Snapshot? {
-    try bucket(of: place).newest(openedBy: cluster.k3s.token.value, secrets).map {
-      snapshot($0, of: place)
+  /// The newest of a site that the token in force opens.
+  func newest(of site: String) throws -> ClusterRecord.Snapshot? {
+    try bucket(of: site).newest(openedBy: cluster.k3s.token.value, secrets).map {
+      snapshot($0, of: site)
     }
   }
 
@@ -87,29 +87,29 @@ struct PlaceSnapshots {
   /// The copies of the snapshots that moves have chosen.
   func kept() throws -> [ClusterRecord.Snapshot] {
     var kept = bucket
-    kept.folder = ClusterRecordPlace.folder(cluster.name.value)
+    kept.folder = ClusterRecordPath.directory(cluster.name.value)
     return try kept.list(secrets).filter { $0.name != "record.json" }.map {
       ClusterRecord.Snapshot(
         name: $0.name, folder: kept.folder, saved: $0.savedByName, from: "an earlier move")
     }
   }
 
-  /// The newest of each place, whoever opens them.
-  func newestOfEach(_ places: [String]) throws -> [ClusterRecord.Snapshot] {
-    try places.compactMap { place in
-      try bucket(of: place).list(secrets).max { $0.savedByName < $1.savedByName }.map {
-        snapshot($0, of: place)
+  /// The newest of each site, whoever opens them.
+  func newestOfEach(_ sites: [String]) throws -> [ClusterRecord.Snapshot] {
+    try sites.compactMap { site in
+      try bucket(of: site).list(secrets).max { $0.savedByName < $1.savedByName }.map {
+        snapshot($0, of: site)
       }
     }
   }
 
-  /// - Throws: a `Diagnostic` when no place has saved one of this name.
-  func named(_ name: String, of places: [String]) throws -> ClusterRecord.Snapshot {
+  /// - Throws: a `Diagnostic` when no site has saved one of this name.
+  func named(_ name: String, of sites: [String]) throws -> ClusterRecord.Snapshot {
     if let found = try kept().first(where: { $0.name == name }) { return found }
     var all: [String] = []
-    for place in places {
-      let list = try bucket(of: place).list(secrets)
-      if let found = list.first(where: { $0.name == name }) { return snapshot(found, of: place) }
+    for site in sites {
+      let list = try bucket(of: site).list(secrets)
+      if let found = list.first(where: { $0.name == name }) { return snapshot(found, of: site) }
       all += list.map(\.name)
     }
     throw Diagnostic(
@@ -121,7 +121,7 @@ struct PlaceSnapshots {
   /// Copies a snapshot to where no k3s deletes it.
   func keep(_ snapshot: ClusterRecord.Snapshot) throws -> ClusterRecord.Snapshot {
     var kept = snapshot
-    kept.folder = ClusterRecordPlace.folder(cluster.name.value)
+    kept.folder = ClusterRecordPath.directory(cluster.name.value)
     guard kept != snapshot else { return snapshot }
     let folder = snapshot.folder.isEmpty ? "" : "\(snapshot.folder)/"
     let source = EtcdSnapshot(

@@ -1,12 +1,12 @@
 import HelixK3s
 package import HelixPlan
 
-/// Where the record of a cluster lies in the bucket of its snapshots.
-package enum ClusterRecordPlace {
-  /// The folder of the record, and of the snapshots with which the cluster went on elsewhere.
-  package static func folder(_ cluster: String) -> String { "helix-infra/\(cluster)" }
+/// The location of the cluster record in the snapshot bucket.
+package enum ClusterRecordPath {
+  /// The directory of the record, and of the snapshots that failovers have restored.
+  package static func directory(_ cluster: String) -> String { "helix-infra/\(cluster)" }
 
-  package static func key(_ cluster: String) -> String { "\(folder(cluster))/record.json" }
+  package static func key(_ cluster: String) -> String { "\(directory(cluster))/record.json" }
 }
 
 /// The generations of the cluster record that servers have seen.

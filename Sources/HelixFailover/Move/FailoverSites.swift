@@ -5,11 +5,11 @@ import HelixModel
 import HelixRun
 
 /// Carries out each phase of a move as a run of one operation; the user has approved the whole move.
-final class FailoverPlaces: ClusterPlaces {
+final class FailoverSites: ClusterSites {
   private let home: Site
   /// The target that the command names: its checks and its DNS record are meant.
   private let target: FailoverTarget
-  private let snapshots: PlaceSnapshots
+  private let snapshots: SiteSnapshots
   private let held: HeldRecord
   private let settings: RunSettings
   private let ui: any ApplyInterface
@@ -18,7 +18,7 @@ final class FailoverPlaces: ClusterPlaces {
   private(set) var phases: FailoverNotice.Phases = []
 
   init(
-    _ home: Site, _ target: FailoverTarget, _ snapshots: PlaceSnapshots, _ held: HeldRecord,
+    _ home: Site, _ target: FailoverTarget, _ snapshots: SiteSnapshots, _ held: HeldRecord,
     _ settings: RunSettings, _ ui: any ApplyInterface
   ) throws {
     self.home = home
@@ -57,8 +57,8 @@ final class FailoverPlaces: ClusterPlaces {
     phases.append((title, Int((ContinuousClock.now - start).components.seconds)))
   }
 
-  private func site(_ place: String) throws -> Site {
-    place == ClusterRecord.home ? home : try Site(home.hostsFile(of: place).path, settings)
+  private func loadSite(_ site: String) throws -> Site {
+    site == ClusterRecord.home ? home : try Site(home.hostsFile(of: site).path, settings)
   }
 
   private func failoverTarget(_ name: String) throws -> FailoverTarget {
@@ -66,73 +66,73 @@ final class FailoverPlaces: ClusterPlaces {
   }
 
   private func startMachines(
-    of place: String, for purpose: TargetHostsFile.Purpose
+    of site: String, for purpose: TargetHostsFile.Purpose
   ) async throws {
-    let wereStopped = try await home.machines(of: place).stopped > 0
+    let wereStopped = try await home.machines(of: site).stopped > 0
     try await apply(
-      "start the machines of \(place)", StartMachines(target: failoverTarget(place)), at: home)
-    var machines = try await home.machines(of: place).all
+      "start the machines of \(site)", StartMachines(target: failoverTarget(site)), at: home)
+    var machines = try await home.machines(of: site).all
     if !machines.allSatisfy(\.isSetUp) {
       try await apply(
-        "wait for the host keys of \(place)", AwaitHostKeys(target: failoverTarget(place)),
+        "wait for the host keys of \(site)", AwaitHostKeys(target: failoverTarget(site)),
         at: home)
       try await apply(
-        "name the machines of \(place)", NameMachines(target: failoverTarget(place)),
+        "name the machines of \(site)", NameMachines(target: failoverTarget(site)),
         at: home)
-      machines = try await home.machines(of: place).all
+      machines = try await home.machines(of: site).all
     }
-    try home.hostsFile(of: place).write(machines, for: purpose)
+    try home.hostsFile(of: site).write(machines, for: purpose)
     // A new machine has started sshd when it prints its keys. One that was stopped is still booting.
-    try await logIn(to: place, within: wereStopped ? .seconds(300) : .zero)
+    try await logIn(to: site, within: wereStopped ? .seconds(300) : .zero)
   }
 
   /// Proves that this machine can log in to every server of a site.
-  private func logIn(to place: String, within limit: Duration = .zero) async throws {
+  private func logIn(to site: String, within limit: Duration = .zero) async throws {
     let deadline = ContinuousClock.now + limit
-    var failures = try await site(place).survey().status.unreachableServers
+    var failures = try await loadSite(site).survey().status.unreachableServers
     while !failures.isEmpty, ContinuousClock.now < deadline {
       try await Task.sleep(for: .seconds(5))
-      failures = try await site(place).survey().status.unreachableServers
+      failures = try await loadSite(site).survey().status.unreachableServers
     }
     guard !failures.isEmpty else { return }
     let advice = Diagnostic(
-      "cannot log in to the servers of \(place), so nothing was stopped",
+      "cannot log in to the servers of \(site), so nothing was stopped",
       reason: "they accept SSH only from allow in aws.yaml, with the authorized-keys that it had"
         + " when they were created",
       remedy: "add this network to allow, or load one of those keys with ssh-add; then run the"
         + " same command again")
-    throw Failure(.refused, failures + (place == ClusterRecord.home ? [] : [advice]))
+    throw Failure(.refused, failures + (site == ClusterRecord.home ? [] : [advice]))
   }
 
   // MARK: - Steps of a move
 
-  func prepare(_ place: String) async throws {
-    guard place == ClusterRecord.home else {
-      return try await startMachines(of: place, for: .failover)
+  func prepare(_ site: String) async throws {
+    guard site == ClusterRecord.home else {
+      return try await startMachines(of: site, for: .failover)
     }
-    try await logIn(to: place)
+    try await logIn(to: site)
     let present = await held.record.place
     // Servers that could not read the record may run what they had.
     if present != ClusterRecord.home { try await stop(ClusterRecord.home, movedTo: present) }
   }
 
-  func install(at place: String) async throws {
-    try await apply("install k3s at \(place)", InstallFirstServer(), at: site(place))
+  func install(at site: String) async throws {
+    try await apply("install k3s at \(site)", InstallFirstServer(), at: loadSite(site))
   }
 
-  func verify(_ snapshot: ClusterRecord.Snapshot, at place: String) async throws {
+  func verify(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws {
     guard try !snapshots.requireUsable(snapshot) else { return }
     try await apply(
-      "check \(snapshot.name)", VerifySnapshot(snapshot: snapshot), at: site(place))
+      "check \(snapshot.name)", VerifySnapshot(snapshot: snapshot), at: loadSite(site))
   }
 
-  func saveLastSnapshot(at place: String) async throws -> ClusterRecord.Snapshot {
-    let before = try snapshots.newest(of: place)
-    let name = place == ClusterRecord.home ? "failover" : "back"
+  func saveLastSnapshot(at site: String) async throws -> ClusterRecord.Snapshot {
+    let before = try snapshots.newest(of: site)
+    let name = site == ClusterRecord.home ? "failover" : "back"
     try await apply(
       "save a last snapshot", SaveSnapshot(name: name, copyDirectory: nil),
-      at: site(place))
-    guard let newest = try snapshots.newest(of: place), newest != before,
+      at: loadSite(site))
+    guard let newest = try snapshots.newest(of: site), newest != before,
       newest.name.hasPrefix("\(name)-")
     else {
       throw Diagnostic(
@@ -147,46 +147,46 @@ final class FailoverPlaces: ClusterPlaces {
     try snapshots.keep(snapshot)
   }
 
-  func stop(_ place: String, movedTo destination: String) async throws {
-    if place == ClusterRecord.home {
+  func stop(_ site: String, movedTo destination: String) async throws {
+    if site == ClusterRecord.home {
       try await apply(
         "stop k3s at home", FenceSite(movedTo: destination, generation: held.record.number),
         at: home,
         skipsUnreachableHosts: true)
     } else {
       try await apply(
-        "stop the machines of \(place)", StopMachines(target: failoverTarget(place)), at: home)
+        "stop the machines of \(site)", StopMachines(target: failoverTarget(site)), at: home)
     }
   }
 
-  func restore(_ snapshot: ClusterRecord.Snapshot, at place: String) async throws {
+  func restore(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws {
     try await apply(
-      "restore \(snapshot.name)", RestoreSiteData(snapshot: snapshot), at: site(place))
+      "restore \(snapshot.name)", RestoreSiteData(snapshot: snapshot), at: loadSite(site))
   }
 
-  func start(_ place: String) async throws {
+  func start(_ site: String) async throws {
     try await apply(
-      "let k3s run at \(place)", FenceSite(movedTo: nil, generation: held.record.number),
-      at: site(place),
+      "let k3s run at \(site)", FenceSite(movedTo: nil, generation: held.record.number),
+      at: loadSite(site),
       skipsUnreachableHosts: true)
-    try await apply("start k3s", StartRestoredServer(), at: site(place))
+    try await apply("start k3s", StartRestoredServer(), at: loadSite(site))
   }
 
-  func join(_ place: String) async throws {
-    try await apply("let all nodes join", nil, at: site(place), skipsUnreachableHosts: true)
+  func join(_ site: String) async throws {
+    try await apply("let all nodes join", nil, at: loadSite(site), skipsUnreachableHosts: true)
   }
 
-  func sendUsers(to place: String) async throws {
-    let isHome = place == ClusterRecord.home
-    let addresses = try await isHome ? homeAddresses : addresses(of: place)
+  func sendUsers(to site: String) async throws {
+    let isHome = site == ClusterRecord.home
+    let addresses = try await isHome ? homeAddresses : addresses(of: site)
     try await apply(
-      "send users to \(place)", SwitchTraffic(target: target, addresses: addresses, isHome: isHome),
+      "send users to \(site)", SwitchTraffic(target: target, addresses: addresses, isHome: isHome),
       at: home)
   }
 
-  func endMachines(exceptOf place: String) async throws {
+  func endMachines(exceptOf site: String) async throws {
     for other in home.inventory.aws?.targets ?? []
-    where other.platform == .ec2 && other.name.value != place {
+    where other.platform == .ec2 && other.name.value != site {
       let name = other.name.value
       try await apply(
         "end the machines of \(name)", TerminateMachines(target: failoverTarget(name)), at: home)
@@ -194,29 +194,29 @@ final class FailoverPlaces: ClusterPlaces {
     }
   }
 
-  func rehearse(_ snapshot: ClusterRecord.Snapshot, at place: String) async throws {
+  func rehearse(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws {
     // What an earlier drill has left.
     try await endMachines(exceptOf: ClusterRecord.home)
     phases = []
-    try await startMachines(of: place, for: .quietDrill)
-    try await verify(snapshot, at: place)
-    try await restore(snapshot, at: place)
-    try await apply("start k3s", StartRestoredServer(), at: site(place))
+    try await startMachines(of: site, for: .quietDrill)
+    try await verify(snapshot, at: site)
+    try await restore(snapshot, at: site)
+    try await apply("start k3s", StartRestoredServer(), at: loadSite(site))
     try await apply(
       "stop what would act on production", IsolateCopy(others: target.target.quiet.map(\.value)),
-      at: site(place))
-    try await home.hostsFile(of: place).write(home.machines(of: place).all, for: .drill)
-    try await join(place)
+      at: loadSite(site))
+    try await home.hostsFile(of: site).write(home.machines(of: site).all, for: .drill)
+    try await join(site)
     try await apply(
-      "check the copy", CheckTarget(target: failoverTarget(place), addresses: addresses(of: place)),
+      "check the copy", CheckTarget(target: failoverTarget(site), addresses: addresses(of: site)),
       at: home)
   }
 
   // MARK: - Addresses
 
   /// Where pods serve: on the agents, or on the servers where there are none.
-  private func addresses(of place: String) async throws -> [String] {
-    let machines = try await home.machines(of: place).all
+  private func addresses(of site: String) async throws -> [String] {
+    let machines = try await home.machines(of: site).all
     let agents = machines.filter { $0.role == .agent }
     return (agents.isEmpty ? machines : agents).map(\.publicAddress)
   }

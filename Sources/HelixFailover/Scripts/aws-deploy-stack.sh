@@ -1,0 +1,29 @@
+# Deploys the CloudFormation template on stdin. If that fails, it prints the newest failed events on stderr.
+
+stack=${stack?}
+# The cluster's name, for the stack's tag.
+cluster=${cluster?}
+
+. aws-cli.sh
+directory=$(mktemp -d)
+trap 'rm -rf "$directory"' EXIT
+# Without the final newline, because the next plan compares the exact text.
+printf '%s' "$(cat)" >"$directory/template.yaml"
+
+# A stack whose creation failed is empty and can only be deleted. A stack that an interrupted run left with only a
+# change set is empty too.
+status=$(helix_aws cloudformation describe-stacks --stack-name "$stack" \
+  --query 'Stacks[0].StackStatus') || true
+case $status in '"ROLLBACK_COMPLETE"' | '"CREATE_FAILED"' | '"REVIEW_IN_PROGRESS"')
+  aws cloudformation delete-stack --stack-name "$stack"
+  aws cloudformation wait stack-delete-complete --stack-name "$stack" ;;
+esac
+
+aws cloudformation deploy --stack-name "$stack" --template-file "$directory/template.yaml" \
+  --capabilities CAPABILITY_NAMED_IAM --no-fail-on-empty-changeset \
+  --tags "helix-cluster=$cluster" || {
+  aws cloudformation describe-stack-events --stack-name "$stack" --output text --query \
+    "StackEvents[?ends_with(ResourceStatus, 'FAILED')].[LogicalResourceId, ResourceStatusReason]" |
+    head -n 5 >&2
+  exit 1
+}
