@@ -1,4 +1,6 @@
+import HelixKubernetes
 package import HelixModel
+import HelixPlan
 
 /// The shell functions that facts and steps of k3s share; each file documents its functions.
 extension ScriptLibrary {
@@ -18,4 +20,19 @@ extension ScriptLibrary {
   package static let token = ScriptLibrary("token.sh", PackageResources.token_sh)
   package static let tokenKey = ScriptLibrary(
     "token-key.sh", PackageResources.token_key_sh, using: [.token])
+
+  static let etcdStatus = ScriptLibrary(
+    "etcd-status.sh", PackageResources.etcd_status_sh,
+    ["helix_unnamed_member": EtcdStatus.joining], using: [.etcdAPI, .localServer])
+  static let etcdPeers = ScriptLibrary("etcd-peers.sh", PackageResources.etcd_peers_sh)
+  static let upgradeJobs = ScriptLibrary("upgrade-jobs.sh", PackageResources.upgrade_jobs_sh)
+  static let hostSettings = ScriptLibrary(
+    "host-settings.sh", PackageResources.host_settings_sh,
+    ["helix_settings_program": renderScript(PackageResources.host_settings_awk)])
+  static let etcdSnapshot = ScriptLibrary(
+    "etcd-snapshot.sh", PackageResources.etcd_snapshot_sh, using: [.localServer])
+  static let newestSnapshot = ScriptLibrary(
+    "newest-snapshot.sh", PackageResources.newest_snapshot_sh)
+  static let s3Snapshots = ScriptLibrary(
+    "s3-snapshots.sh", PackageResources.s3_snapshots_sh, using: [.kubectl])
 }

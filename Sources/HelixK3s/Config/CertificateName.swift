@@ -19,7 +19,8 @@ struct CertificateName {
   /// False if the certificate does not verify (curl's status 51 or 60), or no suitable curl is installed.
   ///
   /// The request goes to the loopback address, because a host behind NAT may not reach its public one.
-  var isValid: Fact<Bool> {
+  /// `helix_request` cannot send it, because it does not verify certificates of GET requests.
+  var validity: Fact<Bool> {
     Fact<Bool>(
       "k3s-certificate-name",
       command: """
@@ -38,7 +39,7 @@ struct CertificateName {
     let isListed = { [address] (corrections: Corrections) in
       settings.settings(corrections)["tls-san"]?.items.contains(address) == true
     }
-    guard isListed(.written), !isListed(.postponed), try !facts.read(isValid, on: node.host) else {
+    guard isListed(.written), !isListed(.postponed), try !facts.read(validity, on: node.host) else {
       return nil
     }
     return Diagnostic(

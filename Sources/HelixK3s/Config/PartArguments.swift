@@ -48,37 +48,12 @@ struct PartArguments {
 
 extension PartArguments {
   /// Names that are not in the program that k3s has unpacked on the host, with the nearest one that is.
-  ///
-  /// What k3s runs with already is not looked up: the program is large. Some flags are registered
-  /// with underscores, and accepted with hyphens (k8s.io/component-base/cli/flag, `WordSepNormalizeFunc`).
   var unknown: Fact<[String: String]>? {
     let names = names.filter { !Self.isGenerated($0) }
     guard !names.isEmpty else { return nil }
     return Fact<[String: String]>(
       "k3s-arguments",
-      command: """
-        helix_program=\(K3sPaths.data)/data/current/bin/k3s
-        helix_near() {
-          awk -v name="$1" 'BEGIN { letters = "abcdefghijklmnopqrstuvwxyz0123456789-"
-            for (i = 0; i <= length(name); i++) {
-              head = substr(name, 1, i); tail = substr(name, i + 1)
-              if (tail != "") print head substr(tail, 2)
-              if (length(tail) > 1) print head substr(tail, 2, 1) substr(tail, 1, 1) substr(tail, 3)
-              for (k = 1; k <= length(letters); k++) {
-                letter = substr(letters, k, 1)
-                print head letter tail
-                if (tail != "") print head letter substr(tail, 2)
-              }
-            } }' | grep -v -e '^-' -e '-$' | grep -aoF -f - "$helix_program" |
-            awk '{ if (length($0) > length(best)) best = $0 } END { print best }'
-        }
-        [ ! -f "$helix_program" ] || for helix_name in \(names.joined(separator: " ")); do
-          grep -q -- "[^a-z-]\\(--\\)*$helix_name+*=" \(K3sPaths.config) 2>/dev/null ||
-            grep -qaF -e "$helix_name" -e "$(echo "$helix_name" | tr - _)" "$helix_program" ||
-            echo "unknown $helix_name $(helix_near "$helix_name")"
-        done
-        echo end
-        """,
+      command: renderScript(PackageResources.unknown_arguments_fact_sh, arguments: names),
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)
         guard lines.has("end") else {

@@ -4,7 +4,7 @@ import HelixSpec
 
 /// When a certificate on a host ends.
 package struct CertificateExpiry: Sendable, Hashable {
-  /// Below k3s's data folder: `server/tls/client-admin.crt`.
+  /// Below k3s's data directory: `server/tls/client-admin.crt`.
   package var file: String
   /// Seconds since 1970.
   package var ends: Int
@@ -30,7 +30,7 @@ package struct CertificateExpiries: Sendable, Hashable {
   package var first: CertificateExpiry? { ends.min { ($0.ends, $0.file) < ($1.ends, $1.file) } }
 
   package static let fact = Fact<CertificateExpiries>(
-    "certificates", command: command(places.map { "\($0)/*.crt" }), parse: parse,
+    "certificates", command: command(directories.map { "\($0)/*.crt" }), parse: parse,
     summary: { $0.first.map { "\($0.file) ends first" } ?? "none" })
 
   /// Some that k3s makes and renews with all others: a plan need not carry the rest of them.
@@ -42,29 +42,13 @@ package struct CertificateExpiries: Sendable, Hashable {
     ]), parse: parse,
     summary: { $0.first.map { "end on \($0.day)" } ?? "none" })
 
-  // The first certificate of a file is its own, those behind it are the ones that vouch for it. They
-  // travel as they are: openssl is not on every host, and one awk reads all files.
   private static func command(_ files: [String]) -> String {
-    """
-    set --
-    for helix_file in \(files.map { "\(K3sPaths.data)/\($0)" }.joined(separator: " ")); do
-      [ ! -f "$helix_file" ] || set -- "$@" "$helix_file"
-    done
-    [ $# -eq 0 ] || awk '
-      FNR == 1 {
-        if (NR > 1) print ""
-        printf "certificate %s ", FILENAME; taken = inside = 0
-      }
-      /-BEGIN CERT/ { inside = !taken; taken = 1; next }
-      /-END CERT/ { inside = 0; next }
-      inside { sub(/\\r$/, ""); printf "%s", $0 }
-      END { if (NR) print "" }' "$@"
-    date '+now %s'
-    echo asked
-    """
+    renderScript(
+      PackageResources.certificates_fact_sh,
+      ["helix_files": files.map { "\(K3sPaths.data)/\($0)" }.joined(separator: " ")])
   }
 
-  private static let places = [
+  private static let directories = [
     "server/tls", "server/tls/etcd", "server/tls/kube-controller-manager",
     "server/tls/kube-scheduler", "agent",
   ]

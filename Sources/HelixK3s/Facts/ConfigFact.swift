@@ -12,65 +12,16 @@ package struct InstalledConfig: Sendable, Hashable {
 
   package static let fact = Fact<InstalledConfig>(
     "k3s-config",
-    command: """
-      \(redaction)
-      for helix_file in \(K3sPaths.configFolder)/*.yaml \(K3sPaths.configFolder)/*.yml; do
-        [ -f "$helix_file" ] || continue
-        printf 'overlay %s %s\\n' "${helix_file##*/}" \\
-          "$(sed -n 's/^\\([a-z0-9-]*+\\{0,1\\}\\):.*/\\1/p' "$helix_file" | tr '\\n' ' ')"
-      done
-      if [ -f \(K3sPaths.config) ]; then
-        stat -c 'mode %a %U' \(K3sPaths.config)
-        helix_redact <\(K3sPaths.config)
-        echo end
-      else echo absent; fi
-      """,
+    command: renderScript(
+      PackageResources.config_fact_sh,
+      [
+        "helix_secret_keys": ConfigRules.secretKeys.joined(separator: " "),
+        "helix_hidden_mark": hiddenMark,
+      ]),
     parse: parse, summary: \.summary)
 
   /// Marks a value that stayed on the host; its fingerprint follows.
   static let hiddenMark = "helix-hidden:"
-
-  // Comments go, because a secret may have been commented out; so does whatever continues the
-  // value of a secret key.
-  private static let redaction = """
-    helix_redact() {
-      helix_hidden=
-      helix_key=
-      helix_uncommented | while IFS= read -r helix_line || [ -n "$helix_line" ]; do
-        case $helix_line in
-        '' | '#'* | '---'* | '...'*) continue ;;
-        '{'* | '['* | '?'* | '%'*) echo '|helix-unreadable'; break ;;
-        ' '* | '	'* | '-'*)
-          helix_bare=${helix_line#"${helix_line%%[! 	]*}"}
-          case $helix_bare in '' | '#'*) continue ;; esac
-          # Keys that are indented would not be seen for secret ones.
-          [ -n "$helix_key" ] || { echo '|helix-unreadable'; break; }
-          [ -n "$helix_hidden" ] || printf '|%s\\n' "$helix_line"
-          continue ;;
-        esac
-        helix_key=$(printf '%s' "${helix_line%%:*}" | tr -d "\\"' ")
-        case ${helix_key%+} in
-        \(ConfigRules.secretKeys.joined(separator: " | ")))
-          helix_hidden=1
-          printf '|%s: \(hiddenMark)%s\\n' "$helix_key" \\
-            "$(printf '%s' "${helix_line#*:}" | helix_scalar | helix_fingerprint)" ;;
-        *)
-          helix_hidden=
-          printf '|%s\\n' "$helix_line" ;;
-        esac
-      done
-    }
-    # Without a byte order mark, and comments behind values.
-    helix_uncommented() {
-      sed -e "1s/^$(printf '\\357\\273\\277')//" -e "s/^\\([^\\\"'#]*\\)[ 	]#.*/\\1/" \\
-        -e "s/^\\([^\\\"']*\\\"[^\\\"]*\\\"\\)[ 	]*#.*/\\1/" -e "s/^\\([^\\\"']*'[^']*'\\)[ 	]*#.*/\\1/"
-    }
-    # The first t forgets that the blanks before it were one substitution.
-    helix_scalar() {
-      sed -e 's/^[ 	]*//' -e 't value' -e ':value' -e 's/^"\\([^"]*\\)".*/\\1/;t end' -e "s/^'\\([^']*\\)'.*/\\1/;t end" \\
-        -e 's/[ 	][ 	]*#.*//' -e 's/[ 	]*$//' -e ':end' | tr -d '\\r\\n'
-    }
-    """
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> InstalledConfig {

@@ -22,23 +22,8 @@ package enum EndpointProbe: Sendable, Hashable {
       })
   }
 
-  // A load balancer without a server behind it accepts and closes: that is nothing, too.
-  // The pipe to cat ends with the last asker; dash's `wait` hangs where SIGCHLD came in blocked.
   private static func command(_ targets: [String]) -> String {
-    """
-    \(ScriptLibrary.caHash)
-    \(ScriptLibrary.https)
-    for helix_target in \(targets.map(shellQuoted).joined(separator: " ")); do
-      (
-        helix_bundle=$(helix_https "https://$helix_target/cacerts"; printf %s $?)
-        case $helix_bundle in
-        127) helix_found=unknown ;;
-        *) helix_found=$(printf %s "${helix_bundle%0}" | helix_ca_hash) || helix_found=nothing ;;
-        esac
-        printf '%s %s\\n' "$helix_target" "$helix_found"
-      ) &
-    done | cat
-    """
+    renderScript(PackageResources.endpoints_fact_sh, arguments: targets, using: [.caHash, .https])
   }
 
   @Sendable

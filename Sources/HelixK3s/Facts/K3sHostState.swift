@@ -64,102 +64,17 @@ package struct K3sHostState: Sendable, Hashable {
 
 extension K3sHostState {
   package static let fact = Fact<K3sHostState>(
-    "k3s-state", command: command(before: "\(K3sQuorum.upgradeJobs)\nhelix_upgrades &&"),
+    "k3s-state", command: command(listingUpgrades: true),
     parse: parse, summary: \.summary)
 
   /// The same fact without `upgrading`, which saves a kubectl call; not for plans, which restart servers.
   package static let requestWithoutUpgrades = FactRequest(
-    id: fact.request.id, command: command(before: ""))
+    id: fact.request.id, command: command(listingUpgrades: false))
 
-  /// `before` is put in front of the API's readiness check.
-  private static func command(before: String) -> String {
-    """
-    \(EtcdMember.script)
-    \(ScriptLibrary.caHash)
-    \(ScriptLibrary.token)
-    \(ScriptLibrary.tokenKey)
-    \(HostSettings.script)
-    helix_start= helix_serves=
-    helix_units=$(systemctl show -p Id -p ActiveState -p UnitFileState -p MainPID -p InvocationID \\
-      k3s.service k3s-agent.service 2>/dev/null)
-    for helix_unit in k3s k3s-agent; do
-      helix_settings "$helix_unit"
-      helix_activity= helix_enabled= helix_pid= helix_run= helix_id=
-      # systemctl writes the properties in an order of its own, a blank line between two units.
-      while IFS= read -r helix_line; do
-        case $helix_line in
-        Id=*) helix_id=${helix_line#*=} ;;
-        ActiveState=*) helix_activity=${helix_line#*=} ;;
-        UnitFileState=*) helix_enabled=${helix_line#*=} ;;
-        MainPID=*) helix_pid=${helix_line#*=} ;;
-        InvocationID=*) helix_run=${helix_line#*=} ;;
-        '')
-          [ "$helix_id" != "$helix_unit.service" ] || break
-          helix_activity= helix_enabled= helix_pid= helix_run= helix_id= ;;
-        esac
-      done <<END
-    $helix_units
-
-    END
-      # systemd remembers it from before a link was changed by hand.
-      [ -z "$helix_enabled" ] ||
-        helix_enabled=$(systemctl is-enabled "$helix_unit.service" 2>/dev/null)
-      case $helix_activity in active | activating)
-        [ -z "$helix_run" ] || journalctl -o cat -n 200 _SYSTEMD_INVOCATION_ID="$helix_run" |
-          grep -q 'Node password rejected' && echo password-rejected ;;
-      esac
-      printf 'unit %s %s %s\\n' "$helix_unit" "${helix_activity:-unknown}" "$helix_enabled"
-      [ "$helix_activity" = active ] || continue
-      [ "$helix_unit" != k3s ] || helix_serves=yes
-      # The start of the process in seconds since 1970: boot time plus its ticks since then.
-      helix_start=$({ cat "/proc/$helix_pid/stat"; cat /proc/stat; } 2>/dev/null |
-        awk -v ticks="$(getconf CLK_TCK)" 'NR == 1 { sub(/^.*\\) /, ""); start = $20 / ticks; next }
-          $1 == "btime" { printf "%.0f", $2 + start; exit }')
-    done
-    [ -z "$helix_start" ] || { helix_now=$(date +%s); echo "started $helix_start"; }
-    for helix_file in \(K3sPaths.binary) \(K3sPaths.config) \(K3sPaths.token) \\
-      \(K3sPaths.registries) \(K3sPaths.unit(.server)) \(K3sPaths.unit(.agent)); do
-      [ -n "$helix_start" ] && [ -f "$helix_file" ] || continue
-      helix_changed=$(stat -c %Y "$helix_file")
-      # A time to come is a clock that was set back, not a change.
-      if [ "$helix_changed" -gt "$helix_start" ] && [ "$helix_changed" -le "$helix_now" ]; then
-        printf 'newer %s\\n' "$helix_file"
-      fi
-    done
-    [ ! -s \(K3sPaths.trial) ] || echo on-trial
-    [ ! -s \(K3sPaths.takenBack) ] || printf 'taken-back %s\\n' "$(head -n 1 \(K3sPaths.takenBack))"
-    [ ! -s \(K3sPaths.moved) ] || printf 'moved %s\\n' "$(head -n 1 \(K3sPaths.moved))"
-    if [ -d \(K3sPaths.etcdMember) ]; then echo datastore etcd
-    elif [ -f \(K3sPaths.sqlite) ]; then echo datastore sqlite; fi
-    [ ! -s \(K3sPaths.serverCA) ] ||
-      printf 'server-ca %s\\n' "$(helix_ca_hash <\(K3sPaths.serverCA))"
-    [ ! -s \(K3sPaths.agentCA) ] ||
-      printf 'agent-ca %s\\n' "$(helix_ca_hash <\(K3sPaths.agentCA))"
-    [ ! -s \(K3sPaths.authorities) ] || sed 's/^/authority /' \(K3sPaths.authorities)
-    helix_key=
-    if [ -s \(K3sPaths.keptTokens) ]; then
-      helix_key=$(helix_token_in_etcd)
-      [ -n "$helix_key" ] || helix_key=$(cat \(K3sPaths.keptTokens).key)
-    fi
-    helix_found=$([ -z "$helix_key" ] || while IFS= read -r helix_kept; do
-      [ "$(printf '%s' "$helix_kept" | helix_snapshot_key)" != "$helix_key" ] || printf '%s' "$helix_kept"
-    done <\(K3sPaths.keptTokens))
-    if [ -n "$helix_found" ]; then
-      printf 'token-proved\ntoken-password %s\n' "$(printf '%s' "$helix_found" | helix_fingerprint)"
-    elif [ -s \(K3sPaths.serverToken) ]; then helix_token \(K3sPaths.serverToken); fi
-    [ -L \(K3sPaths.agentToken) ] || [ ! -s \(K3sPaths.agentToken) ] ||
-      helix_token \(K3sPaths.agentToken) | sed -n 's/^token-password/agent-password/p'
-    [ ! -s \(K3sPaths.nodePassword) ] || echo node-password
-    if [ -n "$helix_serves" ] && [ -x \(K3sPaths.binary) ]; then
-      helix_ready=
-      \(before) helix_ready=$(timeout 10 \(K3sPaths.binary) kubectl get --raw /readyz 2>&1) || {
-        echo api-not-ready
-        printf '%s\\n' "$helix_ready" | tr ' ' '\\n' | sed -n 's/.*\\[-\\]/api-failing /p' | head -n 20
-      }
-    fi
-    helix_etcd
-    \(EtcdPeers.script)
-    """
+  private static func command(listingUpgrades: Bool) -> String {
+    renderScript(
+      PackageResources.host_state_fact_sh, ["helix_lists_upgrades": listingUpgrades],
+      using: [.etcdStatus, .etcdPeers, .upgradeJobs, .caHash, .tokenKey, .hostSettings])
   }
 
   @Sendable

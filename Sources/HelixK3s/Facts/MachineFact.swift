@@ -21,7 +21,7 @@ package struct MachineFacts: Sendable, Hashable {
   /// Every address of the host; empty when it could not be told.
   package var addresses: [String]
 
-  /// A place that k3s writes to.
+  /// A directory that k3s writes to.
   struct DiskSpace: Sendable, Hashable {
     var path: String
     /// In KiB.
@@ -44,7 +44,7 @@ package struct MachineFacts: Sendable, Hashable {
     }
   }
 
-  /// The first place that cannot take what k3s brings; what is wrong, why, and how to mend it.
+  /// The problem with the first directory that is read-only or lacks the space that k3s needs.
   func obstacle(to purpose: Purpose) -> (summary: String, reason: String, remedy: String)? {
     let needed = purpose.needed
     for (room, needed) in [(data, needed.data), (binary, needed.binary)] {
@@ -71,48 +71,9 @@ package struct MachineFacts: Sendable, Hashable {
 
   private static let binaries = "/usr/local/bin"
 
-  private static let command = """
-    printf 'machine %s\\n' "$(uname -m)"
-    helix_line() {
-      helix_value=
-      [ ! -r "$2" ] || IFS= read -r helix_value <"$2"
-      printf '%s %s\\n' "$1" "$helix_value"
-    }
-    helix_line machine-id /etc/machine-id
-    helix_line boot-id /proc/sys/kernel/random/boot_id
-    helix_line hostname /proc/sys/kernel/hostname
-    [ ! -d /run/systemd/system ] || echo systemd
-    # A disk may be mounted at any folder of the path.
-    helix_folder() {
-      helix_at=$1
-      until [ -d "${helix_at:-/}" ]; do helix_at=${helix_at%/*}; done
-      printf '%s\\n' "${helix_at:-/}"
-    }
-    # An upload that broke off is gone on with.
-    helix_part=$({ wc -c <\(K3sPaths.binary).part; } 2>/dev/null)
-    df -Pk "$(helix_folder \(K3sPaths.data))" "$(helix_folder \(binaries))" | awk -v part="$helix_part" '
-      { free[NR] = $4; at[NR] = $6 }
-      END {
-        while ((getline < "/proc/self/mounts") > 0) closed[$2] = $4 ~ /^ro(,|$)/
-        if (NR == 3) { print "free-data", free[2]; printf "free-binary %.0f\\n", free[3] + part / 1024 }
-        if (closed[at[2]]) print "read-only-data"
-        if (closed[at[3]]) print "read-only-binary"
-        while ((getline < "/proc/meminfo") > 0) {
-          if ($1 == "MemTotal:") print "memory", $2
-          if ($1 == "SwapTotal:" && $2 > 0) print "swap"
-        }
-        if ((getline line < "/sys/fs/cgroup/cgroup.controllers") > 0)
-          memory = index(" " line " ", " memory ")
-        else print "cgroup-v1"
-        while (!memory && (getline < "/proc/cgroups") > 0) memory = $1 == "memory" && $4 == 1
-        if (memory) print "memory-controller"
-      }'
-    # hostname omits addresses on the loopback interface, and on interfaces that are down.
-    printf 'addresses %s %s\\n' "$(hostname -I 2>/dev/null)" \\
-      "$(ip -o address show scope global 2>/dev/null | awk '{ sub("/.*", "", $4); printf "%s ", $4 }')"
-    # Last, since a shell that cannot read it ends.
-    . /etc/os-release && printf 'system %s\\n' "$PRETTY_NAME"
-    """
+  private static let command = renderScript(
+    PackageResources.machine_fact_sh,
+    ["helix_resources": renderScript(PackageResources.machine_resources_awk)])
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> MachineFacts {

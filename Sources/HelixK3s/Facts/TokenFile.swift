@@ -14,26 +14,7 @@ struct TokenFile: Sendable, Hashable {
 
   static let fact = Fact<TokenFile?>(
     "k3s-token",
-    command: """
-      \(ScriptLibrary.token)
-      if [ -f \(K3sPaths.token) ]; then
-        stat -c 'mode %a %U' \(K3sPaths.token)
-        # k3s trims the file; a pasted token may also end in a no-break space.
-        helix_text=$(cat \(K3sPaths.token)) || exit
-        helix_blank=$(printf '\\302\\240')
-        while :; do
-          case $helix_text in
-          [[:space:]]*) helix_text=${helix_text#?} ;;
-          *[[:space:]]) helix_text=${helix_text%?} ;;
-          "$helix_blank"*) helix_text=${helix_text#"$helix_blank"} ;;
-          *"$helix_blank") helix_text=${helix_text%"$helix_blank"} ;;
-          *) break ;;
-          esac
-        done
-        case $helix_text in K10*::node:*) echo agent-token ;; esac
-        printf '%s' "$helix_text" | helix_token -
-      else echo absent; fi
-      """,
+    command: renderScript(PackageResources.token_fact_sh, using: [.token]),
     parse: parse, summary: { $0.map(\.summary) ?? "absent" })
 
   @Sendable

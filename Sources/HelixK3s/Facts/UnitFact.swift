@@ -25,61 +25,16 @@ struct InstalledUnit: Sendable, Hashable {
   }
 
   private static func command(_ role: K3sNodeRole) -> String {
-    let unit = K3sPaths.unit(role)
-    let environment = K3sPaths.environment(role)
-    return """
-      \(redaction)
-      [ ! -f \(unit) ] || { echo unit; helix_unit <\(unit); }
-      [ ! -f \(environment) ] || {
-        stat -c 'environment %a %U' \(environment)
-        sed -n 's/^ *\\([A-Za-z_][A-Za-z0-9_]*\\)=.*/variable \\1/p' \(environment)
-      }
-      for helix_file in \(K3sPaths.killScript) \(K3sPaths.uninstallScript(role)); do
-        [ -f "$helix_file" ] || continue
-        if grep -qF '\(GeneratedFile.mark)' "$helix_file"; then
-          printf 'script %s %s\\n' "$helix_file" "$(sha256sum <"$helix_file" | cut -c1-64)"
-        else printf 'script %s other\\n' "$helix_file"; fi
-      done
-      for helix_name in \(commands.joined(separator: " ")); do
-        helix_path=/usr/local/bin/$helix_name
-        helix_target=
-        [ ! -L "$helix_path" ] || helix_target=$(readlink "$helix_path")
-        if [ "$helix_target" = k3s ] || [ "$helix_target" = \(K3sPaths.binary) ]
-        then helix_found=k3s
-        elif [ -e "$helix_path" ] || [ -L "$helix_path" ] || command -v "$helix_name" >/dev/null
-        then helix_found=other
-        else helix_found=none; fi
-        printf 'link %s %s\\n' "$helix_name" "$helix_found"
-      done
-      echo end
-      """
+    let secretFlags = ConfigRules.secretKeys.map { "--\($0)" } + ["-t"]
+    return renderScript(
+      PackageResources.unit_fact_sh,
+      [
+        "helix_service": role.service,
+        "helix_redact_unit": renderScript(PackageResources.redact_unit_awk),
+        "helix_secret_flags": secretFlags.joined(separator: " "),
+        "helix_hidden_mark": InstalledConfig.hiddenMark, "helix_generated_mark": GeneratedFile.mark,
+      ], arguments: commands)
   }
-
-  // A token in a flag may be a word of its own, quoted, on the next line: join, then go by words.
-  private static let redaction = """
-    helix_unit() {
-      awk -v hide=' \(ConfigRules.secretKeys.map { "--" + $0 }.joined(separator: " ")) -t ' '
-        { line = held $0; held = "" }
-        line ~ /\\\\[ \\t]*$/ { sub(/\\\\[ \\t]*$/, " ", line); held = line; next }
-        line ~ /^Environment=/ { sub(/=.*/, "=\(InstalledConfig.hiddenMark)", line) }
-        line !~ /^Exec/ { print "|" line; next }
-        { n = split(line, word, /[ \\t]+/); out = ""; mask = 0; quote = ""
-          for (i = 1; i <= n; i++) {
-            if (word[i] == "") continue
-            bare = word[i]; gsub(/["\\047]/, "", bare); flag = bare; sub(/=.*/, "", flag)
-            if (mask) {
-              first = substr(word[i], 1, 1); last = substr(word[i], length(word[i]))
-              if (quote == "" && (first == "\\047" || first == "\\"")) quote = first
-              if (quote == "" || last == quote) { mask = 0; quote = ""; bare = "\(InstalledConfig.hiddenMark)" }
-              else continue
-            } else if (index(hide, " " flag " ")) {
-              if (bare ~ /=/) bare = flag "=\(InstalledConfig.hiddenMark)"; else mask = 1
-            } else bare = word[i]
-            out = out (out == "" ? "" : " ") bare
-          }
-          print "|" out }'
-    }
-    """
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> InstalledUnit {
@@ -195,37 +150,10 @@ struct TakenPort: Sendable, Hashable {
       })
   }
 
-  // Read from /proc, because ss is not on every host. A listener counts as k3s's own when its
-  // process is in the cgroup of k3s's unit.
   private static func command(_ ports: [Int]) -> String {
     let pairs = ports.map { "\(String($0, radix: 16, uppercase: true).zeroPadded(to: 4))=\($0)" }
-    return """
-      helix_listeners=$(awk -v ports=\
-      '\(pairs.joined(separator: " "))' '
-        function listeners(file) {
-          while ((getline < file) > 0)
-            if ($4 == "0A" && split($2, place, ":") && place[2] in number)
-              print $10, number[place[2]]
-        }
-        BEGIN { n = split(ports, pairs, " ")
-          for (i = 1; i <= n; i++) { split(pairs[i], pair, "="); number[pair[1]] = pair[2] }
-          listeners("/proc/net/tcp"); listeners("/proc/net/tcp6") }')
-      [ -n "$helix_listeners" ] || { echo asked; exit 0; }
-      { printf '%s\\n' "$helix_listeners"; ls -l /proc/[0-9]*/fd 2>/dev/null; } | awk '
-        NF == 2 && $1 ~ /^[0-9]+$/ { port[$1] = $2; order[++n] = $1; next }
-        /^\\/proc\\/[0-9]+\\/fd:$/ { split($0, path, "/"); pid = path[3]; next }
-        $NF ~ /^socket:/ { inode = substr($NF, 9, length($NF) - 9)
-          if (inode in port && !(inode in owner)) owner[inode] = pid }
-        END { for (i = 1; i <= n; i++) print port[order[i]], owner[order[i]] }' |
-      sort -u | while read -r helix_port helix_pid; do
-        if [ -z "$helix_pid" ]; then
-          echo "$helix_port"
-        elif ! grep -q -e '/k3s\\.service' -e '/k3s-agent\\.service' "/proc/$helix_pid/cgroup"; then
-          printf '%s %s\\n' "$helix_port" "$(cat "/proc/$helix_pid/comm")"
-        fi
-      done 2>/dev/null
-      echo asked
-      """
+    return renderScript(
+      PackageResources.ports_fact_sh, ["helix_ports": pairs.joined(separator: " ")])
   }
 
   @Sendable

@@ -13,7 +13,7 @@ struct K3sConfig: CorrectableResource {
 
   var ownFacts: [FactQuery] {
     let arguments = PartArguments(node).unknown.map { FactQuery($0, on: node.host) }
-    let certificate = CertificateName(node).map { FactQuery($0.isValid, on: node.host) }
+    let certificate = CertificateName(node).map { FactQuery($0.validity, on: node.host) }
     return NodeSettings.facts(of: node) + [arguments, certificate].compactMap(\.self)
   }
 

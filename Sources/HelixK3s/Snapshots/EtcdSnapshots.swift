@@ -56,81 +56,22 @@ package struct SnapshotList: Sendable, Hashable {
   }
 
   private static func command(_ cluster: K3sCluster, _ host: HostName) -> String {
-    """
-    \(ScriptLibrary.tokenKey)
-    helix_key=$(helix_snapshot_key <\(K3sPaths.serverToken) 2>/dev/null)
-    for helix_file in \(shellQuoted(folder(of: cluster, on: host)))/*; do
-      [ -f "$helix_file" ] || continue
-      case $helix_file in
-      *.part | *.tmp | *[[:cntrl:]]*) continue ;;
-      *.zip | *.gz) helix_token=unknown ;;
-      *)
-        if [ -z "$helix_key" ]; then helix_token=unknown
-        elif grep -aqF "/bootstrap/$helix_key" "$helix_file"; then helix_token=matches
-        else helix_token=other; fi ;;
-      esac
-      printf 'snapshot %s %s %s\\n' "$helix_token" "$(stat -c '%s %Y' "$helix_file")" "$helix_file"
-    done
-    \(cluster.serverSettings["etcd-s3"]?.texts == ["true"] ? inS3 : "")
-    stat -c 'keys %Y' \(K3sPaths.serverCA) \(K3sPaths.secretsKey) 2>/dev/null | sort -k 2rn | head -n 1
-    echo asked
-    """
+    renderScript(
+      PackageResources.snapshots_fact_sh,
+      [
+        "helix_directory": folder(of: cluster, on: host),
+        "helix_lists_s3": cluster.serverSettings["etcd-s3"]?.texts == ["true"],
+      ], using: [.tokenKey, .s3Snapshots, .etcdSnapshot])
   }
 
-  /// `helix_etcd_snapshot SECONDS VERB ARGUMENT…` runs `k3s etcd-snapshot` against this host's own server.
-  ///
-  /// From fe465cc83 (v1.29.4) the command is a client whose `--server` also comes from the config, where it names a
-  /// peer. 37830fe17 (v1.29.7) renamed the flag to `--etcd-server`, which defaults to port 6443 whatever the config
-  /// sets. Older versions have neither flag.
-  private static let program = #"""
-    \#(ScriptLibrary.localServer)
-    helix_etcd_snapshot() {
-      helix_seconds=$1
-      shift
-      helix_flag=$(timeout 20 \#(K3sPaths.binary) etcd-snapshot "$1" --help 2>/dev/null |
-        awk '$1 == "--server" || $1 == "--etcd-server" { print $1; exit }')
-      [ -z "$helix_flag" ] || set -- "$@" "$helix_flag" "$(helix_local_server)"
-      timeout "$helix_seconds" \#(K3sPaths.binary) etcd-snapshot "$@"
-    }
-    """#
-
-  /// `etcd-snapshot ls` asks S3 itself; the objects of the snapshots have the digits of their tokens
-  /// (k3s pkg/etcd/snapshot/types.go).
-  private static let inS3 = #"""
-    \#(S3Snapshots.shell)
-    \#(program)
-    if helix_served && helix_files=$(helix_etcd_snapshot 60 ls 2>/dev/null); then
-      helix_hashes=$(helix_s3_snapshots 2>/dev/null)
-      printf '%s\n' "$helix_files" | while read -r helix_name helix_file helix_size helix_time; do
-        case $helix_file in s3:*) ;; *) continue ;; esac
-        case $(printf '%s\n' "$helix_hashes" | awk -v file=".$helix_file" '$5 == file { print $3; exit }') in
-        ".$helix_key") helix_token=matches ;;
-        . | '') helix_token=unknown ;;
-        *) helix_token=other ;;
-        esac
-        printf 'snapshot %s %s %s %s\n' "$helix_token" "$helix_size" "$(date -d "$helix_time" +%s)" "$helix_file"
-      done
-      echo s3
-    fi
-    """#
-
-  /// Saves a snapshot and fails where there is none: k3s notes a failed one, and ends well.
-  ///
-  /// The config's `etcd-snapshot-dir` becomes a flag of the command, which refuses to get its alias `--dir` as well
-  /// (k3s pkg/configfilearg/defaultparser.go, pkg/cli/cmds/etcd_snapshot.go).
+  /// Returns a script that saves a snapshot, and fails if k3s has not written one.
   package static func saving(_ name: String, of cluster: K3sCluster, on host: HostName) -> String {
-    let directory = folder(of: cluster, on: host)
-    return """
-      \(program)
-      \(SnapshotDirectory.creation(of: directory))
-      begun=$(date +%s)
-      helix_etcd_snapshot 600 save --name \(shellQuoted(name)) --etcd-snapshot-dir \(shellQuoted(directory))
-      newest=$(\(newest(name, of: cluster, on: host)))
-      if [ -z "$newest" ] || [ "$(stat -c %Y "$newest")" -lt "$begun" ]; then
-        echo 'k3s has saved no snapshot; see: journalctl -u k3s' >&2
-        exit 1
-      fi
-      """
+    renderScript(
+      PackageResources.save_snapshot_sh,
+      [
+        "name": name, "directory": folder(of: cluster, on: host),
+        "prefix": pathPrefix(name, of: cluster, on: host),
+      ], using: [.etcdSnapshot, .newestSnapshot])
   }
 
   package static func save(
@@ -143,10 +84,15 @@ package struct SnapshotList: Sendable, Hashable {
     return Step(id, title: "save a snapshot of etcd on \(host)", on: host, [.launch(script)])
   }
 
-  /// Prints the path of the newest snapshot of a name; k3s adds the node's name and the time.
+  /// Returns a script that prints the path of the newest snapshot of a name.
   package static func newest(_ name: String, of cluster: K3sCluster, on host: HostName) -> String {
-    let prefix = "\(folder(of: cluster, on: host))/\(name)-\(host.rawValue.lowercased())-"
-    return "ls -t \(shellQuoted(prefix))* 2>/dev/null | head -n 1"
+    let prefix = pathPrefix(name, of: cluster, on: host)
+    return "\(ScriptLibrary.newestSnapshot)\nhelix_newest_snapshot \(shellQuoted(prefix))"
+  }
+
+  /// The start of the paths of snapshots with a name; k3s adds the node's name and the time.
+  static func pathPrefix(_ name: String, of cluster: K3sCluster, on host: HostName) -> String {
+    "\(folder(of: cluster, on: host))/\(name)-\(host.rawValue.lowercased())-"
   }
 
   @Sendable

@@ -1,43 +1,19 @@
-import HelixKubernetes
 package import HelixModel
 package import HelixPlan
 import HelixSpec
 
 /// Reads the ETCDSnapshotFile objects in which k3s records its uploads to S3.
 package enum S3Snapshots {
-  /// `helix_s3_snapshots` prints `READY TIME .TOKEN-HASH NAME .LOCATION ERROR` for each of them, oldest first.
-  ///
-  /// A failed upload also has an object, which k3s keeps for 24 hours: `readyToUse` is false, the hash is missing,
-  /// and so is the location if k3s could not connect (k3s pkg/etcd/snapshot.go, pkg/etcd/snapshot/types.go).
-  static let shell = #"""
-    \#(ScriptLibrary.kubectl)
-    helix_s3_snapshots() {
-      helix_list=$(helix_kubectl get etcdsnapshotfiles.k3s.cattle.io -o jsonpath='{range .items[*]}\#(row)
-    {end}') || return 1
-      printf '%s\n' "$helix_list" | awk '($1 == "true" || $1 == "false") && $5 !~ /^[.]file:/' | sort -k 2,2
-    }
-    """#
-
-  private static let row =
-    "{.status.readyToUse} {.status.creationTime}"
-    + #" .{.metadata.annotations.etcd\.k3s\.cattle\.io/snapshot-token-hash}"#
-    + " {.spec.snapshotName} .{.spec.location} {.status.error.message}"
-
-  /// Fails unless a snapshot is in S3: k3s only logs a failed upload (k3s pkg/etcd/snapshot.go).
-  ///
-  /// `command` prints the path of the local file.
-  package static func verifyUpload(of command: String) -> String {
-    #"""
-    \#(shell)
-    file=$(\#(command))
-    rows=$(helix_s3_snapshots | name=${file##*/} awk '$4 == ENVIRON["name"]')
-    if ! printf '%s\n' "$rows" | grep -q '^true '; then
-      error=$(printf '%s\n' "$rows" | tail -n 1 | cut -d ' ' -f 6-)
-      echo "the snapshot is saved as $file, but k3s did not upload it to S3: ${error:-no upload is recorded}"
-      echo 'check the etcd-s3 settings in cluster.yaml and that they are applied; see: journalctl -u k3s'
-      exit 1
-    fi >&2
-    """#
+  /// Fails unless the newest snapshot of a name is in S3.
+  package static func verifyUpload(
+    _ name: String, of cluster: K3sCluster, on host: HostName
+  ) -> Instruction {
+    .run(
+      titled: "verify that k3s uploaded the snapshot to S3",
+      renderScript(
+        PackageResources.verify_snapshot_upload_sh,
+        ["prefix": SnapshotList.pathPrefix(name, of: cluster, on: host)],
+        using: [.s3Snapshots, .newestSnapshot]))
   }
 }
 
@@ -57,19 +33,8 @@ package struct CopiedSnapshot: Sendable, Hashable {
 
   package static let fact = Fact<CopiedSnapshot>(
     "k3s-copied-snapshot",
-    command: #"""
-      \#(S3Snapshots.shell)
-      \#(ScriptLibrary.tokenKey)
-      helix_served || exit 0
-      helix_key=$(helix_snapshot_key <\#(K3sPaths.serverToken) 2>/dev/null)
-      helix_rows=$(helix_s3_snapshots 2>/dev/null) || echo unread
-      helix_time=$(printf '%s\n' "$helix_rows" |
-        awk -v key=".$helix_key" '$1 == "true" && ($3 "" == key || $3 == ".") { print $2 }' | tail -n 1)
-      [ -z "$helix_time" ] || echo "saved $(date -d "$helix_time" +%s)"
-      printf '%s\n' "$helix_rows" | grep '^false ' | tail -n 1 | while read -r _ helix_time _ _ _ helix_error; do
-        printf 'failed %s %s\n' "$(date -d "$helix_time" +%s)" "$helix_error"
-      done
-      """#,
+    command: renderScript(
+      PackageResources.copied_snapshot_fact_sh, using: [.s3Snapshots, .tokenKey]),
     parse: parse, summary: { $0.saved.map(String.init) ?? "none" })
 
   @Sendable

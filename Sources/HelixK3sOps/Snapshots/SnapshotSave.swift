@@ -42,11 +42,10 @@ struct SnapshotSave: Resource {
           [.download(FileDownload(script: newest, folder: folder))], timeout: 3600))
     }
     if requiresUpload, cluster.copiesSnapshotsToS3(on: host) {
-      let script = S3Snapshots.verifyUpload(of: SnapshotList.newest(name, of: cluster, on: host))
       steps.append(
         step(
           "upload", "verify that k3s uploaded it to S3", on: host, after: steps.map(\.id),
-          [.run(script: script)]))
+          [S3Snapshots.verifyUpload(name, of: cluster, on: host)]))
     }
     return .change(
       ResourceChange(

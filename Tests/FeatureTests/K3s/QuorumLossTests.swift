@@ -27,7 +27,8 @@ struct QuorumLossTests {
     "a real etcd that restarted without quorum lists its voting members",
     .needsComponent("etcd"))
   func peers() throws {
-    let query = EtcdPeers.script.replacing("2380", with: "$1").replacing("2381", with: "$3")
+    let library = ScriptLibrary.etcdPeers.description.replacing("2380", with: "$1").replacing(
+      "2381", with: "$3")
     let result = try ShellHost().run(
       .run(
         script: """
@@ -62,15 +63,13 @@ struct QuorumLossTests {
           await "$3/health" '"true"'
           \(ScriptLibrary.etcdAPI)
           helix_etcd_api() { return 1; }
-          query() {
-          \(query)
-          }
-          query "$@"
+          \(library)
+          helix_etcd_peers "$@"
           echo whole
           kill -9 $pids; wait
           member a "$1" "$2" "$3" & pids=$!
           await "$3/metrics" '^etcd_server_has_leader 0'
-          for _ in $(seq 600); do query "$@" | grep . && break; sleep 0.1; done
+          for _ in $(seq 600); do helix_etcd_peers "$@" | grep . && break; sleep 0.1; done
           """))
     #expect(result.output.hasPrefix("whole\n"), "\(result.all)")
     #expect(EtcdStatus(result.output)?.peers == ["a-0123abcd", "b-0123abcd"], "\(result.all)")
@@ -90,7 +89,8 @@ struct QuorumLossTests {
       *) exit 7 ;;
       esac
       """)
-    let result = try host.run(.run(script: "\(EtcdMember.script)\n\(EtcdPeers.script)"))
+    let result = try host.run(
+      .run(script: "\(ScriptLibrary.etcdAPI)\n\(ScriptLibrary.etcdPeers)\nhelix_etcd_peers"))
     #expect(result.output == "peer a-0123abcd\n", "\(result.all)")
   }
 }

@@ -97,7 +97,7 @@ struct RealEtcdTests {
       own=$(helix_etcd_api maintenance/status '{}' | sed -n 's/.*"member_id":"\\([0-9]*\\)".*/\\1/p')
       helix_etcd_api maintenance/alarm "{\\"action\\":\\"ACTIVATE\\",\\"memberID\\":\\"$own\\",\\"alarm\\":\\"CORRUPT\\"}" >/dev/null
       mkdir -p /var/lib/rancher/k3s/server/db/etcd/member
-      (\(asking(EtcdMember.script))
+      (\(asking(ScriptLibrary.etcdStatus.description))
       helix_etcd) | grep -x -e corrupt -e 'etcd .*'
       """)
     let refused = String(repeating: "it answers: k3s still runs on its machine\n", count: 3)

@@ -164,6 +164,24 @@ struct SnapshotShellTests {
     #expect(try host.askRaw(CopiedSnapshot.fact).1 == "unread\n")
   }
 
+  @Test("lists the snapshots in S3 only if the cluster copies them", arguments: [true, false])
+  func listing(usesS3: Bool) throws {
+    try host.program(
+      "k3s",
+      """
+      case "$*" in
+      'etcd-snapshot ls') printf '%s\\n' 'Name Location Size Created' 'a s3://backups/a 7 1970-01-01T00:00:05Z' ;;
+      kubectl*) echo 'true 1970-01-01T00:00:05Z .0123456789ab a .s3://backups/a' ;;
+      esac
+      """)
+    try host.write("secret\n", to: "var/lib/rancher/k3s/server/token")
+    let inventory = try K3sCaseCluster("server master-1 server\n\(usesS3 ? Self.s3 : "")").inventory
+    let cluster = try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: [])
+    let list = try host.ask(SnapshotList.fact(of: cluster, on: "master-1"))
+    let remote = EtcdSnapshot(location: "s3://backups/a", size: 7, saved: 5, token: .other)
+    #expect(list.includesS3 == usesS3 && list.snapshots == (usesS3 ? [remote] : []))
+  }
+
   // MARK: - Restoring
 
   /// Runs the reset of a failover on a new machine.

@@ -1,0 +1,23 @@
+# `helix_etcd_peers` prints `peer MEMBER` for each voting member that the local etcd knows while it has no leader.
+# It requires etcd-api.sh.
+#
+# k3s's `/db/info` lists no other member without quorum (k3s pkg/etcd/etcd.go, `infoHandler`). An etcd that starts
+# without quorum serves no clients either, but it serves `/members` to peers, and k3s has it listen for them on
+# loopback (`listenPeerURLs`).
+#
+# `helix_request` cannot send this request: it needs the peer certificate, and HTTP/1.1, because that port offers
+# HTTP/2 and then fails with it. Hosts without curl try the JSON API.
+helix_peer_members() {
+  helix_tls=/var/lib/rancher/k3s/server/tls/etcd
+  curl -fgsS --http1.1 --noproxy '*' -m 2 --cacert "$helix_tls/peer-ca.crt" \
+    --cert "$helix_tls/peer-server-client.crt" --key "$helix_tls/peer-server-client.key" "$1/members" 2>/dev/null
+}
+helix_etcd_peers() {
+  if [ -d /var/lib/rancher/k3s/server/db/etcd/member ] &&
+    helix_http 127.0.0.1 2381 /metrics | grep -q '^etcd_server_has_leader 0'
+  then
+    { helix_peer_members https://127.0.0.1:2380 || helix_peer_members "https://[::1]:2380" ||
+      helix_etcd_api cluster/member/list '{}' 2; } |
+      helix_fields name isLearner | awk '$2 != "true" { print "peer", $1 }'
+  fi
+}

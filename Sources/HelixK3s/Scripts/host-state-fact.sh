@@ -1,0 +1,98 @@
+# Prints the state of k3s on a host, as `K3sHostState` reads it: units, files, identity, API and etcd.
+
+# Whether to list the jobs of system-upgrade-controller, which costs a kubectl call.
+helix_lists_upgrades=${helix_lists_upgrades?}
+
+. etcd-status.sh
+. etcd-peers.sh
+. upgrade-jobs.sh
+. ca-hash.sh
+. token-key.sh
+. host-settings.sh
+
+helix_start='' helix_serves=''
+# The empty line that printf adds ends the properties of the last unit.
+helix_units=$(systemctl show -p Id -p ActiveState -p UnitFileState -p MainPID -p InvocationID \
+  k3s.service k3s-agent.service 2>/dev/null; printf '\n\nend')
+for helix_unit in k3s k3s-agent; do
+  helix_settings "$helix_unit"
+  helix_activity='' helix_enabled='' helix_pid='' helix_run='' helix_id=''
+  # systemctl writes the properties in an order of its own, a blank line between two units.
+  while IFS= read -r helix_line; do
+    case $helix_line in
+    Id=*) helix_id=${helix_line#*=} ;;
+    ActiveState=*) helix_activity=${helix_line#*=} ;;
+    UnitFileState=*) helix_enabled=${helix_line#*=} ;;
+    MainPID=*) helix_pid=${helix_line#*=} ;;
+    InvocationID=*) helix_run=${helix_line#*=} ;;
+    '')
+      [ "$helix_id" != "$helix_unit.service" ] || break
+      helix_activity='' helix_enabled='' helix_pid='' helix_run='' helix_id='' ;;
+    esac
+  done <<END
+$helix_units
+END
+  # UnitFileState is stale after a link was changed by hand.
+  [ -z "$helix_enabled" ] ||
+    helix_enabled=$(systemctl is-enabled "$helix_unit.service" 2>/dev/null)
+  case $helix_activity in active | activating)
+    [ -z "$helix_run" ] || journalctl -o cat -n 200 _SYSTEMD_INVOCATION_ID="$helix_run" |
+      grep -q 'Node password rejected' && echo password-rejected ;;
+  esac
+  printf 'unit %s %s %s\n' "$helix_unit" "${helix_activity:-unknown}" "$helix_enabled"
+  [ "$helix_activity" = active ] || continue
+  [ "$helix_unit" != k3s ] || helix_serves=yes
+  # The start of the process in seconds since 1970: boot time plus its ticks since then.
+  helix_start=$({ cat "/proc/$helix_pid/stat"; cat /proc/stat; } 2>/dev/null |
+    awk -v ticks="$(getconf CLK_TCK)" 'NR == 1 { sub(/^.*\) /, ""); start = $20 / ticks; next }
+      $1 == "btime" { printf "%.0f", $2 + start; exit }')
+done
+
+[ -z "$helix_start" ] || { helix_now=$(date +%s); echo "started $helix_start"; }
+for helix_file in /usr/local/bin/k3s /etc/rancher/k3s/config.yaml /etc/rancher/k3s/token \
+  /etc/rancher/k3s/registries.yaml /etc/systemd/system/k3s.service /etc/systemd/system/k3s-agent.service; do
+  if [ -z "$helix_start" ] || [ ! -f "$helix_file" ]; then continue; fi
+  helix_changed=$(stat -c %Y "$helix_file")
+  # A time in the future means that the clock was set back, not that the file changed.
+  if [ "$helix_changed" -gt "$helix_start" ] && [ "$helix_changed" -le "$helix_now" ]; then
+    printf 'newer %s\n' "$helix_file"
+  fi
+done
+[ ! -s /var/lib/helix-infra/k3s-trial ] || echo on-trial
+[ ! -s /var/lib/helix-infra/k3s-taken-back ] ||
+  printf 'taken-back %s\n' "$(head -n 1 /var/lib/helix-infra/k3s-taken-back)"
+[ ! -s /etc/rancher/helix-moved ] || printf 'moved %s\n' "$(head -n 1 /etc/rancher/helix-moved)"
+if [ -d /var/lib/rancher/k3s/server/db/etcd/member ]; then echo datastore etcd
+elif [ -f /var/lib/rancher/k3s/server/db/state.db ]; then echo datastore sqlite; fi
+[ ! -s /var/lib/rancher/k3s/server/tls/server-ca.crt ] ||
+  printf 'server-ca %s\n' "$(helix_ca_hash </var/lib/rancher/k3s/server/tls/server-ca.crt)"
+[ ! -s /var/lib/rancher/k3s/agent/server-ca.crt ] ||
+  printf 'agent-ca %s\n' "$(helix_ca_hash </var/lib/rancher/k3s/agent/server-ca.crt)"
+[ ! -s /var/lib/helix-infra/k3s-authorities ] || sed 's/^/authority /' /var/lib/helix-infra/k3s-authorities
+
+helix_key=
+if [ -s /var/lib/helix-infra/k3s-tokens ]; then
+  helix_key=$(helix_token_in_etcd)
+  [ -n "$helix_key" ] || helix_key=$(cat /var/lib/helix-infra/k3s-tokens.key)
+fi
+helix_found=$([ -z "$helix_key" ] || while IFS= read -r helix_kept; do
+  [ "$(printf '%s' "$helix_kept" | helix_snapshot_key)" != "$helix_key" ] || printf '%s' "$helix_kept"
+done </var/lib/helix-infra/k3s-tokens)
+if [ -n "$helix_found" ]; then
+  printf 'token-proved\ntoken-password %s\n' "$(printf '%s' "$helix_found" | helix_fingerprint)"
+elif [ -s /var/lib/rancher/k3s/server/token ]; then helix_token /var/lib/rancher/k3s/server/token; fi
+[ -L /var/lib/rancher/k3s/server/agent-token ] || [ ! -s /var/lib/rancher/k3s/server/agent-token ] ||
+  helix_token /var/lib/rancher/k3s/server/agent-token | sed -n 's/^token-password/agent-password/p'
+[ ! -s /etc/rancher/node/password ] || echo node-password
+
+if [ -n "$helix_serves" ] && [ -x /usr/local/bin/k3s ]; then
+  helix_ready=
+  if { "$helix_lists_upgrades" && ! helix_upgrades; } ||
+    ! helix_ready=$(timeout 10 /usr/local/bin/k3s kubectl get --raw /readyz 2>&1)
+  then
+    echo api-not-ready
+    printf '%s\n' "$helix_ready" | tr ' ' '\n' | sed -n 's/.*\[-\]/api-failing /p' | head -n 20
+  fi
+fi
+helix_etcd
+helix_etcd_peers

@@ -1,0 +1,22 @@
+# Prints what `EtcdStatus` reads. It finishes within the 40 s that a quorum check has, whichever command hangs.
+
+# The JSONPath of a node's EtcdIsVoter condition, which prints `STATUS:REASON`.
+helix_voter_cell=${helix_voter_cell?}
+
+. etcd-status.sh
+. upgrade-jobs.sh
+
+helix_node=$helix_voter_cell' {.metadata.name} {.status.conditions[?(@.type=="Ready")].status}{"\n"}'
+helix_etcd
+if [ -x /usr/local/bin/k3s ] && systemctl is-active --quiet k3s.service; then
+  helix_upgrades && timeout 8 /usr/local/bin/k3s kubectl get --raw /readyz >/dev/null 2>&1 &&
+    echo ready
+  helix_nodes=$(timeout 10 /usr/local/bin/k3s kubectl get nodes \
+    -o jsonpath="{range .items[*]}$helix_node{end}" 2>/dev/null) && {
+    echo voters
+    printf '%s\n' "$helix_nodes" | awk '
+      $1 !~ /^[A-Z]/ || $1 ~ /:(MemberIsLearner|NotAMember)$/ { next }
+      { print "voter", $2, $1 ~ /^True/ ? $3 : "Unhealthy" }'
+  }
+fi
+echo whole

@@ -1,0 +1,23 @@
+# Prints each line of a systemd unit after a `|`, with `mark` in place of secret values.
+#
+# `hide` lists the flags whose values are secret, with a space on both sides of each. A token in a flag may be a
+# separate word, quoted, or on the next line, so continued lines are joined and then split into words.
+{ line = held $0; held = "" }
+line ~ /\\[ \t]*$/ { sub(/\\[ \t]*$/, " ", line); held = line; next }
+line ~ /^Environment=/ { sub(/=.*/, "=" mark, line) }
+line !~ /^Exec/ { print "|" line; next }
+{ n = split(line, word, /[ \t]+/); out = ""; mask = 0; quote = ""
+  for (i = 1; i <= n; i++) {
+    if (word[i] == "") continue
+    bare = word[i]; gsub(/["\047]/, "", bare); flag = bare; sub(/=.*/, "", flag)
+    if (mask) {
+      first = substr(word[i], 1, 1); last = substr(word[i], length(word[i]))
+      if (quote == "" && (first == "\047" || first == "\"")) quote = first
+      if (quote == "" || last == quote) { mask = 0; quote = ""; bare = mark }
+      else continue
+    } else if (index(hide, " " flag " ")) {
+      if (bare ~ /=/) bare = flag "=" mark; else mask = 1
+    } else bare = word[i]
+    out = out (out == "" ? "" : " ") bare
+  }
+  print "|" out }

@@ -1,0 +1,32 @@
+# Removes the etcd member of a node that has left the cluster. It refuses a learner and a member that responds.
+#
+# k3s names a member after its node, followed by eight digits (pkg/etcd/etcd.go, `setName`). etcd's count of its
+# connected peers shows whether a member responds. The local member is not in that count, and may have another
+# node's name: it keeps its name when its server is renamed.
+
+node=${node?}
+# The node's name as a basic regular expression.
+node_pattern=${node_pattern?}
+
+. etcd-members.sh
+
+list() { helix_members || { echo 'etcd did not list its members; see: journalctl -u k3s' >&2; exit 1; }; }
+named() { printf '%s\n' "$members" | grep "^[0-9]* $node_pattern-[0-9a-f]\{8\} "; }
+list
+peers=$(helix_http 127.0.0.1 2381 /metrics) || { echo 'etcd does not tell whom it hears' >&2; exit 1; }
+if named | grep -q ' true$'; then echo 'it is a learner, which k3s itself removes' >&2; exit 1; fi
+for member in $(named | cut -d ' ' -f 1); do
+  if [ "$member" = "$own" ] || printf '%s\n' "$peers" |
+    grep -q "^etcd_network_active_peers{.*Remote=\"$(printf %x "$member")\".*} [1-9]"
+  then
+    echo 'it answers: k3s still runs on its machine' >&2
+    exit 1
+  fi
+  # A request that times out can still take effect, so the list decides.
+  helix_etcd_api cluster/member/remove "{\"ID\":\"$member\"}" >/dev/null || true
+done
+list
+if named >/dev/null; then
+  echo "$node is still a member of etcd; see: journalctl -u k3s" >&2
+  exit 1
+fi
