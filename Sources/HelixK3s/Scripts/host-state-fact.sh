@@ -36,7 +36,7 @@ END
   [ -z "$helix_enabled" ] ||
     helix_enabled=$(systemctl is-enabled "$helix_unit.service" 2>/dev/null)
   case $helix_activity in active | activating)
-    [ -z "$helix_run" ] || journalctl -o cat -n 200 _SYSTEMD_INVOCATION_ID="$helix_run" |
+    [ -n "$helix_run" ] && journalctl -o cat -n 200 _SYSTEMD_INVOCATION_ID="$helix_run" |
       grep -q 'Node password rejected' && echo password-rejected ;;
   esac
   printf 'unit %s %s %s\n' "$helix_unit" "${helix_activity:-unknown}" "$helix_enabled"

@@ -111,6 +111,18 @@ struct K3sShellTests {
     #expect(machine.obstacle(to: .install) != nil && machine.obstacle(to: .upgrade) == nil)
   }
 
+  @Test("a node password is rejected only if the journal reports it", arguments: ["", "0123"])
+  func rejectedPassword(invocation: String) throws {
+    for line in ["Node password rejected", "started"] {
+      let stubs = """
+        systemctl() { printf '%s\\n' Id=k3s-agent.service ActiveState=activating InvocationID=\(invocation); }
+        journalctl() { echo \(line); }
+        """
+      let isRejected = !invocation.isEmpty && line != "started"
+      #expect(try ask(K3sHostState.fact, after: stubs).passwordIsRejected == isRejected)
+    }
+  }
+
   @Test(
     "what systemd says of both units is told apart, in whatever order it says it",
     arguments: ["sh", "bash", "busybox sh"])
