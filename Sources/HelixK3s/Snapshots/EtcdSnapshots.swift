@@ -50,7 +50,7 @@ package struct SnapshotList: Sendable, Hashable {
       summary: { $0.snapshots.map(\.name).sorted().joined(separator: " ") })
   }
 
-  package static func folder(of cluster: K3sCluster, on host: HostName) -> String {
+  package static func directory(of cluster: K3sCluster, on host: HostName) -> String {
     cluster.settings(of: host, .server)["etcd-snapshot-dir"]?.texts.first
       ?? "\(K3sPaths.database)/snapshots"
   }
@@ -59,7 +59,7 @@ package struct SnapshotList: Sendable, Hashable {
     renderScript(
       PackageResources.snapshots_fact_sh,
       [
-        "helix_directory": folder(of: cluster, on: host),
+        "helix_directory": directory(of: cluster, on: host),
         "helix_lists_s3": cluster.serverSettings["etcd-s3"]?.texts == ["true"],
       ], using: [.tokenKey, .s3Snapshots, .etcdSnapshot])
   }
@@ -69,7 +69,7 @@ package struct SnapshotList: Sendable, Hashable {
     renderScript(
       PackageResources.save_snapshot_sh,
       [
-        "name": name, "directory": folder(of: cluster, on: host),
+        "name": name, "directory": directory(of: cluster, on: host),
         "prefix": pathPrefix(name, of: cluster, on: host),
       ], using: [.etcdSnapshot, .newestSnapshot])
   }
@@ -92,7 +92,7 @@ package struct SnapshotList: Sendable, Hashable {
 
   /// The start of the paths of snapshots with a name; k3s adds the node's name and the time.
   static func pathPrefix(_ name: String, of cluster: K3sCluster, on host: HostName) -> String {
-    "\(folder(of: cluster, on: host))/\(name)-\(host.rawValue.lowercased())-"
+    "\(directory(of: cluster, on: host))/\(name)-\(host.rawValue.lowercased())-"
   }
 
   @Sendable

@@ -58,7 +58,7 @@ extension SnapshotRestore {
       let saved = file.split(separator: "-").last?.split(separator: ".").first.flatMap { Int($0) }
       return .success(
         Source(
-          server: first, path: "\(SnapshotList.folder(of: cluster, on: first.host))/\(file)",
+          server: first, path: "\(SnapshotList.directory(of: cluster, on: first.host))/\(file)",
           hasOldKeys: saved ?? .max <= changed))
     }
     let found = all.filter { $0.snapshot.name == name }

@@ -58,7 +58,7 @@ extension SnapshotRestore {
       [
         "marker": "\(name) \(sha256 ?? "")", "snapshot": source.path ?? "",
         "is_remote": source.isRemote, "uses_own_data": source.path == nil,
-        "directory": SnapshotList.folder(of: cluster, on: host), "s3_flag": s3Flag(source),
+        "directory": SnapshotList.directory(of: cluster, on: host), "s3_flag": s3Flag(source),
       ])
     return [
       step(

@@ -39,7 +39,6 @@ package enum K3sPaths {
   package static let database = "\(server)/db"
   package static let etcd = "\(database)/etcd"
   package static let etcdMember = "\(etcd)/member"
-  package static let sqlite = "\(database)/state.db"
 
   /// With it an agent asks about its own node.
   package static let kubeletConfig = "\(data)/agent/kubelet.kubeconfig"
