@@ -49,9 +49,4 @@ package enum SiteCheckFiles {
   package static let timer = "/etc/systemd/system/helix-place.timer"
 
   static let all = [request, script, dropIn, service, timer]
-
-  static let removal = """
-    systemctl disable --quiet --now helix-place.timer 2>/dev/null || true
-    rm -f \(all.joined(separator: " ")) \(answer) \(generation)
-    """
 }
