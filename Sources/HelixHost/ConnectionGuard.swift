@@ -1,17 +1,17 @@
 import HelixModel
 import HelixPlan
 
-/// Lets a host take a change back by itself that has cut it off: a timer there does so unless somebody logs in
-/// over a new connection, since one that is open often outlives a firewall or an sshd that lets nobody else in.
+/// Makes a host roll back a change that locks users out.
 ///
-/// The timer survives a reboot. It yields to a newer run, which has logged in.
+/// A timer on the host runs the rollback unless a new connection succeeds; an open connection often outlives a
+/// firewall or an sshd that accepts no others. The timer survives a reboot, and does nothing once a newer run
+/// has logged in.
 enum ConnectionGuard {
   /// The timer around the restart of a service, or a change of sysctl.
   private static let timer = RollbackTimer()
-  private static let folder = timer.folder
 
-  /// Files that decide on who can log in.
-  private static let places = [
+  /// Prefixes of the files that control access to the host.
+  private static let paths = [
     "/etc/dhcpcd.conf", "/etc/firewalld/", "/etc/hosts.allow", "/etc/hosts.deny", "/etc/iptables/",
     "/etc/netplan/", "/etc/network/", "/etc/NetworkManager/", "/etc/nftables",
     "/etc/ssh/sshd_config", "/etc/sysctl", "/etc/systemd/network/", "/etc/ufw/", "/etc/wireguard/",
@@ -21,7 +21,7 @@ enum ConnectionGuard {
     "nftables", "ssh", "sshd", "systemd-networkd", "ufw", "wg-quick@",
   ]
 
-  static func covers(file path: String) -> Bool { places.contains { path.hasPrefix($0) } }
+  static func covers(file path: String) -> Bool { paths.contains { path.hasPrefix($0) } }
 
   static func covers(unit: String) -> Bool {
     services.contains { name in
@@ -30,11 +30,14 @@ enum ConnectionGuard {
     }
   }
 
-  /// Keeps what stands at a path, until a later task has taken up what is written there now and somebody has
-  /// logged in.
-  static func keeping(_ path: String) -> [Instruction] {
+  private static func backup(of path: String) -> RollbackTimer.Backup {
+    RollbackTimer.Backup(path: path, directory: "\(timer.directory)/files/\(shortDigest(path))")
+  }
+
+  /// Backs up a file until a later task has loaded its new content and a new connection has succeeded.
+  static func backingUp(_ path: String) -> [Instruction] {
     guard covers(file: path) else { return [] }
-    let copy = "\(folder)/files/\(shortDigest(path))"
+    let copy = backup(of: path).directory
     return [
       .run(
         script: """
@@ -49,7 +52,7 @@ enum ConnectionGuard {
     ]
   }
 
-  /// Puts files beside the service that takes them up, so that one host has both before others get either.
+  /// Moves files next to the service that loads them, so that the canary has both before other hosts get either.
   static func gathering(_ stages: [Stage]) -> [Stage] {
     stages.map { stage in
       var stage = stage
@@ -70,18 +73,18 @@ enum ConnectionGuard {
     }
   }
 
-  /// One host at a time first, since the others would be cut off by the same change.
+  /// Starts with a canary, because the same change would lock out every host.
   static let rollout = RolloutPosition(
     group: "connections", index: 0, concurrency: 10, isHealthy: true)
 
-  /// The change of a file, in turn where it decides on who can log in.
+  /// Returns the change of a file, as part of the rollout if the file controls access.
   static func change(of path: String, _ change: ResourceChange) -> ComparisonOutcome {
     guard covers(file: path) else { return .change(change) }
     var change = change
     change.rollout = rollout
     if !change.steps.isEmpty {
       if takesEffectAtOnce(path) { change.steps[0] = guarding(change.steps[0], writing: path) }
-      change.steps[0].instructions.insert(contentsOf: keeping(path), at: 0)
+      change.steps[0].instructions.insert(contentsOf: backingUp(path), at: 0)
     }
     return .change(change)
   }
@@ -96,63 +99,35 @@ enum ConnectionGuard {
   /// Puts the rollback timer around a step that changes a file.
   ///
   /// Each file has its own timer and copy: a host's files may be written concurrently, and a later restart
-  /// of a service rolls back to the copies of `keeping`.
+  /// of a service rolls back to the copies of `backingUp`.
   private static func guarding(_ step: Step, writing path: String) -> Step {
     guard let host = step.host else { return step }
     let timer = RollbackTimer(suffix: "-\(shortDigest(path))")
-    let copy = "\(timer.folder)/written"
-    let needsSystemd = "[ -d /run/systemd/system ] || exit 0\n"
-    let start = """
-      # start the rollback timer for \(path)
-      \(needsSystemd)umask 077
-      rm -rf \(copy)
-      mkdir -p \(copy)
-      [ ! -e \(shellQuoted(path)) ] || cp -a -- \(shellQuoted(path)) \(copy)/content
-      \(timer.starting(rollback: [restoring(path, from: copy)]))
-      """
-    let confirmation = timer.confirming(on: host, first: needsSystemd)
+    let start = Instruction.run(
+      titled: "start the rollback timer for \(path)", timer.starting(toRestore: path))
     return Step(
       step.id, title: "\(step.title), and log in again", on: host, after: step.after,
-      [.run(script: start)] + step.instructions + confirmation, timeout: step.timeout)
+      [start] + step.instructions + timer.confirming(on: host, isOptional: true),
+      timeout: step.timeout)
   }
 
-  /// A script that can cut the host off, with what takes it back: files from before, and commands after them.
+  /// Puts the rollback timer around a script that can lock users out.
+  ///
+  /// The rollback restores the backups of `files` first.
   static func guarding(
-    _ script: String, on host: HostName, title: String, files: [String], wayBack: String
+    _ script: String, on host: HostName, title: String, files: [String],
+    rollback: RollbackTimer.Rollback
   ) -> [Instruction] {
-    let restoring = files.filter { covers(file: $0) }.map { path in
-      Self.restoring(path, from: "\(folder)/files/\(shortDigest(path))")
-    }
+    let backups = files.filter { covers(file: $0) }.map(backup)
     return [
       .launch(
         BackgroundScript(
-          title,
-          script: """
-            umask 077
-            mkdir -p \(folder)
-            \(timer.starting(rollback: restoring + [wayBack]))
-            printf '%s\\n' 'umask 022' \(shellQuoted(script)) >\(folder)/change
-            if ! sh -eu \(folder)/change; then
-              sh \(folder)/script
-              rm -rf \(folder)
-              exit \(BackgroundScript.takenBack)
-            fi
-            """, timeout: 300,
+          title, script: timer.starting(before: script, backups, rollback), timeout: 300,
           failures: [
             BackgroundScript.takenBack: Diagnostic(
               "could not \(title) on \(host), which took the change back",
               remedy: "resolve the reported error, then run apply again")
           ]))
     ] + timer.confirming(on: host)
-  }
-
-  private static func restoring(_ path: String, from copy: String) -> String {
-    """
-    if [ -d \(copy) ]; then
-      rm -f \(shellQuoted(path))
-      [ ! -e \(copy)/content ] ||
-        cp -a \(copy)/content \(shellQuoted(path))
-    fi
-    """
   }
 }

@@ -33,7 +33,7 @@ package struct DaemonReloadResource: TaskResource {
     command: """
       units=$(systemctl show -p Id -p NeedDaemonReload '*') || exit
       printf '%s\\n' "$units" |
-        awk -F= '$1 == "Id" { id = $2 } $0 == "NeedDaemonReload=yes" { print "outdated=" id }'
+        awk -F= '$1 == "Id" { id = $2 } $0 == "NeedDaemonReload=yes" { print "outdated " id }'
       """,
     parse: { answer throws(Diagnostic) in
       guard answer.status == 0 else {
@@ -41,7 +41,7 @@ package struct DaemonReloadResource: TaskResource {
           "systemd does not answer", reason: "systemctl show ended with \(answer.status)",
           remedy: "helix-infra manages services on hosts that run systemd")
       }
-      return answer.values(of: "outdated").sorted()
+      return FactLines(answer.output).all("outdated").sorted()
     },
     summary: { $0.isEmpty ? "all read" : "\($0.joined(separator: ", ")) changed since" })
 

@@ -17,7 +17,7 @@ extension FactReader {
 
   /// The link on the way to a path that this run sets first: what is there now lies elsewhere then.
   func newLink(above path: String, on host: HostName) -> ResourceAddress? {
-    folders(above: path).map { ResourceAddress(host: host, kind: "file", name: $0) }
+    directories(above: path).map { ResourceAddress(host: host, kind: "file", name: $0) }
       .first { (changing($0) as? FileStateResource)?.isLink == true }
   }
 
@@ -36,9 +36,9 @@ extension FactReader {
     file(on: host) { $0.contains("/systemd/") || $0.hasPrefix("/etc/init.d/") }
   }
 
-  /// What this run does first to something in a folder.
-  func change(below folder: String, on host: HostName) -> ResourceAddress? {
-    file(on: host) { $0.hasPrefix("\(folder)/") }
+  /// What this run does first to something in a directory.
+  func change(below directory: String, on host: HostName) -> ResourceAddress? {
+    file(on: host) { $0.hasPrefix("\(directory)/") }
   }
 
   private func file(on host: HostName, where isMeant: (String) -> Bool) -> ResourceAddress? {
@@ -46,8 +46,8 @@ extension FactReader {
   }
 }
 
-/// The folders on the way to a path, the nearest first, without the root.
-func folders(above path: String) -> [String] {
+/// The directories on the way to a path, the nearest first, without the root.
+func directories(above path: String) -> [String] {
   let names = path.split(separator: "/")
   return names.indices.dropFirst().reversed().map { "/" + names[..<$0].joined(separator: "/") }
 }

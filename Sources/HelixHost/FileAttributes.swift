@@ -20,7 +20,7 @@ struct FileAttributes: Sendable {
   ///
   /// A mode in symbols changes what is there, or else the base; nil stands for the usual one.
   func mode(of seen: FileState, base: String? = nil) -> String? {
-    permissions?.applied(to: seen.mode ?? base, isFolder: seen.type == .directory)
+    permissions?.applied(to: seen.mode ?? base, isDirectory: seen.type == .directory)
   }
 
   /// What is not as asked for; of something that is not there yet, everything asked for.
@@ -38,16 +38,15 @@ struct FileAttributes: Sendable {
     return fields
   }
 
-  /// Commands that give them to a path, a shell word.
+  /// Returns the commands that set them on a path.
   ///
-  /// A mode comes last, since chown takes the set-ID bits away.
-  func commands(for path: String, mode: String? = nil) -> [String] {
+  /// The mode comes last, because chown clears the set-ID bits.
+  func commands(for path: String) -> [String] {
+    let path = shellQuoted(path)
     var commands: [String] = []
     if let owner { commands.append("chown \(shellQuoted(owner)) \(path)") }
     if let group { commands.append("chgrp \(shellQuoted(group)) \(path)") }
-    if let mode = mode.map({ "0\($0)" }) ?? permissions?.word {
-      commands.append("chmod \(shellQuoted(mode)) \(path)")
-    }
+    if let permissions { commands.append("chmod \(shellQuoted(permissions.word)) \(path)") }
     return commands
   }
 
@@ -84,7 +83,7 @@ package struct FilePermissions: Sendable {
   private static let umask = 0o022
 
   private let form: Form
-  /// What chmod(1) is told, which leaves the set-ID bits of folders unless they are named.
+  /// What chmod(1) is told, which leaves the set-ID bits of directories unless they are named.
   let word: String
 
   /// What changes a mode that is there; nil when the mode is said in full.
@@ -135,19 +134,19 @@ package struct FilePermissions: Sendable {
   }
 
   /// Four octal digits: the mode of something that has another one, or is new.
-  func applied(to mode: String?, isFolder: Bool) -> String {
+  func applied(to mode: String?, isDirectory: Bool) -> String {
     switch form {
     case .octal(let bits): return Self.digits(bits)
     case .symbolic(let clauses):
-      var bits = mode.flatMap { Int($0, radix: 8) } ?? (isFolder ? 0o755 : 0o644)
-      for clause in clauses { bits = Self.applying(clause, to: bits, isFolder: isFolder) }
+      var bits = mode.flatMap { Int($0, radix: 8) } ?? (isDirectory ? 0o755 : 0o644)
+      for clause in clauses { bits = Self.applying(clause, to: bits, isDirectory: isDirectory) }
       return Self.digits(bits)
     }
   }
 
   private static func digits(_ bits: Int) -> String { String(bits, radix: 8).zeroPadded(to: 4) }
 
-  private static func applying(_ clause: Clause, to mode: Int, isFolder: Bool) -> Int {
+  private static func applying(_ clause: Clause, to mode: Int, isDirectory: Bool) -> Int {
     var mode = mode
     for (sign, permissions) in clause.operations {
       for user in clause.users {
@@ -161,7 +160,7 @@ package struct FilePermissions: Sendable {
           case "r": change |= (0o4 << place) & allowed
           case "w": change |= (0o2 << place) & allowed
           case "x": change |= (0o1 << place) & allowed
-          case "X": change |= isFolder || mode & 0o111 != 0 ? 0o1 << place : 0
+          case "X": change |= isDirectory || mode & 0o111 != 0 ? 0o1 << place : 0
           case "s": change |= user == "o" ? 0 : special
           case "t": change |= user == "o" ? special : 0
           case "u": change |= ((mode >> 6) & 0o7) << place

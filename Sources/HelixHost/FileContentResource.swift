@@ -32,8 +32,8 @@ package struct FileContentResource: TaskResource {
   /// Whether a file that is there already stays as it is.
   private let keepsExisting: Bool
   private let validation: String?
-  /// The mode of missing folders on the way, which then get the file's owner as well.
-  private let folderMode: String?
+  /// The mode of missing directories on the way, which then get the file's owner as well.
+  private let directoryMode: String?
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     let arguments = Arguments(call)
@@ -42,7 +42,7 @@ package struct FileContentResource: TaskResource {
     attributes = try FileAttributes(arguments)
     keepsExisting = arguments.bool("force") == false
     validation = arguments.text("validate")
-    folderMode = try arguments.permissions("directory_mode")?.applied(to: nil, isFolder: true)
+    directoryMode = try arguments.permissions("directory_mode")?.applied(to: nil, isDirectory: true)
     address = ResourceAddress(host: host, kind: "file", name: path)
     location = call.location
     guard arguments.text("dest")?.hasSuffix("/") != true else {
@@ -130,7 +130,7 @@ package struct FileContentResource: TaskResource {
   }
 
   /// What nobody says of a new file: a package that is installed first may bring one with a mode and owner
-  /// of its own, and a folder gives its group where it has the set-group-ID bit.
+  /// of its own, and a directory gives its group where it has the set-group-ID bit.
   private func keeping(mayBeThere: Bool) -> [FileWrite.Part] {
     guard !keepsExisting else { return [.content] }
     var parts: [FileWrite.Part] = []
@@ -208,7 +208,7 @@ package struct FileContentResource: TaskResource {
       owner: attributes.owner ?? seen.owner?.name ?? "root",
       group: attributes.group ?? seen.group?.name ?? "root",
       keeping: seen.type == .nothing ? keeping(mayBeThere: mayBeThere) : [],
-      validation: validation, folderMode: folderMode, isEncoded: bytes != nil)
+      validation: validation, folderMode: directoryMode, isEncoded: bytes != nil)
   }
 }
 
@@ -230,27 +230,4 @@ package struct TemplateFileResource: TaskResource {
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     try file.compare(&facts)
   }
-}
-
-/// POSIX sh that passes a text file through awk: beside the file, flushed, then renamed over it.
-///
-/// Owner and mode stay, a link stays a link, and a file that is not there yet counts as empty. The
-/// program reads its values from `ENVIRON`, where awk leaves backslashes alone.
-func rewriting(
-  _ file: String, with environment: [(name: String, value: String)] = [], by program: String
-) -> String {
-  let variables = environment.map { "\($0.name)=\(shellQuoted($0.value)) " }.joined()
-  return """
-    umask 022
-    file=\(shellQuoted(file))
-    mkdir -p "${file%/*}/"
-    file=$(readlink -f "$file")
-    [ -e "$file" ] || : >"$file"
-    part=${file%/*}/.${file##*/}.helix
-    rm -f "$part"
-    cp -p "$file" "$part"
-    \(variables)awk \(shellQuoted(program)) "$file" >"$part"
-    sync "$part" 2>/dev/null || sync
-    mv -f "$part" "$file"
-    """
 }

@@ -1,7 +1,7 @@
 import HelixModel
 package import HelixPlan
 
-/// What stands at a path on a host.
+/// The state of a path on a host.
 package struct FileState: Sendable, Hashable {
   package enum FileType: String, Sendable {
     case nothing, file, directory, link, other
@@ -57,36 +57,37 @@ package struct FileState: Sendable, Hashable {
 }
 
 extension Fact where Value == FileState {
-  /// What stands at a path; short text comes along for the diff.
+  /// The state of a path; short text is included for the diff.
   ///
-  /// A file's text and a link's target come last, so that nothing in them can pass for a property.
+  /// A file's text and a link's target come last, so that they cannot be mistaken for attributes.
   package static func file(_ path: String) -> Fact<FileState> {
     fact(
       "file", path, proof: \.sha256,
       content: """
-        sum=$(sha256sum <"$f") && echo "sha256=${sum%% *}"
-        if [ "${helix_stat##*size=}" -le \(FileState.mostShownBytes) ]; then echo; cat "$f"; fi
+        sum=$(sha256sum <"$f") && echo "sha256 ${sum%% *}"
+        if [ "$helix_size" -le \(FileState.mostShownBytes) ]; then echo; cat "$f"; fi
         """)
   }
 
-  /// What stands at a path where a file holds secrets: its content stays on the host, and so does
-  /// its checksum, by which short secrets could be guessed.
+  /// The state of a file that holds secrets: its content stays on the host, and so does its
+  /// checksum, from which short secrets could be guessed.
   package static func sealedFile(_ path: String) -> Fact<FileState> {
     fact(
       "sealed-file", path, proof: \.fingerprint,
-      content: #"sum=$(helix_fingerprint <"$f") && echo "fingerprint=$sum""#)
+      content: #"sum=$(helix_fingerprint <"$f") && echo "fingerprint $sum""#)
   }
 
-  /// What stands at a path, without what a file holds.
+  /// The state of a path, without a file's content.
   package static func fileAttributes(_ path: String) -> Fact<FileState> {
     fact("file-attributes", path, proof: nil, content: ":")
   }
 
-  /// The same of what a link leads to.
+  /// The same for the target of a link.
   package static func followedAttributes(_ path: String) -> Fact<FileState> {
     fact("followed-attributes", path, follows: true, proof: nil, content: ":")
   }
 
+  /// Only the facts that need sha256sum mention it; see `FactRequest.comparesFiles`.
   private static func fact(
     _ name: String, _ path: String, follows: Bool = false,
     proof: (@Sendable (FileState) -> String?)?, content: String
@@ -94,25 +95,10 @@ extension Fact where Value == FileState {
     Fact(
       "\(name):\(path)",
       command: """
+        \(ScriptLibrary.fileAttributes)
         f=\(shellQuoted(path))
-        if [ -L "$f" ]\(follows ? " && [ ! -e \"$f\" ]" : ""); then sort=link
-        elif [ -d "$f" ]; then sort=directory
-        elif [ -f "$f" ]; then sort=file
-        elif [ -e "$f" ]; then sort=other
-        else echo sort=nothing; exit 0
-        fi
-        echo "sort=$sort"
-        helix_stat=$(stat \(follows ? "-L " : "")-c 'mode=%a
-        owner=%U
-        uid=%u
-        group=%G
-        gid=%g
-        size=%s' "$f")
-        echo "$helix_stat"
-        if [ "$sort" = link ]; then echo; readlink "$f"; fi
-        if [ "$sort" = file ]; then
+        helix_attributes "$f" \(follows)
         \(content)
-        fi
         """,
       parse: { (answer) throws(Diagnostic) in
         let seen = try parse(answer, path: path)
@@ -129,17 +115,17 @@ extension Fact where Value == FileState {
     let gap = output.firstRange(of: "\n\n")
     let head = output[..<(gap?.lowerBound ?? output.endIndex)]
     let body = gap.map { String(output[$0.upperBound...]) }
-    let properties = FactAnswer(status: 0, output: String(head)).properties
-    guard let type = properties["sort"].flatMap(FileState.FileType.init) else {
+    let lines = FactLines(String(head))
+    guard let type = lines["sort"].flatMap(FileState.FileType.init) else {
       throw unclear(path, "the host's answer ended with status \(answer.status)")
     }
     guard type != .nothing else { return .nothing }
-    guard let mode = properties["mode"] else { throw unclear(path, "stat failed") }
+    guard let mode = lines["mode"] else { throw unclear(path, "stat failed") }
     return FileState(
       type: type, mode: mode.zeroPadded(to: 4),
-      owner: principal(properties["owner"], properties["uid"]),
-      group: principal(properties["group"], properties["gid"]),
-      sha256: properties["sha256"], fingerprint: properties["fingerprint"],
+      owner: principal(lines["owner"], lines["uid"]),
+      group: principal(lines["group"], lines["gid"]),
+      sha256: lines["sha256"], fingerprint: lines["fingerprint"],
       content: type == .file ? body.flatMap { isText($0) ? $0 : nil } : nil,
       target: type == .link ? body.map { String($0.dropLast()) } : nil)
   }

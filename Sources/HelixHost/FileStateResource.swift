@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// What stands at a path, or its mode and owner alone (`ansible.builtin.file`).
+/// A directory, a link or an absent path, or only the mode and owner of a path (`ansible.builtin.file`).
 package struct FileStateResource: TaskResource {
   package static let module = ModuleSpec(
     names: ["ansible.builtin.file", "file"],
@@ -47,7 +47,7 @@ package struct FileStateResource: TaskResource {
     path = try arguments.path("path")
     attributes = try FileAttributes(arguments)
     recurses = arguments.bool("recurse") ?? false
-    // Another task may have the file or folder itself, before this one or behind it.
+    // Another task may have the file or directory itself, before this one or behind it.
     let kind = Self.saysPermissionsAlone(call) ? "permissions" : "file"
     address = ResourceAddress(host: host, kind: recurses ? "permissions-below" : kind, name: path)
     location = call.location
@@ -91,7 +91,7 @@ package struct FileStateResource: TaskResource {
       && [nil, "file"].contains(arguments.text("state"))
   }
 
-  /// Whether paths below this one lead elsewhere once it has had its turn.
+  /// Whether paths below this one lead elsewhere after its change.
   var isLink: Bool { if case .link = state { true } else { false } }
 
   /// Owner and mode are those of what a link leads to.
@@ -104,12 +104,12 @@ package struct FileStateResource: TaskResource {
 
   package var requiredFacts: [FactQuery] {
     [FactQuery(fact, on: host)]
-      + (recurses ? [FactQuery(FolderContents.fact(path), on: host)] : [])
+      + (recurses ? [FactQuery(DirectoryContents.fact(path), on: host)] : [])
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     var seen = try facts.read(fact, on: host)
-    var contents = recurses ? try facts.read(FolderContents.fact(path), on: host) : nil
+    var contents = recurses ? try facts.read(DirectoryContents.fact(path), on: host) : nil
     // What may bring it although nobody sees it now.
     var provider = facts.newPackage(for: path, on: host)
     if let link = facts.newLink(above: path, on: host) {
@@ -128,54 +128,36 @@ package struct FileStateResource: TaskResource {
     }
   }
 
-  // MARK: - Folders
+  // MARK: - Directories
 
   private func directory(
-    _ seen: FileState, _ contents: FolderContents?, filledBy filling: ResourceAddress?
+    _ seen: FileState, _ contents: DirectoryContents?, filledBy filling: ResourceAddress?
   ) -> ComparisonOutcome {
     guard seen.type == .directory || seen.type == .nothing else { return inTheWay(seen) }
     let isNew = seen.type == .nothing
-    let folder = FileState(
+    let directory = FileState(
       type: .directory, mode: seen.mode, owner: seen.owner, group: seen.group)
     var fields =
-      (isNew ? [FieldChange("folder", after: path)] : []) + attributes.differences(from: folder)
-    let mode = attributes.mode(of: folder)
-    var lines = isNew ? [making(mode)] : attributes.commands(for: shellQuoted(path), mode: mode)
+      (isNew ? [FieldChange("folder", after: path)] : []) + attributes.differences(from: directory)
     let mismatched = contents.map(attributes.mismatched) ?? 0
-    if !attributes.isEmpty, mismatched > 0 || filling != nil {
+    let changesContents = !attributes.isEmpty && (mismatched > 0 || filling != nil)
+    if changesContents {
       let before = filling.map { "what \($0.onHost) brings" } ?? "\(mismatched) differ"
       fields.append(FieldChange("below", before: before, after: "as requested"))
-      lines += attributes.commands(below: path)
     }
     guard !fields.isEmpty else { return .unchanged(reason: "already in the desired state") }
+    let script = renderScript(
+      PackageResources.directory_state_sh,
+      [
+        "path": path, "is_new": isNew, "owner": attributes.owner ?? "",
+        "group": attributes.group ?? "", "mode": attributes.mode(of: directory) ?? "",
+        "recurses": changesContents, "content_mode": attributes.permissions?.word ?? "",
+      ])
+    let title = "make the folder \(path)"
     return change(
       isNew ? .create : .update, fields: fields,
       reason: isNew ? "there is no such folder" : "it differs",
-      step("make", "make the folder \(path)", on: host, run: lines.joined(separator: "\n")))
-  }
-
-  /// Makes the folder and those above it, which all get what the task asks for, as with Ansible.
-  ///
-  /// One that cannot get it is not left behind: the next run would take it for whole.
-  private func making(_ mode: String?) -> String {
-    let finishing = attributes.commands(for: "\"$folder\"", mode: mode)
-      .joined(separator: " && ")
-    return """
-      umask \(mode == nil ? "022" : "077")
-      path=\(shellQuoted(path))
-      folder=$path
-      set --
-      while [ -n "$folder" ] && [ ! -d "$folder" ]; do
-        set -- "$folder" "$@"
-        folder=${folder%/*}
-      done
-      [ $# -gt 0 ] || set -- "$path"
-      for folder; do
-        [ -d "$folder" ] && new= || new=$folder
-        [ -z "$new" ] || mkdir "$folder"
-        \(finishing.isEmpty ? ":" : finishing) || { [ -z "$new" ] || rmdir "$folder"; exit 1; }
-      done
-      """
+      step("make", title, on: host, [.run(titled: title, script)]))
   }
 
   // MARK: - Links, absence, and what is there
@@ -232,7 +214,7 @@ package struct FileStateResource: TaskResource {
       reason: seen.type == .nothing ? "\(provider?.onHost ?? "") brings it" : "it differs",
       step(
         "set", "set mode and owner of \(path)", on: host,
-        run: attributes.commands(for: shellQuoted(path)).joined(separator: "\n")))
+        run: attributes.commands(for: path).joined(separator: "\n")))
   }
 
   private func inTheWay(_ seen: FileState) -> ComparisonOutcome {
@@ -251,9 +233,9 @@ package struct FileStateResource: TaskResource {
   }
 }
 
-/// What lies in a folder and below, by sort, mode and owner; for `recurse`.
-struct FolderContents: Sendable {
-  /// How many things have the same sort, mode and owner.
+/// The contents of a directory tree by type, mode and owner; for `recurse`.
+struct DirectoryContents: Sendable {
+  /// How many entries have the same type, mode and owner.
   struct Group: Sendable {
     /// Without content and target.
     var seen: FileState
@@ -262,7 +244,7 @@ struct FolderContents: Sendable {
 
   let all: [Group]
 
-  static func fact(_ path: String) -> Fact<FolderContents> {
+  static func fact(_ path: String) -> Fact<DirectoryContents> {
     Fact(
       "folder-contents:\(path)",
       command: """
@@ -275,7 +257,7 @@ struct FolderContents: Sendable {
           throw Diagnostic(
             "the contents of \(path) cannot be read", reason: "find ended with \(answer.status)")
         }
-        return FolderContents(all: answer.lines.compactMap(Group.init))
+        return DirectoryContents(all: answer.lines.compactMap(Group.init))
       },
       summary: { contents in
         contents.all.map { "\($0.count) \($0.seen.summary)" }.joined(separator: ", ")
@@ -283,7 +265,7 @@ struct FolderContents: Sendable {
   }
 }
 
-extension FolderContents.Group {
+extension DirectoryContents.Group {
   fileprivate init?(_ line: Substring) {
     let words = line.split(separator: " ").map(String.init)
     guard words.count == 7, let count = Int(words[0]) else { return nil }
@@ -303,29 +285,12 @@ extension FolderContents.Group {
 }
 
 extension FileAttributes {
-  /// How much below a folder is not as asked for.
+  /// How much below a directory is not as asked for.
   ///
   /// A link has an owner of its own and no mode; what it points to may lie anywhere, and is left alone.
-  func mismatched(in contents: FolderContents) -> Int {
+  func mismatched(in contents: DirectoryContents) -> Int {
     contents.all.filter { group in
       differences(from: group.seen).contains { group.seen.type != .link || $0.name != "mode" }
     }.reduce(0) { $0 + $1.count }
-  }
-
-  /// Commands that give them to all that is below a folder, and touch no owner that is right: chown takes
-  /// set-ID bits and capabilities away even then.
-  func commands(below path: String) -> [String] {
-    let all = "find -H \(shellQuoted(path)) -mindepth 1"
-    var lines: [String] = []
-    if let owner = owner.map(shellQuoted) {
-      lines.append("\(all) ! -user \(owner) -exec chown -h \(owner) {} +")
-    }
-    if let group = group.map(shellQuoted) {
-      lines.append("\(all) ! -group \(group) -exec chgrp -h \(group) {} +")
-    }
-    if let permissions {
-      lines.append("\(all) ! -type l -exec chmod \(shellQuoted(permissions.word)) {} +")
-    }
-    return lines
   }
 }

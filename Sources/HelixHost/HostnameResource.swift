@@ -39,12 +39,12 @@ package struct HostnameResource: TaskResource {
     "hostname",
     command: """
       IFS= read -r helix_name </proc/sys/kernel/hostname
-      echo "running=$helix_name"
-      echo "kept=$(sed -n '/^[[:blank:]]*[^#[:blank:]]/{p;q;}' /etc/hostname 2>/dev/null)"
+      echo "running $helix_name"
+      echo "kept $(sed -n '/^[[:blank:]]*[^#[:blank:]]/{p;q;}' /etc/hostname 2>/dev/null)"
       """,
     parse: { answer throws(Diagnostic) in
-      let properties = answer.properties
-      guard let running = properties["running"], let kept = properties["kept"] else {
+      let lines = FactLines(answer.output)
+      guard let running = lines.all("running").last, let kept = lines.all("kept").last else {
         throw Diagnostic("the host did not report its name")
       }
       // Without /etc/hostname a host comes up as localhost, whatever it was called by hand.

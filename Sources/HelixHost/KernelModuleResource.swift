@@ -44,16 +44,15 @@ package struct KernelModuleResource: TaskResource {
       command: """
         if [ -d /sys/module/\(underscored) ] || { read -r helix_kernel </proc/sys/kernel/osrelease &&
           grep -q '/\(pattern)\\.ko' "/lib/modules/$helix_kernel/modules.builtin" 2>/dev/null; }
-        then echo loaded=yes; fi
+        then echo loaded yes; fi
         if grep -qsE '^[[:blank:]]*\(pattern)([[:blank:]]|$)' /etc/modules \
           /etc/modules-load.d/*.conf /usr/lib/modules-load.d/*.conf
-        then echo listed=yes; fi
+        then echo listed yes; fi
         :
         """,
       parse: { answer throws(Diagnostic) in
-        let properties = answer.properties
-        return Loading(
-          isLoaded: properties["loaded"] == "yes", isListed: properties["listed"] == "yes")
+        let lines = FactLines(answer.output)
+        return Loading(isLoaded: lines["loaded"] == "yes", isListed: lines["listed"] == "yes")
       },
       summary: { "\($0.isLoaded ? "loaded" : "not loaded"), \($0.isListed ? "" : "not ")at boot" })
   }

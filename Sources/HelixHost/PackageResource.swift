@@ -22,7 +22,7 @@ package struct PackageResource: TaskResource {
       is made
       """)
 
-  enum State {
+  enum State: String {
     case present, latest, absent
     /// Without their configuration.
     case purged
@@ -112,22 +112,22 @@ package struct PackageResource: TaskResource {
 
 extension PackageResource {
   private func installation(_ seen: PackageState) -> ComparisonOutcome {
-    let amiss = packages.filter { !isServed($0, seen) }
+    let pending = packages.filter { !isServed($0, seen) }
     let automatic = names.filter { name in
-      seen.automatic.contains(name) && !amiss.contains { $0.name == name }
+      seen.automatic.contains(name) && !pending.contains { $0.name == name }
     }
-    guard !amiss.isEmpty || !automatic.isEmpty else {
+    guard !pending.isEmpty || !automatic.isEmpty else {
       return .unchanged(reason: "already installed")
     }
-    var fields = amiss.map { package in
+    var fields = pending.map { package in
       FieldChange(
         package.name, before: seen.packages[package.name]?.description, after: wanted(package, seen)
       )
     }
     fields += automatic.map { FieldChange($0, before: "automatically installed", after: "kept") }
-    guard !amiss.isEmpty else { return .change(keeping(automatic, fields)) }
-    let list = amiss.map(\.word).joined(separator: " ")
-    let isNew = amiss.contains { !seen.serves($0.name) }
+    guard !pending.isEmpty else { return .change(keeping(automatic, fields)) }
+    let list = pending.map(\.word).joined(separator: " ")
+    let isNew = pending.contains { !seen.serves($0.name) }
     return .change(
       ResourceChange(
         isNew ? .create : .update, fields: fields,
@@ -135,7 +135,7 @@ extension PackageResource {
         steps: [
           step(
             Self.installing, "install \(list)", on: host,
-            run: installing(list) + marking(automatic), timeout: 900)
+            [.run(titled: "install \(list)", installing(list) + marking(automatic))], timeout: 900)
         ]))
   }
 
@@ -167,80 +167,53 @@ extension PackageResource {
   }
 
   private func installing(_ list: String) -> String {
-    let update = updatesLists ? "\(Self.apt) update\n" : ""
+    let update = updatesLists ? "helix_apt_change update\n" : ""
     let recommends = installsRecommended.map { " -o APT::Install-Recommends=\($0)" } ?? ""
     let downgrades = mayDowngrade ? " --allow-downgrades" : ""
-    // An installation must not remove what the plan does not name, nor restart services on the
-    // side: needrestart would restart k3s on every node at once.
+    // An installation must not remove packages that the plan does not name.
     return """
-      \(Self.environment)
-      \(update)\(Self.apt)\(recommends)\(downgrades) --no-remove install \(list)
+      \(ScriptLibrary.packageCommands)
+      \(update)helix_apt_change\(recommends)\(downgrades) --no-remove install \(list)
       """
   }
-
-  /// Another apt may hold the lock just after boot; waiting for it beats failing.
-  /// The dpkg options are DPKG_OPTIONS of ansible/modules/apt.py. Without `confdef`, the ucf of
-  /// Debian 13 does not update configuration files that the user never edited.
-  private static let apt =
-    "\(PackageState.apt) -y -o DPkg::Lock::Timeout=120"
-    + " -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
-  private static let environment = "export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1"
 }
 
 // MARK: - Packages that should not
 
 extension PackageResource {
   private func removal(_ seen: PackageState, _ provider: ResourceAddress?) -> ComparisonOutcome {
-    var amiss = names.filter { name in
+    var pending = names.filter { name in
       seen.packages[name] != nil || (state == .purged && seen.configured.contains(name))
     }
-    let isThere = !amiss.isEmpty
-    if !isThere, provider != nil { amiss = names }
-    guard !amiss.isEmpty else { return .unchanged(reason: "not installed") }
+    let isThere = !pending.isEmpty
+    if !isThere, provider != nil { pending = names }
+    guard !pending.isEmpty else { return .unchanged(reason: "not installed") }
     let bystanders = seen.removed.filter { !names.contains($0) }
     guard bystanders.isEmpty else {
       return .refused(
         Diagnostic(
-          "removing \(amiss.joined(separator: ", ")) would also remove "
+          "removing \(pending.joined(separator: ", ")) would also remove "
             + bystanders.joined(separator: ", "), reason: "they need it",
           remedy: "name them in the task as well, if they may be removed", at: .resource(address)))
     }
-    let fields = amiss.map { name in
+    let fields = pending.map { name in
       FieldChange(
         name,
         before: seen.packages[name]?.description
           ?? (isThere ? "its configuration" : "what \(provider?.onHost ?? "") may bring"))
     }
+    let list = pending.joined(separator: " ")
+    let script = renderScript(
+      PackageResources.package_remove_sh,
+      [
+        "verb": state == .purged ? "purge" : "remove", "names": list,
+        "allowed": names.joined(separator: "\n"),
+      ], using: [.packageCommands])
+    let title = "remove \(list)"
     return .change(
       ResourceChange(
-        .delete, fields: fields,
-        reason: "it should be absent",
-        steps: [
-          step(
-            "remove", "remove \(amiss.joined(separator: " "))", on: host, run: removing(amiss),
-            timeout: 900)
-        ]))
-  }
-
-  /// Looks once more at what would go along: an earlier task may have installed something.
-  private func removing(_ names: [String]) -> String {
-    let verb = state == .purged ? "purge" : "remove"
-    return """
-      \(Self.environment)
-      set --
-      for name in \(names.joined(separator: " ")); do
-        case $(dpkg-query -W -f '${db:Status-Status}' "$name" 2>/dev/null) in
-          ''|not-installed) ;;
-          config-files) [ \(verb) = remove ] || set -- "$@" "$name" ;;
-          *) set -- "$@" "$name" ;;
-        esac
-      done
-      [ $# -gt 0 ] || exit 0
-      others=$(\(PackageState.apt) -s \(verb) "$@" | awk '$1 == "Remv" || $1 == "Purg" { print $2 }' |
-        grep -vxF \(self.names.map { "-e \($0)" }.joined(separator: " ")) || :)
-      if [ -n "$others" ]; then echo "this would also remove:" $others >&2; exit 1; fi
-      \(Self.apt) \(verb) "$@"
-      """
+        .delete, fields: fields, reason: "it should be absent",
+        steps: [step("remove", title, on: host, [.run(titled: title, script)], timeout: 900)]))
   }
 }
 

@@ -3,69 +3,75 @@ import HelixPlan
 
 /// A systemd timer that rolls a change back unless a new connection to the host succeeds.
 struct RollbackTimer {
+  /// The state that a rollback restores after the files.
+  enum Rollback {
+    /// A unit, with systemctl commands such as `restart` or `disable --now`.
+    case unit(String, commands: [String])
+    /// A kernel parameter, by its file in /proc/sys.
+    case parameter(file: String, value: String)
+  }
+
+  /// A path, and the directory that holds its former content.
+  struct Backup {
+    let path: String
+    let directory: String
+  }
+
   /// The directory of its script and state.
-  let folder: String
-  private let unit: String
-  /// Seconds that somebody has to log in.
-  private let patience = 90
+  let directory: String
+  private let library: ScriptLibrary
+  /// Seconds until the rollback.
+  private let delay = 90
 
   /// Timers with different suffixes can run at the same time.
   init(suffix: String = "") {
-    folder = "/var/lib/helix-infra/way-back\(suffix)"
-    unit = "helix-way-back\(suffix)"
+    directory = "/var/lib/helix-infra/way-back\(suffix)"
+    library = ScriptLibrary(
+      "guard-timer.sh", PackageResources.guard_timer_sh,
+      ["timer_directory": directory, "timer_unit": "helix-way-back\(suffix)"])
   }
 
-  func starting(rollback: [String]) -> String {
-    let back = """
-      #!/bin/sh
-      # Takes back what has cut this host off; \(GeneratedFile.mark)
-      if [ "$(cat \(LockQuery.fence)* 2>/dev/null)" = "$(cat \(folder)/runs)" ]; then
-        : >\(folder)/taken-back
-      \(rollback.joined(separator: "\n"))
-      fi
-      \(ending)
-      """
-    return """
-      rm -f \(folder)/taken-back
-      cat \(LockQuery.fence)* >\(folder)/runs 2>/dev/null || :
-      printf '%s\\n' \(shellQuoted(back)) >\(folder)/script
-      printf '%s\\n' '[Service]' 'Type=oneshot' 'ExecStart=/bin/sh \(folder)/script' \\
-        >/etc/systemd/system/\(unit).service
-      printf '%s\\n' '[Timer]' 'OnActiveSec=\(patience)' 'AccuracySec=1' \\
-        '[Install]' 'WantedBy=timers.target' >/etc/systemd/system/\(unit).timer
-      systemctl daemon-reload
-      systemctl enable --quiet \(unit).timer
-      systemctl restart \(unit).timer
-      """
+  /// Returns a script that backs up a file and starts the timer; it does nothing without systemd.
+  func starting(toRestore path: String) -> String {
+    let backup = Backup(path: path, directory: "\(directory)/written")
+    return renderScript(
+      PackageResources.guard_file_sh,
+      [
+        "path": path, "backup": backup.directory, "seconds": delay,
+        "rollback": storedScript([backup], nil),
+      ], using: [library])
+  }
+
+  /// Returns a script that starts the timer and then runs another script.
+  func starting(before change: String, _ backups: [Backup], _ rollback: Rollback) -> String {
+    renderScript(
+      PackageResources.guard_change_sh,
+      [
+        "change": change, "seconds": delay, "rollback": storedScript(backups, rollback),
+        "rolled_back": BackgroundScript.takenBack,
+      ], using: [library])
   }
 
   /// Logs in over a new connection and stops the timer; fails if the timer has rolled the change back.
-  func confirming(
-    on host: HostName, first: String = ""
-  ) -> [Instruction] {
+  ///
+  /// An optional timer does not exist on a host without systemd.
+  func confirming(on host: HostName, isOptional: Bool = false) -> [Instruction] {
     [
       .wait(
         Wait(
-          "\(host) takes a new connection", script: "true", timeout: patience + 210,
+          "\(host) takes a new connection", script: "true", timeout: delay + 210,
           isOnNewConnection: true)),
       .launch(
         BackgroundScript(
           "keep the change, since \(host) takes new connections",
-          script: """
-            \(first)systemctl stop \(unit).timer 2>/dev/null || :
-            # Of a way back that has begun the end counts.
-            while systemctl show -p ActiveState \(unit).service | grep -q activating; do sleep 1; done
-            if [ -e \(folder)/taken-back ]; then
-              rm -rf \(folder)
-              exit \(BackgroundScript.takenBack)
-            fi
-            \(ending)
-            rm -rf \(folder)
-            """, timeout: 120,
+          script: renderScript(
+            PackageResources.guard_confirm_sh,
+            ["is_optional": isOptional, "rolled_back": BackgroundScript.takenBack],
+            using: [library]), timeout: 120,
           failures: [
             BackgroundScript.takenBack: Diagnostic(
               "nobody could log in to \(host) any more, so it took the change back",
-              reason: "no new connection came through within \(patience) s",
+              reason: "no new connection came through within \(delay) s",
               remedy:
                 "see what the change does to port 22 and to the host's address, then run apply again"
             )
@@ -73,11 +79,20 @@ struct RollbackTimer {
     ]
   }
 
-  private var ending: String {
-    """
-    systemctl disable --quiet --now \(unit).timer 2>/dev/null || :
-    rm -f /etc/systemd/system/\(unit).timer /etc/systemd/system/\(unit).service
-    systemctl daemon-reload
-    """
+  private func storedScript(_ backups: [Backup], _ rollback: Rollback?) -> String {
+    var inputs = ["unit": "", "commands": "", "parameter": "", "value": ""]
+    switch rollback {
+    case .unit(let unit, let commands):
+      inputs["unit"] = unit
+      inputs["commands"] = commands.joined(separator: "\n")
+    case .parameter(let file, let value):
+      inputs["parameter"] = file
+      inputs["value"] = value
+    case nil: break
+    }
+    let script = renderScript(
+      PackageResources.guard_rollback_sh, inputs,
+      arguments: backups.flatMap { [$0.directory, $0.path] }, using: [library])
+    return "#!/bin/sh\n# Takes back what has cut this host off; \(GeneratedFile.mark)\n\(script)"
   }
 }

@@ -123,24 +123,25 @@ package struct ServiceResource: TaskResource {
       command: """
         helix_unit=$(systemctl show -p Id -p LoadState -p ActiveState -p UnitFileState \\
           -p NeedDaemonReload -p Type -p RemainAfterExit -p SourcePath -- \(shellQuoted(unit)))
-        echo "$helix_unit"
-        # Whether an init script starts at boot, its links in /etc/rc?.d tell.
+        echo "$helix_unit" | sed 's/=/ /'
+        # The links in /etc/rc?.d determine whether an init script starts at boot.
         case $helix_unit in *SourcePath=/etc/init.d/*)
-          echo "UnitFileState=$(systemctl is-enabled -- \(shellQuoted(unit)) 2>/dev/null)" ;;
+          echo "UnitFileState $(systemctl is-enabled -- \(shellQuoted(unit)) 2>/dev/null)" ;;
         esac
         """,
       parse: { answer throws(Diagnostic) in
-        let properties = answer.properties
-        guard let load = properties["LoadState"] else {
+        let lines = FactLines(answer.output)
+        guard let load = lines["LoadState"] else {
           throw Diagnostic(
             "systemd does not answer", reason: "systemctl show ended with \(answer.status)",
             remedy: "helix-infra manages services on hosts that run systemd")
         }
+        // For an init script, the second UnitFileState replaces the first.
         return UnitState(
-          id: properties["Id"] ?? unit, load: load, active: properties["ActiveState"] ?? "",
-          file: properties["UnitFileState"] ?? "",
-          runsOnce: properties["Type"] == "oneshot" && properties["RemainAfterExit"] == "no",
-          isOutdated: reloads && properties["NeedDaemonReload"] == "yes")
+          id: lines["Id"] ?? unit, load: load, active: lines["ActiveState"] ?? "",
+          file: lines.all("UnitFileState").last ?? "",
+          runsOnce: lines["Type"] == "oneshot" && lines["RemainAfterExit"] == "no",
+          isOutdated: reloads && lines["NeedDaemonReload"] == "yes")
       }, summary: \.summary)
   }
 
@@ -154,10 +155,10 @@ package struct ServiceResource: TaskResource {
         [ -n "$since" ] || exit 0
         # Times of systemd are cut to the second.
         since=$(($(date -d "$since" +%s) + 1))
-        find -L \(paths) -maxdepth 0 -type f -newermt "@$since" -printf 'newer=%p\\n' 2>/dev/null
+        find -L \(paths) -maxdepth 0 -type f -newermt "@$since" -printf 'newer %p\\n' 2>/dev/null
         :
         """,
-      parse: { answer throws(Diagnostic) in answer.values(of: "newer") },
+      parse: { answer throws(Diagnostic) in FactLines(answer.output).all("newer") },
       summary: { $0.isEmpty ? "all taken up" : "\($0.joined(separator: ", ")) changed since" })
   }
 
@@ -217,7 +218,7 @@ package struct ServiceResource: TaskResource {
         ? "the unit is not there yet; \(provider?.onHost ?? "an earlier task") may bring it"
         : "it differs",
       disruption: disruption(seen, isRenewed: renewed != nil),
-      steps: [step("set", title, on: host, run: script)])
+      steps: [step("set", title, on: host, [.run(titled: title, script)])])
     if ConnectionGuard.covers(unit: seen.isMissing ? unit : seen.id),
       renewed != nil || !unmet.isEmpty
     {
@@ -226,11 +227,10 @@ package struct ServiceResource: TaskResource {
     return .change(change)
   }
 
-  /// Lets the host go back where the change cuts it off.
+  /// Makes the host roll the change back if it locks users out.
   private func protect(
     _ change: inout ResourceChange, _ seen: UnitState, _ title: String, _ script: String
   ) {
-    let name = shellQuoted(seen.isMissing ? unit : seen.id)
     let before =
       seen.isMissing
       ? ["disable --now"]
@@ -244,7 +244,7 @@ package struct ServiceResource: TaskResource {
         "set", "\(title), and log in anew", on: host,
         ConnectionGuard.guarding(
           script, on: host, title: title, files: files,
-          wayBack: before.map { "systemctl \($0) -- \(name)" }.joined(separator: "\n")))
+          rollback: .unit(seen.isMissing ? unit : seen.id, commands: before)))
     ]
     change.rollout = ConnectionGuard.rollout
   }
@@ -257,7 +257,7 @@ package struct ServiceResource: TaskResource {
       at: location.map { .source($0) } ?? .resource(address))
   }
 
-  /// A file that the running unit has not taken up, or will not have when this task has its turn.
+  /// A file that the running unit has not taken up, or will not have when this task runs.
   private func staleFile(_ seen: UnitState, _ facts: inout FactReader) throws(Diagnostic) -> String?
   {
     guard let renewal, seen.isActive else { return nil }
@@ -277,34 +277,18 @@ package struct ServiceResource: TaskResource {
   }
 
   private func script(for seen: UnitState, _ unmet: [UnitSetting], renews: Bool) -> String {
-    // Of a unit that is not there yet, only the host can tell later what an alias stands for.
-    let name = seen.isMissing ? "\"$unit\"" : shellQuoted(seen.id)
-    var lines = reloads ? ["systemctl daemon-reload"] : []
-    if seen.isMissing {
-      lines.append("unit=$(systemctl show -p Id --value -- \(shellQuoted(unit)))")
-    }
     // A package starts its services at once, before later tasks write what they read.
     let renewing = renewal == .restart ? "restart" : "reload-or-restart"
     let starting = seen.isMissing && renewal != nil ? renewing : "start"
-    lines += unmet.map { "systemctl \($0.verb == "start" ? starting : $0.verb) -- \(name)" }
-    if renews, let renewal { lines.append("systemctl \(renewal.rawValue) -- \(name)") }
-    if mustRun == true, renews || unmet.contains(where: { $0.verb == "start" }) {
-      lines.append(Self.startedCheck(name))
-    }
-    return lines.joined(separator: "\n")
-  }
-
-  /// systemctl calls it a success where a condition of the unit is not met, and nothing was started.
-  private static func startedCheck(_ name: String) -> String {
-    """
-    if ! systemctl is-active --quiet -- \(name) &&
-      [ "$(systemctl show -p ConditionResult --value -- \(name))" = no ]
-    then
-      echo "systemd did not start it, since a condition of the unit is not met:" >&2
-      systemctl status --no-pager -n 0 -- \(name) | grep -i -A 3 condition >&2
-      exit 1
-    fi
-    """
+    var verbs = unmet.map { $0.verb == "start" ? starting : $0.verb }
+    if renews, let renewal { verbs.append(renewal.rawValue) }
+    let starts = mustRun == true && (renews || unmet.contains { $0.verb == "start" })
+    return renderScript(
+      PackageResources.service_state_sh,
+      [
+        "unit": seen.isMissing ? unit : seen.id, "verbs": verbs.joined(separator: " "),
+        "reloads_systemd": reloads, "is_new": seen.isMissing, "checks_start": starts,
+      ])
   }
 
   /// In the order in which they can come true: a masked unit can neither be enabled nor started.
@@ -312,14 +296,14 @@ package struct ServiceResource: TaskResource {
     let isKnown = !seen.isMissing
     return [
       UnitSetting(
-        "masked", wanted: mustBeMasked, isSo: seen.isMasked, words: ("unmasked", "masked"),
+        "masked", wanted: mustBeMasked, current: seen.isMasked, words: ("unmasked", "masked"),
         verbs: ("unmask", "mask")),
       UnitSetting(
         "at boot", wanted: seen.decidesOnBoot ? mustBeEnabled : nil,
-        isSo: isKnown ? seen.isEnabled : nil, words: ("disabled", "enabled"),
+        current: isKnown ? seen.isEnabled : nil, words: ("disabled", "enabled"),
         verbs: ("disable", "enable")),
       UnitSetting(
-        "state", wanted: mustRun, isSo: isKnown ? seen.isActive : nil,
+        "state", wanted: mustRun, current: isKnown ? seen.isActive : nil,
         words: ("stopped", "running"), verbs: ("stop", "start")),
     ]
   }
@@ -337,19 +321,19 @@ private struct UnitSetting {
   let verb: String
   let isUnmet: Bool
 
-  /// Words and verbs stand in the order no, yes; of a unit that is not there yet nothing is so.
+  /// Words and verbs are in the order no, yes; `current` is nil for a unit that does not exist yet.
   init(
-    _ name: String, wanted: Bool?, isSo: Bool?, words: (String, String), verbs: (String, String)
+    _ name: String, wanted: Bool?, current: Bool?, words: (String, String), verbs: (String, String)
   ) {
-    isUnmet = wanted != nil && wanted != isSo
-    let isWanted = wanted ?? isSo ?? false
+    isUnmet = wanted != nil && wanted != current
+    let isWanted = wanted ?? current ?? false
     field = FieldChange(
-      name, before: isSo.map { $0 ? words.1 : words.0 }, after: isWanted ? words.1 : words.0)
+      name, before: current.map { $0 ? words.1 : words.0 }, after: isWanted ? words.1 : words.0)
     verb = isWanted ? verbs.1 : verbs.0
   }
 }
 
-/// What systemd says of a unit.
+/// The state of a unit, according to systemd.
 private struct UnitState: Sendable {
   /// Its own name, where it was asked for by an alias; systemctl enables nothing by an alias.
   var id: String

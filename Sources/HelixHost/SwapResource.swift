@@ -35,12 +35,13 @@ package struct SwapResource: TaskResource {
     "swap",
     command: """
       awk 'BEGIN {
-        while ((getline < "/proc/swaps") > 0) if (++line > 1) print "active=" $1
-        while ((getline < "/etc/fstab") > 0) if ($1 !~ /^#/ && $3 == "swap") print "listed=" $1
+        while ((getline < "/proc/swaps") > 0) if (++line > 1) print "active " $1
+        while ((getline < "/etc/fstab") > 0) if ($1 !~ /^#/ && $3 == "swap") print "listed " $1
       }'
       """,
     parse: { answer throws(Diagnostic) in
-      Swap(active: answer.values(of: "active"), listed: answer.values(of: "listed"))
+      let lines = FactLines(answer.output)
+      return Swap(active: lines.all("active"), listed: lines.all("listed"))
     },
     summary: {
       "active \(description($0.active) ?? "none"), in fstab \(description($0.listed) ?? "none")"
@@ -61,19 +62,20 @@ package struct SwapResource: TaskResource {
         .delete, fields: fields, reason: "the kubelet expects swap to be off",
         steps: [
           step(
-            "off", "turn swap off, now and at boot", on: host, run: script(for: swap), timeout: 600)
+            "off", "turn swap off, now and at boot", on: host,
+            [.run(titled: "turn swap off", script(for: swap))], timeout: 600)
         ]))
   }
 
-  /// What is swapped out must fit back into memory, which may take its time.
+  /// Swapped pages must fit back into memory, and reading them may take minutes.
   private func script(for swap: Swap) -> String {
     var lines: [String] = []
     if !swap.active.isEmpty { lines.append("swapoff -a") }
     if !swap.listed.isEmpty {
       // The lines stay as comments, so that a person can see what was there.
-      lines.append(
-        rewriting(
-          "/etc/fstab", by: ##"$1 !~ /^#/ && $3 == "swap" { print "#" $0; next } { print }"##))
+      let program = ##"$1 !~ /^#/ && $3 == "swap" { print "#" $0; next } { print }"##
+      lines.append("\(ScriptLibrary.rewriteFile)")
+      lines.append("helix_rewrite /etc/fstab awk \(shellQuoted(program))")
     }
     return lines.joined(separator: "\n")
   }

@@ -25,7 +25,7 @@ package struct SysctlResource: TaskResource {
   /// have no line about it.
   private let value: String?
   private let file: String
-  /// Whether the running kernel is told too, as Ansible does when asked to.
+  /// Whether the value is also set in the running kernel, as Ansible does on request.
   private let setsNow: Bool
 
   package init(_ call: TaskCall) throws(Diagnostics) {
@@ -60,33 +60,23 @@ package struct SysctlResource: TaskResource {
     var listed: String?
   }
 
+  private static let program = shellQuoted(renderScript(PackageResources.sysctl_parameter_awk))
+
   private var fact: Fact<Setting> {
-    // awk reads the kernel's value as well: one process for each of what are many parameters.
-    let program = """
-      \(KernelParameter.awkPath)
-      BEGIN {
-        while ((getline < ENVIRON["file"]) > 0)
-          if (/=/ && path($0) == ENVIRON["key"]) { sub(/^[^=]*=/, ""); last = $0; found = 1 }
-        if (found) print "listed=" last
-        # Last, since mawk ends at a parameter that cannot be read.
-        value = ENVIRON["value"]
-        if ((getline line < value) > 0) print "running=" line
-      }
-      """
-    // The kernel separates a parameter's numbers by tabs, and people by what they like.
-    return Fact(
+    Fact(
       "sysctl:\(key.name) in \(file)",
       command: """
-        key=\(shellQuoted(key.path)) value=\(shellQuoted(key.file)) file=\(shellQuoted(file)) \
-          awk \(shellQuoted(program))
-        [ ! -e \(shellQuoted(key.file)) ] || echo known=yes
+        action=read key=\(shellQuoted(key.path)) value=\(shellQuoted(key.file)) \
+        file=\(shellQuoted(file)) awk \(Self.program)
+        [ ! -e \(shellQuoted(key.file)) ] || echo known yes
         """,
       parse: { answer throws(Diagnostic) in
-        let properties = answer.properties
+        let lines = FactLines(answer.output)
+        // An empty value is valid. The kernel separates numbers by tabs, and users by any blanks.
         return Setting(
-          running: properties["running"].map(singleSpaced),
-          isKnown: properties["running"] != nil || properties["known"] != nil,
-          listed: properties["listed"]?.trimmingBlanks)
+          running: lines.all("running").last.map(singleSpaced),
+          isKnown: lines.has("running") || lines.has("known"),
+          listed: lines.all("listed").last?.trimmingBlanks)
       },
       summary: { "\($0.running ?? "unknown to the kernel"), in file \($0.listed ?? "nothing")" })
   }
@@ -116,21 +106,17 @@ package struct SysctlResource: TaskResource {
       mustList ? FieldChange("in \(file)", before: seen.listed, after: value) : nil,
     ]
     // The kernel goes first: what it refuses should not wait in a file for the next boot.
-    let script = [mustSet ? setting(value) : nil, mustList ? listing(value) : nil]
+    let script = [mustSet ? setting(value) : nil, mustList ? editing(to: value) : nil]
       .compactMap(\.self).joined(separator: "\n")
     let title = "set \(key.name) to \(value)"
-    var instructions = [Instruction.run(script: script)]
+    var instructions = [Instruction.run(titled: title, script)]
     let former = mustSet && key.decidesOnConnections ? seen.running : nil
     if let former {
       instructions =
-        ConnectionGuard.keeping(file)
+        ConnectionGuard.backingUp(file)
         + ConnectionGuard.guarding(
           script, on: host, title: title, files: [file],
-          wayBack: """
-            \(setting(former))
-            # The kernel does not bring back addresses and routes that it has dropped.
-            systemctl try-restart networking systemd-networkd NetworkManager 2>/dev/null || :
-            """)
+          rollback: .parameter(file: key.file, value: former))
     }
     var change = ResourceChange(
       seen.listed == nil ? .create : .update, fields: fields.compactMap(\.self),
@@ -153,35 +139,26 @@ package struct SysctlResource: TaskResource {
   /// The running kernel keeps its value until the next boot, as with Ansible.
   private func absence(_ seen: Setting) -> ComparisonOutcome {
     guard let listed = seen.listed else { return .unchanged(reason: "\(file) does not set it") }
+    let title = "take \(key.name) out of \(file)"
     return .change(
       ResourceChange(
         .delete, fields: [FieldChange("in \(file)", before: listed)],
         reason: "the file should not set it; the running value stays until the next boot",
-        steps: [
-          step(
-            "remove", "take \(key.name) out of \(file)", on: host,
-            run: rewriting(
-              file, with: [("key", key.path)],
-              by: """
-                \(KernelParameter.awkPath)
-                !(/=/ && path($0) == ENVIRON["key"])
-                """))
-        ]))
+        steps: [step("remove", title, on: host, [.run(titled: title, editing(to: nil))])]))
   }
 
   private func setting(_ value: String) -> String {
     "printf '%s\\n' \(shellQuoted(value)) >\(shellQuoted(key.file))"
   }
 
-  private func listing(_ value: String) -> String {
-    rewriting(
-      file, with: [("key", key.path), ("line", "\(writtenName)=\(value)")],
-      by: """
-        \(KernelParameter.awkPath)
-        /=/ && path($0) == ENVIRON["key"] { if (!done) print ENVIRON["line"]; done = 1; next }
-        { print }
-        END { if (!done) print ENVIRON["line"] }
-        """)
+  /// Returns a script that sets the parameter in the file; nil removes it.
+  private func editing(to value: String?) -> String {
+    let action = value.map { "set line=\(shellQuoted("\(writtenName)=\($0)"))" } ?? "remove"
+    return """
+      \(ScriptLibrary.rewriteFile)
+      export key=\(shellQuoted(key.path)) action=\(action)
+      helix_rewrite \(shellQuoted(file)) awk \(Self.program)
+      """
   }
 }
 
@@ -225,14 +202,4 @@ struct KernelParameter: Sendable {
     }
     return values.last
   }
-
-  /// An awk function that tells the path a line of a sysctl file speaks of.
-  static let awkPath = #"""
-    function path(line) {
-      sub(/=.*/, "", line); gsub(/[ \t\r]/, "", line); sub(/^-/, "", line)
-      if (line ~ /^[^.\/]*\//) return line
-      gsub(/\./, "\n", line); gsub(/\//, ".", line); gsub(/\n/, "/", line)
-      return line
-    }
-    """#
 }

@@ -27,7 +27,7 @@ struct TaskConflicts {
     for call in parameters { checkFile(of: call, among: calls) }
     for host in removed.keys.sorted() {
       for (path, calls) in (present[host] ?? [:]).sorted(by: { $0.key < $1.key }) {
-        calls.forEach { checkFolders(above: path, $0) }
+        calls.forEach { checkDirectories(above: path, $0) }
       }
     }
     for (path, call) in permissions { checkPermissions(of: path, call) }
@@ -86,14 +86,14 @@ extension TaskConflicts {
     return Set(versions).count > 1 ? "they want different versions of \(package)" : nil
   }
 
-  private mutating func checkFolders(above path: String, _ call: TaskCall) {
-    for folder in folders(above: path) {
-      guard let removal = removed[call.host]?[folder] else { continue }
-      return refuse(call, removal, "\(folder) is to be absent, and \(path) lies in it")
+  private mutating func checkDirectories(above path: String, _ call: TaskCall) {
+    for directory in directories(above: path) {
+      guard let removal = removed[call.host]?[directory] else { continue }
+      return refuse(call, removal, "\(directory) is to be absent, and \(path) lies in it")
     }
   }
 
-  /// What one task gives to a file, and another to everything in its folder or to the same file.
+  /// What one task gives to a file, and another to everything in its directory or to the same file.
   private mutating func checkPermissions(of path: String, _ call: TaskCall) {
     let all = present[call.host] ?? [:]
     var others = [path: all[path] ?? []]
@@ -114,9 +114,10 @@ extension TaskConflicts {
         return name
       }
     }
-    let isFolder = one.arguments["state"]?.text == "directory"
-    guard let own = try? Arguments(one).permissions("mode")?.applied(to: nil, isFolder: isFolder),
-      let mode = try? Arguments(all).permissions("mode")?.applied(to: own, isFolder: isFolder)
+    let isDirectory = one.arguments["state"]?.text == "directory"
+    guard
+      let own = try? Arguments(one).permissions("mode")?.applied(to: nil, isDirectory: isDirectory),
+      let mode = try? Arguments(all).permissions("mode")?.applied(to: own, isDirectory: isDirectory)
     else { return nil }
     return mode == own ? nil : "mode"
   }

@@ -2,13 +2,13 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// A resource that a playbook asks for by a module's name.
+/// A resource type that implements an Ansible module.
 package protocol TaskResource: Resource {
-  /// What a playbook may say to it; the first name is the one it is known by.
+  /// The module's names and parameters; the first name is its canonical one.
   static var module: ModuleSpec { get }
-  /// Whether it is meant, where several kinds share a module.
+  /// Whether it handles a task, where several resource types share a module.
   static func handles(_ call: TaskCall) -> Bool
-  /// - Throws: every argument that makes no sense, at its place.
+  /// - Throws: a diagnostic for each invalid argument, with its location.
   init(_ call: TaskCall) throws(Diagnostics)
 }
 

@@ -38,24 +38,24 @@ package struct TimezoneResource: TaskResource {
       "timezone:\(zone)",
       command: """
         if [ -L /etc/localtime ]; then
-          echo "link=$(readlink /etc/localtime)"
-          echo "current=$(readlink -f /etc/localtime)"
-        elif [ -e /etc/localtime ]; then echo link=copy
+          echo "link $(readlink /etc/localtime)"
+          echo "current $(readlink -f /etc/localtime)"
+        elif [ -e /etc/localtime ]; then echo link copy
         fi
         if [ "$(head -c 4 \(file) 2>/dev/null)" = TZif ]; then
-          echo "wanted=$(readlink -f \(file))"
+          echo "wanted $(readlink -f \(file))"
         fi
         """,
-      parse: { answer throws(Diagnostic) in reading(answer.properties) },
+      parse: { answer throws(Diagnostic) in reading(FactLines(answer.output)) },
       summary: { "\($0.current)\($0.isKnown ? "" : ", wanted zone unknown")" })
   }
 
-  private func reading(_ properties: [String: String]) -> Zone {
-    let wanted = properties["wanted"]
+  private func reading(_ lines: FactLines) -> Zone {
+    let wanted = lines["wanted"]
     // Two names of one zone are one zone: Etc/UTC and UTC.
-    if let wanted, wanted == properties["current"] { return Zone(current: zone, isKnown: true) }
+    if let wanted, wanted == lines["current"] { return Zone(current: zone, isKnown: true) }
     let current =
-      switch properties["link"] {
+      switch lines["link"] {
       case nil: "none, which is UTC"
       case "copy": "a file that is no link"
       case let link?: Self.name(of: link)
@@ -63,10 +63,10 @@ package struct TimezoneResource: TaskResource {
     return Zone(current: current, isKnown: wanted != nil)
   }
 
-  /// The zone a link points to: what follows the zone database's folder.
+  /// The zone a link points to: what follows the zone database's directory.
   package static func name(of link: String) -> String {
-    guard let folder = link.firstRange(of: "zoneinfo/") else { return link }
-    return String(link[folder.upperBound...])
+    guard let directory = link.firstRange(of: "zoneinfo/") else { return link }
+    return String(link[directory.upperBound...])
   }
 
   package var requiredFacts: [FactQuery] { [FactQuery(fact, on: host)] }

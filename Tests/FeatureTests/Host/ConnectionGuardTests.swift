@@ -89,4 +89,63 @@ struct ConnectionGuardTests {
     #expect(try apply("new", to: "/etc/nftables.conf", isLockedOut: false) == 0)
     #expect(host.calls.isEmpty)
   }
+
+  /// Starts the timer for a change of /etc/nftables.conf, and returns the change's exit status.
+  private func start(_ change: String, _ rollback: RollbackTimer.Rollback) throws -> Int32 {
+    let instructions = ConnectionGuard.guarding(
+      change, on: "node-1", title: "change", files: ["/etc/motd", "/etc/nftables.conf"],
+      rollback: rollback)
+    return try host.run(try #require(instructions.first?.script)).status
+  }
+
+  private func confirm() throws -> Int32 {
+    try host.run(try #require(RollbackTimer().confirming(on: "node-1").last?.script)).status
+  }
+
+  @Test("a failed change restores the files and then the unit at once")
+  func failedChange() throws {
+    try host.root.write("old\n", to: "etc/nftables.conf")
+    #expect(try apply("new", to: "/etc/nftables.conf", isLockedOut: false) == 0)
+    let rollback = RollbackTimer.Rollback.unit("a.service", commands: ["disable --now", "mask"])
+    #expect(
+      try start("false\nsystemctl unreachable", rollback) == Int32(BackgroundScript.takenBack))
+    #expect(try host.run("cat /etc/nftables.conf; ls /etc/systemd/system/").output == "old\n")
+    #expect(
+      host.calls == [
+        "daemon-reload", "enable --quiet helix-way-back.timer", "restart helix-way-back.timer",
+        "disable --now -- a.service", "mask -- a.service",
+        "disable --quiet --now helix-way-back.timer", "daemon-reload",
+      ])
+  }
+
+  @Test(
+    "the timer restores a kernel parameter, unless a newer run has logged in",
+    arguments: [false, true])
+  func parameter(hasNewerRun: Bool) throws {
+    #expect(try start("echo 1 >/run/value", .parameter(file: "/run/value", value: "0 it's")) == 0)
+    if hasNewerRun { _ = try host.run("echo newer >\(LockQuery.fence)") }
+    _ = try host.run("sh \(Self.state)/script")
+    #expect(try host.run("cat /run/value").output == (hasNewerRun ? "1\n" : "0 it's\n"))
+    #expect(host.calls.contains { $0.hasPrefix("try-restart networking") } == !hasNewerRun)
+    #expect(try confirm() == (hasNewerRun ? 0 : Int32(BackgroundScript.takenBack)))
+  }
+
+  @Test(
+    "a timer of a released version is removed, and its rollback is reported",
+    arguments: [false, true])
+  func releasedTimer(hasFired: Bool) throws {
+    // The files that 4621a412 leaves on a host.
+    _ = try host.run(
+      """
+      mkdir -p /var/lib/helix-infra/way-back
+      touch /var/lib/helix-infra/way-back/script /var/lib/helix-infra/way-back/runs
+      touch /etc/systemd/system/helix-way-back.timer /etc/systemd/system/helix-way-back.service
+      """)
+    if hasFired {
+      _ = try host.run("rm /etc/systemd/system/*; touch /var/lib/helix-infra/way-back/taken-back")
+    }
+    #expect(try confirm() == (hasFired ? 81 : 0))
+    #expect(host.calls.first == "stop helix-way-back.timer")
+    #expect(try host.run("ls /etc/systemd/system/; ls /var/lib/helix-infra/").output == "")
+  }
 }

@@ -1,15 +1,16 @@
 import HelixModel
 import HelixPlan
+import TestSupport
 import Testing
 
 @testable import HelixHost
 
 @Suite("tasks that build on earlier ones")
 struct EarlierTaskTests {
-  private static let nothing = "sort=nothing\n"
-  private static let noUnit = "Id=rpcbind.service\nLoadState=not-found\nActiveState=inactive\n"
+  private static let nothing = "sort nothing\n"
+  private static let noUnit = "Id rpcbind.service\nLoadState not-found\nActiveState inactive\n"
   private static let running =
-    "Id=ssh.service\nLoadState=loaded\nActiveState=active\nUnitFileState=enabled\n"
+    "Id ssh.service\nLoadState loaded\nActiveState active\nUnitFileState enabled\n"
 
   /// The plan of tasks in a row; what a host answers goes by the fact's name.
   private func plan(
@@ -55,6 +56,18 @@ struct EarlierTaskTests {
     }.joined(separator: "\n")
   }
 
+  /// Runs the first script of a change, and returns the arguments of each call of systemctl.
+  private func systemctlCalls(_ change: Change, _ plan: Plan) throws -> [String] {
+    let host = try RelocatedHost()
+    // It also resolves every alias to real.service.
+    try host.root.program(
+      "#!/bin/sh\necho \"$*\" >>\(host.root.file("calls"))\necho real.service\n", "bin/systemctl")
+    let step = try #require(plan.graph.steps.first { change.steps.contains($0.id) })
+    let result = try host.run(try #require(step.instructions.first?.script))
+    #expect(result.status == 0, "\(result.all)")
+    return host.calls
+  }
+
   private let chrony: (String, [String: Value]) = ("apt", ["name": .text("chrony")])
 
   @Test("a file that a new package may bring keeps the mode and owner that it came with")
@@ -93,7 +106,7 @@ struct EarlierTaskTests {
     )
     let plan = try plan(
       [chrony, service],
-      ["package": "package=installed chrony 4\nautomatic=chrony\n", "unit": Self.running])
+      ["package": "package installed chrony 4\nautomatic chrony\n", "unit": Self.running])
     #expect(plan.pending.map(\.address.kind) == ["package"])
   }
 
@@ -105,12 +118,16 @@ struct EarlierTaskTests {
     let behind = try plan([chrony, service], ["unit": Self.noUnit])
     let stopped = try change("service", behind)
     #expect(stopped.fields.map(\.after) == ["disabled", "stopped"])
-    #expect(script(stopped, behind).contains("systemctl stop -- \"$unit\""))
+    #expect(
+      try systemctlCalls(stopped, behind) == [
+        "show -p Id --value -- rpcbind.service", "disable -- real.service", "stop -- real.service",
+      ])
     let restarted: (String, [String: Value]) = (
       "service", ["name": .text("rpcbind"), "state": .text("restarted")]
     )
     let renewed = try plan([chrony, restarted], ["unit": Self.noUnit])
-    #expect(script(try change("service", renewed), renewed).contains("systemctl restart --"))
+    #expect(
+      try systemctlCalls(change("service", renewed), renewed).contains("restart -- real.service"))
     let alone = try plan([service], ["unit": Self.noUnit])
     #expect(alone.leftOut.map(\.reason) == ["there is no unit rpcbind.service on node-1"])
   }
@@ -141,7 +158,7 @@ struct EarlierTaskTests {
     )
     let answers = ["file": Self.nothing, "unit": Self.running]
     let behind = try plan([dropIn, service], answers)
-    #expect(script(try change("service", behind), behind) == "systemctl daemon-reload")
+    #expect(try systemctlCalls(change("service", behind), behind) == ["daemon-reload"])
     #expect(try change("service", plan([service, dropIn], answers)).action == .none)
     let all = try plan([dropIn, ("systemd", ["daemon_reload": .bool(true)])], answers)
     #expect(try change("daemon-reload", all).action == .update)
@@ -157,14 +174,14 @@ struct EarlierTaskTests {
       "service", ["name": .text("ssh"), "state": .text("restarted")]
     )
     let there =
-      "sort=file\nmode=644\nowner=root\nuid=0\ngroup=root\ngid=0\nsize=0\n"
-      + "sha256=e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855\n\n"
+      "sort file\nmode 644\nowner root\nuid 0\ngroup root\ngid 0\nsize 0\n"
+      + "sha256 e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855\n\n"
     let changing = try plan([file, service], ["file": Self.nothing, "unit": Self.running])
     let restart = try change("service", changing)
     #expect(restart.disruption == "restarts ssh.service on node-1")
-    #expect(script(restart, changing).contains("systemctl restart -- ssh.service"))
+    #expect(try systemctlCalls(restart, changing).contains("restart -- ssh.service"))
     let stale = try plan(
-      [file, service], ["file": there, "unit": Self.running, "unit-files": "newer=/etc/ssh/x.conf"])
+      [file, service], ["file": there, "unit": Self.running, "unit-files": "newer /etc/ssh/x.conf"])
     #expect(stale.pending.map(\.address.kind) == ["service"])
     #expect(try plan([file, service], ["file": there, "unit": Self.running]).pending == [])
   }
@@ -178,8 +195,8 @@ struct EarlierTaskTests {
       "copy", ["dest": .text("/srv/now/a"), "content": .text("")]
     )
     let there =
-      "sort=file\nmode=644\nowner=root\nuid=0\ngroup=root\ngid=0\nsize=0\n"
-      + "sha256=e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855\n\n"
+      "sort file\nmode 644\nowner root\nuid 0\ngroup root\ngid 0\nsize 0\n"
+      + "sha256 e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855\n\n"
     let plan = try plan([link, file], ["file": there, "file-attributes": Self.nothing])
     #expect(plan.pending.map(\.address.name) == ["/srv/now", "/srv/now/a"])
   }

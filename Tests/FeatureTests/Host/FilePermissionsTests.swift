@@ -19,7 +19,7 @@ struct FilePermissionsTests {
     .enabled(if: python != nil, "ansible is not in $HELIX_ORACLES (pip install ansible-core)"))
   func oracle() throws {
     var random = SeededGenerator(seed: 1_907)
-    var cases: [(mode: String, isFolder: Bool, word: String)] = []
+    var cases: [(mode: String, isDirectory: Bool, word: String)] = []
     for _ in 0..<2000 {
       cases.append(
         (
@@ -37,13 +37,13 @@ struct FilePermissionsTests {
           seen = types.SimpleNamespace(st_mode=bits)
           print("%04o" % AnsibleModule._symbolic_mode_to_octal(seen, word))
       """
-    let input = cases.map { "\($0.mode) \($0.isFolder ? "d" : "f") \($0.word)\n" }.joined()
+    let input = cases.map { "\($0.mode) \($0.isDirectory ? "d" : "f") \($0.word)\n" }.joined()
     let answer = try run(try #require(python), ["-c", script], input: input)
     let expected = answer.output.split(separator: "\n").map(String.init)
     try #require(expected.count == cases.count, "\(answer.all)")
     for (known, one) in zip(expected, cases) {
       let permissions = try #require(FilePermissions(one.word), "\(one)")
-      #expect(permissions.applied(to: one.mode, isFolder: one.isFolder) == known, "\(one)")
+      #expect(permissions.applied(to: one.mode, isDirectory: one.isDirectory) == known, "\(one)")
     }
   }
 

@@ -31,7 +31,7 @@ struct HostCase: CustomTestStringConvertible, Sendable {
   /// `KernelModuleResource` has its fixtures in `kernel-module`.
   static func folderName(of type: any TaskResource.Type) -> String {
     var name = ""
-    for letter in "\(type)".replacing("Kind", with: "") {
+    for letter in "\(type)".replacing("Resource", with: "") {
       if letter.isUppercase, !name.isEmpty { name += "-" }
       name += letter.lowercased()
     }

@@ -8,7 +8,7 @@ import Testing
 @testable import HelixApp
 @testable import HelixHost
 
-@Suite("host kinds: fixtures")
+@Suite("host resources: fixtures")
 struct HostFixtureTests {
   @Test("a task and a host's answer give the recorded plan or refusal", arguments: HostCase.all)
   func recordedPlan(_ fixture: HostCase) throws {
@@ -22,7 +22,8 @@ struct HostFixtureTests {
   }
 
   @Test(
-    "the kinds read their modules' arguments by the modules' own names", arguments: HostCase.all)
+    "resource types read their modules' arguments by the modules' own names",
+    arguments: HostCase.all)
   func knownArguments(_ fixture: HostCase) throws {
     let call = try fixture.call()
     let module = try #require(Catalogue.core.specs.module(call.module))
@@ -32,7 +33,7 @@ struct HostFixtureTests {
   }
 
   @Test(
-    "every kind in the catalogue has cases",
+    "every native resource type has cases",
     arguments: NativeModules.resourceTypes.map(HostCase.folderName))
   func everyKindHasCases(kind: String) throws {
     let type = try #require(

@@ -4,7 +4,7 @@ import HelixPlan
 import TestSupport
 import Testing
 
-@Suite("host kinds: on a real shell")
+@Suite("host resources: on a real shell")
 struct HostShellTests {
   private let here = HostOnShell()
   private let folder: AwkwardFolder
@@ -172,6 +172,25 @@ struct HostShellTests {
     ])
   func sysctlNames(name: String, value: String) async throws {
     try await here.triple("sysctl", setting(name, value), .create)
+  }
+
+  @Test("removes every line of a kernel parameter, also if the last has no value")
+  func sysctlRemoval() async throws {
+    try folder.write("kernel.panic = 5\nvm.swappiness=1\nkernel/panic=\n", to: "k3s.conf")
+    try await here.triple(
+      "sysctl", setting("kernel.panic", "1").merging(["state": .text("absent")]) { $1 }, .delete)
+    #expect(try folder.text(of: "k3s.conf") == "vm.swappiness=1\n")
+  }
+
+  @Test("sets the mode of a directory and its contents through a link")
+  func recursion() async throws {
+    try FileManager.default.createDirectory(atPath: folder("d"), withIntermediateDirectories: false)
+    try folder.write("", to: "d/file")
+    try FileManager.default.createSymbolicLink(atPath: folder("link"), withDestinationPath: "d")
+    try await here.triple(
+      "file", ["path": .text(folder("link")), "recurse": .bool(true), "mode": .text("go-rx")],
+      .update)
+    #expect(try [folder.mode(of: "d"), folder.mode(of: "d/file")] == [0o700, 0o600])
   }
 
   @Test("a sysctl file that is a link stays one")

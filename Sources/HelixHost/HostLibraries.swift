@@ -1,0 +1,10 @@
+import HelixModel
+
+/// The shell functions that host resources share; each file documents its functions.
+extension ScriptLibrary {
+  static let fileAttributes = ScriptLibrary(
+    "file-attributes.sh", PackageResources.file_attributes_sh)
+  static let packageCommands = ScriptLibrary(
+    "package-commands.sh", PackageResources.package_commands_sh)
+  static let rewriteFile = ScriptLibrary("rewrite-file.sh", PackageResources.rewrite_file_sh)
+}

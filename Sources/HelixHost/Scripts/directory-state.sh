@@ -1,0 +1,45 @@
+# Creates a directory or sets its owner, group and mode, and optionally those of its contents.
+
+path=${path?}
+is_new=${is_new?}
+# Each of these is empty if the task does not set it.
+owner=${owner?}
+group=${group?}
+# Four octal digits.
+mode=${mode?}
+# Whether the contents get the owner, the group and `content_mode`, an argument of chmod.
+recurses=${recurses?}
+content_mode=${content_mode?}
+
+# The mode comes last, because chown clears the set-ID bits. With fewer than five digits, chmod would keep them.
+set_attributes() {
+  [ -z "$owner" ] || chown "$owner" "$1" || return
+  [ -z "$group" ] || chgrp "$group" "$1" || return
+  [ -z "$mode" ] || chmod "0$mode" "$1"
+}
+
+if "$is_new"; then
+  if [ -z "$mode" ]; then umask 022; else umask 077; fi
+  # As with Ansible, missing parents get the same attributes.
+  directory=$path
+  set --
+  while [ -n "$directory" ] && [ ! -d "$directory" ]; do
+    set -- "$directory" "$@"
+    directory=${directory%/*}
+  done
+  [ $# -gt 0 ] || set -- "$path"
+  for directory; do
+    if [ -d "$directory" ]; then created=false; else created=true; mkdir "$directory"; fi
+    # A new directory without its attributes is removed, because the next run would consider it complete.
+    set_attributes "$directory" || { ! "$created" || rmdir "$directory"; exit 1; }
+  done
+else
+  set_attributes "$path"
+fi
+
+if "$recurses"; then
+  # Files with the right owner are skipped: chown would still clear their set-ID bits and capabilities.
+  [ -z "$owner" ] || find -H "$path" -mindepth 1 ! -user "$owner" -exec chown -h "$owner" {} +
+  [ -z "$group" ] || find -H "$path" -mindepth 1 ! -group "$group" -exec chgrp -h "$group" {} +
+  [ -z "$content_mode" ] || find -H "$path" -mindepth 1 ! -type l -exec chmod "$content_mode" {} +
+fi

@@ -1,0 +1,131 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+@testable import HelixHost
+
+@Suite("host resources: scripts against stub programs")
+struct HostScriptTests {
+  private let host: RelocatedHost
+
+  init() throws { host = try RelocatedHost() }
+
+  private func stub(_ name: String, _ script: String) throws {
+    try host.install("#!/bin/sh\n\(script)\n", at: "/bin/\(name)")
+  }
+
+  /// Plans a task; the stubs answer its facts unless an answer is given.
+  private func plan(
+    _ module: String, _ arguments: [String: String], answer: String? = nil
+  ) throws -> Plan {
+    let here = SourceLocation(file: "site.yaml", line: 1, column: 1)
+    let entries = arguments.sorted(by: <).map { key, text in
+      Mapping.Entry(
+        key: key, keyLocation: here,
+        value: YAMLNode(Bool(text).map(Value.bool) ?? .text(text), at: here))
+    }
+    let resource = try NativeModules.resource(for: demandOf(module, Mapping(entries)))
+    var answers: [FactID: FactAnswer] = [:]
+    for request in resource.requiredFacts.map(\.request) {
+      let output = try answer ?? host.run("set +eu\n\(request.command)").output
+      answers[request.id] = FactAnswer(status: 0, output: output)
+    }
+    return try planOf(resource, Observation(hosts: [HostCase.host: .answered(answers)]))
+  }
+
+  private func apply(_ plan: Plan) throws -> ProcessResult {
+    try host.run(try #require(plan.graph.steps.first?.instructions.first?.script))
+  }
+
+  /// A host on which jq is installed, ntp has left its configuration, and apt would remove `removed`.
+  private func stubApt(removed: String = "jq") throws {
+    try stub("dpkg", "echo amd64")
+    try stub(
+      "dpkg-query",
+      """
+      case ${4-} in
+        '') printf '%s\\n' 'installed jq amd64 1.6' 'config-files ntp all 4' ;;
+        jq) printf installed ;;
+        ntp) printf config-files ;;
+      esac
+      """)
+    try stub("apt-cache", #"printf '%s\n' jq: '  Candidate: 1.7'"#)
+    try stub(
+      "apt-get",
+      """
+      case $* in
+        *' -s '*) printf 'Remv %s [1]\\n' \(removed) ;;
+        *) echo "$DEBIAN_FRONTEND $NEEDRESTART_SUSPEND $*" >>calls ;;
+      esac
+      """)
+  }
+
+  private static let aptChange =
+    "noninteractive 1 -qq -o APT::Cmd::Pattern-Only=true -y -o DPkg::Lock::Timeout=120"
+    + " -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
+
+  @Test("upgrades a package to the newest version")
+  func upgrade() throws {
+    try stubApt()
+    let plan = try plan("apt", ["name": "jq", "state": "latest", "update_cache": "true"])
+    #expect(plan.changes.flatMap(\.fields) == [FieldChange("jq", before: "1.6", after: "1.7")])
+    #expect(try apply(plan).status == 0)
+    #expect(host.calls == ["update", "--no-remove install jq"].map { "\(Self.aptChange) \($0)" })
+  }
+
+  @Test("purges packages, unless apt would now remove others")
+  func purge() throws {
+    try stubApt(removed: "jq ntp")
+    let task = ["name": "jq,ntp", "state": "absent", "purge": "true"]
+    let planned = try plan("apt", task)
+    #expect(try apply(planned).status == 0)
+    try stubApt(removed: "jq jq-doc yq")
+    let refused = try apply(planned)
+    #expect(refused.status == 1 && refused.all.contains("this would also remove: jq-doc yq\n"))
+    #expect(host.calls == ["\(Self.aptChange) purge jq ntp"])
+    #expect(try plan("apt", task).leftOut.count == 1)
+  }
+
+  @Test("is-enabled determines whether an init script starts at boot", arguments: ["disabled", ""])
+  func initScript(state: String) throws {
+    try stub(
+      "systemctl",
+      """
+      [ "$1" = show ] || exec echo \(state)
+      printf '%s\\n' Id=a.service LoadState=loaded ActiveState=active UnitFileState=generated \\
+        SourcePath=/etc/init.d/a
+      """)
+    let plan = try plan("service", ["name": "a", "enabled": "true"])
+    #expect(plan.changes.flatMap(\.fields).map(\.after) == ["enabled"])
+  }
+
+  @Test("fails if an unmet condition keeps a unit from starting", arguments: ["no", "yes"])
+  func condition(result: String) throws {
+    try stub(
+      "systemctl",
+      "case $1 in is-active) exit 3 ;; show) echo \(result) ;; status) echo Condition ;; esac")
+    let plan = try plan(
+      "service", ["name": "a", "state": "started"],
+      answer: "Id a.service\nLoadState loaded\nActiveState inactive\n")
+    #expect(try apply(plan).status == (result == "no" ? 1 : 0))
+  }
+
+  @Test("comments out swap in fstab")
+  func swap() throws {
+    try host.root.write("/dev/a / ext4\n/dev/b none swap\n", to: "etc/fstab")
+    let plan = try plan("mount", ["fstype": "swap", "state": "absent"], answer: "listed /dev/b\n")
+    #expect(try apply(plan).status == 0)
+    #expect(host.root.text(of: "etc/fstab") == "/dev/a / ext4\n#/dev/b none swap\n")
+  }
+
+  @Test("removes a new directory whose owner cannot be set")
+  func directory() throws {
+    try stub("chown", "exit 1")
+    let plan = try plan(
+      "file", ["path": "/var/lib/a/b", "state": "directory", "owner": "x", "mode": "0755"])
+    #expect(try apply(plan).status == 1)
+    #expect(try host.run("ls /var/lib/").output == "")
+  }
+}
