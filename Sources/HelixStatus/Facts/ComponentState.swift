@@ -1,13 +1,13 @@
 import HelixManifests
 
-/// What a controller of Flux or k3s says of something that it installs, and what that waits for.
+/// The state and dependencies of an object that a Flux or k3s controller installs.
 struct ComponentState: Sendable, Hashable {
   var kind: String
   /// Whether it is a HelmChart of k3s; Flux has a kind of the same name.
   var isK3sChart: Bool
   var namespace: String
   var name: String
-  /// Whether somebody has told the controller to leave it alone.
+  /// Whether its reconciliation is suspended.
   var isSuspended: Bool
   /// Of the condition `Ready`, where that is about the object as it is now.
   var isReady: Bool?
@@ -30,17 +30,6 @@ struct ComponentState: Sendable, Hashable {
   )
     -> String
   { "\(kind)/\(place)/\(name)" }
-
-  /// An extended regular expression for the resource types.
-  static let types =
-    #"(kustomizations\.kustomize|helmreleases\.helm|[a-z]*\.source)\.toolkit\.fluxcd\.io"#
-    + #"|fluxinstances\.fluxcd\.controlplane\.io|helmcharts\.helm\.cattle\.io"#
-
-  static let script = #"""
-    printf '%s\n' "$helix_objects" | awk 'BEGIN { FS = OFS = "\t" }
-      ($1 == "component" && $2 != "Node" && $2 != "Plan") || $1 == "unmanaged" { print }
-      $1 == "job" && $3 ~ /^helm-install-/ { $1 = "installer"; print }'
-    """#
 
   private static let condition = ObjectRollout.condition(_:_:)
   private static let columns: [String] = [

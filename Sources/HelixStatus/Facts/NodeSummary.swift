@@ -3,12 +3,12 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// What the cluster says of a node's condition, and who may have cordoned it.
+/// The conditions of a node, and why it is cordoned.
 struct NodeSummary: Sendable, Hashable {
   /// Whether it is a server, by its label.
   var isServer: Bool
   var isCordoned: Bool
-  /// What helix-infra cordoned it for: `upgrade`; nil when it was somebody else.
+  /// What helix-infra cordoned it for: `upgrade`; nil if helix-infra did not cordon it.
   var cordonNote: String?
   /// The conditions that hold and should not: `DiskPressure`.
   var pressures: [String]
@@ -21,19 +21,6 @@ struct NodeSummary: Sendable, Hashable {
   private static let pressureTypes = [
     "DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable",
   ]
-
-  // Of labels only those of plans travel; a node may have a hundred others.
-  static let script = """
-    printf '%s\\n' "$helix_objects" | awk '
-          BEGIN { FS = OFS = "\\t" }
-          $1 != "node" { next }
-          { labels = $4; plans = ""
-            while (match(labels, "\\"plan[.]upgrade[.]cattle[.]io/[^\\"]*\\":\\"[^\\"]*\\"")) {
-              plan = substr(labels, RSTART, RLENGTH); labels = substr(labels, RSTART + RLENGTH)
-              gsub("\\"", "", plan); sub(".*[.]io/", "", plan); plans = plans plan " " }
-            server = $4 ~ "node-role[.]kubernetes[.]io/control-plane" ? "server" : "agent"
-            $4 = plans; $1 = "node" OFS server; print }'
-    """
 
   static let template =
     #"{range .items[?(@.kind=="Node")]}node{"\t"}{.metadata.name}{"\t"}{.spec.unschedulable}{"\t"}"#
@@ -73,27 +60,11 @@ struct HostVitals: Sendable, Hashable {
   var restarts: [K3sNodeRole: Int]
 
   static let fact = Fact<HostVitals>(
-    "host-vitals", command: command, parse: parse,
+    "host-vitals", command: renderScript(PackageResources.host_vitals_sh), parse: parse,
     summary: { vitals in
       vitals.restarts.sorted { $0.key.rawValue < $1.key.rawValue }
         .map { "\($0.key.service) restarted \($0.value) times" }.joined(separator: ", ")
     })
-
-  // In paragraphs, since systemctl writes the properties of a unit in an order of its own.
-  private static let command = """
-    helix_folder=/var/lib/rancher
-    [ -d "$helix_folder" ] || helix_folder=/
-    timeout 10 df -Pk "$helix_folder" | awk 'NR == 2 { print "total", $2; print "free", $4 }'
-    timeout 10 systemctl show -p Id -p NRestarts k3s.service k3s-agent.service |
-      awk 'BEGIN { RS = ""; FS = "\\n" }
-        { unit = count = ""
-          for (i = 1; i <= NF; i++) {
-            if ($i ~ /^Id=/) unit = substr($i, 4)
-            if ($i ~ /^NRestarts=/) count = substr($i, 11) }
-          sub(/\\.service$/, "", unit)
-          if (count != "") print "restarts", unit, count }'
-    echo asked
-    """
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> HostVitals {
@@ -132,10 +103,6 @@ package struct UpgradePlanState: Sendable, Hashable, Encodable {
   private enum CodingKeys: String, CodingKey {
     case namespace, name, version, applying, done, complaint
   }
-
-  static let type = #"plans\.upgrade\.cattle\.io"#
-
-  static let script = #"printf '%s\n' "$helix_objects" | grep '^plan' | head -n 100"#
 
   static let template =
     #"{range .items[?(@.kind=="Plan")]}plan{"\t"}{.metadata.namespace}{"\t"}{.metadata.name}{"\t"}"#

@@ -39,68 +39,31 @@ package struct SystemFacts: Sendable, Hashable {
 
 extension SystemFacts {
   static let fact = Fact<SystemFacts>(
-    "system", command: command, parse: parse, summary: \.summary)
-
-  private static let command = #"""
-    (. /etc/os-release 2>/dev/null; printf 'os-id=%s\nos-version=%s\n' "$ID" "$VERSION_ID")
-    IFS= read -r helix_kernel </proc/sys/kernel/osrelease && echo "kernel=$helix_kernel"
-    echo "virtualisation=$(systemd-detect-virt 2>/dev/null)"
-    echo "cpus=$(nproc 2>/dev/null)"
-    awk '$1 ~ /^(MemAvailable|SwapTotal|SwapFree):$/ { sub(/:/, "=", $1); print $1 $2 }' /proc/meminfo
-    read -r helix_up helix_idle </proc/uptime && echo "uptime=${helix_up%.*}"
-    if [ -L /etc/localtime ]; then echo "zone=$(readlink /etc/localtime)"
-    elif [ -e /etc/localtime ]; then echo "zone-copy=$(cat /etc/timezone 2>/dev/null)"
-    else echo "zone=UTC"; fi
-    systemctl show -p Version -p SystemState 2>/dev/null
-    echo "user=$(id -un)"
-    echo "sudo=${SUDO_USER-}"
-    echo "doas=${DOAS_USER-}"
-    echo disk:; df -Pk / 2>/dev/null
-    echo addresses:; ip -o addr show 2>/dev/null
-    echo routes4:; ip -o route show default 2>/dev/null
-    echo routes6:; ip -6 -o route show default 2>/dev/null
-    echo end:
-    """#
+    "system", command: renderScript(PackageResources.system_facts_sh), parse: parse,
+    summary: \.summary)
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> SystemFacts {
-    let properties = answer.properties
-    guard let kernel = text(properties["kernel"]), answer.lines.last == "end:" else {
+    let lines = FactLines(answer.output)
+    guard let kernel = text(lines["kernel"]), answer.lines.last == "asked" else {
       throw Diagnostic(
         "the host did not report its operating system", reason: "incomplete or empty answer")
     }
-    let parts = parts(of: answer.lines)
-    let disk = (parts["disk:"]?.last).map { words(of: $0) } ?? []
-    func number(_ name: String) -> Int? { properties[name].flatMap { Int($0) } }
+    let disk = lines.all("disk").last.map { words(of: $0) } ?? []
     return SystemFacts(
-      distribution: text(properties["os-id"]), release: text(properties["os-version"]),
-      kernel: kernel, virtualisation: text(properties["virtualisation"]), cpus: number("cpus"),
-      availableMemory: number("MemAvailable"), totalSwap: number("SwapTotal"),
-      freeSwap: number("SwapFree"), totalRoot: disk.count == 6 ? Int(disk[1]) : nil,
-      freeRoot: disk.count == 6 ? Int(disk[3]) : nil, uptime: number("uptime"),
-      timezone: text(properties["zone"]).map { TimezoneResource.name(of: $0) }
-        ?? text(properties["zone-copy"]),
-      systemdVersion: text(properties["Version"]), systemdState: text(properties["SystemState"]),
-      network: Network(parts), login: HostFacts.Login(properties))
+      distribution: text(lines["os-id"]), release: text(lines["os-version"]),
+      kernel: kernel, virtualisation: text(lines["virtualisation"]), cpus: lines.number("cpus"),
+      availableMemory: lines.number("MemAvailable"), totalSwap: lines.number("SwapTotal"),
+      freeSwap: lines.number("SwapFree"), totalRoot: disk.count == 6 ? Int(disk[1]) : nil,
+      freeRoot: disk.count == 6 ? Int(disk[3]) : nil, uptime: lines.number("uptime"),
+      timezone: text(lines["zone"]).map { TimezoneResource.name(of: $0) }
+        ?? text(lines["zone-copy"]),
+      systemdVersion: text(lines["Version"]), systemdState: text(lines["SystemState"]),
+      network: Network(lines), login: HostFacts.Login(lines))
   }
 
   private static func text(_ value: String?) -> String? {
     (value?.trimmingBlanks).flatMap { $0.isEmpty ? nil : $0 }
-  }
-
-  /// The lines behind each line that is a heading.
-  private static func parts(of lines: [Substring]) -> [Substring: [Substring]] {
-    let headings: Set<Substring> = ["disk:", "addresses:", "routes4:", "routes6:", "end:"]
-    var parts: [Substring: [Substring]] = [:]
-    var heading: Substring?
-    for line in lines {
-      if headings.contains(line) {
-        heading = line
-      } else if let heading {
-        parts[heading, default: []].append(line)
-      }
-    }
-    return parts
   }
 
   // Uptime, free bytes and the addresses of pods move by nature.
@@ -115,18 +78,18 @@ extension SystemFacts {
 
 extension SystemFacts.Network {
   /// From the lines that iproute2 prints with `-o`.
-  fileprivate init(_ parts: [Substring: [Substring]]) {
-    for line in parts["addresses:"] ?? [] {
+  fileprivate init(_ lines: FactLines) {
+    for line in lines.all("address") {
       let words = words(of: line)
       guard words.count > 3, words[1] != "lo", ["inet", "inet6"].contains(words[2]) else {
         continue
       }
       addresses[words[1], default: []].append(words[3])
     }
-    for (heading, isOfFamily) in [
-      ("routes4:", { !$0.contains(":") }), ("routes6:", { $0.contains(":") }),
-    ] as [(Substring, (String) -> Bool)] {
-      for line in parts[heading] ?? [] {
+    for (word, isOfFamily) in [
+      ("route4", { !$0.contains(":") }), ("route6", { $0.contains(":") }),
+    ] as [(String, (String) -> Bool)] {
+      for line in lines.all(word) {
         guard let route = route(words(of: line), isOfFamily) else { continue }
         defaultRoutes.append(route)
       }
@@ -148,11 +111,11 @@ extension SystemFacts.Network {
 }
 
 extension HostFacts.Login {
-  fileprivate init(_ properties: [String: String]) {
-    runsAs = properties["user"] ?? ""
+  fileprivate init(_ lines: FactLines) {
+    runsAs = lines["user"] ?? ""
     user = runsAs
     for program in ["sudo", "doas"] {
-      guard let name = properties[program], !name.isEmpty else { continue }
+      guard let name = lines[program] else { continue }
       (user, through) = (name, program)
     }
   }

@@ -53,7 +53,7 @@ struct HostFactsTests {
   func brokenOff() throws {
     var answers = try #require(HostFactsCase.all.first).answers()
     let id = SystemFacts.fact.request.id
-    answers[id]?.output.removeLast("end:\n".count)
+    answers[id]?.output.removeLast("asked\n".count)
     let error = #expect(throws: Diagnostic.self) { try HostFacts(answers) }
     #expect(error?.summary == "the host did not report its operating system")
     answers[id] = nil
