@@ -41,47 +41,30 @@ struct AnsibleCommand: Sendable {
     return why.summary + (why.location.map { ", \($0.file):\($0.line):\($0.column)" } ?? "")
   }
 
-  private static let collection = "ansible_collections/helix/infra"
-
-  /// Writes a plugin.
-  private static func file(_ name: String, _ content: [UInt8]) -> String {
-    """
-    cat >"$collection/plugins/\(name)" <<'HELIX_END'
-    \(String(decoding: content, as: UTF8.self))
-    HELIX_END
-    """
-  }
-
-  /// Lays out `$dir` for Ansible: what reports to us, and our roles, which have no tasks there.
-  ///
-  /// Ansible finds collections on Python's path, too (COLLECTIONS_SCAN_SYS_PATH), so that those of the user
-  /// stay where they are.
-  private var preparation: String {
+  /// Defines `helix_setup`.
+  private var setup: ScriptLibrary {
     let roles = options.builtInRoles.map { $0.name.split(separator: ".").last ?? "" }
-    let places = plays.map { play in
+    let positions = plays.map { play in
       "\(playbooks.firstIndex(of: play.source.playbook) ?? 0):\(play.source.number)"
         + (play.source.andLater ? "+" : "")
     }
-    return """
-      collection=$dir/\(Self.collection)
-      for role in \(roles.joined(separator: " ")); do mkdir -p "$collection/roles/$role/tasks"; done
-      mkdir -p "$collection/plugins/action" "$collection/plugins/callback" "$collection/plugins/plugin_utils"
-      \(Self.file("action/pause.py", PackageResources.pause_py))
-      \(Self.file("callback/report.py", PackageResources.report_py))
-      \(Self.file("plugin_utils/secrets.py", PackageResources.secrets_py))
-      \(Self.file("plugin_utils/templates.py", PackageResources.templates_py))
-      # Ansible works with UTF-8 alone.
-      export LC_ALL=C.UTF-8 PYTHONPATH="$dir${PYTHONPATH:+:$PYTHONPATH}" PYTHONDONTWRITEBYTECODE=1
-      export ANSIBLE_STDOUT_CALLBACK=helix.infra.report ANSIBLE_NOCOLOR=1 ANSIBLE_FORCE_COLOR=0
-      export HELIX_PLAYS=\(shellQuoted(places.joined(separator: " ")))
-      export HELIX_SERVERS=\(shellQuoted(servers.map(\.rawValue).joined(separator: " ")))
-      """
+    return ScriptLibrary(
+      "ansible-setup.sh", PackageResources.ansible_setup_sh,
+      [
+        "helix_roles": roles.joined(separator: " "),
+        "helix_plays": positions.joined(separator: " "),
+        "helix_servers": servers.map(\.rawValue).joined(separator: " "),
+        "helix_pause_py": String(decoding: PackageResources.pause_py, as: UTF8.self),
+        "helix_report_py": String(decoding: PackageResources.report_py, as: UTF8.self),
+        "helix_secrets_py": String(decoding: PackageResources.secrets_py, as: UTF8.self),
+        "helix_templates_py": String(decoding: PackageResources.templates_py, as: UTF8.self),
+      ])
   }
 
-  /// Without playbooks that have nothing for it, Ansible begins sooner.
+  /// Only the playbooks with delegated plays, so that Ansible starts faster.
   var playbooks: [Int] { Set(plays.map(\.source.playbook)).sorted() }
 
-  private func line(_ mode: [String], without hosts: [HostName] = []) -> String {
+  private func arguments(without hosts: [HostName] = []) -> [String] {
     // "all" is without the localhost that no inventory has. A comma makes colons parts of names.
     let limit = options.limit ?? "all,localhost"
     let separator = limit.contains(":") && !limit.contains(",") ? ":" : ","
@@ -93,11 +76,11 @@ struct AnsibleCommand: Sendable {
       ("--tags", options.tags), ("--skip-tags", options.skipTags),
       ("--extra-vars", options.extraVariables),
     ]
-    let words =
-      mode + named.flatMap { name, values in values.flatMap { [name, $0] } }
+    return named.flatMap { name, values in values.flatMap { [name, $0] } }
       + playbooks.map { options.playbooks[$0] }
-    return (["ansible-playbook"] + words).map(shellQuoted).joined(separator: " ")
   }
+
+  private var quotedArguments: String { arguments().map(shellQuoted).joined(separator: " ") }
 }
 
 // MARK: - Without changes
@@ -109,14 +92,15 @@ extension AnsibleCommand {
     return Fact<AnsibleCheck>(
       "ansible:\(places)",
       command: """
+        \(setup)
         dir=$(mktemp -d) || exit
         trap 'rm -rf "$dir"' EXIT
-        \(preparation)
-        # Nobody is told of a run that is none.
+        helix_setup "$dir"
+        # The user's notification callbacks must not report a check.
         export ANSIBLE_CALLBACKS_ENABLED=helix.infra.report
         unset HELIX_PID
         echo "folder $PWD"
-        \(line(["--check", "--diff"])) 2>&1
+        ansible-playbook --check --diff \(quotedArguments) 2>&1
         """,
       parse: { (answer) throws(Diagnostic) in try AnsibleCheck(answer, of: self) },
       summary: { $0.summary })
@@ -125,12 +109,13 @@ extension AnsibleCommand {
   /// Prints nothing when Ansible understands the plays.
   var syntaxCheck: String {
     """
+    \(setup)
     dir=$(mktemp -d)
     trap 'rm -rf "$dir"' EXIT
-    \(preparation)
+    helix_setup "$dir"
     unset ANSIBLE_STDOUT_CALLBACK HELIX_PID
     echo "folder $PWD"
-    \(line(["--syntax-check"])) 2>&1 || exit "$?"
+    ansible-playbook --syntax-check \(quotedArguments) 2>&1 || exit "$?"
     """
   }
 }
@@ -138,62 +123,25 @@ extension AnsibleCommand {
 // MARK: - With changes
 
 extension AnsibleCommand {
-  private static let folder = """
-    dir=${TMPDIR:-/tmp}/helix-infra-ansible-$HELIX_PID
-    """
-
-  /// Tells what Ansible says, until it waits at a gate or has ended; the last step sees its end.
-  private static func following(isLast: Bool) -> String {
-    """
-    exec 4<"$dir/events"
-    while IFS= read -r line <&4; do
-      case $line in
-      "helix-gate "*) \(isLast ? Self.unexpected : "printf %s \"${line#* }\" >\"$dir/waiting\" && exit 0") ;;
-      "helix-failed "*) printf '%s\\n' "${line#* }" | tr -s '\\036\\037' '\\n\\n' >&2 ;;
-      "helix-exit "*) rm -rf "$dir" && exit "${line#* }" ;;
-      *) printf '%s\\n' "$line" ;;
-      esac
-    done
-    exit 1
-    """
+  private static func events(isLast: Bool) -> ScriptLibrary {
+    ScriptLibrary(
+      "ansible-events.sh", PackageResources.ansible_events_sh, ["helix_is_last": isLast])
   }
 
-  private static let unexpected = """
-    echo 'Ansible wants to go on with a server that the plan does not have: plan again' >&2; exit 1
-    """
-
-  /// Begins the run, and goes along until it wants to stop a server.
-  ///
-  /// It holds both ends of the pipe, so that it never writes to nobody between two steps.
-  func begin(without hosts: [HostName], isLast: Bool) -> String {
-    """
-    \(Self.folder)
-    rm -rf "$dir"
-    mkdir -m 700 "$dir"
-    \(preparation)
-    export HELIX_GATES="$dir"
-    mkfifo "$dir/events"
-    {
-      status=0
-      \(line([], without: hosts)) || status=$?
-      echo "helix-exit $status"
-      [ -e "/proc/$HELIX_PID" ] || rm -rf "$dir"
-    } 3<>"$dir/events" >&3 2>&1 </dev/null &
-    \(Self.following(isLast: isLast))
-    """
+  /// Starts the run, and follows it until it needs to stop a server.
+  func start(without hosts: [HostName], isLast: Bool) -> Instruction {
+    .run(
+      titled: "run ansible-playbook",
+      renderScript(
+        PackageResources.ansible_start_sh, arguments: arguments(without: hosts),
+        using: [setup, Self.events(isLast: isLast)]))
   }
 
-  /// Lets the run stop a server, and goes along until it wants to stop the next.
-  static func open(_ gate: String, isLast: Bool) -> String {
-    """
-    \(folder)
-    # It may have ended, or passed over the host.
-    [ "$(cat "$dir/waiting" 2>/dev/null)" = \(shellQuoted(gate)) ] || {
-      [ ! -e "$dir/waiting" ] || \(isLast ? "{ \(unexpected); }" : "exit 0")
-      exit 0
-    }
-    : >"$dir"/\(shellQuoted(gate))
-    \(following(isLast: isLast))
-    """
+  /// Lets the run stop a server, and follows it until it needs to stop the next.
+  static func open(_ gate: String, isLast: Bool) -> Instruction {
+    .run(
+      titled: "continue ansible-playbook",
+      renderScript(
+        PackageResources.ansible_open_gate_sh, ["gate": gate], using: [events(isLast: isLast)]))
   }
 }

@@ -65,14 +65,14 @@ package struct AnsiblePlays: Resource {
     return .change(change)
   }
 
-  /// A server's turn comes when etcd can do without it, as for any other step.
+  /// As with any other step, a server is stopped only while etcd keeps its quorum without it.
   private func steps(_ check: AnsibleCheck, without missing: [HostName]) -> [Step] {
     let gates = check.gates.filter { !missing.contains($0.host) }
     let names = command.plays.map(\.name).joined(separator: ", ")
     var steps = [
       step(
         "run", "run \(names) with Ansible", on: .ansible,
-        run: command.begin(without: missing, isLast: gates.isEmpty), timeout: Self.timeout)
+        [command.start(without: missing, isLast: gates.isEmpty)], timeout: Self.timeout)
     ]
     steps[0].question = check.questions.first
     for (number, gate) in gates.enumerated() {
@@ -85,7 +85,7 @@ package struct AnsiblePlays: Resource {
         step(
           gate.name, "run \(gate.play) on \(gate.host) with Ansible", on: .ansible,
           after: steps.suffix(1).map(\.id),
-          [.run(script: AnsibleCommand.open(gate.name, isLast: number == gates.count - 1))],
+          [AnsibleCommand.open(gate.name, isLast: number == gates.count - 1)],
           spends: .voter(gate.host), brings: gate.host, timeout: Self.timeout))
       steps.append(
         step(
@@ -101,29 +101,18 @@ package struct AnsiblePlays: Resource {
   private static let timeout = 24 * 3600
 
   private static let restarts = "/run/helix-infra-restarts"
-  /// Prints what may restart the host: a scheduled shutdown, commands that have one in their words, and Ansible's jobs
-  /// in their first minute.
-  ///
-  /// `poll: 0` returns before the job has begun its command (ansible/modules/async_wrapper.py, `_run_module`).
-  private static let restartsAhead = """
-    helix_restarts() {
-      cat /run/systemd/shutdown/scheduled 2>/dev/null || true
-      grep -lsaE '(^|[^a-z-])([r]eboot|[s]hutdown|[p]oweroff)([^a-z-]|$)' /proc/[0-9]*/cmdline || true
-      for helix_job in $(grep -lsa '[a]sync_wrapper' /proc/[0-9]*/cmdline); do
-        find "${helix_job%/*}" -maxdepth 0 -mmin -1 2>/dev/null || true
-      done
-    }
-    """
-  /// Notes what was ahead before a server's turn, which is none of its business.
+  private static let pendingRestarts = ScriptLibrary(
+    "pending-restarts.sh", PackageResources.pending_restarts_sh)
+  /// Records the restarts that were pending before the play ran on a server; the wait ignores them.
   private static let noteRestarts = """
-    \(restartsAhead)
+    \(pendingRestarts)
     helix_restarts >\(restarts)
     """
   /// A task may leave a restart behind: `shutdown -r +1`, or one that `poll: 0` does not wait for.
   private static let hasNoRestartAhead = Wait(
     "it is up, and no restart is ahead",
     script: """
-      \(restartsAhead)
+      \(pendingRestarts)
       : >>\(restarts)
       helix_restarts | grep -vxFf \(restarts) && exit 1
       case $(systemctl is-system-running 2>/dev/null) in

@@ -1,0 +1,35 @@
+# Follows one ansible-playbook process across several steps. It waits at a gate before it may stop a server.
+
+# Whether the plan has no further gate, so that this step must see Ansible exit.
+helix_is_last=${helix_is_last?}
+
+# The directory of the run. HELIX_PID is the process ID of helix-infra.
+dir=${TMPDIR:-/tmp}/helix-infra-ansible-$HELIX_PID
+
+# `helix_refuse_unplanned_gate` fails the step if the plan has no further gate.
+helix_refuse_unplanned_gate() {
+  if "$helix_is_last"; then
+    echo 'Ansible wants to go on with a server that the plan does not have: plan again' >&2
+    exit 1
+  fi
+}
+
+# `helix_follow` prints Ansible's output. It exits with 0 at a gate, or with the exit status of Ansible.
+helix_follow() {
+  exec 4<"$dir/events"
+  while IFS= read -r line <&4; do
+    case $line in
+      "helix-gate "*)
+        helix_refuse_unplanned_gate
+        printf %s "${line#* }" >"$dir/waiting" && exit 0
+        ;;
+      "helix-failed "*)
+        # shellcheck disable=SC2020  # Each of the two separators becomes a newline.
+        printf '%s\n' "${line#* }" | tr -s '\036\037' '\n\n' >&2
+        ;;
+      "helix-exit "*) rm -rf "$dir" && exit "${line#* }" ;;
+      *) printf '%s\n' "$line" ;;
+    esac
+  done
+  exit 1
+}

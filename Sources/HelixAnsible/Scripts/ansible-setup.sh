@@ -1,0 +1,29 @@
+# Prepares the environment of ansible-playbook. The inputs have a prefix, because Ansible inherits the environment.
+
+# The short names of the built-in roles, separated by spaces.
+helix_roles=${helix_roles?}
+# For report.py: the plays to run, and the servers of the cluster.
+helix_plays=${helix_plays?}
+helix_servers=${helix_servers?}
+# The source of each plugin.
+helix_pause_py=${helix_pause_py?}
+helix_report_py=${helix_report_py?}
+helix_secrets_py=${helix_secrets_py?}
+helix_templates_py=${helix_templates_py?}
+
+# `helix_setup DIRECTORY` writes the collection helix.infra: the plugins, and the built-in roles without tasks.
+#
+# Ansible also finds collections on Python's path (COLLECTIONS_SCAN_SYS_PATH), so the user's collection path is kept.
+helix_setup() {
+  collection=$1/ansible_collections/helix/infra
+  for role in $helix_roles; do mkdir -p "$collection/roles/$role/tasks"; done
+  mkdir -p "$collection/plugins/action" "$collection/plugins/callback" "$collection/plugins/plugin_utils"
+  printf '%s\n' "$helix_pause_py" >"$collection/plugins/action/pause.py"
+  printf '%s\n' "$helix_report_py" >"$collection/plugins/callback/report.py"
+  printf '%s\n' "$helix_secrets_py" >"$collection/plugins/plugin_utils/secrets.py"
+  printf '%s\n' "$helix_templates_py" >"$collection/plugins/plugin_utils/templates.py"
+  # Ansible requires UTF-8.
+  export LC_ALL=C.UTF-8 PYTHONPATH="$1${PYTHONPATH:+:$PYTHONPATH}" PYTHONDONTWRITEBYTECODE=1
+  export ANSIBLE_STDOUT_CALLBACK=helix.infra.report ANSIBLE_NOCOLOR=1 ANSIBLE_FORCE_COLOR=0
+  export HELIX_PLAYS="$helix_plays" HELIX_SERVERS="$helix_servers"
+}
