@@ -1,4 +1,4 @@
-/// An answer of lines `word rest`, as most k3s facts print it.
+/// Reads `word rest` lines, the format in which facts print their answers.
 package struct FactLines: Sendable {
   private let lines: [(word: Substring, rest: Substring)]
 
@@ -9,12 +9,12 @@ package struct FactLines: Sendable {
     }
   }
 
-  /// What follows a word's first line; nil when there is none or nothing follows.
+  /// The first non-empty value of a word.
   package subscript(word: String) -> String? {
     lines.first { $0.word == word && !$0.rest.isEmpty }.map { String($0.rest) }
   }
 
-  /// What follows a word, line by line.
+  /// All values of a word in order, including empty ones.
   package func all(_ word: String) -> [String] {
     lines.lazy.filter { $0.word == word }.map { String($0.rest) }
   }
