@@ -240,7 +240,7 @@ class Contest:
         digest = subprocess.run(
             ["sha256sum", source], check=True, capture_output=True, text=True).stdout.split()[0]
         like_libssh2 = ["-c", "aes128-ctr", "-o", "MACs=hmac-sha2-256"]
-        like_ours = ["-c", "aes128-gcm@openssh.com"]
+        gcm = ["-c", "aes128-gcm@openssh.com"]
         home = self.estate.file("home")
         scp = " ".join(["scp", "-q", *[w.replace("-p", "-P") if w == "-p" else w
                                        for w in self.estate.ssh_options()]])
@@ -270,11 +270,10 @@ class Contest:
         rows = []
         for count in (1, 7):
             result = self.race({
-                "helix, its own choice": send_to(count, "auto"),
                 "helix, libssh2": send_to(count, "libssh2"),
-                "helix, second transport": send_to(count, "ssh"),
+                "helix, system ssh": send_to(count, "ssh"),
                 "scp, aes128-ctr and hmac-sha2-256": scp_to(count, like_libssh2),
-                "scp, aes128-gcm": scp_to(count, like_ours),
+                "scp, aes128-gcm": scp_to(count, gcm),
                 "scp, its own choice": scp_to(count, []),
                 "scp, its own choice, and a checksum there": scp_to(
                     count, [], f" && openssl dgst -sha256 {home}/{{}} >/dev/null"),
@@ -288,16 +287,13 @@ class Contest:
                     wall["scp, aes128-ctr and hmac-sha2-256"] / wall["helix, libssh2"], 0.85,
                     at_least=True)
                 self.report.claim(
-                    "upload by its own choice: rate, of scp with the same cipher",
-                    wall["scp, aes128-gcm"] / wall["helix, its own choice"], 0.85, at_least=True)
-                self.report.claim(
-                    "upload by the second transport: rate, of scp",
-                    wall["scp, its own choice"] / wall["helix, second transport"], 0.95,
+                    "upload by the system ssh: rate, of scp",
+                    wall["scp, its own choice"] / wall["helix, system ssh"], 0.95,
                     at_least=True)
             else:
                 for other in ("scp, aes128-ctr and hmac-sha2-256", "scp, aes128-gcm"):
                     self.report.claim(f"upload to 7 hosts: wall, of 7 {other}",
-                                      wall["helix, its own choice"] / wall[other], 1)
+                                      wall["helix, libssh2"] / wall[other], 1)
         self.report.table(["hosts", "", "wall", "rate", "client CPU", "server CPU"], rows)
 
 

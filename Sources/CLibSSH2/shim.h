@@ -3,6 +3,7 @@
 #pragma once
 #include <errno.h>
 #include <libssh2.h>
+#include <openssl/bn.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <stdlib.h>
@@ -14,7 +15,6 @@
 #include <malloc.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
-#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -37,9 +37,6 @@ static inline void helix_share_heap(void) {
   mallopt(M_ARENA_MAX, 1);
 #endif
 }
-
-// Keeps this process's memory from core dumps and from other processes of its user.
-static inline int helix_refuse_dumps(void) { return prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); }
 #endif
 #include "bcrypt.h"
 #include "keys.h"

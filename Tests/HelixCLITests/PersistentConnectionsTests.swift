@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// An sshd of our own, a project with one host on it, and a home for whoever runs the program.
-private final class ConnectionDaemonFixture {
+private final class PersistentConnectionsFixture {
   static let sshd = "/usr/sbin/sshd"
   static let isPossible =
     FileManager.default.isExecutableFile(atPath: sshd)
@@ -66,10 +66,10 @@ private final class ConnectionDaemonFixture {
     server = try RunningProcess(Self.sshd, ["-D", "-e", "-f", "\(folder.path)/sshd_config"])
   }
 
-  /// Runs the program in the project.
-  func helix(_ arguments: String..., keepingByDefault time: String = "") throws -> ProcessResult {
-    try run(
-      "/usr/bin/env", Self.withoutTracing + [helixInfra] + arguments, in: folder,
+  /// Starts the program in the project with an inherited open file, as `flock` does.
+  func start(_ arguments: [String], keepingByDefault time: String = "") throws -> RunningProcess {
+    try RunningProcess(
+      "/bin/sh", ["-c", #"exec "$@" 9>inherited.lock"#, "sh", helixInfra] + arguments, in: folder,
       environment: [
         "PATH": "/usr/bin:/bin", "HOME": folder.path, "USER": NSUserName(),
         "XDG_RUNTIME_DIR": folder.appendingPathComponent("run").path, "HELIX_CANARY": "tweet",
@@ -77,34 +77,35 @@ private final class ConnectionDaemonFixture {
       ])
   }
 
-  /// Root may look into every process; without these rights, only into those that let their user.
-  private static let withoutTracing =
-    geteuid() == 0 ? ["setpriv", "--bounding-set", "-sys_ptrace,-sys_admin,-perfmon"] : []
-
-  /// What a process of the same user, with the same rights, may read of another one's memory.
-  func look(into process: pid_t) throws -> ProcessResult {
-    try run("/usr/bin/env", Self.withoutTracing + ["cat", "/proc/\(process)/environ"])
+  /// Runs the program in the project.
+  func helix(_ arguments: String..., keepingByDefault time: String = "") throws -> ProcessResult {
+    try start(arguments, keepingByDefault: time).finish()
   }
 
-  /// A process that hides nothing, and has the rights of ours.
-  func openProcess() throws -> RunningProcess {
-    try RunningProcess("/usr/bin/env", Self.withoutTracing + ["sleep", "60"])
+  /// Runs the first plan that keeps its connection; sshd may still be starting.
+  func connect() throws -> ProcessResult {
+    var result = try helix("plan", "--keep-connections", "60s", "--log-level", "debug")
+    for _ in 0..<50 where result.all.contains("refused") {
+      usleep(100_000)
+      result = try helix("plan", "--keep-connections", "60s", "--log-level", "debug")
+    }
+    return result
   }
 
   /// Ends everything.
   func end() throws {
+    _ = try helix("connections", "--close")
     kill(server.pid, SIGTERM)
     _ = server.finish()
     try FileManager.default.removeItem(at: folder)
   }
 
-  /// The process numbers of our daemons.
-  var daemons: [pid_t] {
+  /// The process IDs of the project's masters.
+  var masters: [pid_t] { processes(startingWith: "/usr/bin/ssh -M -N -v -S \(folder.path)/run/") }
+
+  func processes(startingWith commandLine: String) -> [pid_t] {
     let all = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
-    return all.compactMap { pid_t($0) }.filter { process in
-      self.text(of: process, "cmdline").contains("keep-connections")
-        && self.text(of: process, "environ").contains(folder.path)
-    }
+    return all.compactMap { pid_t($0) }.filter { text(of: $0, "cmdline").hasPrefix(commandLine) }
   }
 
   /// A file of a process in /proc, its zeros made spaces.
@@ -115,21 +116,18 @@ private final class ConnectionDaemonFixture {
 }
 
 @Suite(
-  "persistent connections", .timeLimit(.minutes(2)),
-  .enabled(if: ConnectionDaemonFixture.isPossible, "sshd is not installed"),
-  .enabled(if: geteuid() == 0, "only root can inspect the daemon in /proc"))
+  "persistent connections", .timeLimit(.minutes(3)),
+  .enabled(if: PersistentConnectionsFixture.isPossible, "sshd is not installed"))
 struct PersistentConnectionsTests {
-  @Test("the next plan does not log in; the daemon has nothing of its run, and stops on --close")
+  @Test("the next plan does not log in; the master has nothing of its run, and exits on --close")
   func keeping() throws {
-    let fixture = try ConnectionDaemonFixture()
+    let fixture = try PersistentConnectionsFixture()
     defer { try? fixture.end() }
-    var first = try fixture.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
-    // sshd may still be starting.
-    for _ in 0..<50 where first.all.contains("refused") {
-      usleep(100_000)
-      first = try fixture.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
-    }
+    let first = try fixture.connect()
     #expect(first.errors.contains("connected"), "\(first.all)")
+    #expect(fixture.masters.count == 1)
+    for master in fixture.masters { try expectDetached(master, of: fixture) }
+
     let second = try fixture.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
     #expect(second.output == first.output)
     #expect(!second.errors.contains("connected"), "\(second.all)")
@@ -139,64 +137,57 @@ struct PersistentConnectionsTests {
     let plain = try fixture.helix("plan", "--log-level", "debug")
     #expect(plain.errors.contains("connected"), "\(plain.all)")
 
-    let daemons = fixture.daemons
-    #expect(daemons.count == 1)
-    for daemon in daemons { try look(at: daemon, of: fixture) }
     let list = try fixture.helix("connections")
-    #expect(list.output.contains("web-1"), "\(list.all)")
+    #expect(list.status == 0 && list.output.contains("web-1"), "\(list.all)")
     let ended = try fixture.helix("connections", "--close")
-    #expect(ended.output.contains("closed"), "\(ended.all)")
-    #expect(waited { fixture.daemons.isEmpty })
+    #expect(ended.status == 0 && ended.output.contains("closed"), "\(ended.all)")
+    #expect(waited { fixture.masters.isEmpty })
     #expect(try fixture.helix("connections").output == "No persistent connections.\n")
   }
 
-  @Test("a killed daemon is replaced, and --keep-connections 0 stops the new one")
-  func killing() throws {
-    let fixture = try ConnectionDaemonFixture()
+  @Test("a killed master is replaced, and --keep-connections 0 closes the new one")
+  func killedMaster() throws {
+    let fixture = try PersistentConnectionsFixture()
     defer { try? fixture.end() }
-    for _ in 0..<50 where fixture.daemons.isEmpty {
-      _ = try fixture.helix("plan", "--keep-connections", "60s")
-    }
-    for daemon in fixture.daemons { kill(daemon, SIGKILL) }
-    var next = try fixture.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
-    for _ in 0..<50 where next.all.contains("refused") {
-      usleep(100_000)
-      next = try fixture.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
-    }
+    _ = try fixture.connect()
+    for master in fixture.masters { kill(master, SIGKILL) }
+    let next = try fixture.connect()
     #expect(next.errors.contains("connected"), "\(next.all)")
-    #expect(fixture.daemons.count == 1)
+    #expect(fixture.masters.count == 1)
     let last = try fixture.helix("plan", "--keep-connections", "0", "--log-level", "debug")
     #expect(last.errors.contains("connected"), "\(last.all)")
-    #expect(waited { fixture.daemons.isEmpty })
+    #expect(try fixture.helix("connections").output == "No persistent connections.\n")
   }
 
-  /// Nothing of the run that started it is in the daemon's hands, and nothing of it can be dumped.
-  private func look(at daemon: pid_t, of fixture: ConnectionDaemonFixture) throws {
-    #expect(fixture.text(of: daemon, "cmdline") == "helix-infra keep-connections ")
-    #expect(!fixture.text(of: daemon, "environ").contains("tweet"))
-    #expect(getsid(daemon) == daemon)
+  @Test("the remote command of a killed run is killed, and the master keeps running")
+  func killedRun() throws {
+    let fixture = try PersistentConnectionsFixture()
+    defer { try? fixture.end() }
+    _ = try fixture.connect()
+    let masters = fixture.masters
+    let sleep = "sleep 600.\(UInt32.random(in: 1_000_000...9_999_999))"
+    let run = try fixture.start(["exec", "all", "--keep-connections", "60s", "--", sleep])
+    #expect(waited { !fixture.processes(startingWith: sleep).isEmpty || !run.isRunning })
+    kill(run.pid, SIGKILL)
+    let result = run.finish()
+    #expect(result.status == 128 + SIGKILL, "\(result.all)")
+    #expect(waited { fixture.processes(startingWith: sleep).isEmpty })
+    #expect(masters.count == 1 && fixture.masters == masters)
+  }
+
+  /// The master has no variable, output stream or other file of the run that started it.
+  private func expectDetached(_ master: pid_t, of fixture: PersistentConnectionsFixture) throws {
+    let environment = fixture.text(of: master, "environ")
+    #expect(environment.contains("HOME=") && !environment.contains("tweet"))
+    #expect(getsid(master) == master)
     let files = FileManager.default
-    #expect(try files.destinationOfSymbolicLink(atPath: "/proc/\(daemon)/cwd") == "/")
-    let limits = fixture.text(of: daemon, "limits")
-    let cores = limits.split(separator: "\n").first { $0.hasPrefix("Max core file size") }
-    #expect(cores?.split(separator: " ").dropFirst(4).prefix(2) == ["0", "0"])
-    // What cannot be dumped belongs to root in /proc, and cannot be looked into.
-    var status = stat()
-    stat("/proc/\(daemon)/environ", &status)
-    #expect(status.st_uid == 0)
-    #expect(try fixture.look(into: daemon).status != 0)
-    let open = try fixture.openProcess()
-    // It has to give its rights up first.
-    #expect(try waited { try fixture.look(into: open.pid).status == 0 })
-    kill(open.pid, SIGKILL)
-    _ = open.finish()
-    let descriptors = try files.contentsOfDirectory(atPath: "/proc/\(daemon)/fd")
-    let links = descriptors.compactMap { name in
-      try? files.destinationOfSymbolicLink(atPath: "/proc/\(daemon)/fd/\(name)")
+    let sockets = try files.attributesOfItem(atPath: "\(fixture.folder.path)/run/helix-infra")
+    #expect(sockets[.posixPermissions] as? Int == 0o700)
+    let links = try files.contentsOfDirectory(atPath: "/proc/\(master)/fd").compactMap { name in
+      try? files.destinationOfSymbolicLink(atPath: "/proc/\(master)/fd/\(name)")
     }
-    let foreign = links.filter { link in
-      !["socket:", "anon_inode:", "/dev/null"].contains { link.hasPrefix($0) }
-    }
-    #expect(foreign.isEmpty)
+    // The run writes to files. The only pipe is the master's own log.
+    let others = links.filter { !$0.hasPrefix("socket:") && $0 != "/dev/null" }
+    #expect(others.count == 1 && others.allSatisfy { $0.hasPrefix("pipe:") }, "\(links)")
   }
 }

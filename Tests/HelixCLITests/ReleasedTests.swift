@@ -28,7 +28,9 @@ struct ReleasedTests {
       .command
       .lines()
     #expect(before.count > 200)
-    #expect(before.subtracting(now).sorted() == [])
+    // The hidden command of the connection daemon, which only the same binary ever started.
+    let removed = before.subtracting(now).filter { !$0.hasPrefix("helix-infra keep-connections ") }
+    #expect(removed.sorted() == [])
   }
 
   @Test("every key of a JSON document is still there, as it was", arguments: schemaFiles)

@@ -29,11 +29,9 @@ struct ConnectionLog: Sendable {
     case .openSSHFallback(let host, let reason):
       logger.warning(
         "connecting with the system's ssh", metadata: ["host": "\(host)", "why": "\(reason)"])
-    case .bulkConnected(let host):
-      logger.debug("connected once more for large files", metadata: ["host": "\(host)"])
-    case .bulkRefused(let host, let reason):
-      logger.debug(
-        "large files stay on the first connection",
+    case .notPersistent(let host, let reason):
+      logger.warning(
+        "connections that use libssh2 are not kept",
         metadata: ["host": "\(host)", "why": "\(reason)"])
     case .touchNeeded(let host, let key):
       logger.warning("touch your security key", metadata: ["host": "\(host)", "key": "\(key)"])

@@ -35,13 +35,10 @@ package struct HostConnections {
     let log = ConnectionLog(level: options.logLevel, hiding: Set(hidden))
     let hostKeys: HostKeyPolicy = options.acceptNewHostKeys ? .acceptNew : .strict
     let keep = options.keepConnections
-    if let keep, keep > .zero {
-      remote = PersistentShellProvider(keep: keep, hostKeys: hostKeys, report: { log.take($0) })
-    } else {
-      remote = SSHShellProvider(hostKeys: hostKeys, report: { log.take($0) })
-    }
+    remote = SSHShellProvider(
+      hostKeys: hostKeys, keepFor: keep == .zero ? nil : keep, report: { log.take($0) })
     // They end by themselves in any case, so a fault here is no fault of the run.
-    ending = keep == .zero ? Task { _ = try? await PersistentConnections().end() } : nil
+    ending = keep == .zero ? Task { try? await PersistentConnections().closeAll() } : nil
     let asked = zip(known, hosts).first { $0.0.connection.becomeMethod.password == nil }?.1
     var ansible = ansible
     ansible.files["ANSIBLE_BECOME_PASSWORD_FILE"] = asked?.connection.becomeMethod.password

@@ -6,8 +6,8 @@ struct ConnectionsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "connections", abstract: "List persistent SSH connections, or close them.",
     discussion: """
-      A run with --keep-connections leaves a background process that keeps its SSH sessions \
-      open, so that the next run with the option does not have to log in.
+      A run with --keep-connections leaves an ssh process for each host (OpenSSH's \
+      ControlPersist), so that the next run with the option does not have to log in.
       """)
 
   @Flag(help: "Close them all, and stop the background processes.")
@@ -19,23 +19,8 @@ struct ConnectionsCommand: AsyncParsableCommand {
     try await Console(common).reportingErrors { console in
       let kept = PersistentConnections()
       let connections = try await kept.list()
-      if close { try await kept.end() }
+      if close { try await kept.closeAll() }
       console.answer(PersistentConnectionsText(isClosed: close).render(connections))
-    }
-  }
-}
-
-/// The process that keeps connections; runs start it themselves.
-struct ConnectionDaemonCommand: AsyncParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "keep-connections", abstract: "Keep connections for later runs.",
-    shouldDisplay: false)
-
-  @OptionGroup var common: CommonOptions
-
-  func run() async throws {
-    try await Console(common).reportingErrors { _ in
-      try await ConnectionDaemon.serveStandardInput()
     }
   }
 }

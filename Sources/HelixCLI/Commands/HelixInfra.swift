@@ -20,7 +20,6 @@ package struct HelixInfra: AsyncParsableCommand {
       130 interrupted.
       """,
     version: version,
-    subcommands: [ConnectionDaemonCommand.self],
     groupedSubcommands: [
       CommandGroup(
         name: "Plan and apply",

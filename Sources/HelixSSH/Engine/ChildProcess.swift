@@ -20,6 +20,7 @@ final class ChildProcess: Sendable {
 
   let id: Int32
   private let loop: EventLoop
+  private let mayDaemonize: Bool
   private let standardError: StandardErrorReader
   private let state = Lock(State())
 
@@ -29,10 +30,12 @@ final class ChildProcess: Sendable {
   /// `onStandardError` is called on the loop's thread whenever there is more of that. The program is
   /// looked for in `PATH`; the environment is a list of `NAME=value`.
   ///
+  /// The processes that it leaves in its group are killed, unless it succeeds with `mayDaemonize`.
+  ///
   /// - Throws: `cannotStart`, with the system's reason.
   init(
     _ arguments: [String], environment: [String], input: Int32, output: Int32, loop: EventLoop,
-    onStandardError: @escaping @Sendable () -> Void = {}
+    mayDaemonize: Bool = false, onStandardError: @escaping @Sendable () -> Void = {}
   ) throws(SSHError) {
     defer { for descriptor in [input, output] { close(descriptor) } }
     do throws(SystemError) {
@@ -52,6 +55,7 @@ final class ChildProcess: Sendable {
       throw .cannotStart(program: arguments[0], reason: error.reason)
     }
     self.loop = loop
+    self.mayDaemonize = mayDaemonize
     loop.execute { self.watchEnd() }
   }
 
@@ -175,7 +179,8 @@ extension ChildProcess {
       guard waitid(P_PID, id_t(id), &info, WEXITED | WNOWAIT | WNOHANG) == 0, info.si_signo != 0
       else { return nil }
       // Not yet reaped, so the group's number is still ours.
-      kill(-id, SIGKILL)
+      let hasSucceeded = info.si_code == CLD_EXITED && info._sifields._sigchld.si_status == 0
+      if !(mayDaemonize && hasSucceeded) { kill(-id, SIGKILL) }
       var status: Int32 = 0
       guard waitpid(id, &status, WNOHANG) == id else { return nil }
       state.status = exitStatus(status)

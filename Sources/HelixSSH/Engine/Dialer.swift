@@ -83,7 +83,10 @@ struct Dialer: Sendable {
       return digits
     }
     let (answer, limit) = (Promise<[SocketAddress]>(), settings.connectTimeout)
-    blocking(settling: answer) { SocketAddress.resolve(name, port: port, family: family) }
+    // The lookup cannot be cancelled: after a timeout its result is discarded.
+    Task {
+      answer.settle(await blocking { SocketAddress.resolve(name, port: port, family: family) })
+    }
     return try await answer.value(
       within: limit, on: loop, otherwise: .failure(SSHError.timedOut(.resolve, after: limit)))
   }

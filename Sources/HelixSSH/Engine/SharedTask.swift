@@ -54,13 +54,6 @@ func blocking<Value: Sendable>(_ call: @escaping @Sendable () -> Value) async ->
   }
 }
 
-/// The same for a wait that may be given up; the call then ends unobserved.
-func blocking<Value: Sendable>(
-  settling pending: Promise<Value>, _ call: @escaping @Sendable () -> Result<Value, any Error>
-) {
-  blockingQueue.async { pending.settle(call()) }
-}
-
 /// State that several threads share, behind a pthread mutex.
 ///
 /// Not `Synchronization.Mutex`: the thread sanitizer does not see it on Linux.

@@ -181,12 +181,4 @@ struct UnixAddress {
         socklen_t(bytes.count))
     }
   }
-
-  func bind(_ descriptor: Int32) -> Int32 {
-    withUnsafeBytes(of: address) { bytes in
-      Glibc.bind(
-        descriptor, bytes.baseAddress?.assumingMemoryBound(to: sockaddr.self),
-        socklen_t(bytes.count))
-    }
-  }
 }

@@ -8,8 +8,6 @@ struct Login {
   var showing: String?
   /// Something that was shown last, of which only the server's next words tell whether it was good.
   var pending: String?
-  /// Some keys are only for the system's `ssh`, which may want them touched.
-  var hasOpenSSHOnlyKeys = false
   /// Why a key that the server might take could not be used.
   var problem: KeyFileProblem?
 
@@ -38,15 +36,6 @@ struct Login {
       }
     }
     return nil
-  }
-
-  /// How the next login gets in as this one did with a key.
-  func reusableCredential(by key: SigningKey) -> ReusableCredential? {
-    guard attempts.accepted.isEmpty else { return nil }
-    switch key.signer {
-    case .file(let file): return file.isLocked ? nil : .keyFile(path: file.path)
-    case .agent: return hasOpenSSHOnlyKeys ? nil : .agent
-    }
   }
 
   /// Notes a key that the server refused; one that was tried in two ways counts once.
@@ -84,10 +73,4 @@ struct Login {
     return attempts.refused.isEmpty && attempts.accepted.isEmpty
       ? .noKeys(attempts) : .loginRefused(attempts)
   }
-}
-
-/// The credentials that worked, if they work again without a prompt.
-enum ReusableCredential: Hashable, Sendable {
-  case keyFile(path: String)
-  case agent
 }

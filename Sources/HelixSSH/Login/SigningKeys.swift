@@ -37,12 +37,6 @@ struct SigningKeys {
       if let other = key.withOtherHash { candidates.append(.key(other)) }
     }
   }
-
-  /// Why the system's `ssh` is needed to show the keys that are left, or those that come first.
-  static func openSSHReason(_ candidates: some Sequence<Candidate>) -> String? {
-    for case .openSSH(let reason) in candidates { return reason }
-    return nil
-  }
 }
 
 // MARK: - Sources

@@ -16,21 +16,8 @@ final class AskPassServer {
   private let answers: Int32
   private var bytes: [UInt8] = []
 
-  /// What ssh runs; a touch that is waited for is no question, and told in another way.
-  static let script = """
-    #!/bin/sh
-    [ "$SSH_ASKPASS_PROMPT" = none ] && exec sleep 3600
-    [ -z "$SSH_ASKPASS_PROMPT" ] || exit 1
-    folder=${0%/*}
-    question=$(printf %s "$1" | tr '\\n' ' ')
-    printf '%s\\n' "$question" >"$folder/question"
-    IFS= read -r answer <"$folder/answer"
-    case $answer in
-    +*) printf '%s\\n' "${answer#+}" ;;
-    *) exit 1 ;;
-    esac
-
-    """
+  /// The program that ssh runs for each prompt.
+  static let script = renderScript(PackageResources.ssh_askpass_sh)
 
   /// Opens the pipes of a folder that has them; nil when it has not.
   init?(_ folder: PrivateFolder, _ prompter: any Prompter) {

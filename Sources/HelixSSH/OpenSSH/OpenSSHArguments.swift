@@ -1,3 +1,4 @@
+import Glibc
 import HelixModel
 
 /// The arguments of the system's `ssh` for one host.
@@ -9,6 +10,8 @@ struct OpenSSHArguments: Sendable {
   enum Part {
     /// To hold the connection to the host.
     case master
+    /// To hold it beyond the end of the run.
+    case persistentMaster(Persistence)
     /// To lead another `ssh` on to the next host.
     case jumpHost(host: String, port: Int)
   }
@@ -23,6 +26,12 @@ struct OpenSSHArguments: Sendable {
     let task: [String]
     switch part {
     case .master: task = ["-M", "-N", "-S", folder.socket]
+    case .persistentMaster(let persistence):
+      // Without -v, ControlPersist discards the log of a ProxyCommand, and so that of jump hosts.
+      task = [
+        "-M", "-N", "-v", "-S", Tokens.escaped(persistence.master.socket),
+        "-o", "ControlPersist=\(max(1, persistence.duration.components.seconds))",
+      ]
     case .jumpHost(let host, let port):
       task = ["-W", "[\(host)]:\(port)", "-o", "ControlMaster=no", "-o", "ControlPath=none"]
     }
@@ -143,6 +152,12 @@ struct OpenSSHEnvironment: Hashable, Sendable {
 
   static var current: OpenSSHEnvironment {
     OpenSSHEnvironment(lines: ChildProcess.currentEnvironment())
+  }
+
+  /// The path of the first `ssh` in `PATH`; blocks.
+  var sshProgram: String? {
+    let directories = (self["PATH"] ?? "/usr/bin:/bin").split(separator: ":")
+    return directories.map { "\($0)/ssh" }.first { access($0, X_OK) == 0 }
   }
 
   subscript(name: String) -> String? {

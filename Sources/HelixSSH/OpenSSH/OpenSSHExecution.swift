@@ -35,6 +35,8 @@ final class OpenSSHExecution {
   /// Ends the session when an abandoned command does not go away.
   var lastChance: Timers.ID?
   var inputFailure: SSHError?
+  /// The size of the input, if standard input must stay open after it (`RemoteScript.withLifeline`).
+  var lifelineInputSize: Int?
 
   private let loop: EventLoop
   private var control = Line()

@@ -32,9 +32,9 @@ struct OpenSSHLog: Sendable {
     greetings += 1
   }
 
-  /// The boxes around ssh's warnings, and blank lines.
+  /// The boxes around ssh's warnings, blank lines, and the version that `-v` prints.
   private static func isFrame(_ line: String) -> Bool {
-    line.allSatisfy { $0 == "@" || $0 == " " || $0 == "\u{FFFD}" }
+    line.hasPrefix("OpenSSH_") || line.allSatisfy { $0 == "@" || $0 == " " || $0 == "\u{FFFD}" }
   }
 
   /// How far the login has come.

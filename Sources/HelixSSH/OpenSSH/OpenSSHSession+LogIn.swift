@@ -1,4 +1,5 @@
 import Glibc
+import HelixModel
 import HelixSystem
 
 /// What happened on the way in through the system's `ssh`.
@@ -24,7 +25,7 @@ extension OpenSSHSession {
     defer { if let loginTimer { loop.cancel(loginTimer) } }
     do {
       try await start(check, keyStore.keyFiles.prompter)
-      pollControlSocket()
+      if persistence == nil { pollControlSocket() }
       try await withTaskCancellationHandler {
         try await login.value()
       } onCancel: {
@@ -53,7 +54,9 @@ extension OpenSSHSession {
     let folder = try await makeFolder(check)
     self.folder = folder
     guard failure == nil else { throw failure ?? .closed }
-    let command = OpenSSHArguments(settings: settings, program: program, folder: folder).list
+    let part = persistence.map(OpenSSHArguments.Part.persistentMaster) ?? .master
+    let command = OpenSSHArguments(settings: settings, program: program, folder: folder, part: part)
+      .list
     let pipe: LocalPipe
     do throws(SystemError) {
       pipe = try LocalPipe()
@@ -62,40 +65,24 @@ extension OpenSSHSession {
     }
     lifeline = pipe.write
     openAskPass(folder, prompter)
-    var environment = environment
+    var environment = persistence?.environment ?? environment
+    environment["LC_ALL"] = self.environment["LC_ALL"]
     environment["SSH_ASKPASS"] = folder.askPassProgram
     environment["SSH_ASKPASS_REQUIRE"] = "force"
     let master = try ChildProcess(
       ["/bin/sh", "-c", Self.watchdog, folder.path] + command,
       environment: environment.lines, input: pipe.read,
-      output: open("/dev/null", O_WRONLY | O_CLOEXEC), loop: loop
+      output: open("/dev/null", O_WRONLY | O_CLOEXEC), loop: loop,
+      mayDaemonize: persistence != nil
     ) { self.assumeIsolated { $0.readMasterLog() } }
     self.master = master
-    master.whenEnded { _ in self.assumeIsolated { $0.masterEnded() } }
+    master.whenEnded { status in self.assumeIsolated { $0.masterEnded(status) } }
   }
 
-  /// Runs the master as a child of a shell that ends it, and removes its folder, once the other end
-  /// of the shell's input is closed: then we have ended, however that came about.
-  private static let watchdog = """
-    exec 3<&0 </dev/null
-    "$@" 3<&- &
-    master=$!
-    (read -r _ <&3; while kill $master; do sleep 1; done) 2>/dev/null &
-    watcher=$!
-    exec 3<&-
-    wait $master
-    status=$?
-    kill $watcher 2>/dev/null
-    rm -rf "$0"
-    exit $status
-    """
+  private static let watchdog = renderScript(PackageResources.ssh_watchdog_sh)
 
   private func findProgram() async throws(SSHError) -> String {
-    let folders = environment["PATH"] ?? "/usr/bin:/bin"
-    let found = await blocking { () -> String? in
-      let paths = folders.split(separator: ":").map { "\($0)/ssh" }
-      return paths.first { path in access(path, X_OK) == 0 }
-    }
+    let found = await blocking { [environment] in environment.sshProgram }
     if let found { return found }
     throw .cannotStart(program: "ssh", reason: "it is not in PATH")
   }
@@ -148,7 +135,12 @@ extension OpenSSHSession {
     fail(.timedOut(sshLog.stage, after: settings.loginTimeout))
   }
 
-  private func masterEnded() {
+  private func masterEnded(_ status: Int) {
+    if persistence != nil, status == 0 {
+      // ssh has logged in and moved to the background.
+      login?.settle(.success(()))
+      return
+    }
     fail(login == nil ? sshLog.loss(settings) : sshLog.error(settings))
   }
 }

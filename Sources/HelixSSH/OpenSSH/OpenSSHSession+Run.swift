@@ -1,3 +1,4 @@
+import Glibc
 import HelixModel
 import HelixSystem
 
@@ -10,13 +11,17 @@ extension OpenSSHSession: RemoteSession {
   func run(
     _ request: RemoteRequest, onRequest: @escaping @Sendable () -> Void
   ) async throws -> RemoteResult {
-    let script = RemoteScript(request.command, escalation: request.escalation)
+    persistence?.master.markUsed()
+    let inputSize = persistence == nil ? nil : await request.input.size()
+    let command = inputSize.map { RemoteScript.withLifeline(request.command, inputSize: $0) }
+    let script = RemoteScript(command ?? request.command, escalation: request.escalation)
     guard script.line.utf8.count <= RemoteScript.lengthLimit else {
       throw SSHError.commandTooLong(script.line.utf8.count)
     }
     if let failure { throw failure }
     try Task.checkCancellation()
     let execution = OpenSSHExecution(script, outputLimit: SSHSession.outputLimit, loop: loop)
+    execution.lifelineInputSize = inputSize
     let answer = Promise<RemoteResult>()
     Task {
       do throws(SSHError) {
@@ -85,12 +90,14 @@ extension OpenSSHSession {
   /// Pauses before the master is asked again when nothing of ours is running: the server counts a
   /// session until its process is reaped, somewhat longer than we do.
   private static let refusalPauses: [Duration] = [.milliseconds(50), .milliseconds(200)]
+  /// The same for a persistent master, whose sessions other runs may be using: one minute in all.
+  private static let sharedRefusalPauses = [Duration](repeating: .milliseconds(200), count: 300)
 
   /// Gets a session of the master's, waiting while the server lets us have no more of them.
   private func open(
     _ execution: OpenSSHExecution, _ onRequest: @Sendable () -> Void
   ) async throws(SSHError) {
-    var pauses = Self.refusalPauses[...]
+    var pauses = (persistence == nil ? Self.refusalPauses : Self.sharedRefusalPauses)[...]
     while true {
       try await takeSlot(for: execution)
       do throws(SSHError) {
@@ -128,7 +135,7 @@ extension OpenSSHSession {
 
   /// Has the master send the command; comes back when it is on its way.
   private func request(_ execution: OpenSSHExecution) async throws(SSHError) {
-    guard let folder, let socket = ControlSocket(folder.socket) else {
+    guard let socketPath, let socket = ControlSocket(socketPath) else {
       await awaitLoss()
       throw failure ?? .channelRefused(detail: "its master does not answer")
     }
@@ -237,10 +244,13 @@ extension OpenSSHSession {
   private func feed(_ execution: OpenSSHExecution, _ source: InputSource) async {
     do throws(SSHError) {
       try await giveLeave(execution)
+      var size = 0
       while !execution.streams.isPasswordRefused, let chunk = try await source.next() {
         try await write(chunk, to: execution)
+        size += chunk.count
       }
-      execution.closeInput()
+      let isLifeline = size == execution.lifelineInputSize && !execution.streams.isPasswordRefused
+      if !isLifeline { execution.closeInput() }
     } catch .inputUnreadable(let path, let reason) {
       execution.inputFailure = .inputUnreadable(path: path, reason: reason)
       execution.isAbandoned = true
@@ -276,5 +286,23 @@ extension OpenSSHSession {
   private func checkReader(of execution: OpenSSHExecution) throws(SSHError) {
     if let failure { throw failure }
     if execution.isAbandoned || execution.isOver { throw .closed }
+  }
+}
+
+extension RemoteInput {
+  /// The number of bytes, if it is known in advance.
+  ///
+  /// It is not for an upload, whose receiver exits at the end of its input and so needs no lifeline.
+  fileprivate func size() async -> Int? {
+    switch self {
+    case .nothing: 0
+    case .bytes(let bytes): bytes.count
+    case .feed: nil
+    case .file(let path):
+      await blocking {
+        var status = stat()
+        return stat(path, &status) == 0 ? Int(status.st_size) : nil
+      }
+    }
   }
 }

@@ -38,7 +38,7 @@ extension OpenSSHSession {
     let target = KnownHosts.name(host: host, port: port)
     var ends: [Int32] = [-1, -1]
     let type = SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue
-    guard let folder, let control = ControlSocket(folder.socket) else {
+    guard let socketPath, let control = ControlSocket(socketPath) else {
       await awaitLoss()
       throw failure ?? .tunnelRefused(to: target, detail: "its master does not answer")
     }

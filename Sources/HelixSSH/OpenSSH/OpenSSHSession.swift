@@ -22,6 +22,11 @@ actor OpenSSHSession {
 
   let settings: SSHSettings
   let environment: OpenSSHEnvironment
+  /// Set if the master outlives the session.
+  let persistence: Persistence?
+  /// The connection to a persistent master that keeps it from expiring.
+  var lease: (socket: ControlSocket, watch: EventLoop.WatchID?)?
+  /// The `ssh` that this session started; with `persistence` it exits after the login.
   var master: ChildProcess?
   /// The master ends when this end of a pipe is closed, also when we are killed.
   var lifeline: Int32 = -1
@@ -41,7 +46,7 @@ actor OpenSSHSession {
   /// `onTouch` is called with the name of a key that waits to be touched.
   init(
     _ settings: SSHSettings, loop: EventLoop,
-    environment: OpenSSHEnvironment = .current,
+    environment: OpenSSHEnvironment = .current, persistence: Persistence? = nil,
     onTouch: @escaping @Sendable (String) -> Void = { _ in }
   ) {
     self.settings = settings
@@ -50,8 +55,12 @@ actor OpenSSHSession {
     // Its messages are understood in this language.
     environment["LC_ALL"] = "C"
     self.environment = environment
+    self.persistence = persistence
     self.onTouch = onTouch
   }
+
+  /// The master's control socket, once it has been started.
+  var socketPath: String? { persistence?.master.socket ?? folder?.socket }
 
   /// What the master may send along with commands; only where an argument asks for it.
   var sentVariables: [String] {
@@ -75,7 +84,7 @@ extension OpenSSHSession {
     wakeSlots()
   }
 
-  /// Ends the master and removes what it left; later calls do nothing.
+  /// Ends the master, unless it is persistent, and removes its files; later calls do nothing.
   func close() async {
     guard !isClosing else { return }
     isClosing = true
@@ -83,7 +92,8 @@ extension OpenSSHSession {
     let wasUsable = failure == nil && login == nil
     fail(.closed)
     await closeAskPass()
-    if wasUsable { await sayGoodbye() }
+    if wasUsable, persistence == nil { await sayGoodbye() }
+    releaseLease()
     cutLifeline()
     if let master, await master.ended(within: Self.terminationTimeout) == nil {
       master.end()
@@ -108,7 +118,11 @@ extension OpenSSHSession {
 
   /// Waits until the master's end has shown, if it is ending.
   func awaitLoss() async {
-    _ = await master?.ended(within: .seconds(1))
+    guard persistence != nil else {
+      _ = await master?.ended(within: .seconds(1))
+      return
+    }
+    for _ in 0..<100 where failure == nil { try? await Task.sleep(for: .milliseconds(10)) }
   }
 
   /// Frees waiting for a channel slot.

@@ -1,4 +1,5 @@
 import Glibc
+import HelixModel
 
 /// A script for a shell that runs already, and what the script reads.
 struct ShellQuery: Sendable {
@@ -23,54 +24,7 @@ struct ShellQuery: Sendable {
 /// own syntax for itself alone. What would go on running after its end does not belong here, since
 /// it would write into the answers of other queries.
 enum PersistentShellScript {
-  /// Answers the question in its arguments (mark, script, bytes of script that it must read, bytes of
-  /// input), and then each that it reads: a line with mark, lines of script, bytes of script and
-  /// bytes of input, then those.
-  ///
-  /// A shell's `read` takes one byte at a time; `head -c` of busybox takes what is there, so it must
-  /// be the last to read of a question. What a question leaves unread of its input is read away after
-  /// it.
-  static let loop = """
-    helix_answer() {
-    if [ "$helix_input" -gt 0 ]; then
-    head -c "$helix_input" | {
-    (eval "$helix_text"); helix_status=$?
-    while read -r helix_line; do :; done
-    exit $helix_status
-    }
-    else
-    (eval "$helix_text") </dev/null
-    fi
-    printf '\\n%s %s\\n' "$helix_mark" "$?"
-    printf '\\n%s\\n' "$helix_mark" >&2
-    }
-    if [ "$#" -gt 0 ]; then
-    helix_mark=$1 helix_text=$2 helix_script=$3 helix_input=$4
-    shift 4
-    if [ "$helix_script" -gt 0 ]; then
-    IFS= read -r helix_line
-    [ "$helix_line" = "$helix_mark" ] || {
-    echo 'a start-up file of the login shell reads standard input' >&2
-    exit 97
-    }
-    helix_text=$(head -c "$helix_script")
-    fi
-    helix_answer
-    fi
-    while read -r helix_mark helix_lines helix_script helix_input; do
-    if [ "$helix_lines" -gt 0 ]; then
-    helix_text=
-    while [ "$helix_lines" -gt 0 ] && IFS= read -r helix_line; do
-    helix_text="$helix_text$helix_line
-    "
-    helix_lines=$((helix_lines - 1))
-    done
-    else
-    helix_text=$(head -c "$helix_script")
-    fi
-    helix_answer
-    done
-    """
+  static let loop = renderScript(PackageResources.query_loop_sh)
 
   /// Scripts up to this size travel as lines; for longer ones a process of their own is cheaper.
   private static let lineLimit = 512

@@ -81,16 +81,13 @@ extension SSHSession {
       let found = try await SigningKeys(login.settings, files: files, agent: agent)
       login.attempts.skipped += found.skipped
       login.keys = found.candidates[...]
-      login.hasOpenSSHOnlyKeys = SigningKeys.openSSHReason(found.candidates) != nil
       if case .openSSH(let reason) = found.candidates.first { throw .needsOpenSSH(reason) }
     }
     while let key = login.takeKey() {
       login.showing = key.name
       do throws(SSHError) {
         switch try await show(key, login.settings, files) {
-        case .loggedIn:
-          reusableCredential = login.reusableCredential(by: key)
-          return true
+        case .loggedIn: return true
         case .refused: login.refuse(key.name)
         case .partialSuccess:
           login.attempts.accepted.append(key.name)

@@ -149,23 +149,9 @@ extension SSHSession {
 /// What sessions share about keys: files read once for all hosts.
 struct KeyStore: Sendable {
   let files = KnownHostsFiles()
-  private var ownKeyFiles: KeyFiles
-  private var asksNobody = false
+  let keyFiles: KeyFiles
 
-  init(prompter: any Prompter = TerminalPrompter()) { ownKeyFiles = KeyFiles(prompter: prompter) }
-
-  /// The key files, as far as the current run has read and unlocked them.
-  var keyFiles: KeyFiles {
-    asksNobody ? ownKeyFiles : DaemonRequest.current?.keyFiles ?? ownKeyFiles
-  }
-
-  /// The same for logins that must not disturb anybody.
-  var nonInteractive: KeyStore {
-    var keyStore = self
-    keyStore.ownKeyFiles = KeyFiles(prompter: NoPrompter())
-    keyStore.asksNobody = true
-    return keyStore
-  }
+  init(prompter: any Prompter = TerminalPrompter()) { keyFiles = KeyFiles(prompter: prompter) }
 
   /// The check that one host's key has to pass.
   func check(for settings: SSHSettings) async throws(SSHError) -> HostKeyCheck {

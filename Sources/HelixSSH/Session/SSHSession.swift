@@ -20,8 +20,6 @@ actor SSHSession {
   var agent: AgentConnection?
   /// A signature in the making, which may wait for a person.
   var signing: Task<Void, Never>?
-  /// How a second session would get in; nil when somebody would have to be asked.
-  var reusableCredential: ReusableCredential?
   /// How long the login may still take.
   var deadline: Deadline?
   /// Commands and tunnels under way.

@@ -4,8 +4,8 @@
 /// address there may be many hosts of ours. The limit over all addresses bounds memory: most of
 /// what a session ever needs, it needs for its handshake.
 actor ConnectionLimiter {
-  /// Allows one handshake; to be given back.
-  struct Turn: Sendable {
+  /// Allows one handshake; the holder must return it with `leave`.
+  struct Permit: Sendable {
     fileprivate let address: String
     fileprivate let number: Int
   }
@@ -17,10 +17,10 @@ actor ConnectionLimiter {
   private let handshakeTimeout: Duration
 
   private var atAddress: [String: Int] = [:]
-  /// Turns that count toward the limit over all.
+  /// Permits that count toward the limit over all.
   private var counted: Set<Int> = []
   private var nextNumber = 0
-  private var queue: [(address: String, entry: CheckedContinuation<Turn, Never>)] = []
+  private var queue: [(address: String, entry: CheckedContinuation<Permit, Never>)] = []
   private var isWatching = false
 
   init(limit: Int = 10, total: Int = 64, handshakeTimeout: Duration = .seconds(2)) {
@@ -29,40 +29,40 @@ actor ConnectionLimiter {
     self.handshakeTimeout = handshakeTimeout
   }
 
-  /// Waits for a turn at an address.
-  func enter(_ address: String) async -> Turn {
-    if let turn = turn(at: address) { return turn }
+  /// Waits for a permit at an address.
+  func enter(_ address: String) async -> Permit {
+    if let permit = issuePermit(at: address) { return permit }
     return await withCheckedContinuation { entry in
       queue.append((address, entry))
       admit()
     }
   }
 
-  /// Gives a turn back; those who can go now do.
-  func leave(_ turn: Turn) {
-    counted.remove(turn.number)
-    let left = atAddress[turn.address, default: 1] - 1
-    atAddress[turn.address] = left == 0 ? nil : left
+  /// Returns a permit, and admits waiting connections.
+  func leave(_ permit: Permit) {
+    counted.remove(permit.number)
+    let left = atAddress[permit.address, default: 1] - 1
+    atAddress[permit.address] = left == 0 ? nil : left
     admit()
   }
 
   private var hasRoom: Bool { counted.count < totalLimit }
 
-  private func turn(at address: String) -> Turn? {
+  private func issuePermit(at address: String) -> Permit? {
     guard hasRoom, atAddress[address, default: 0] < addressLimit else { return nil }
     atAddress[address, default: 0] += 1
     nextNumber += 1
     let number = nextNumber
     counted.insert(number)
-    return Turn(address: address, number: number)
+    return Permit(address: address, number: number)
   }
 
   /// Lets in who can go, first come first served at each address.
   private func admit() {
-    var waiting: [(address: String, entry: CheckedContinuation<Turn, Never>)] = []
+    var waiting: [(address: String, entry: CheckedContinuation<Permit, Never>)] = []
     for (address, entry) in queue {
-      if let turn = turn(at: address) {
-        entry.resume(returning: turn)
+      if let permit = issuePermit(at: address) {
+        entry.resume(returning: permit)
       } else {
         waiting.append((address, entry))
       }

@@ -6,29 +6,29 @@ actor HostLink {
   typealias JumpHostLinks = @Sendable (SSHSettings) async throws -> HostLink
 
   let settings: SSHSettings
-  let keyStore: KeyStore
-  let limiter: ConnectionLimiter
+  private let keyStore: KeyStore
+  private let limiter: ConnectionLimiter
+  /// Set if the connection stays open after the run.
+  private let persistence: Persistence?
   private let jumpHosts: JumpHostLinks
-  let report: @Sendable (SSHEvent) -> Void
+  private let report: @Sendable (SSHEvent) -> Void
 
   private var session: (any RemoteSession)?
   private let connecting = SharedTask<any RemoteSession>()
-  private(set) var isRetired = false
-  /// The address that libssh2 is connected to.
-  private var address = ""
-  /// The second connection, for large files.
-  var bulk = BulkState()
+  private var isRetired = false
   /// Why the system's `ssh` connects, once that was decided for what libssh2 cannot do.
   private var switchReason: String?
 
   init(
     _ settings: SSHSettings, keyStore: KeyStore, limiter: ConnectionLimiter,
+    persistence: Persistence? = nil,
     jumpHosts: @escaping JumpHostLinks = { _ in throw SSHError.closed },
     report: @escaping @Sendable (SSHEvent) -> Void
   ) {
     self.settings = settings
     self.keyStore = keyStore
     self.limiter = limiter
+    self.persistence = persistence
     self.jumpHosts = jumpHosts
     self.report = report
   }
@@ -47,27 +47,6 @@ actor HostLink {
     }
   }
 
-  /// What a second connection to the same place needs; nil where libssh2 does not hold the first, or
-  /// somebody would have to be asked.
-  var bulkSettings: SSHSettings? {
-    get async {
-      guard let session = session as? SSHSession,
-        let reusableCredential = await session.reusableCredential
-      else {
-        return nil
-      }
-      return settings.forBulk(at: address, reusableCredential)
-    }
-  }
-
-  /// Whether there is a session that works.
-  var isUp: Bool {
-    get async {
-      guard let session else { return false }
-      return await session.failure == nil
-    }
-  }
-
   /// Forgets a session that broke, so that the next command gets a new one.
   func drop(_ broken: any RemoteSession) {
     guard session === broken else { return }
@@ -75,19 +54,22 @@ actor HostLink {
     Task { await broken.close() }
   }
 
-  /// Ends the connection for good: no command makes a new one.
+  /// Ends the session, but not a persistent master; no command makes a new one.
   func retire() async {
     isRetired = true
-    await bulk.link?.retire()
-    await close()
+    await closeSession()
   }
 
-  /// Ends the connection, or the attempt to make one; the next command makes a new one.
+  /// Ends the connection, even a persistent one, so that the next command logs in again.
   func close() async {
+    await closeSession()
+    await persistence?.master.stop()
+  }
+
+  private func closeSession() async {
     await connecting.cancel()
     let session = self.session
     self.session = nil
-    await bulk.link?.close()
     await session?.close()
   }
 }
@@ -117,6 +99,7 @@ extension HostLink {
 
   /// libssh2 first; what it cannot do the system's `ssh` does, for as long as the link lives.
   private func trySession() async throws -> any RemoteSession {
+    if persistence != nil { return try await tryOpenSSHSession(nil) }
     switch TransportSwitch(settings) {
     case .openSSH(let reason): return try await tryOpenSSHSession(reason)
     case .libssh2 where switchReason != nil: return try await tryOpenSSHSession(switchReason)
@@ -133,18 +116,24 @@ extension HostLink {
   private func tryOpenSSHSession(_ reason: String?) async throws -> any RemoteSession {
     if let reason, switchReason == nil { report(.openSSHFallback(settings.host, reason: reason)) }
     switchReason = reason
-    let turn = await limiter.enter(settings.limitedName)
-    let session = OpenSSHSession(settings, loop: .next()) { [host = settings.host, report] key in
+    let permit = await limiter.enter(settings.limitedName)
+    let session = OpenSSHSession(settings, loop: .next(), persistence: persistence) {
+      [host = settings.host, report] key in
       report(.touchNeeded(host, key: key))
     }
     do {
       try Task.checkCancellation()
-      let login = try await session.logIn(keyStore)
-      await limiter.leave(turn)
-      reportLogin(at: login.address, login.accepted)
+      let login: OpenSSHLogin?
+      if let persistence {
+        login = try await session.attach(to: persistence.master, keyStore)
+      } else {
+        login = try await session.logIn(keyStore)
+      }
+      await limiter.leave(permit)
+      if let login { reportLogin(at: login.address, login.accepted) }
       return session
     } catch {
-      await limiter.leave(turn)
+      await limiter.leave(permit)
       await session.close()
       throw error
     }
@@ -163,13 +152,13 @@ extension HostLink {
 
   private func tryLibssh2Login() async throws -> any RemoteSession {
     let route = try await Route(settings, jumpHosts: jumpHosts)
-    let turn = await limiter.enter(settings.limitedName)
+    let permit = await limiter.enter(settings.limitedName)
     do {
       let session = try await logIn(over: route)
-      await limiter.leave(turn)
+      await limiter.leave(permit)
       return session
     } catch {
-      await limiter.leave(turn)
+      await limiter.leave(permit)
       throw error
     }
   }
@@ -180,8 +169,7 @@ extension HostLink {
     let session = SSHSession(descriptor: open.descriptor, loop: route.loop, proxy: open.proxy)
     do {
       let accepted = try await session.logIn(settings, keyStore: keyStore)
-      address = open.address
-      reportLogin(at: address, accepted)
+      reportLogin(at: open.address, accepted)
       return session
     } catch {
       await session.close()

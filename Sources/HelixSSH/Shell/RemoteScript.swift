@@ -57,21 +57,22 @@ struct RemoteScript: Sendable {
 
   static func freshNonce() -> String { String(UInt64.random(in: .min ... .max), radix: 36) }
 
-  /// Ends what a command started: its process group gently, and after some seconds for good.
-  ///
-  /// sshd puts each command into a group of its own; where a server does not, only the process ends.
+  /// Kills the process group of a command.
   static func killer(of process: Int, escalation: PrivilegeEscalation?) -> RemoteScript {
-    let script = """
-      exec >/dev/null 2>&1 </dev/null
-      p=\(process)
-      read -r _ _ _ _ g _ 2>/dev/null </proc/$p/stat || exit 0
-      case "$(cat /proc/$g/comm 2>/dev/null)" in sshd*|dropbear*|init|systemd) t=$p;; *) t=-$g;; esac
-      kill -TERM $t 2>/dev/null || exit 0
-      for i in 1 2 3 4 5; do kill -0 $t 2>/dev/null || exit 0; sleep 1; done
-      kill -KILL $t 2>/dev/null
-      """
-    return RemoteScript(script, escalation: escalation)
+    RemoteScript("\(killCommand)\nhelix_kill_command \(process)", escalation: escalation)
   }
+
+  /// Wraps a command so that it is killed when standard input is closed while it runs.
+  ///
+  /// The caller writes exactly `inputSize` bytes, and then leaves standard input open.
+  static func withLifeline(_ command: String, inputSize: Int) -> String {
+    let lifeline = renderScript(
+      PackageResources.command_lifeline_sh, ["size": inputSize], using: [killCommand])
+    return "{\n\(lifeline)\n} | (\n\(command)\n)"
+  }
+
+  private static let killCommand = ScriptLibrary(
+    "kill-command.sh", PackageResources.kill_command_sh)
 }
 
 /// Why privilege escalation failed.

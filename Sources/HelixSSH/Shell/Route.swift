@@ -70,9 +70,6 @@ extension SSHSettings {
     return jumpHost
   }
 
-  /// All hosts on the way to this one.
-  var jumpHosts: [SSHSettings] { jumpHost.map { [$0] + $0.jumpHosts } ?? [] }
-
   /// What stands for the server where logins under way are counted.
   ///
   /// Whoever logs in, it is the same sshd.

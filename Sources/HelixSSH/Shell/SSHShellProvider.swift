@@ -5,6 +5,12 @@ package actor SSHShellProvider: ShellProvider {
   private let resolution: HostSettingsCache
   private let report: @Sendable (SSHEvent) -> Void
   private let keyStore: KeyStore
+  private let keepDuration: Duration?
+  private let connections: PersistentConnections
+  private let passphrases: PassphraseCache
+  /// The key store of persistent connections, which prompts through `passphrases`.
+  private let persistentKeyStore: KeyStore
+  private var hasReportedNotPersistent = false
   private let limiter = ConnectionLimiter()
   private let files = SharedFiles()
   private var links: [SSHSettings: HostLink] = [:]
@@ -15,20 +21,29 @@ package actor SSHShellProvider: ShellProvider {
   ///   - hostKeys: What to do with host keys that no known_hosts file has.
   ///   - local: The person whose keys, agent and known hosts are used.
   ///   - prompter: Asks for the passphrases of keys.
+  ///   - keepDuration: How long connections stay open after the run; nil closes them with it.
+  ///   - connections: Where they are kept.
   ///   - report: Told about connections, new host keys and every command sent; called on an event
   ///     loop, so it must return at once.
   package init(
     hostKeys: HostKeyPolicy = .strict, local: LocalUser = .current,
-    prompter: any Prompter = TerminalPrompter(),
+    prompter: any Prompter = TerminalPrompter(), keepFor keepDuration: Duration? = nil,
+    in connections: PersistentConnections = PersistentConnections(),
     report: @escaping @Sendable (SSHEvent) -> Void = { _ in }
   ) {
     resolution = HostSettingsCache(local: local, policy: hostKeys)
     self.report = report
     keyStore = KeyStore(prompter: prompter)
+    self.keepDuration = keepDuration
+    self.connections = connections
+    passphrases = PassphraseCache(prompter)
+    persistentKeyStore = KeyStore(prompter: passphrases)
   }
 
   package func shell(to host: Host) async throws -> any Shell {
-    let shell = shell(with: try await resolution.settings(of: host))
+    let settings = try await resolution.settings(of: host)
+    let persistence = links[settings] == nil ? try await persistence(of: settings) : nil
+    let shell = SSHShell(link(with: settings, persistence, in: &links), files: files)
     try await shell.open()
     return shell
   }
@@ -39,6 +54,7 @@ package actor SSHShellProvider: ShellProvider {
     // Nobody is behind them any more.
     await retire(jumpHosts.values)
     jumpHosts = [:]
+    await passphrases.close()
   }
 
   private func retire(_ links: some Collection<HostLink>) async {
@@ -47,33 +63,32 @@ package actor SSHShellProvider: ShellProvider {
     }
   }
 
-  /// A shell over the link with some settings, which need not work yet.
-  func shell(with settings: SSHSettings) -> SSHShell {
-    SSHShell(link(with: settings), files: files)
-  }
-
-  /// The link with some settings; whoever has the same settings shares it.
-  func link(with settings: SSHSettings) -> HostLink { link(with: settings, in: &links) }
-
-  /// Ends a link that nobody wants any more, and the way to it where no other needs that.
-  func forget(_ settings: SSHSettings) async {
-    await links.removeValue(forKey: settings)?.retire()
-    let needed = Set(links.keys.flatMap(\.jumpHosts))
-    for jumpHost in jumpHosts.keys where !needed.contains(jumpHost) {
-      await jumpHosts.removeValue(forKey: jumpHost)?.retire()
+  /// Returns nil if the connection to a host closes with the run.
+  private func persistence(of settings: SSHSettings) async throws -> Persistence? {
+    guard let keepDuration else { return nil }
+    let connections = connections
+    if let reason = await blocking({ Persistence.obstacle(for: settings, connections.environment) })
+    {
+      if !hasReportedNotPersistent { report(.notPersistent(settings.host, reason: reason)) }
+      hasReportedNotPersistent = true
+      return nil
     }
+    return try await blocking {
+      Result { try Persistence(settings, for: keepDuration, in: connections) }
+    }.get()
   }
 
   private func jumpHost(_ settings: SSHSettings) -> HostLink {
-    link(with: settings, in: &jumpHosts)
+    link(with: settings, nil, in: &jumpHosts)
   }
 
   private func link(
-    with settings: SSHSettings, in links: inout [SSHSettings: HostLink]
+    with settings: SSHSettings, _ persistence: Persistence?, in links: inout [SSHSettings: HostLink]
   ) -> HostLink {
     if let link = links[settings] { return link }
     let link = HostLink(
-      settings, keyStore: keyStore, limiter: limiter,
+      settings, keyStore: persistence == nil ? keyStore : persistentKeyStore, limiter: limiter,
+      persistence: persistence,
       jumpHosts: { [weak self] in
         guard let self else { throw SSHError.closed }
         return await self.jumpHost($0)
@@ -117,10 +132,8 @@ package enum SSHEvent: Hashable, Sendable {
   case acceptedHostKey(HostName, fingerprint: String, file: String)
   /// The system's `ssh` connects from now on, for what libssh2 cannot do.
   case openSSHFallback(HostName, reason: String)
-  /// Large files have a connection of their own from now on, by the system's `ssh`.
-  case bulkConnected(HostName)
-  /// Large files stay on the host's first connection, since the other was not to be had.
-  case bulkRefused(HostName, reason: String)
+  /// A connection closes with the run although it should be kept; reported for the first such host.
+  case notPersistent(HostName, reason: String)
   /// A hardware key waits to be touched.
   case touchNeeded(HostName, key: String)
   /// A command was sent: one round trip after the channel's own.

@@ -12,7 +12,7 @@ actor SharedFiles {
 
   /// A file for as long as somebody holds it; the same one for all who ask meanwhile.
   func file(at path: String) async throws(SSHError) -> SharedFile {
-    let (descriptor, identity) = try await blocking(reading: path) { SharedFile.open(path) }
+    let (descriptor, identity) = try await readingInput(at: path) { SharedFile.open(path) }
     if let file = places[identity]?.file {
       close(descriptor)
       return file
@@ -182,7 +182,7 @@ extension SharedFile {
   /// The whole file's SHA-256.
   func checksum() async throws(SSHError) -> String {
     let descriptor = descriptor
-    return try await blocking(reading: path) {
+    return try await readingInput(at: path) {
       Result { () throws(SystemError) in try SHA256Sum.ofFile(descriptor) }
     }
   }

@@ -2,9 +2,8 @@ import HelixModel
 
 /// Uploads one file to one host, and resumes when the connection is lost.
 struct Upload {
-  /// Runs one command on the host, on whatever connection there is by then; the number is that of
-  /// the file's bytes which it brings there.
-  typealias Ask = (RemoteRequest, Int) async throws -> CommandOutput
+  /// Runs one command on the host, and reconnects first if necessary.
+  typealias Ask = (RemoteRequest) async throws -> CommandOutput
 
   private let transfer: FileTransfer
   private let escalation: PrivilegeEscalation?
@@ -73,9 +72,8 @@ struct Upload {
   }
 
   private func readState() async throws -> UploadState {
-    let output = try await run(
-      UploadScripts.readState,
-      [transfer.destination, String(file.size), String(SharedFile.blockSize)], isQuery: true)
+    let script = UploadScripts.readState(of: transfer.destination, size: file.size)
+    let output = try await run(script, isQuery: true)
     guard output.status == 0 else { throw unwritten(output) }
     return UploadState(output.output)
   }
@@ -88,13 +86,10 @@ extension Upload {
   ) async throws -> Int {
     let output: CommandOutput
     do {
-      output = try await run(
-        UploadScripts.receive,
-        [
-          transfer.destination, String(SharedFile.blockSize), String(block), String(file.size),
-          transfer.sha256, state.checksummer, level == nil ? "cat" : state.unpacker ?? "cat",
-          RemoteScript.freshNonce(),
-        ], input: .feed(feed), bringing: file.size - block * SharedFile.blockSize)
+      let script = UploadScripts.receive(
+        transfer, size: file.size, keeping: block, checksummer: state.checksummer,
+        unpacker: level == nil ? "cat" : state.unpacker ?? "cat")
+      output = try await run(script, input: .feed(feed))
     } catch {
       throw await feed.failure ?? error
     }
@@ -117,7 +112,7 @@ extension Upload {
 
   /// What the host could not take leaves nothing there: on a full disk every byte counts.
   private func refused(_ output: CommandOutput) async -> SSHError {
-    _ = try? await run(UploadScripts.discard, [transfer.destination])
+    _ = try? await run(UploadScripts.discard(transfer.destination))
     return unwritten(output)
   }
 
@@ -130,14 +125,13 @@ extension Upload {
   }
 
   private func run(
-    _ script: String, _ parameters: [String], input: RemoteInput = .nothing,
-    bringing count: Int = 0, isQuery: Bool = false
+    _ script: String, input: RemoteInput = .nothing, isQuery: Bool = false
   ) async throws -> CommandOutput {
     do {
       return try await ask(
         RemoteRequest(
-          command: UploadScripts.command(script, parameters), escalation: escalation, input: input,
-          isQuery: isQuery, limit: max(left, .milliseconds(1))), count)
+          command: "sh -c \(shellQuoted(script)) helix", escalation: escalation, input: input,
+          isQuery: isQuery, limit: max(left, .milliseconds(1))))
     } catch SSHError.commandTimedOut {
       throw SSHError.upload(
         .timedOut(

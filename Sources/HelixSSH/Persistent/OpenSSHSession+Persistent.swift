@@ -1,0 +1,72 @@
+import Glibc
+import HelixSystem
+
+extension OpenSSHSession {
+  /// How long another run may take to start the master; its user may be typing a passphrase.
+  private static let startLockTimeout = Duration.seconds(300)
+
+  /// Uses a persistent master, and starts it if it is not running.
+  ///
+  /// - Returns: The login, or nil if the master was already running.
+  /// - Throws: an `SSHError`, or `CancellationError`.
+  func attach(to master: PersistentMaster, _ keyStore: KeyStore) async throws -> OpenSSHLogin? {
+    if try await takeLease(on: master) { return nil }
+    let result: OpenSSHLogin??
+    do {
+      result = try await FileLock.holding(master.record, within: Self.startLockTimeout) { file in
+        if try await takeLease(on: master) { return nil }
+        // A master that was killed leaves its socket, and ssh does not replace one.
+        unlink(master.socket)
+        try master.describe(settings, in: file)
+        let login = try await logIn(keyStore)
+        guard try await takeLease(on: master) else { throw SSHError.disconnected(.run, said: nil) }
+        return login
+      }
+    } catch let error as SystemError {
+      throw SSHError.cannotStart(program: "ssh", reason: "\(master.record): \(error.reason)")
+    }
+    if let result { return result }
+    try Task.checkCancellation()
+    throw SSHError.cannotStart(program: "ssh", reason: "another run has locked \(master.record)")
+  }
+
+  /// Connects to the master for the length of the session; false if it is not running.
+  ///
+  /// The ControlPersist timer does not run while a client is connected, and the end of the
+  /// connection shows that the master has exited.
+  private func takeLease(on master: PersistentMaster) async throws -> Bool {
+    guard let socket = ControlSocket(master.socket) else { return false }
+    let greeted = Promise<Bool>()
+    let watch = loop.watch(socket.descriptor) { _ in
+      self.assumeIsolated { $0.readLease(greeted) }
+    }
+    lease = (socket, watch)
+    let timeout = SSHError.timedOut(.open, after: settings.loginTimeout)
+    return try await greeted.value(
+      within: settings.loginTimeout, on: loop, otherwise: .failure(timeout))
+  }
+
+  /// A master greets each client and then sends nothing more.
+  private func readLease(_ greeted: Promise<Bool>) {
+    while let descriptor = lease?.socket.descriptor {
+      let count = read(descriptor, loop.scratch.baseAddress, loop.scratch.count)
+      if count > 0 {
+        greeted.settle(.success(true))
+      } else if count < 0, errno == EAGAIN {
+        return
+      } else if count == 0 || errno != EINTR {
+        releaseLease()
+        let wasGreeted = !greeted.settle(.success(false))
+        if wasGreeted { fail(.disconnected(.run, said: nil)) }
+      }
+    }
+  }
+
+  /// Disconnects from the master, which starts its ControlPersist timer.
+  func releaseLease() {
+    guard let (socket, watch) = lease else { return }
+    if let watch { loop.unwatch(socket.descriptor, watch) }
+    socket.close()
+    lease = nil
+  }
+}

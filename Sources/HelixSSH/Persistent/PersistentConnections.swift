@@ -1,0 +1,105 @@
+import Glibc
+package import HelixModel
+import HelixSystem
+
+/// A connection that stays open between runs.
+package struct PersistentConnection: Hashable, Sendable {
+  package var host: HostName
+  /// `user@address`, with the port unless it is 22.
+  package var target: String
+  /// The time since the login.
+  package var age: Duration
+  /// The time since the last command.
+  package var idle: Duration
+}
+
+/// The private directory with the control sockets of a user's persistent connections.
+package struct PersistentConnections: Sendable {
+  /// The stop request of the connection daemon that earlier releases started.
+  ///
+  /// It is a frame's length, type and request number. The daemon accepts it without a greeting.
+  private static let stopDaemonRequest: [UInt8] = [0, 0, 0, 5, 7, 0, 0, 0, 1]
+
+  let environment: OpenSSHEnvironment
+
+  /// The connections of the current user.
+  package init() { self.init(environment: .current) }
+
+  init(environment: OpenSSHEnvironment) { self.environment = environment }
+
+  /// Returns the open connections, sorted by host.
+  ///
+  /// - Throws: a `Diagnostic` when the directory is not private.
+  package func list() async throws -> [PersistentConnection] {
+    let paths = try await paths(ending: PersistentMaster.recordSuffix)
+    let all = await blocking { paths.compactMap { PersistentMaster(record: $0).connection } }
+    return all.sorted { ($0.host, $0.target) < ($1.host, $1.target) }
+  }
+
+  /// Closes all connections, including those that a daemon of an earlier release holds.
+  ///
+  /// - Throws: a `Diagnostic` when the directory is not private.
+  package func closeAll() async throws {
+    let masters = try await paths(ending: PersistentMaster.recordSuffix)
+    let daemons = try await paths(ending: ".sock")
+    await withTaskGroup(of: Void.self) { group in
+      for record in masters {
+        group.addTask { await PersistentMaster(record: record).remove() }
+      }
+      for socket in daemons {
+        group.addTask { await ControlSocket.stopListener(at: socket, with: Self.stopDaemonRequest) }
+      }
+    }
+  }
+
+  private func paths(ending suffix: String) async throws -> [String] {
+    try await blocking {
+      Result {
+        let directory = directory
+        let names = LocalFile.names(in: directory).filter { $0.hasSuffix(suffix) }
+        if !names.isEmpty { try Self.requirePrivate(directory) }
+        return names.map { "\(directory)/\($0)" }
+      }
+    }.get()
+  }
+}
+
+// MARK: - The directory
+
+extension PersistentConnections {
+  /// `$XDG_RUNTIME_DIR/helix-infra`, or a directory in /tmp if the former is unset or not private.
+  private var directory: String {
+    if let runtime = environment["XDG_RUNTIME_DIR"], runtime.hasPrefix("/"),
+      Self.exposure(of: runtime) == nil
+    {
+      return "\(runtime)/helix-infra"
+    }
+    return "/tmp/helix-infra-\(geteuid())"
+  }
+
+  /// Creates the directory if it is missing, and returns its path; blocks.
+  func prepareDirectory() throws(Diagnostic) -> String {
+    let directory = directory
+    mkdir(directory, 0o700)
+    try Self.requirePrivate(directory)
+    return directory
+  }
+
+  private static func requirePrivate(_ directory: String) throws(Diagnostic) {
+    guard let exposure = exposure(of: directory) else { return }
+    throw Diagnostic(
+      "connections cannot be kept in \(directory)",
+      reason: "\(exposure), so others could use them",
+      remedy: "remove it, or set XDG_RUNTIME_DIR to a folder of your own with mode 700")
+  }
+
+  /// The reason why other users could use or replace sockets in a directory; nil if it is private.
+  private static func exposure(of path: String) -> String? {
+    var status = stat()
+    guard lstat(path, &status) == 0 else { return SystemError.current.reason }
+    guard status.st_mode & S_IFMT == S_IFDIR else { return "it is not a folder" }
+    guard status.st_uid == geteuid() else { return "it belongs to user \(status.st_uid)" }
+    let mode = status.st_mode & 0o777
+    return mode & 0o077 == 0 ? nil : "its mode is \(String(mode, radix: 8))"
+  }
+}

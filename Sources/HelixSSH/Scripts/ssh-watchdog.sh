@@ -1,0 +1,16 @@
+# Runs ssh, "$@", on the controller and exits with its status. Kills it when standard input is
+# closed, which means that helix-infra has exited, for whatever reason. Removes the directory $0.
+#
+# A persistent master has moved to the background after its login, so it is not killed.
+
+exec 3<&0 </dev/null
+"$@" 3<&- &
+master=$!
+(read -r _ <&3; while kill $master; do sleep 1; done) 2>/dev/null &
+watcher=$!
+exec 3<&-
+wait $master
+status=$?
+kill $watcher 2>/dev/null
+rm -rf "$0"
+exit $status

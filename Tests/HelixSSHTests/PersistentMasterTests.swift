@@ -1,0 +1,220 @@
+import Foundation
+import HelixModel
+import TestSupport
+import Testing
+
+@testable import HelixSSH
+
+@Suite(
+  "persistent masters", .tags(.live),
+  .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(3)))
+struct PersistentMasterTests {
+  let server: SSHServer
+  let runs: PersistentRuns
+
+  init() throws {
+    server = try SSHServer(config: ["MaxStartups 200"])
+    runs = try PersistentRuns()
+  }
+
+  @Test("the second run does not log in", arguments: TransportChoice.both)
+  func reuse(transport: TransportChoice) async throws {
+    let host = try server.host(transport: transport)
+    #expect(try await runs.complete(runs.start(server), on: host) == 1)
+    #expect(try await runs.complete(runs.start(server), on: host) == 0)
+    #expect(server.log.ranges(of: "Accepted publickey").count == 1)
+    #expect(runs.events.count { if case .openSSHFallback = $0 { true } else { false } } == 0)
+    let listed = try await runs.connections().list()
+    #expect(listed.map(\.host) == ["h1"])
+    #expect(listed.map(\.target) == ["\(NSUserName())@[127.0.0.1]:\(server.port)"])
+    #expect(try runs.masters().count == 1)
+    try await runs.connections().closeAll()
+    #expect(try await runs.connections().list().isEmpty)
+    #expect(runs.names.isEmpty)
+    #expect(await eventually { server.log.contains("Disconnected from user") })
+  }
+
+  @Test("runs that start at once share one login")
+  func concurrentStart() async throws {
+    let host = try server.host()
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      for _ in 0..<14 { group.addTask { try await runs.complete(runs.start(server), on: host) } }
+      try await group.waitForAll()
+    }
+    #expect(server.log.ranges(of: "Accepted publickey").count == 1)
+    try await runs.connections().closeAll()
+  }
+
+  @Test("a master expires after its run and not during it, even if it is listed all the time")
+  func expiry() async throws {
+    let run = runs.start(server, keep: .seconds(3))
+    let shell = try await run.shell(to: server.host())
+    try await Task.sleep(for: .seconds(5))
+    #expect(try await shell.run(Command("true", become: .never)).status == 0)
+    #expect(runs.events.logins == 1)
+    await run.closeAll()
+    #expect(try await eventually { try await runs.connections().list().isEmpty })
+  }
+
+  @Test("a killed master is not listed, and is replaced")
+  func killedMaster() async throws {
+    let run = runs.start(server)
+    let shell = try await run.shell(to: server.host())
+    kill(try #require(try runs.masters().first), SIGKILL)
+    #expect(try await eventually { try await runs.connections().list().isEmpty })
+    #expect(
+      try await shell.run(Command("echo on", become: .never, effect: .query)).output == "on\n")
+    #expect(runs.events.logins == 2)
+    await run.closeAll()
+    try await runs.connections().closeAll()
+  }
+
+  @Test("closing a shell forces a new login, which checks the host key again")
+  func newLogin() async throws {
+    let run = runs.start(server)
+    let host = try server.host()
+    let shell = try await run.shell(to: host)
+    let line = "[\(server.address)]:\(server.port) \(server.publicKey())\n"
+    try server.folder.write("@revoked \(line)\(line)", to: "known_hosts")
+    #expect(try await shell.run(Command("echo on", become: .never)).output == "on\n")
+    await shell.close()
+    let error = await #expect(throws: Diagnostic.self) { try await runs.complete(run, on: host) }
+    #expect(error?.summary == "the host key is revoked")
+  }
+
+  @Test("a login that would be refused does not get through the master of another")
+  func refusedLogins() async throws {
+    let good = try server.host()
+    try await runs.complete(runs.start(server), on: good)
+    let otherKey = try makeKey(in: server.folder, "other")
+    var pinned = good
+    pinned.connection.hostKey = Located(server.folder.text(of: "other.pub"), at: good.location)
+    let refused = [
+      try server.host(key: otherKey), try server.host(user: "helix-no-such-user"), pinned,
+      try server.host(knownHosts: server.folder.write("", to: "empty")),
+    ]
+    for host in refused {
+      await #expect(throws: Diagnostic.self, "\(host.connection)") {
+        try await runs.complete(runs.start(server), on: host)
+      }
+    }
+    #expect(try await runs.complete(runs.start(server), on: good) == 0)
+    // Another key under the same name.
+    try #require(rename(otherKey, server.userKey) == 0)
+    await #expect(throws: Diagnostic.self) { try await runs.complete(runs.start(server), on: good) }
+    try await runs.connections().closeAll()
+  }
+
+  @Test("each host key policy, duration and route has its own master")
+  func separateMasters() async throws {
+    let host = try server.host()
+    #expect(try await runs.complete(runs.start(server), on: host) == 1)
+    #expect(try await runs.complete(runs.start(server, policy: .acceptNew), on: host) == 1)
+    #expect(try await runs.complete(runs.start(server, keep: .seconds(121)), on: host) == 1)
+    for jumpHost in [try SSHServer(), try SSHServer()] {
+      let behind = try self.host(behind: jumpHost, key: jumpHost.userKey)
+      #expect(try await runs.complete(runs.start(server), on: behind) == 1)
+      // The jump host's ssh has outlived the first run too.
+      #expect(try await runs.complete(runs.start(server), on: behind) == 0)
+      let refused = try self.host(behind: jumpHost, key: server.userKey)
+      let error = await #expect(throws: Diagnostic.self) {
+        try await runs.complete(runs.start(server), on: refused)
+      }
+      let message = "\(error?.summary ?? "") \(error?.reason ?? "")"
+      #expect(message.contains("jump host"))
+    }
+    #expect(try await runs.connections().list().count == 5)
+    try await runs.connections().closeAll()
+  }
+
+  private func host(behind jumpHost: SSHServer, key: String) throws -> HelixModel.Host {
+    let config = try server.folder.write(
+      """
+      Host door
+        HostName \(jumpHost.address)
+        Port \(jumpHost.port)
+        IdentityFile \(key)
+        IdentitiesOnly yes
+        UserKnownHostsFile \(try jumpHost.knownHosts())
+
+      """, to: "ssh_config")
+    var host = try server.host(options: ["ProxyJump=door"])
+    host.connection.sshArguments += ["-F", config].map { Located($0, at: host.location) }
+    return host
+  }
+
+  @Test(
+    "hosts that need libssh2 work without a master, and the run reports that once",
+    arguments: ["password", "transport: libssh2", "PATH"])
+  func notPersistent(cause: String) async throws {
+    var hosts = try ["h1", "h2"].map {
+      try server.host($0, transport: cause == "transport: libssh2" ? .libssh2 : .auto)
+    }
+    for index in hosts.indices where cause == "password" {
+      hosts[index].connection.password = SecretValue("unused")
+    }
+    let run = runs.start(server, path: cause == "PATH" ? runs.runtime : "/usr/bin:/bin")
+    #expect(try await runs.complete(run, on: hosts[0], hosts[1]) == 2)
+    let notes = runs.events.all.compactMap { event -> String? in
+      if case .notPersistent(_, let reason) = event { reason } else { nil }
+    }
+    #expect(notes.map { $0.contains(cause) } == [true])
+    #expect(runs.names.isEmpty)
+  }
+
+  @Test("a key's passphrase is asked for once for all hosts, and not for a running master")
+  func passphrase() async throws {
+    let key = try makeKey(in: server.folder, "locked", passphrase: "sesame")
+    try LoginBench(server).authorize(key)
+    let (first, second) = (try server.host("h1", key: key), try server.host("h2", key: key))
+    let prompter = ScriptedPrompter(["sesame"])
+    #expect(try await runs.complete(runs.start(server, prompter: prompter), on: first, second) == 2)
+    #expect(try await runs.complete(runs.start(server, prompter: prompter), on: first, second) == 0)
+    #expect(prompter.questions.count == 1)
+    try await runs.connections().closeAll()
+  }
+
+  @Test("a socket directory that is not private is refused", arguments: ["mode", "symlink"])
+  func exposedDirectory(fault: String) async throws {
+    if fault == "mode" {
+      mkdir(runs.directory, 0o700)
+      chmod(runs.directory, 0o755)
+    } else {
+      symlink(runs.runtime, runs.directory)
+    }
+    try "".write(toFile: "\(runs.directory)/a.host", atomically: false, encoding: .utf8)
+    let error = await #expect(throws: Diagnostic.self) {
+      try await runs.complete(runs.start(server), on: server.host())
+    }
+    #expect(error?.summary == "connections cannot be kept in \(runs.directory)")
+    await #expect(throws: Diagnostic.self) { try await runs.connections().list() }
+    await #expect(throws: Diagnostic.self) { try await runs.connections().closeAll() }
+    #expect(!server.log.contains("Accepted"))
+  }
+
+  @Test("closing sends the daemon of an earlier release its stop request")
+  func earlierDaemon() async throws {
+    let path = try runs.connections().prepareDirectory() + "/0123456789abcdef.sock"
+    let listener = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    defer { close(listener) }
+    var address = sockaddr_un()
+    address.sun_family = sa_family_t(AF_UNIX)
+    withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: path.utf8) }
+    let bound = withUnsafeBytes(of: address) {
+      bind(listener, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))
+    }
+    try #require(bound == 0 && listen(listener, 1) == 0)
+    async let received = aside { () -> [UInt8] in
+      var waiting = pollfd(fd: listener, events: Int16(POLLIN), revents: 0)
+      guard poll(&waiting, 1, 60_000) == 1 else { return [] }
+      let client = accept(listener, nil, nil)
+      defer { close(client) }
+      var bytes = [UInt8](repeating: 0, count: 64)
+      let count = recv(client, &bytes, bytes.count, 0)
+      return Array(bytes.prefix(max(0, count)))
+    }
+    try await runs.connections().closeAll()
+    // The last frame that `connections --close` of release 4621a412 sends to its daemon.
+    #expect(try await received == [0, 0, 0, 5, 7, 0, 0, 0, 1])
+  }
+}

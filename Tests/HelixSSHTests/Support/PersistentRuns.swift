@@ -1,0 +1,64 @@
+import Foundation
+import HelixModel
+import TestSupport
+
+@testable import HelixSSH
+
+/// Runs that keep their connections in a runtime directory of the test.
+final class PersistentRuns: Sendable {
+  let runtime: String
+  let events = EventLog()
+
+  init() throws {
+    // Short, because it contains sockets.
+    runtime = "/tmp/helix-run-\(UUID().uuidString.prefix(8))"
+    try FileManager.default.createDirectory(
+      atPath: runtime, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
+  }
+
+  deinit { try? FileManager.default.removeItem(atPath: runtime) }
+
+  var directory: String { "\(runtime)/helix-infra" }
+  var sockets: [String] { names.filter { $0.hasSuffix(".mux") }.map { "\(directory)/\($0)" } }
+  var names: [String] { (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [] }
+
+  func connections(path: String = "/usr/bin:/bin") -> PersistentConnections {
+    PersistentConnections(
+      environment: OpenSSHEnvironment(lines: ["XDG_RUNTIME_DIR=\(runtime)", "PATH=\(path)"]))
+  }
+
+  /// The provider of one run.
+  func start(
+    _ server: SSHServer, keep: Duration = .seconds(120), policy: HostKeyPolicy = .strict,
+    path: String = "/usr/bin:/bin", prompter: any Prompter = ScriptedPrompter([])
+  ) -> SSHShellProvider {
+    SSHShellProvider(
+      hostKeys: policy, local: server.local, prompter: prompter, keepFor: keep,
+      in: connections(path: path), report: events.add)
+  }
+
+  /// Completes a run with one command on each host; returns the number of its logins.
+  @discardableResult
+  func complete(_ run: SSHShellProvider, on hosts: HelixModel.Host...) async throws -> Int {
+    let before = events.logins
+    do {
+      for host in hosts {
+        let result = try await run.shell(to: host).run(Command("echo in", become: .never))
+        guard result.output == "in\n" else { throw Diagnostic("unexpected result: \(result)") }
+      }
+    } catch {
+      await run.closeAll()
+      throw error
+    }
+    await run.closeAll()
+    return events.logins - before
+  }
+
+  /// The process IDs of the masters, as they report them.
+  func masters() throws -> [pid_t] {
+    try sockets.compactMap { socket in
+      let answer = try runLocally(SSHClient.program, "-F", "none", "-S", socket, "-O", "check", "h")
+      return answer.firstMatch(of: /pid=(\d+)/).flatMap { pid_t($0.1) }
+    }
+  }
+}
