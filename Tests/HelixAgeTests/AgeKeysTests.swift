@@ -86,10 +86,86 @@ struct AgeKeysTests {
       let wanted = try Curve25519.KeyAgreement.PrivateKey(rawRepresentation: Array(scalar))
       let point = Array(key.publicKey.rawRepresentation)
       #expect(
-        FieldElement.montgomery(fromEdwards: point) == Array(wanted.publicKey.rawRepresentation))
+        EdwardsPoint.montgomery(point) == Array(wanted.publicKey.rawRepresentation))
     }
     // Half of all numbers are no point's; 2 is one of them.
-    #expect(FieldElement.montgomery(fromEdwards: [2] + [UInt8](repeating: 0, count: 31)) == nil)
+    #expect(EdwardsPoint.montgomery([2] + [UInt8](repeating: 0, count: 31)) == nil)
+  }
+
+  // Computed from the formulas of RFC 7748 and RFC 8032 with Python's integers.
+  @Test(
+    "of SSH convert to known X25519 keys, also at the edges of the field",
+    arguments: [
+      // The base point, which is u = 9.
+      (
+        "5866666666666666666666666666666666666666666666666666666666666666",
+        "0900000000000000000000000000000000000000000000000000000000000000"
+      ),
+      // The same with the sign bit.
+      (
+        "58666666666666666666666666666666666666666666666666666666666666e6",
+        "0900000000000000000000000000000000000000000000000000000000000000"
+      ),
+      // y = 0.
+      (
+        "0000000000000000000000000000000000000000000000000000000000000000",
+        "0100000000000000000000000000000000000000000000000000000000000000"
+      ),
+      // y = 1.
+      (
+        "0100000000000000000000000000000000000000000000000000000000000000",
+        "0000000000000000000000000000000000000000000000000000000000000000"
+      ),
+      // y = 1 with the sign bit.
+      (
+        "0100000000000000000000000000000000000000000000000000000000000080",
+        "0000000000000000000000000000000000000000000000000000000000000000"
+      ),
+      // y = -1.
+      (
+        "ecffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",
+        "0000000000000000000000000000000000000000000000000000000000000000"
+      ),
+      // y = p, which is not reduced.
+      (
+        "edffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",
+        "0100000000000000000000000000000000000000000000000000000000000000"
+      ),
+      // y = p + 1.
+      (
+        "eeffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",
+        "0000000000000000000000000000000000000000000000000000000000000000"
+      ),
+      // y = p + 2, which is not on the curve.
+      (
+        "efffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",
+        nil
+      ),
+      // y = p + 3.
+      (
+        "f0ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",
+        "ebffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f"
+      ),
+      // y = 7, which is not on the curve.
+      (
+        "0700000000000000000000000000000000000000000000000000000000000000",
+        nil
+      ),
+      // Every bit set.
+      (
+        "ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff",
+        "3f4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b4b"
+      ),
+    ] as [(String, String?)])
+  func montgomeryVectors(edwards: String, montgomery: String?) {
+    func bytes(_ text: String) -> [UInt8] {
+      let digits = Array(text.utf8)
+      return stride(from: 0, to: digits.count, by: 2).compactMap {
+        UInt8(String(decoding: digits[$0...$0 + 1], as: UTF8.self), radix: 16)
+      }
+    }
+    #expect(EdwardsPoint.montgomery(bytes(edwards)) == montgomery.map(bytes))
+    #expect(EdwardsPoint.montgomery(bytes(edwards).dropLast()) == nil)
   }
 
   @Test("of low order are refused")

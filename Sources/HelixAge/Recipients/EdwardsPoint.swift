@@ -1,0 +1,44 @@
+private import CLibSSH2
+
+/// Converts public ed25519 keys with libcrypto's BIGNUM, which is not constant-time.
+enum EdwardsPoint {
+  /// Returns the X25519 public key of an ed25519 one, or nil if that is not a point of the curve.
+  ///
+  /// Ignores the sign of x and accepts a y that is not reduced.
+  static func montgomery(_ key: [UInt8]) -> [UInt8]? {
+    guard key.count == 32, let context = BN_CTX_new() else { return nil }
+    defer { BN_CTX_free(context) }
+    BN_CTX_start(context)
+    defer { BN_CTX_end(context) }
+    func number(_ hexadecimal: String = "0") -> OpaquePointer? {
+      var number = BN_CTX_get(context)
+      return number != nil && BN_hex2bn(&number, hexadecimal) != 0 ? number : nil
+    }
+    // The prime 2^255 - 19 and the constant d = -121665/121666: RFC 8032, section 5.1.
+    guard let p = number("7fffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffed"),
+      let d = number("52036cee2b6ffe738cc740797779e89800700a4d4141d8ab75eb4dca135978a3"),
+      let one = number("1"), let y = number(), let top = number(), let bottom = number(),
+      BN_lebin2bn(Array(key[..<31]) + [key[31] & 0x7f], 32, y) != nil
+    else { return nil }
+
+    // x^2 = (y^2 - 1) / (d y^2 + 1). The quotient is a square exactly if the product is.
+    guard BN_mod_sqr(top, y, p, context) == 1,
+      BN_mod_mul(bottom, d, top, p, context) == 1,
+      BN_mod_add(bottom, bottom, one, p, context) == 1,
+      BN_mod_sub(top, top, one, p, context) == 1,
+      BN_mod_mul(top, top, bottom, p, context) == 1,
+      BN_kronecker(top, p, context) >= 0
+    else { return nil }
+
+    // u = (1 + y) / (1 - y): RFC 7748, section 4.1. The neutral point, y = 1, becomes zero.
+    var u = [UInt8](repeating: 0, count: 32)
+    guard BN_mod_sub(bottom, one, y, p, context) == 1 else { return nil }
+    if BN_is_zero(bottom) == 1 { return u }
+    guard BN_mod_inverse(top, bottom, p, context) != nil,
+      BN_mod_add(y, one, y, p, context) == 1,
+      BN_mod_mul(y, y, top, p, context) == 1,
+      BN_bn2lebinpad(y, &u, 32) == 32
+    else { return nil }
+    return u
+  }
+}
