@@ -66,53 +66,11 @@ extension AppliedObjects {
       "applied-objects", command: command(wanted), parse: parse, summary: { $0.summary })
   }
 
-  // A map in kubectl's jsonpath is compact JSON, and neither keys nor values hold quotes or commas.
   private static func command(_ wanted: [String]) -> String {
-    #"""
-    \#(ScriptLibrary.kubectl)
-    helix_wanted=\#(shellQuoted(" \(wanted.joined(separator: " ")) "))
-    \#(ownershipScript)
-    if ! helix_served; then
-      echo unserved
-    elif helix_data=$(helix_kubectl -n \#(namespace) get configmap \#(name) --ignore-not-found \
-      -o jsonpath='{.data}')
-    then
-      printf '%s\n' "$helix_data" | tr ',' '\n' | sed -n 's/^{*"\([^"]*\)":"\([^"]*\)"}*$/\1 \2/p' |
-        while read -r helix_key helix_value; do
-          printf 'entry %s %s\n' "$helix_key" "$helix_value"
-          case $helix_wanted in *" $helix_key "*) continue ;; esac
-          set -- $helix_value
-          printf 'stale %s %s\n' "$helix_key" "$(helix_standing "$@")"
-        done
-      echo whole
-    fi
-    """#
+    renderScript(
+      PackageResources.read_applied_objects_sh, ["wanted": wanted.joined(separator: " ")],
+      using: [.kubectl, .objectOwnership])
   }
-
-  /// `helix_standing APIVERSION KIND NAMESPACE NAME` tells in one word what became of an object.
-  static let ownershipScript = #"""
-    helix_stub() {
-      helix_place=; [ "$3" = - ] || helix_place=",\"namespace\":\"$3\""
-      printf '{"apiVersion":"%s","kind":"%s","metadata":{"name":"%s"%s}}\n' "$1" "$2" "$4" "$helix_place"
-    }
-    helix_standing() {
-      if helix_owners=$(helix_stub "$@" | helix_kubectl get --ignore-not-found --show-managed-fields \
-        -o jsonpath='{.items[0].metadata.uid}{range .items[0].metadata.managedFields[*]} {.manager}/{.operation}{end}' \
-        -f - 2>&1)
-      then
-        case "$helix_owners " in
-        " ") echo gone ;;
-        *" helix-infra/Apply "*) echo ours ;;
-        *) echo others ;;
-        esac
-      else
-        case $helix_owners in
-        *"no matches for kind"*|*"doesn't have a resource type"*) echo gone ;;
-        *) echo unknown ;;
-        esac
-      fi
-    }
-    """#
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> AppliedObjects {

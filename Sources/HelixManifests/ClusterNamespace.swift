@@ -50,7 +50,7 @@ struct ClusterNamespace: Resource {
     case .available(let host):
       switch try facts.read(phase, on: host) {
       case nil: return .change(creation(on: host))
-      case "Terminating": return .deferred(isGoing)
+      case "Terminating": return .deferred(beingDeleted)
       case .some: return .unchanged(reason: "it already exists")
       }
     }
@@ -68,7 +68,7 @@ struct ClusterNamespace: Resource {
       steps: [step("create", "create the namespace \(name)", on: host, run: script)])
   }
 
-  private var isGoing: Diagnostic {
+  private var beingDeleted: Diagnostic {
     Diagnostic(
       "the namespace \(name) is being deleted",
       reason: "anything created in it now would be deleted too",

@@ -128,7 +128,7 @@ package struct ClusterObject: Resource {
     case .same(let unfinished): return asWritten(unfinished, on: host)
     case .there(let live, _, _) where isCreateOnly, .refused(let live?, _) where isCreateOnly:
       return LiveObject.isGoing(live)
-        ? .deferred(isGoing)
+        ? .deferred(beingDeleted)
         : .unchanged(reason: "it already exists, and the controller manages it")
     case .there(let live, let after, let unfinished):
       return comparison(live, after, unfinished, on: host)
@@ -200,11 +200,11 @@ package struct ClusterObject: Resource {
   /// An apply that ended before the rollout did is no reason to forget the rollout.
   private func asWritten(_ unfinished: String?, on host: HostName) -> ComparisonOutcome {
     guard let unfinished, let rollout else { return .unchanged(reason: "it matches the manifest") }
-    guard rollout.canRecover else {
+    guard rollout.check.canRecover else {
       return .unchanged(reason: "it matches the manifest, and has failed: \(unfinished)")
     }
     var change = change(
-      .update, [FieldChange("rollout", before: unfinished, after: rollout.end)],
+      .update, [FieldChange("rollout", before: unfinished, after: rollout.check.end)],
       reason: "it matches the manifest, and its rollout has not finished", waitsAgain: true,
       on: host)
     // What comes behind it may be what it needs; only what it may replace is not deleted before.
@@ -215,7 +215,7 @@ package struct ClusterObject: Resource {
   private func comparison(
     _ live: Mapping, _ after: Mapping, _ unfinished: String?, on host: HostName
   ) -> ComparisonOutcome {
-    if LiveObject.isGoing(live) { return .deferred(isGoing) }
+    if LiveObject.isGoing(live) { return .deferred(beingDeleted) }
     let strategy = StrategySwitch(for: manifest).flatMap { $0.isNeeded(after: after) ? $0 : nil }
     var fields = ServiceAllocations.masked(
       ObjectDifference.between(
@@ -260,32 +260,6 @@ package struct ClusterObject: Resource {
 
 extension ClusterObject {
   var title: String { manifest.title }
-
-  /// POSIX sh with `helix_apply FLAG…`: applies what `helix_manifest` prints, for a dry run and for good,
-  /// and with the flag in `helix_force`.
-  ///
-  /// What somebody has changed by hand is drift, which the plan shows and an apply takes back. What
-  /// another program has set is a conflict, unless the object is told to take it over.
-  static let applyShell = """
-    helix_apply_so() {
-      helix_manifest | helix_kubectl apply --server-side --field-manager=\(LiveObject.manager) "$@" -f -
-    }
-    helix_conflicts() {
-      printf '%s\\n' "$helix_words" | sed -n \
-        -e 's/.*conflicts\\{0,1\\} with "kubectl" with subresource "scale".*/kubectl-scale/p' -e t \
-        -e 's/.*conflicts\\{0,1\\} with "\\([^"]*\\)".*/\\1/p'
-    }
-    helix_apply() {
-      { helix_words=$(helix_apply_so $helix_force "$@" 2>&1 >&3); } 3>&1 && {
-        [ -z "$helix_words" ] || printf '%s\\n' "$helix_words" >&2
-        return 0
-      }
-      if [ -n "$(helix_conflicts)" ] &&
-        ! helix_conflicts | grep -vqx \(LiveObject.hands.map { "-e \($0)" }.joined(separator: " "))
-      then helix_apply_so --force-conflicts "$@"
-      else printf '%s\\n' "$helix_words" >&2; return 1; fi
-    }
-    """
 
   /// What to wait for after an apply; nil for kinds of which nothing is known, or when it is not
   /// wanted.
@@ -336,32 +310,34 @@ extension ClusterObject {
     replacesJob: Bool = false, live: Mapping? = nil, strategy: StrategySwitch? = nil,
     on host: HostName
   ) -> ResourceChange {
-    // While no server answered, nobody knew what was left to others.
-    let isLeft =
-      phase == nil || !isUnknown ? [] : ["if \(PhaseRecord.isLeft(manifest)); then exit 0; fi"]
-    let preparation =
-      isLeft + preparation(for: live, isUnknown: isUnknown) + [strategy?.script].compactMap(\.self)
+    // A plan that was made without a running server could not read what is left to others.
+    let checksRecord = phase != nil && isUnknown
     var instructions: [Instruction] = []
-    if waitsForKind { instructions.append(.wait(kindIsKnown)) }
+    if waitsForKind { instructions.append(.wait(untilKindIsKnown)) }
     if let name = phase?.name, self.rollout != nil, !waitsAgain {
-      instructions.append(.run(script: PhaseRecord.reopen(name)))
+      instructions.append(PhaseRecord.reopen(name))
     }
     // An object that matches its manifest is only waited for.
     let differs = action == .create || live != nil
     let first = expiringJob.map { JSONText.write(.mapping($0.withoutTTL)) } ?? json
-    if differs { instructions.append(apply(first, after: preparation)) }
+    if differs {
+      instructions.append(
+        apply(
+          first, skippedIfLeft: checksRecord, preparation(for: live, isUnknown: isUnknown),
+          strategyPatch: strategy?.patch))
+    }
     if strategy != nil || live.map(LiveObject.hasManualFields) == true {
       instructions.append(ObjectAdoption.releaseManualFields(of: manifest))
     }
     let rollout = steering.waits ? ObjectRollout(of: manifest, replacesJob: replacesJob) : nil
-    let until = rollout.map { " and wait until it \($0.end)" } ?? ""
+    let until = rollout.map { " and wait until it \($0.check.end)" } ?? ""
     instructions += rollout?.instructions(title, within: timeout, again: waitsAgain) ?? []
     if let expiringJob {
-      let record = expiringJob.recordCompletion
+      let patch = expiringJob.completionPatch
       instructions.append(
         differs
-          ? apply(json, after: isLeft + [record])
-          : .run(script: "\(ScriptLibrary.kubectl)\n\(record)"))
+          ? apply(json, skippedIfLeft: checksRecord, .nothing, completionPatch: patch)
+          : PhaseRecord.write(patch, titled: "record that \(title) has completed"))
       instructions = instructions.map(expiringJob.skippedIfExpired)
     }
     return ResourceChange(
@@ -370,38 +346,47 @@ extension ClusterObject {
       steps: [step("apply", "apply \(title)\(until)", on: host, instructions)])
   }
 
-  /// Lines of POSIX sh that keep the apply from changing more than the plan shows.
-  private func preparation(for live: Mapping?, isUnknown: Bool) -> [String] {
-    let removal = ObjectAdoption.removeLastApplied(from: manifest)
-    if isCreateOnly { return [manifest.lookup, #"[ -z "$helix_found" ] || exit 0"#] }
-    if isUnknown { return [manifest.lookup, #"[ -z "$helix_found" ] || \#(removal)"#] }
-    return live.flatMap(ObjectAdoption.lastAppliedRemoval) == nil ? [] : [removal]
+  /// What apply-object.sh does first, so that it changes no more than the plan shows.
+  private enum Preparation: String {
+    case nothing, skipIfExists
+    /// Removes the annotation of client-side apply.
+    case removeAnnotation, removeAnnotationIfExists
   }
 
-  private func apply(_ json: String, after preparation: [String]) -> Instruction {
-    .feed(
-      StdinScript(
-        "apply \(title)",
-        script: """
-          \(ScriptLibrary.kubectl)
-          \(Self.applyShell)
-          helix_force=\(steering.forcesConflicts ? "--force-conflicts" : "")
-          helix_input=$(cat)
-          \(preparation.map { $0 + "\n" }.joined())helix_manifest() { printf '%s\\n' "$helix_input"; }
-          helix_apply
-          """,
-        input: TemplateText(json + "\n")))
+  private func preparation(for live: Mapping?, isUnknown: Bool) -> Preparation {
+    if isCreateOnly { return .skipIfExists }
+    if isUnknown { return .removeAnnotationIfExists }
+    return live.flatMap(ObjectAdoption.lastAppliedRemoval) == nil ? .nothing : .removeAnnotation
+  }
+
+  private func apply(
+    _ json: String, skippedIfLeft: Bool, _ preparation: Preparation, strategyPatch: String? = nil,
+    completionPatch: String? = nil
+  ) -> Instruction {
+    let script = renderScript(
+      PackageResources.apply_object_sh,
+      [
+        "helix_force": steering.forcesConflicts ? "--force-conflicts" : "",
+        "left_path": skippedIfLeft ? PhaseRecord.leftPath(of: manifest) : "",
+        "preparation": preparation.rawValue, "strategy_patch": strategyPatch ?? "",
+        "completion_patch": completionPatch ?? "",
+      ], using: [.kubectl, manifest.library, .phaseRecord, .serverSideApply])
+    return .feed(StdinScript("apply \(title)", script: script, input: TemplateText(json + "\n")))
   }
 
   /// Whoever brings the kind, a manifest before this one or a chart, may need a moment.
-  private var kindIsKnown: Wait {
+  private var untilKindIsKnown: Wait {
     Wait(
       "the cluster knows \(manifest.kind) of \(manifest.apiVersion)",
-      script: "\(manifest.asking("--ignore-not-found -o name")) >/dev/null",
+      script: """
+        \(ScriptLibrary.kubectl)
+        \(manifest.library)
+        helix_on_object get --ignore-not-found -o name >/dev/null
+        """,
       timeout: steering.timeout, interval: 2)
   }
 
-  private var isGoing: Diagnostic {
+  private var beingDeleted: Diagnostic {
     Diagnostic(
       "\(title) is being deleted",
       reason: "changes made now would be lost",

@@ -163,29 +163,10 @@ extension ClusterSecret {
     "helix_kubectl -n \(shellQuoted(manifest.namespace))"
   }
 
-  /// Gives the manifest on standard input to the API, and looks whether every entry is there.
-  ///
-  /// The values are in variables alone, for argv and files can be read.
   private var applyAndReadBack: String {
-    """
-    \(ScriptLibrary.kubectl)
-    umask 077
-    manifest=$(cat)
-    printf '%s\\n' "$manifest" | helix_kubectl apply --server-side --force-conflicts \\
-      --field-manager=helix-infra -f - >/dev/null
-    wanted=$(printf '%s\\n' "$manifest" | sed -n '2s/^{\\(.*\\)}$/\\1/p')
-    live=$(\(kubectlHere) get secret \(shellQuoted(manifest.name)) -o jsonpath='{.data}')
-    live=${live#\\{}
-    live=${live%\\}}
-    set -f
-    IFS=,
-    for entry in $wanted; do
-      case ",$live," in
-      *",$entry,"*) ;;
-      *) key=${entry#\\"}; echo "the cluster does not hold what was sent as ${key%%\\"*}" >&2; exit 1 ;;
-      esac
-    done
-    """
+    renderScript(
+      PackageResources.apply_secret_sh, ["namespace": manifest.namespace, "name": manifest.name],
+      using: [.kubectl])
   }
 
   private var removeCopy: String {

@@ -31,15 +31,14 @@ struct ExpiringJob {
 
   /// Removes a recorded value, so that the Job runs again.
   static func forget(_ completion: String) -> Instruction {
-    .run(script: "\(ScriptLibrary.kubectl)\n\(PhaseRecord.patch(#""\#(entry(completion))":null"#))")
+    PhaseRecord.write(
+      PhaseRecord.patch([(entry(completion), nil)]), titled: "remove the completion of a Job")
   }
 
   var withoutTTL: Mapping { ClusterObject.applied(manifest).replacing(Self.ttlPath, with: nil) }
 
-  /// POSIX sh that records the completion.
-  var recordCompletion: String {
-    PhaseRecord.patch(#""\#(Self.entry(completion))":"\#(completion)""#)
-  }
+  /// The merge patch for the `PhaseRecord` that records the completion.
+  var completionPatch: String { PhaseRecord.patch([(Self.entry(completion), completion)]) }
 
   /// Fails unless the completion is recorded.
   ///
@@ -47,24 +46,27 @@ struct ExpiringJob {
   var requireCompletion: Instruction {
     let message = "\(manifest.title) has not completed; check its logs, delete it and apply again"
     return .run(
-      script: """
-        \(readRecord)
-        [ "$helix_recorded" = \(shellQuoted(completion)) ] || { echo \(shellQuoted(message)) >&2; exit 1; }
-        """)
+      titled: "check that \(manifest.title) has completed",
+      """
+      \(ScriptLibrary.kubectl)
+      \(ScriptLibrary.phaseRecord)
+      helix_recorded=$(helix_read_record \(shellQuoted(completionPath))) || exit 1
+      [ "$helix_recorded" = \(shellQuoted(completion)) ] || { echo \(shellQuoted(message)) >&2; exit 1; }
+      """)
   }
 
   /// Makes an instruction do nothing if the Job has expired since the plan, or the plan could not read it.
   func skippedIfExpired(_ instruction: Instruction) -> Instruction {
-    let check = """
-      \(readRecord)
-      if [ "$helix_recorded" = \(shellQuoted(completion)) ]; then
-        \(manifest.lookup)
-        [ -n "$helix_found" ] || exit 0
-      fi
-
-      """
+    let check =
+      renderScript(
+        PackageResources.skip_expired_job_sh,
+        ["completion_path": completionPath, "completion": completion],
+        using: [.kubectl, manifest.library, .phaseRecord]) + "\n"
     switch instruction {
-    case .run(let script): return .run(script: check + script)
+    case .run(let script):
+      // The title must remain the first line.
+      let title = script.hasPrefix("# ") ? "\(script.prefix { $0 != "\n" })\n" : ""
+      return .run(script: title + check + String(script.dropFirst(title.count)))
     case .feed(var feed):
       feed.script = check + feed.script
       return .feed(feed)
@@ -76,9 +78,7 @@ struct ExpiringJob {
     }
   }
 
-  private var readRecord: String {
-    "\(ScriptLibrary.kubectl)\n\(PhaseRecord.read([Self.entry(completion)]))"
-  }
+  private var completionPath: String { PhaseRecord.path(of: Self.entry(completion)) }
 
   private static func entry(_ completion: String) -> String {
     "done.\(shortDigest(key(in: completion)))"

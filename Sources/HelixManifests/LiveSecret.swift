@@ -28,63 +28,10 @@ struct LiveSecret: Sendable, Hashable {
       summary: { $0.map(\.summary) ?? "absent" })
   }
 
-  // A map in kubectl's jsonpath is compact JSON, and base64 holds neither quotes nor commas.
   private static func command(_ manifest: SecretManifest) -> String {
-    let annotations = manifest.annotations.keys.sorted()
-    let paths =
-      [
-        "{.type}", "{.data}", "{.metadata.labels}",
-        #"{.metadata.managedFields[?(@.manager=="helix-infra")].fieldsV1['f:data']}"#,
-        "{.immutable}", path(ofAnnotation: lastApplied),
-      ] + annotations.map(path)
-    let marks = annotations.enumerated().map { number, key in
-      #"  printf 'annotation %s %s\n' \#(shellQuoted(key)) "$(helix_part \#(number + 7) | helix_fingerprint)""#
-    }
-    return #"""
-      \#(ScriptLibrary.kubectl)
-      # Whoever reads lines needs an end of the last one.
-      helix_entries() {
-        { helix_part "$1"; echo; } | tr ',' '\n' | sed -n 's/^{*"\([^"]*\)":"\([^"]*\)"}*$/\1 \2/p'
-      }
-      # The part of a number, byte by byte.
-      helix_part() {
-        printf '%s\n' "$helix_all" | awk -v nonce="$helix_nonce" -v wanted="$1" '
-          BEGIN { part = 1 }
-          $0 == nonce { part++; next }
-          part == wanted { printf "%s%s", between, $0; between = "\n" }'
-      }
-      if ! helix_served; then
-        echo unserved
-      elif helix_all=$(helix_kubectl -n \#(shellQuoted(manifest.namespace)) get secret \
-        \#(shellQuoted(manifest.name)) --ignore-not-found --show-managed-fields \
-        -o jsonpath=\#(paths.map { shellQuoted($0) + #"'{"\n"}'"$helix_nonce"'{"\n"}'"# }.joined())) &&
-        [ -z "$helix_all" ]
-      then
-        echo absent
-      elif [ -n "$helix_all" ]; then
-        printf 'type %s\n' "$(helix_part 1)"
-        helix_entries 2 | while read -r helix_key helix_value; do
-          printf 'value %s %s\n' "$helix_key" \
-            "$(printf '%s' "$helix_value" | base64 -d | helix_fingerprint)"
-          case $helix_key in *.agekey)
-            printf '%s' "$helix_value" | base64 -d | tr -d '\r' | grep '^AGE-SECRET-KEY-' |
-              while read -r helix_line; do
-                printf 'identity %s\n' "$(printf '%s' "$helix_line" | helix_fingerprint)"
-              done ;;
-          esac
-        done
-        helix_entries 3 | sed 's/^/label /'
-        { helix_part 4; echo; } | tr ',{}' '\n\n\n' | sed -n 's/^"f:\([^"]*\)":*$/owned \1/p'
-        [ "$(helix_part 5)" != true ] || echo immutable
-        [ -z "$(helix_part 6)" ] || echo copied
-      \#(marks.joined(separator: "\n"))
-        echo whole
-      fi
-      """#
-  }
-
-  private static func path(ofAnnotation key: String) -> String {
-    "{.metadata.annotations.\(key.split(separator: ".").joined(separator: "\\."))}"
+    renderScript(
+      PackageResources.read_secret_sh, ["namespace": manifest.namespace, "name": manifest.name],
+      arguments: manifest.annotations.keys.sorted(), using: [.kubectl])
   }
 
   @Sendable
@@ -138,29 +85,8 @@ package struct ClusterAgeKeys: Sendable, Hashable {
       summary: { $0.map { "\($0.entries.count) entries" } ?? "no answer" })
   }
 
-  // Base64 holds neither quotes nor commas, so the compact JSON of a map can be taken apart.
   private static func command(_ name: String) -> String {
-    let each = #"{range .items[*]}{.metadata.namespace}{" "}{.data}{"\n"}{end}"#
-    return #"""
-      \#(ScriptLibrary.kubectl)
-      if helix_served && helix_found=$(helix_kubectl get secrets -A \
-        --field-selector \#(shellQuoted("metadata.name=\(name)")) -o jsonpath=\#(shellQuoted(each)))
-      then
-        printf '%s\n' "$helix_found" | while read -r helix_namespace helix_data; do
-          printf '%s\n' "$helix_data" | tr ',' '\n' |
-            sed -n 's/^{*"\([^"]*\)":"\([^"]*\)"}*$/\1 \2/p' | while read -r helix_key helix_value; do
-              printf 'entry %s %s\n' "$helix_namespace" "$helix_key"
-              printf '%s' "$helix_value" | base64 -d | tr -d '\r' | grep '^AGE-SECRET-KEY-' |
-                while read -r helix_line; do
-                  printf 'identity %s\n' "$(printf '%s' "$helix_line" | helix_fingerprint)"
-                done
-            done
-        done
-        echo whole
-      else
-        echo silent
-      fi
-      """#
+    renderScript(PackageResources.read_age_keys_sh, ["name": name], using: [.kubectl])
   }
 
   @Sendable

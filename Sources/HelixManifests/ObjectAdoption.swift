@@ -14,46 +14,18 @@ enum ObjectAdoption {
     }
   }
 
-  /// POSIX sh that removes the annotation of client-side apply.
-  ///
-  /// It must run before the apply.
-  ///
-  /// Otherwise kubectl transfers all fields of the annotation's owner to helix-infra and applies a second time,
-  /// which deletes those that the manifest omits. A dry run does not show that (kubernetes/kubectl
-  /// pkg/cmd/apply/apply.go, `migrateToSSAIfNecessary`).
-  static func removeLastApplied(from manifest: ManifestObject) -> String {
-    manifest.kubectl("annotate \(LiveSecret.lastApplied)-")
-  }
-
   /// Removes the managed fields entries of kubectl's commands, which changes no value.
   ///
   /// It runs after the apply.
   ///
   /// The API keeps a field as long as any manager owns it, so a field that such a command has set to the
-  /// manifest's value could never be removed from the manifest. Entries are addressed by index, and a status
-  /// update reorders them: hence the test operations and the retries.
+  /// manifest's value could never be removed from the manifest.
   static func releaseManualFields(of manifest: ManifestObject) -> Instruction {
-    let entries =
-      "{range .items[0].metadata.managedFields[*]}{.manager}/{.operation}/{.subresource}"
-      + #"{"\n"}{end}"#
-    return .run(
-      script: #"""
-        # remove kubectl as a field manager of \#(manifest.title)
-        \#(ScriptLibrary.kubectl)
-        for helix_attempt in 1 2 3 4 5; do
-          helix_entries=$(\#(manifest.kubectl("get --show-managed-fields -o jsonpath=\(shellQuoted(entries))")))
-          helix_patch=$(printf '%s\n' "$helix_entries" | awk -F / '
-            /^(\#(LiveObject.hands.joined(separator: "|")))\/Update\/$/ {
-              path = "\"path\":\"/metadata/managedFields/" (NR - 1)
-              check = "{\"op\":\"test\"," path "/manager\",\"value\":\"" $1 "\"}"
-              patch = "," check ",{\"op\":\"remove\"," path "\"}" patch
-            }
-            END { print substr(patch, 2) }')
-          [ -n "$helix_patch" ] || exit 0
-          if \#(manifest.kubectl("patch --type=json -p \"[$helix_patch]\"")); then exit 0; fi
-        done
-        exit 1
-        """#)
+    .run(
+      titled: "remove kubectl as a field manager of \(manifest.title)",
+      renderScript(
+        PackageResources.release_manual_fields_sh,
+        ["managers": LiveObject.hands.joined(separator: "|")], using: [.kubectl, manifest.library]))
   }
 }
 

@@ -80,7 +80,7 @@ struct ObjectRemoval: Resource {
     [
       step(
         "delete", "delete \(title)", on: host,
-        [.run(script: deletion), .wait(isGone), .run(script: forgetting)])
+        [.run(script: deletion), .wait(untilGone), .run(script: forgetting)])
     ]
   }
 
@@ -99,14 +99,14 @@ struct ObjectRemoval: Resource {
     }
   }
 
-  /// What `helix_standing` needs, with the object's own words for it.
+  /// Defines `helix_ownership`, and sets the positional parameters to its arguments.
   private var preparation: String {
     let words = AppliedObjects.value(of: object).split(separator: " ").map {
       shellQuoted(String($0))
     }
     return """
       \(ScriptLibrary.kubectl)
-      \(AppliedObjects.ownershipScript)
+      \(ScriptLibrary.objectOwnership)
       set -- \(words.joined(separator: " "))
       """
   }
@@ -116,7 +116,7 @@ struct ObjectRemoval: Resource {
     """
     # delete \(title)
     \(preparation)
-    case $(helix_standing "$@") in
+    case $(helix_ownership "$@") in
     ours) helix_stub "$@" | helix_kubectl delete --ignore-not-found --wait=false -f - ;;
     others|gone) ;;
     *) echo "cannot read its state from the API" >&2; exit 1 ;;
@@ -124,12 +124,12 @@ struct ObjectRemoval: Resource {
     """
   }
 
-  private var isGone: Wait {
+  private var untilGone: Wait {
     Wait(
       "\(title) is gone",
       script: """
         \(preparation)
-        helix_now=$(helix_standing "$@")
+        helix_now=$(helix_ownership "$@")
         echo "$helix_now"
         [ "$helix_now" = gone ] || [ "$helix_now" = others ]
         """,

@@ -3,64 +3,98 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// How to tell that an object is rolled out; known for the usual kinds.
+/// Waits for the rollout of an object whose kind reports one.
 package struct ObjectRollout {
-  /// How the wait ends, in words: `is rolled out`.
-  let end: String
-  /// The object that is looked at: for a chart, the Job that installs it.
-  let subject: ManifestObject
-  /// How it is asked for, where that is not by its manifest.
-  var query: String?
-  /// POSIX sh that finds out more, into variables of its own.
-  var inquiry: String?
-  /// Shell conditions on the variables of `states`.
-  let isSo: String
-  package let hasFailed: String?
-  /// Whether it was left before its end: a condition that stays as it is when pods come and go later.
-  let wasLeft: String?
-  /// What the variables say, for whoever waits in vain.
-  let story: String
-  /// Whether what has failed may still come to a good end, once its cause is gone.
-  var canRecover = false
-  /// The diagnosis and its subject, if it is not that of the object's pods.
-  var diagnosis: (TimeoutDiagnosis, subject: [String])?
+  /// The rules that evaluate an object's state; rollout-state.sh implements them by name.
+  enum Check: String {
+    case deployment, daemonSet, statefulSet, partitionedStatefulSet, job, chart, namespace
+    /// A CustomResourceDefinition is established.
+    case definition
+    /// The object exists; for kinds without a known status.
+    case existence
+    /// The condition `Ready` is true; only `Stalled` is a failure.
+    case condition
+    /// Flux retries these kinds without `Stalled`, so a false `Ready` can also be a failure.
+    case retriedCondition, helmRepository
 
-  /// Waits for the end of a failure, too: it is then told at once.
+    /// The end of the wait, in words: `is rolled out`.
+    var end: String {
+      switch self {
+      case .deployment, .daemonSet, .statefulSet, .partitionedStatefulSet: "is rolled out"
+      case .job: "is complete"
+      case .chart: "is installed and ready"
+      case .namespace: "is active"
+      case .definition: "is established"
+      case .existence: "is there"
+      case .condition, .retriedCondition, .helmRepository: "is ready"
+      }
+    }
+
+    /// Whether `helix_has_failed` can succeed.
+    var detectsFailure: Bool {
+      switch self {
+      case .deployment, .job, .chart, .definition, .condition, .retriedCondition, .helmRepository:
+        true
+      case .daemonSet, .statefulSet, .partitionedStatefulSet, .namespace, .existence: false
+      }
+    }
+
+    /// Whether `helix_is_unfinished` can succeed.
+    var detectsUnfinished: Bool {
+      [.deployment, .daemonSet, .statefulSet, .job, .chart, .definition].contains(self)
+    }
+
+    /// Whether a failed rollout can still complete once its cause is fixed.
+    var canRecover: Bool { ![.job, .definition, .namespace, .existence].contains(self) }
+  }
+
+  let check: Check
+  /// The object that has the state: for a chart, the Job that installs it.
+  let subject: ManifestObject
+  /// For a chart, the arguments of `helix_chart`.
+  var chartArguments: [String] = []
+  /// For a ready check, the resource type as the user wrote it.
+  var resourceType: String?
+  /// The phase that a ready check belongs to.
+  var phase: String?
+
+  /// Returns the wait, and a check that reports a failure as soon as it ends the wait.
   ///
-  /// One that was known before is waited for
-  /// again if it can recover.
+  /// With `again`, a failure was known before, and does not end the wait if the rollout can recover.
   func instructions(
     _ title: String, within timeout: Int, again: Bool = false
   ) -> [Instruction] {
-    let hasFailed = again && canRecover ? nil : hasFailed
-    let over = hasFailed.map { "{ \($0); } || { \(isSo); }" } ?? isSo
-    let diagnosis: (TimeoutDiagnosis, subject: [String])? =
-      self.diagnosis ?? subject.namespace.map { (PodDiagnosis.diagnosis, [$0, subject.name]) }
+    let endsOnFailure = check.detectsFailure && !(again && check.canRecover)
+    let reading = reading
     let wait = Wait(
-      "\(title) \(end)", script: "\(reading)\necho \"\(story)\"\n\(over)", timeout: timeout,
-      interval: 2, diagnosis: diagnosis?.0.name, of: diagnosis?.subject ?? [])
-    guard let hasFailed else { return [.wait(wait)] }
-    let evidence = diagnosis.map { "(\n\($0.0.script(of: $0.subject))\n) >&2 || true\n" } ?? ""
-    let check = "\(reading)\nif \(hasFailed); then\n\(evidence)echo \"\(story)\" >&2\nexit 1\nfi"
-    return [.wait(wait), .run(script: "# \(title) \(end)\n\(check)")]
+      "\(title) \(check.end)",
+      script: renderScript(
+        PackageResources.await_object_rollout_sh, ["ends_on_failure": endsOnFailure],
+        arguments: chartArguments, using: [reading]),
+      timeout: timeout, interval: 2, diagnosis: diagnosis?.name, of: diagnosis?.subject ?? [])
+    guard endsOnFailure else { return [.wait(wait)] }
+    let verification = renderScript(
+      PackageResources.verify_object_rollout_sh, arguments: chartArguments,
+      using: [reading, .podDiagnosis, .chartDiagnosis])
+    return [.wait(wait), .run(titled: wait.condition, verification)]
   }
 
-  /// A line of POSIX sh that tells with the variables of `states` what is known of a rollout that was left
-  /// before its end, and fails for others.
-  var unfinished: String? { wasLeft.map { "{ \($0); } && echo \"\(story)\"" } }
-
-  /// The object that is looked at, as a line of `states` begins.
+  /// The subject as its line of `states` begins.
   var subjectKey: String { "\(subject.kind)/\(subject.namespace ?? "")/\(subject.name)" }
-  var subjectStub: String { subject.stub }
 
-  private var reading: String {
-    """
-    \(ScriptLibrary.kubectl)
-    helix_states=$(printf '%s\\n' \(shellQuoted(subject.stub)) |
-      helix_kubectl get \(query ?? "-f -") -o jsonpath=\(shellQuoted(Self.states))) || exit 1
-    \(Self.split("$helix_states"))
-    \(inquiry ?? "")
-    """
+  private var diagnosis: (name: String, subject: [String])? {
+    if check == .chart { return (ChartRollout.diagnosis.name, chartArguments) }
+    return subject.namespace.map { (PodDiagnosis.diagnosis.name, [$0, subject.name]) }
+  }
+
+  private var reading: ScriptLibrary {
+    ScriptLibrary(
+      "read-rollout.sh", PackageResources.read_rollout_sh,
+      [
+        "check": check.rawValue, "stub": subject.stub, "namespace": subject.namespace ?? "",
+        "name": subject.name, "resource_type": resourceType ?? "",
+        "was_ready_path": phase.map(PhaseRecord.wasReadyPath) ?? "",
+      ], using: [.kubectl, .phaseRecord, .rolloutState, .chartState])
   }
 }
 
@@ -70,16 +104,7 @@ extension ObjectRollout {
     "{range .items[*]}{.kind}/{.metadata.namespace}/{.metadata.name}"
     + cells.map { "|\($0.path)" }.joined() + #"{"\n"}{end}"#
 
-  /// POSIX sh that reads the variables from such a line.
-  static func split(_ line: String) -> String {
-    """
-    IFS='|' read -r helix_object \(cells.map(\.name).joined(separator: " ")) <<HELIX_STATE
-    \(line)
-    HELIX_STATE
-    """
-  }
-
-  /// Shell variables and what they are read from, the last one of free text.
+  /// The variables of `helix_read_state` in its order, and their paths; the last is free text.
   ///
   /// Of the paths that one name has, an object has one at most.
   static let cells: [(name: String, path: String)] = [
@@ -122,32 +147,22 @@ extension ObjectRollout {
   init?(of manifest: ManifestObject, replacesJob: Bool = false) {
     let spec = manifest.body["spec"]?.mapping
     switch (manifest.group, manifest.kind) {
-    case ("apps", "Deployment"): self = Self.deployment(manifest)
-    case ("apps", "DaemonSet") where !Self.isOnDelete(spec): self = Self.daemonSet(manifest)
+    case ("apps", "Deployment"): self.init(check: .deployment, subject: manifest)
+    case ("apps", "DaemonSet") where !Self.isOnDelete(spec):
+      self.init(check: .daemonSet, subject: manifest)
     case ("apps", "StatefulSet") where !Self.isOnDelete(spec):
-      self = Self.statefulSet(manifest, isStaged: Self.partition(spec) > 0)
-    case ("batch", "Job") where spec?["suspend"]?.value != .bool(true):
       self.init(
-        end: "is complete", subject: manifest,
-        isSo: #"[ "$complete" = True ]"#, hasFailed: #"[ "$failed" = True ]"#,
-        wasLeft: #"[ "$failed" = True ]"#,
-        story: "the Job \(manifest.name): ${reason:-not complete} $message")
+        check: Self.partition(spec) > 0 ? .partitionedStatefulSet : .statefulSet, subject: manifest)
+    case ("batch", "Job") where spec?["suspend"]?.value != .bool(true):
+      self.init(check: .job, subject: manifest)
     case ("helm.cattle.io", "HelmChart"):
       self = ChartRollout.rollout(of: manifest, replacesJob: replacesJob)
     case ("apiextensions.k8s.io", "CustomResourceDefinition"):
-      self.init(
-        end: "is established", subject: manifest,
-        isSo: #"[ "$established" = True ]"#, hasFailed: #"[ "$accepted" = False ]"#,
-        wasLeft: #"[ "$accepted" = False ]"#,
-        story: "established: ${established:-not yet}; $message")
-    case ("", "Namespace"):
-      self.init(
-        end: "is active", subject: manifest,
-        isSo: #"[ "$phase" = Active ]"#, hasFailed: nil, wasLeft: nil,
-        story: "${phase:-no phase yet}")
+      self.init(check: .definition, subject: manifest)
+    case ("", "Namespace"): self.init(check: .namespace, subject: manifest)
     default:
       guard Self.isFlux(manifest) else { return nil }
-      self = Self.condition(manifest)
+      self.init(check: Self.conditionCheck(for: manifest), subject: manifest)
     }
   }
 
@@ -169,12 +184,10 @@ extension ObjectRollout {
       isBuiltIn
       ? ["node", "nodes", "no", "pod", "pods", "po"].contains(parts[0])
       : !Self.hasNoStatus(object)
-    self =
-      ObjectRollout(of: object) ?? (hasCondition ? Self.condition(object) : Self.existence(object))
-    if object.kind == "Job" { inquiry = Self.resultOfDeletedJob(object, in: phase) }
-    guard object.kind != "HelmChart" else { return }
-    let place = namespace.map { " -n \(shellQuoted($0))" } ?? ""
-    query = "\(shellQuoted(type))\(place) --field-selector \(shellQuoted("metadata.name=\(name)"))"
+    let fallback = hasCondition ? Self.conditionCheck(for: object) : .existence
+    self = ObjectRollout(of: object) ?? ObjectRollout(check: fallback, subject: object)
+    self.phase = phase
+    if check != .chart { resourceType = type }
   }
 
   /// Kinds by the names that kubectl takes.
@@ -198,13 +211,6 @@ extension ObjectRollout {
     (["ocirepository", "ocirepositories"], "source.toolkit.fluxcd.io", "OCIRepository"),
   ]
 
-  /// Of a kind that is as it should be once it is there.
-  private static func existence(_ object: ManifestObject) -> ObjectRollout {
-    ObjectRollout(
-      end: "is there", subject: object, isSo: #"[ -n "$helix_object" ]"#, hasFailed: nil,
-      wasLeft: nil, story: "${helix_object:-not there yet}")
-  }
-
   /// Whether a controller of Flux reports the object's state in conditions.
   private static func isFlux(_ object: ManifestObject) -> Bool {
     (object.group.hasSuffix(".toolkit.fluxcd.io") || object.group == "fluxcd.controlplane.io")
@@ -224,56 +230,13 @@ extension ObjectRollout {
     }
   }
 
-  /// Flux's kinds, and others with a condition `Ready`.
-  ///
-  /// What waits for others has not failed (fluxcd/pkg apis/meta/conditions.go, kustomize-controller's reasons).
-  private static func condition(_ manifest: ManifestObject) -> ObjectRollout {
-    let isRetried = ["Bucket", "GitRepository", "HelmRepository", "Kustomization", "OCIRepository"]
-      .contains(manifest.kind)
-    // The object's own counter stays behind until it is ready or stalled.
-    let isJudged = #"[ "${judged:-$generation}" = "$generation" ]"#
-    let failed =
-      isRetried
-      ? #" || { [ "$condition" = False ] && case $reason in *Progressing* | DependencyNotReady | "#
-        + #"SourceNotReady | ArtifactFailed) false ;; esac; }"# : ""
-    // A ready check has only the name of a repository, not its type.
-    let isRegistry = manifest.kind == "HelmRepository" ? #" || [ "$type" = oci ]"# : ""
-    return ObjectRollout(
-      end: "is ready", subject: manifest,
-      isSo: #"[ "${seen:-$generation}" = "$generation" ] && [ "$condition" = True ]"# + isRegistry,
-      hasFailed:
-        #"\#(isJudged) && { [ "$stalled" = True ]\#(failed); }"#,
-      wasLeft: nil, story: "${reason:-no condition yet}: $message", canRecover: true)
-  }
-
-  /// POSIX sh that reads the result of a Job that is gone from the events of the last Job with its name.
-  ///
-  /// A ready check can name a Job of a chart or of Flux, which its `ttlSecondsAfterFinished` deletes whether it
-  /// completed or failed. Reasons: kubernetes/kubernetes pkg/controller/job/job_controller.go.
-  /// Events expire after an hour, so a Job without any counts as complete if its phase has been ready before.
-  private static func resultOfDeletedJob(_ job: ManifestObject, in phase: String?) -> String {
-    let earlier = phase.map {
-      PhaseRecord.readWasReady($0) + #"; [ -z "$helix_recorded" ] || complete=True"#
+  /// Returns the check for Flux's kinds, and for others with a condition `Ready`.
+  private static func conditionCheck(for object: ManifestObject) -> Check {
+    switch object.kind {
+    case "HelmRepository": .helmRepository
+    case "Bucket", "GitRepository", "Kustomization", "OCIRepository": .retriedCondition
+    default: .condition
     }
-    let place = job.namespace.map { " -n \(shellQuoted($0))" } ?? ""
-    let selector = "involvedObject.kind=Job,involvedObject.name=\(job.name)"
-    return """
-      if [ -z "$helix_object" ]; then
-        helix_events=$(helix_kubectl get events\(place) --field-selector \(shellQuoted(selector)) \\
-          --sort-by=.metadata.creationTimestamp \\
-          -o jsonpath='{range .items[*]}{.involvedObject.uid}|{.reason}{"\\n"}{end}') || exit 1
-        reason=$(printf '%s\\n' "$helix_events" | awk -F '|' '
-          $2 ~ /^(Completed|PodFailurePolicy|FailedIndexes|.*Exceeded)$/ { result[$1] = $2 }
-          { job = $1 }
-          END { print result[job] }')
-        case $reason in
-        Completed) complete=True ;;
-        "") reason='not found'
-          \(earlier ?? "") ;;
-        *) failed=True ;;
-        esac
-      fi
-      """
   }
 
   /// Its pods are replaced when somebody deletes them, and not before.
@@ -285,46 +248,5 @@ extension ObjectRollout {
     let rolling = spec?["updateStrategy"]?.mapping?["rollingUpdate"]?.mapping
     guard case .integer(let number) = rolling?["partition"]?.value else { return 0 }
     return number
-  }
-
-  private static let seen = #"[ "${seen:-0}" -ge "${generation:-1}" ]"#
-
-  private static func deployment(_ manifest: ManifestObject) -> ObjectRollout {
-    ObjectRollout(
-      end: "is rolled out", subject: manifest,
-      isSo: #"\#(seen) && [ "${updated:-0}" -ge "${wanted:-1}" ] &&"#
-        + #" [ "${all:-0}" -le "${updated:-0}" ] && [ "${available:-0}" -ge "${updated:-0}" ]"#,
-      hasFailed: #"\#(seen) && [ "$reason" = ProgressDeadlineExceeded ]"#,
-      // The controller keeps NewReplicaSetAvailable until the next rollout (kubernetes/kubernetes,
-      // pkg/controller/deployment/progress.go).
-      wasLeft: #"case $reason in "" | NewReplicaSetAvailable | DeploymentPaused) false ;; esac"#,
-      story: "of ${wanted:-1} pods ${updated:-0} are up to date, ${available:-0} available;"
-        + " $message",
-      canRecover: true)
-  }
-
-  private static func daemonSet(_ manifest: ManifestObject) -> ObjectRollout {
-    ObjectRollout(
-      end: "is rolled out", subject: manifest,
-      isSo: #"\#(seen) && [ "${updated:-0}" -ge "${wanted:-0}" ] &&"#
-        + #" [ "${available:-0}" -ge "${wanted:-0}" ]"#,
-      hasFailed: nil, wasLeft: #"[ "${updated:-0}" -lt "${wanted:-0}" ]"#,
-      story: "of ${wanted:-0} pods ${updated:-0} are up to date, ${available:-0} available",
-      canRecover: true)
-  }
-
-  private static func statefulSet(
-    _ manifest: ManifestObject, isStaged: Bool
-  ) -> ObjectRollout {
-    let isUpdated =
-      isStaged
-      ? "" : #" && { [ "$now" = "$next" ] || [ "${updated:-0}" -ge "${wanted:-1}" ]; }"#
-    return ObjectRollout(
-      end: "is rolled out", subject: manifest,
-      isSo: #"\#(seen) && [ "${ready:-0}" -ge "${wanted:-1}" ]\#(isUpdated)"#,
-      hasFailed: nil,
-      wasLeft: isStaged ? nil : #"[ "$now" != "$next" ] || [ "${all:-0}" -lt "${wanted:-1}" ]"#,
-      story: "of ${wanted:-1} pods ${updated:-0} are up to date, ${ready:-0} ready",
-      canRecover: true)
   }
 }

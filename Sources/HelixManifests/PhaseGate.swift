@@ -62,7 +62,7 @@ struct PhaseGate: Resource {
         Step(
           StepID(address, "ready"), title: "wait until the phase \(name) is ready", host: host,
           instructions: own.flatMap(\.untilReady) + phase.checks.flatMap(wait) + [
-            .run(script: end)
+            PhaseRecord.end(name, leaving: phase.isOnce ? phase.objects : [])
           ],
           timeout: phase.timeout + 120)
       ])
@@ -77,9 +77,7 @@ struct PhaseGate: Resource {
       steps: [
         Step(
           StepID(address, "changed"), title: "end the phase \(name)", host: host,
-          instructions: [
-            .run(script: "\(ScriptLibrary.kubectl)\n\(PhaseRecord.note(name, left: []))")
-          ])
+          instructions: [PhaseRecord.end(name)])
       ])
     change.dependencies += Dependency.on(objects.map(\.address), .succeededIfChanged)
     return change
@@ -105,131 +103,5 @@ struct PhaseGate: Resource {
               """, timeout: phase.timeout, interval: 2))
       ]
     }
-  }
-
-  /// k3s's helm-controller passes over a chart with this annotation (k3s-io/helm-controller pkg/controllers/chart),
-  /// so that its next release does not put the old values back.
-  private var end: String {
-    let charts = phase.isOnce ? phase.objects.filter { $0.kind == "HelmChart" } : []
-    let marks = charts.map { chart in
-      let name = "helmchart.helm.cattle.io \(shellQuoted(chart.name))"
-      let place = "-n \(shellQuoted(chart.namespace ?? "default"))"
-      return """
-        helix_chart=$(helix_kubectl \(place) get \(name) --ignore-not-found -o name)
-        [ -z "$helix_chart" ] ||
-          helix_kubectl \(place) annotate --overwrite \(name) helmcharts.helm.cattle.io/unmanaged=true
-        """
-    }
-    return
-      ([ScriptLibrary.kubectl.description] + marks
-      + [PhaseRecord.note(name, left: phase.isOnce ? phase.objects : [])]).joined(separator: "\n")
-  }
-}
-
-/// What the cluster remembers of phases, in a ConfigMap.
-struct PhaseRecord: Sendable, Hashable {
-  static let name = "helix-infra-phases"
-
-  /// The names of phases that became ready after their last change.
-  var ready: Set<String> = []
-  /// The keys of objects that were left to others.
-  var left: Set<String> = []
-  /// The completions of Jobs that have a TTL; see `ExpiringJob`.
-  var done: Set<String> = []
-  /// What Helm has installed, as `namespace/name`.
-  var releases: Set<String> = []
-
-  func isLeft(_ object: ManifestObject) -> Bool { left.contains(AppliedObjects.key(of: object)) }
-
-  /// Whether Helm has installed what a chart would bring.
-  func isInstalled(_ object: ManifestObject) -> Bool {
-    guard object.kind == "HelmChart" else { return false }
-    let place = object.body["spec"]?.mapping?["targetNamespace"]?.text ?? object.namespace ?? ""
-    return releases.contains("\(place)/\(object.name)")
-  }
-
-  static let fact = Fact<PhaseRecord>(
-    "phases",
-    command: #"""
-      \#(ScriptLibrary.kubectl)
-      if helix_served; then
-        helix_data=$(helix_kubectl -n \#(AppliedObjects.namespace) get configmap \#(name) \
-          --ignore-not-found -o jsonpath='{.data}') &&
-        helix_releases=$(helix_kubectl get secrets -A -l owner=helm,status=deployed --no-headers \
-          --ignore-not-found) &&
-        printf '%s\n' "$helix_data" | tr ',' '\n' |
-          sed -n 's/^{*"\(ready\|left\|done\)\.[^"]*":"\([^"]*\)"}*$/\1 \2/p' &&
-        printf '%s\n' "$helix_releases" |
-          sed -n 's/^\([^ ]*\)  *sh\.helm\.release\.v1\.\([^ ]*\)\.v[0-9]*  *.*/release \1\/\2/p' &&
-        echo whole
-      else
-        echo whole
-      fi
-      """#,
-    parse: { (answer) throws(Diagnostic) in
-      let lines = FactLines(answer.output)
-      guard lines.has("whole") else { throw LiveObject.brokenOff }
-      return PhaseRecord(
-        ready: Set(lines.all("ready")), left: Set(lines.all("left")), done: Set(lines.all("done")),
-        releases: Set(lines.all("release")))
-    },
-    summary: { record in
-      (record.ready.map { "ready \($0)" } + record.left.map { "left \($0)" }
-        + record.done.map { "done \($0)" }).sorted()
-        .joined(separator: ", ")
-    })
-
-  /// POSIX sh that succeeds for an object that was left to others.
-  static func isLeft(_ object: ManifestObject) -> String {
-    let entry = #"{.data.left\.\#(shortDigest(AppliedObjects.key(of: object)))}"#
-    return """
-      [ -n "$(helix_kubectl -n \(AppliedObjects.namespace) get configmap \(name) --ignore-not-found \
-        -o jsonpath='\(entry)')" ]
-      """
-  }
-
-  /// POSIX sh that replaces the record that a phase is ready with the record that it was.
-  static func reopen(_ phase: String) -> String {
-    let patch = #"{"data":{"ready.\#(phase)":null,"was-ready.\#(phase)":"\#(phase)"}}"#
-    return """
-      # record that the phase \(phase) is changing
-      \(ScriptLibrary.kubectl)
-      \(read(["ready.\(phase)"]))
-      [ -z "$helix_recorded" ] ||
-        helix_kubectl -n \(AppliedObjects.namespace) patch configmap \(name) --type merge -p \(shellQuoted(patch))
-      """
-  }
-
-  /// POSIX sh that sets `helix_recorded`, which is empty if the phase has never been ready.
-  static func readWasReady(_ phase: String) -> String {
-    read(["ready.\(phase)", "was-ready.\(phase)"])
-  }
-
-  /// POSIX sh that sets `helix_recorded` to the concatenated values of entries.
-  static func read(_ entries: [String]) -> String {
-    let path = entries.map { "{.data.\($0.replacing(".", with: #"\."#))}" }.joined()
-    return """
-      helix_recorded=$(helix_kubectl -n \(AppliedObjects.namespace) get configmap \(name) \\
-        --ignore-not-found -o jsonpath=\(shellQuoted(path))) || exit 1
-      """
-  }
-
-  /// POSIX sh that notes a phase as ready, and objects as left.
-  static func note(_ phase: String, left objects: [ManifestObject]) -> String {
-    let entries =
-      [("ready.\(phase)", phase)]
-      + objects.map(AppliedObjects.key).map { ("left.\(shortDigest($0))", $0) }
-    return patch(entries.map { "\"\($0)\":\"\($1)\"" }.joined(separator: ","))
-  }
-
-  /// POSIX sh that merges JSON members into the record's data, and creates the record if necessary.
-  static func patch(_ data: String) -> String {
-    let place = "-n \(AppliedObjects.namespace)"
-    return """
-      helix_kubectl \(place) get configmap \(name) -o name >/dev/null 2>&1 ||
-        helix_kubectl \(place) create configmap \(name) ||
-        helix_kubectl \(place) get configmap \(name) -o name
-      helix_kubectl \(place) patch configmap \(name) --type merge -p \(shellQuoted("{\"data\":{\(data)}}"))
-      """
   }
 }

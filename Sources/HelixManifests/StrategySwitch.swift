@@ -37,11 +37,8 @@ struct StrategySwitch {
   /// The object after both the patch and the apply.
   func patched(_ result: Mapping) -> Mapping { setting(type, in: result) }
 
-  /// POSIX sh that changes the strategy.
-  var script: String {
-    let patch = #"{"spec":{"\#(key)":{"type":"\#(type)","rollingUpdate":null}}}"#
-    return manifest.kubectl("patch --type=merge -p \(shellQuoted(patch))")
-  }
+  /// The merge patch that changes the strategy.
+  var patch: String { #"{"spec":{"\#(key)":{"type":"\#(type)","rollingUpdate":null}}}"# }
 
   private func setting(_ type: String, in object: Mapping) -> Mapping {
     object.replacing(

@@ -16,7 +16,7 @@ struct ReadyCheckTests {
       ("helmcharts", "is installed and ready"),
     ])
   func kinds(type: String, end: String) {
-    #expect(ObjectRollout(type: type, namespace: "shop", name: "web").end == end)
+    #expect(ObjectRollout(type: type, namespace: "shop", name: "web").check.end == end)
   }
 
   @Test("an error of the API is no answer, whatever it says")

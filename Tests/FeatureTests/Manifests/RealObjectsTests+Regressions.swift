@@ -182,8 +182,9 @@ extension RealObjectsTests {
     manifest.namespace = api.namespace + "-new"
     let job = ClusterObject(
       api: api.api, manifest: manifest, phase: ManifestPhase(objects: [manifest]))
-    let completion = try #require(ExpiringJob(manifest)).recordCompletion
-    try #require(try api.server.perform("\(ScriptLibrary.kubectl)\n\(completion)").status == 0)
+    let patch = try #require(ExpiringJob(manifest)).completionPatch
+    let script = try #require(PhaseRecord.write(patch, titled: "record the completion").script)
+    try #require(try api.server.perform(script).status == 0)
     // The run ends after the namespace, which comes after the record.
     let record = AppliedObjectsConfigMap(
       api: api.api, objects: [manifest], prune: true, location: nil)
@@ -203,11 +204,11 @@ extension RealObjectsTests {
     guard case .wait(let wait)? = try api.plan([gate]).graph.steps.first?.instructions.first else {
       throw Diagnostic("the phase does not wait")
     }
-    let reopen = PhaseRecord.reopen(api.namespace)
+    let reopen = try #require(PhaseRecord.reopen(api.namespace).script)
     #expect(try api.server.perform(reopen).status == 0)
     #expect(try api.server.perform(wait.script, stopping: false).status != 0)
-    let note = PhaseRecord.note(api.namespace, left: [])
-    #expect(try api.server.perform("\(ScriptLibrary.kubectl)\n\(note)\n\(reopen)").status == 0)
+    let end = try #require(PhaseRecord.end(api.namespace).script)
+    #expect(try api.server.perform("\(end)\n\(reopen)").status == 0)
     #expect(try api.plan([gate]).pending.count == 1)
     #expect(try api.server.perform(wait.script, stopping: false).status == 0)
   }

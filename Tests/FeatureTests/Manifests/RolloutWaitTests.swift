@@ -33,7 +33,7 @@ struct RolloutWaitTests {
     #expect(ObjectRollout(of: try WaitCase.manifest("\(group)/v1beta3 \(kind)")) == nil)
     #expect(ObjectRollout(of: try WaitCase.manifest("\(group)/v1 Receiver")) != nil)
     for type in [kind, "\(kind)s.\(group)"] {
-      #expect(ObjectRollout(type: type, namespace: "shop", name: "web").end == "is there")
+      #expect(ObjectRollout(type: type, namespace: "shop", name: "web").check.end == "is there")
     }
   }
 
@@ -45,7 +45,7 @@ struct RolloutWaitTests {
       #expect(try cluster.outcome(of: repository.instructions("it", within: 10)).state == expected)
     }
     let type = "helmcharts.source.toolkit.fluxcd.io"
-    #expect(ObjectRollout(type: type, namespace: "shop", name: "web").end == "is ready")
+    #expect(ObjectRollout(type: type, namespace: "shop", name: "web").check.end == "is ready")
   }
 
   @Test(

@@ -1,0 +1,97 @@
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The state of phases, which the ConfigMap `kube-system/helix-infra-phases` records.
+struct PhaseRecord: Sendable, Hashable {
+  /// The names of phases that became ready after their last change.
+  var ready: Set<String> = []
+  /// The keys of objects that were left to others.
+  var left: Set<String> = []
+  /// The completions of Jobs that have a TTL; see `ExpiringJob`.
+  var done: Set<String> = []
+  /// What Helm has installed, as `namespace/name`.
+  var releases: Set<String> = []
+
+  func isLeft(_ object: ManifestObject) -> Bool { left.contains(AppliedObjects.key(of: object)) }
+
+  /// Whether Helm has installed what a chart would bring.
+  func isInstalled(_ object: ManifestObject) -> Bool {
+    guard object.kind == "HelmChart" else { return false }
+    let place = object.body["spec"]?.mapping?["targetNamespace"]?.text ?? object.namespace ?? ""
+    return releases.contains("\(place)/\(object.name)")
+  }
+
+  static let fact = Fact<PhaseRecord>(
+    "phases",
+    command: renderScript(PackageResources.read_phase_record_sh, using: [.kubectl, .phaseRecord]),
+    parse: { (answer) throws(Diagnostic) in
+      let lines = FactLines(answer.output)
+      guard lines.has("whole") else { throw LiveObject.brokenOff }
+      return PhaseRecord(
+        ready: Set(lines.all("ready")), left: Set(lines.all("left")), done: Set(lines.all("done")),
+        releases: Set(lines.all("release")))
+    },
+    summary: { record in
+      (record.ready.map { "ready \($0)" } + record.left.map { "left \($0)" }
+        + record.done.map { "done \($0)" }).sorted()
+        .joined(separator: ", ")
+    })
+
+  /// Returns the jsonpath of the concatenated values of entries.
+  static func path(of entries: String...) -> String {
+    entries.map { "{.data.\($0.replacing(".", with: #"\."#))}" }.joined()
+  }
+
+  /// Returns the jsonpath of the entry that leaves an object to others.
+  static func leftPath(of object: ManifestObject) -> String { path(of: leftEntry(object)) }
+
+  /// Returns a jsonpath whose value is empty if the phase has never been ready.
+  static func wasReadyPath(of phase: String) -> String {
+    path(of: "ready.\(phase)", "was-ready.\(phase)")
+  }
+
+  /// Returns the merge patch that sets entries, and removes those without a value.
+  static func patch(_ entries: [(key: String, value: String?)]) -> String {
+    let members = entries.map { key, value in "\"\(key)\":\(value.map { "\"\($0)\"" } ?? "null")" }
+    return #"{"data":{\#(members.joined(separator: ","))}}"#
+  }
+
+  /// Applies a merge patch, and creates the record if necessary.
+  static func write(_ patch: String, titled title: String) -> Instruction {
+    .run(
+      titled: title,
+      "\(ScriptLibrary.kubectl)\n\(ScriptLibrary.phaseRecord)\nhelix_write_record \(shellQuoted(patch))"
+    )
+  }
+
+  /// Replaces the record that a phase is ready with the record that it was.
+  static func reopen(_ phase: String) -> Instruction {
+    let patch = patch([("ready.\(phase)", nil), ("was-ready.\(phase)", phase)])
+    return .run(
+      titled: "record that the phase \(phase) is changing",
+      """
+      \(ScriptLibrary.kubectl)
+      \(ScriptLibrary.phaseRecord)
+      helix_recorded=$(helix_read_record \(shellQuoted(path(of: "ready.\(phase)")))) || exit 1
+      [ -z "$helix_recorded" ] || helix_patch_record \(shellQuoted(patch))
+      """)
+  }
+
+  /// Records that a phase is ready, and leaves objects to others.
+  static func end(_ phase: String, leaving objects: [ManifestObject] = []) -> Instruction {
+    let left = objects.map { (key: leftEntry($0), value: Optional(AppliedObjects.key(of: $0))) }
+    let charts = objects.filter { $0.kind == "HelmChart" }
+    return .run(
+      titled: "record that the phase \(phase) is ready",
+      renderScript(
+        PackageResources.end_phase_sh, ["patch": patch([("ready.\(phase)", phase)] + left)],
+        arguments: charts.flatMap { [$0.namespace ?? "default", $0.name] },
+        using: [.kubectl, .phaseRecord]))
+  }
+
+  private static func leftEntry(_ object: ManifestObject) -> String {
+    "left.\(shortDigest(AppliedObjects.key(of: object)))"
+  }
+}
