@@ -21,46 +21,21 @@ struct K3sProcesses: Sendable, Hashable {
   /// The one that k3s-upgrade settles on; it looks at containers only when there are several.
   var chosen: [Found] { found.count == 1 ? found : found.filter(\.isHosts) }
 
-  // As the image's own script searches: by the command line, in the words of `ps -ef`. An
-  // interpreter's path comes before that of what it runs.
   static let fact = Fact<K3sProcesses>(
     "k3s-processes",
-    command: """
-      helix_own=$(readlink /proc/1/ns/pid)
-      for helix_file in $(grep -ls k3s /proc/[0-9]*/cmdline 2>/dev/null); do
-        helix_pid=${helix_file#/proc/}
-        helix_pid=${helix_pid%/cmdline}
-        helix_line=$(tr '\\0' ' ' <"$helix_file" 2>/dev/null) || continue
-        printf ' %s\\n' "$helix_line" | grep -E '( |/)k3s .*(server|agent)' |
-          grep -qvE 'init|grep|channelserver|supervise-daemon' || continue
-        set -f
-        helix_program=
-        for helix_word in $helix_line; do
-          helix_program=$helix_word
-          case ${helix_word##*/} in k3s) break ;; esac
-        done
-        set +f
-        case $helix_program in /*) [ -e "$helix_program" ] ;; *) false ;; esac &&
-          helix_there=there || helix_there=missing
-        [ "$(readlink "/proc/$helix_pid/ns/pid")" = "$helix_own" ] && helix_whose=host || helix_whose=other
-        helix_unit=$(sed -n 's#^.*/\\([^/]*[.]\\(service\\|scope\\)\\)\\(/.*\\)\\{0,1\\}$#\\1#p' \\
-          "/proc/$helix_pid/cgroup" 2>/dev/null | head -n 1)
-        echo "k3s $helix_pid $helix_whose $helix_there $helix_program $helix_unit"
-      done
-      echo searched
-      """,
+    command: renderScript(PackageResources.find_k3s_processes_sh),
     parse: { (answer) throws(Diagnostic) in
-      let lines = answer.output.split(separator: "\n")
-      guard lines.last == "searched" else {
+      let lines = FactLines(answer.output)
+      guard lines.has("searched") else {
         throw Diagnostic("the host did not report which k3s it runs", reason: "incomplete answer")
       }
       return K3sProcesses(
-        found: lines.compactMap { line in
-          let words = line.split(separator: " ").map(String.init)
-          guard words.count >= 5, words[0] == "k3s", let pid = Int(words[1]) else { return nil }
+        found: lines.all("k3s").compactMap { line in
+          let cells = words(of: line)
+          guard cells.count >= 4, let pid = Int(cells[0]) else { return nil }
           return Found(
-            pid: pid, isHosts: words[2] == "host", program: words[4],
-            isThere: words[3] == "there", unit: words.count > 5 ? words[5] : nil)
+            pid: pid, isHosts: cells[1] == "host", program: cells[3],
+            isThere: cells[2] == "there", unit: cells.count > 4 ? cells[4] : nil)
         })
     },
     // Not their numbers: a restart alone is no other fact.

@@ -1,5 +1,4 @@
 import HelixK3s
-import HelixManifests
 package import HelixModel
 package import HelixPlan
 package import HelixSpec
@@ -30,14 +29,7 @@ package enum SystemUpgradeRole: BuiltInRole {
       spec, inventory: inventory, managed: Set(call.earlier[K3sRole.role.name] ?? []))
     let api = ClusterAPI(cluster: cluster)
     let (objects, release) = try controller(upgrade)
-    let controller = objects.last.map { [ClusterObject.address(of: $0)] } ?? []
-    let plans = [K3sNodeRole.server, .agent].map { role in
-      UpgradePlanResource(
-        api: api, spec: upgrade, role: role, release: release,
-        after: role == .server ? controller : [UpgradePlanResource.address(.server)])
-    }
-    return resources(objects, api) + plans
-      + [RemainingControllerUpgrades(api: api, spec: upgrade, release: release)]
+    return ControllerUpgrade(api: api, spec: upgrade, objects: objects, release: release).resources
   }
 
   /// The controller's objects and, where it is known, its release.
@@ -66,30 +58,6 @@ package enum SystemUpgradeRole: BuiltInRole {
     } catch {
       throw Diagnostics(error)
     }
-  }
-
-  /// The definition first, unless the user brings one, then the others, each after the one before.
-  private static func resources(
-    _ objects: [ManifestObject], _ api: ClusterAPI
-  ) -> [any Resource] {
-    guard let first = objects.first else { return [] }
-    var previous: ResourceAddress?
-    var resources: [any Resource] = []
-    if !objects.contains(where: { $0.name == UpgradePlanCRD.name }) {
-      let definition = UpgradePlanCRD.object(at: first.location)
-      previous = ClusterObject.address(of: definition)
-      resources.append(
-        ClusterObject(
-          api: api, manifest: definition, bundle: ControllerObjects.name, isCreateOnly: true))
-    }
-    for object in objects {
-      let made = ClusterObject(
-        api: api, manifest: object, after: [previous].compactMap(\.self),
-        bundle: ControllerObjects.name, isCreateOnly: object.name == UpgradePlanCRD.name)
-      resources.append(made)
-      previous = made.address
-    }
-    return resources
   }
 
   private static func noWindow(

@@ -45,26 +45,12 @@ package struct UpgradeBlockers: Sendable, Hashable {
     "upgrade-trouble", command: command, parse: parse,
     summary: { "\($0.pods.count) pods, \($0.budgets.count) budgets" })
 
-  // A job that fails again and again leaves a pod each time: one look at all of them, and one at what
-  // the newest has written. Containers of k3s-upgrade leave no message in their status.
-  private static let command = """
-    \(ScriptLibrary.kubectl)
-    helix_own() { helix_kubectl -n \(ControllerObjects.namespace) "$@"; }
-    if helix_served; then
-      helix_pods=$(helix_own get pods -l upgrade.cattle.io/plan -o jsonpath=\(shellQuoted(podRow)))
-      printf '%s\\n' "$helix_pods"
-      helix_pod=$(printf '%s\\n' "$helix_pods" | awk -F '\\t' '
-        $5 == "Failed" && $6 >= at { at = $6; pod = $2 }
-        END { print pod }')
-      [ -z "$helix_pod" ] || helix_own logs "$helix_pod" --all-containers --tail=10 2>/dev/null |
-        awk -v pod="$helix_pod" '{ print "log\\t" pod "\\t" $0 }'
-      helix_kubectl get poddisruptionbudgets.policy -A -o jsonpath=\(shellQuoted(budgetRow))
-    fi
-    true
-    """
+  private static let command = renderScript(
+    PackageResources.read_upgrade_blockers_sh, ["pod_rows": podRow, "budget_rows": budgetRow],
+    using: [.kubectl])
 
   private static let podRow =
-    #"{range .items[*]}pod{"\t"}{.metadata.name}{"\t"}{.metadata.labels.job-name}{"\t"}"#
+    #"{range .items[*]}pod {.metadata.name}{"\t"}{.metadata.labels.job-name}{"\t"}"#
     + #"{.spec.nodeName}{"\t"}{.status.phase}{"\t"}{.metadata.creationTimestamp}{"\t"}"#
     + state(".status.initContainerStatuses[*]") + state(".status.containerStatuses[*]")
     + #"{"\n"}{end}"#
@@ -75,7 +61,7 @@ package struct UpgradeBlockers: Sendable, Hashable {
   }
 
   private static let budgetRow =
-    #"{range .items[*]}budget{"\t"}{.metadata.namespace}/{.metadata.name}{"\t"}"#
+    #"{range .items[*]}budget {.metadata.namespace}/{.metadata.name}{"\t"}"#
     + #"{.status.disruptionsAllowed}{"\t"}{.status.currentHealthy}{"\t"}{.status.desiredHealthy}"#
     + #"{"\t"}{.spec.selector}{"\n"}{end}"#
 
@@ -83,16 +69,15 @@ package struct UpgradeBlockers: Sendable, Hashable {
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> UpgradeBlockers {
     var trouble = UpgradeBlockers.none
     var logs: [String: [String]] = [:]
-    for line in answer.output.split(separator: "\n") {
-      let cells = line.split(separator: "\t", omittingEmptySubsequences: false).map(String.init)
-      switch (cells[0], cells.count) {
-      case ("pod", 7...): trouble.pods.append(try Pod(cells))
-      case ("log", 3...): logs[cells[1], default: []].append(cells[2...].joined(separator: " "))
-      case ("budget", 6)
-      where cells[2] == "0" && !cells[5].contains(DisruptionBudgets.liftedInDrain):
-        trouble.budgets.append(Budget(name: cells[1], pods: "\(cells[3]) of \(cells[4])"))
-      default: break
-      }
+    let lines = FactLines(answer.output)
+    for cells in lines.rows("pod") where cells.count >= 6 { trouble.pods.append(try Pod(cells)) }
+    for cells in lines.rows("log") where cells.count >= 2 {
+      logs[cells[0], default: []].append(cells[1...].joined(separator: " "))
+    }
+    for cells in lines.rows("budget")
+    where cells.count == 5 && cells[1] == "0" && !cells[4].contains(DisruptionBudgets.liftedInDrain)
+    {
+      trouble.budgets.append(Budget(name: cells[0], pods: "\(cells[2]) of \(cells[3])"))
     }
     for index in trouble.pods.indices {
       trouble.pods[index].lastLine = lastLine(of: logs[trouble.pods[index].name] ?? [])
@@ -114,9 +99,9 @@ package struct UpgradeBlockers: Sendable, Hashable {
 extension UpgradeBlockers.Pod {
   fileprivate init(_ cells: [String]) throws(Diagnostic) {
     self.init(
-      name: cells[1], job: cells[2], node: cells[3], phase: cells[4], created: cells[5],
+      name: cells[0], job: cells[1], node: cells[2], phase: cells[3], created: cells[4],
       containers: [])
-    for start in stride(from: 6, to: cells.count - 2, by: 3) {
+    for start in stride(from: 5, to: cells.count - 2, by: 3) {
       containers.append(try UpgradeBlockers.Container(Array(cells[start..<start + 3])))
     }
   }

@@ -18,67 +18,9 @@ package enum UpgradeDiagnosis {
     line.flatMap { line in knownErrors.first { line.contains($0.pattern) } }
   }
 
-  // The newest line that tells something wins, so what is narrow comes last. Events outlive what
-  // they tell of, so only those of pods that are looked at count. A job that fails again and again
-  // leaves a pod each time: its newest one tells, and nothing when that has succeeded.
-  private static let script = """
-    \(ScriptLibrary.kubectl)
-    helix_served || { echo "k3s does not run here"; exit 0; }
-    helix_of="upgrade.cattle.io/plan${1:+=$1}${2:+,upgrade.cattle.io/node=$2}"
-    helix_own() { helix_kubectl -n \(ControllerObjects.namespace) "$@"; }
-    helix_available=$(helix_own get deployment \(ControllerObjects.name) --ignore-not-found \\
-      -o jsonpath='{.status.availableReplicas}') && echo "controller available: ${helix_available:-none}"
-    helix_kubectl get poddisruptionbudgets.policy -A -o jsonpath=\(shellQuoted(budgets)) |
-      awk -v lifted=\(shellQuoted(DisruptionBudgets.liftedInDrain)) '
-        $3 == "0" && !index($0, lifted) { print "budget " $2 " allows no disruption" }'
-    helix_own get \(UpgradePlanCRD.name) -o jsonpath=\(shellQuoted(conditions)) |
-      awk -F '\\t' -v plan="$1" -v node="$2" '
-        $1 == "plan" { told = plan == "" || $2 == plan; next }
-        node != "" && index($0, " failed on Node ") && !index($0, " failed on Node " node ":") { next }
-        told { sub(/ failed on Node [^:]*: /, "&failed: "); print }'
-    helix_rows=$(helix_own get pods -l "$helix_of" -o jsonpath=\(shellQuoted(pods)))
-    helix_pods=$(printf '%s\\n' "$helix_rows" | awk -F '\\t' '
-      $1 == "pod" && $5 >= at[$3] { at[$3] = $5; row[$3] = $5 "\\t" $4 "\\t" $2 }
-      END { for (job in row) print row[job] }' | sort |
-      awk -F '\\t' '$2 != "Succeeded" { print $3 }' | tail -n \(podsLookedAt))
-    helix_pods=$(printf ' %s ' $helix_pods)
-    helix_own get events -o jsonpath=\(shellQuoted(events)) |
-      awk -F '\\t' -v pods="$helix_pods" 'index(pods, " " $1 " ") { print $2 }'
-    printf '%s\\n' "$helix_rows" | awk -F '\\t' -v pods="$helix_pods" '
-      $1 == "pod" { told = index(pods, " " $2 " "); next }
-      told { print }'
-    for helix_pod in $helix_pods; do
-      helix_own logs "$helix_pod" --all-containers --tail=15 2>/dev/null
-    done
-    helix_own get jobs -l "$helix_of" -o jsonpath=\(shellQuoted(failures)) |
-      awk '$2 != "" { print "job " $1 " failed: " $2 }'
-    """
-
-  private static let podsLookedAt = 3
-
-  private static let budgets =
-    #"{range .items[*]}budget {.metadata.namespace}/{.metadata.name} "#
-    + #"{.status.disruptionsAllowed} {.spec.selector}{"\n"}{end}"#
-  private static let conditions =
-    #"{range .items[*]}plan{"\t"}{.metadata.name}{"\n"}"#
-    + #"{range .status.conditions[*]}{.reason}: {.message}{"\n"}{end}{end}"#
-  private static let events =
-    #"{range .items[*]}{.involvedObject.name}{"\t"}{.reason}: {.message}{"\n"}{end}"#
-  private static let pods =
-    #"{range .items[*]}pod{"\t"}{.metadata.name}{"\t"}{.metadata.labels.job-name}{"\t"}"#
-    + #"{.status.phase}{"\t"}{.metadata.creationTimestamp}{"\n"}"#
-    + containers(".status.initContainerStatuses[*]") + containers(".status.containerStatuses[*]")
-    + "{end}"
-
-  /// Why containers wait, and what they have left when they ended.
-  private static func containers(_ path: String) -> String {
-    #"{range \#(path)}{.name}: {.state.waiting.reason} {.state.waiting.message}"#
-      + #"{.state.terminated.reason} {.state.terminated.message}{"\n"}{end}"#
-  }
-
-  private static let failures =
-    #"{range .items[*]}{.metadata.name} "#
-    + #"{.status.conditions[?(@.type=="Failed")].reason}{"\n"}{end}"#
+  private static let script = renderScript(
+    PackageResources.diagnose_upgrade_sh, ["lifted": DisruptionBudgets.liftedInDrain],
+    using: [.kubectl])
 
   // The words are those of k3s-upgrade's scripts/upgrade.sh, of kubectl drain, and of the controller's
   // pkg/upgrade/controller.go. "DeadlineExceeded" alone is also what kubelet says of a container runtime that is slow for a

@@ -120,22 +120,15 @@ extension UpgradeObjects {
     "upgrades", command: command, parse: parse,
     summary: { $0.map(\.summary) ?? "no answer" })
 
-  private static let command = """
-    \(ScriptLibrary.kubectl)
-    helix_in="-n \(ControllerObjects.namespace)"
-    if ! helix_served; then echo silent
-    elif helix_kubectl get nodes -o jsonpath=\(shellQuoted(nodeRow)) &&
-      helix_kinds=$(helix_kubectl get crd \(UpgradePlanCRD.name) --ignore-not-found -o name) &&
-      { [ -z "$helix_kinds" ] ||
-        helix_kubectl get \(UpgradePlanCRD.name) -A -o jsonpath=\(shellQuoted(planRow)); } &&
-      helix_kubectl $helix_in get jobs -l upgrade.cattle.io/plan -o jsonpath=\(shellQuoted(jobRow)) &&
-      helix_kubectl $helix_in get deployment \(ControllerObjects.name) --ignore-not-found \\
-        -o jsonpath=\(shellQuoted(controllerRow))
-    then echo whole; else echo silent; fi
-    """
+  private static let command = renderScript(
+    PackageResources.read_upgrade_objects_sh,
+    [
+      "node_rows": nodeRow, "plan_rows": planRow, "job_rows": jobRow,
+      "controller_row": controllerRow,
+    ], using: [.kubectl])
 
   private static let nodeRow =
-    #"{range .items[*]}node{"\t"}{.metadata.name}{"\t"}{.status.nodeInfo.kubeletVersion}{"\t"}"#
+    #"{range .items[*]}node {.metadata.name}{"\t"}{.status.nodeInfo.kubeletVersion}{"\t"}"#
     + #"{.status.conditions[?(@.type=="Ready")].status}{"\t"}"#
     + EtcdMember.cell + #"{"\t"}{.spec.unschedulable}{"\t"}"#
     + #"{.metadata.labels}{"\t"}{.spec.taints}{"\t"}"#
@@ -144,39 +137,37 @@ extension UpgradeObjects {
     + #"{.metadata.annotations.\#(NodeDrain.annotationPath)}{"\n"}{end}"#
 
   private static let planRow =
-    #"{range .items[*]}plan{"\t"}{.metadata.namespace}{"\t"}{.metadata.name}{"\t"}{.spec}{"\t"}"#
+    #"{range .items[*]}plan {.metadata.namespace}{"\t"}{.metadata.name}{"\t"}{.spec}{"\t"}"#
     + #"{.status}{"\t"}{.metadata.annotations.helix\.infra/cordons-noted}{"\t"}"#
     + #"{.metadata.annotations.helix\.infra/channel-unasked}{"\n"}{end}"#
 
   private static let jobRow =
-    #"{range .items[*]}job{"\t"}{.metadata.name}{"\t"}{.metadata.labels}{"\t"}{.spec.parallelism}"#
+    #"{range .items[*]}job {.metadata.name}{"\t"}{.metadata.labels}{"\t"}{.spec.parallelism}"#
     + #"{"\t"}{.status.conditions[?(@.type=="Complete")].status}{"\t"}"#
     + #"{.status.conditions[?(@.type=="Failed")].status}{"\t"}"#
     + #"{.status.conditions[?(@.type=="Failed")].reason}{"\t"}{.status.failed}{"\n"}{end}"#
 
   private static let controllerRow =
-    #"controller{"\t"}{.spec.template.spec.containers[0].image}{"\t"}"#
+    #"controller {.spec.template.spec.containers[0].image}{"\t"}"#
     + #"{.status.availableReplicas}{"\n"}"#
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> UpgradeObjects? {
+    let lines = FactLines(answer.output)
+    if lines.has("silent") { return nil }
+    guard lines.has("whole") else { throw Diagnostic("the answer about upgrades is incomplete") }
     var view = UpgradeObjects(nodes: [], plans: [], jobs: [], controller: nil)
-    var ending: Substring?
-    for line in answer.output.split(separator: "\n") {
-      let cells = line.split(separator: "\t", omittingEmptySubsequences: false).map(String.init)
-      switch (cells[0], cells.count) {
-      case ("node", 11): view.nodes.append(try UpgradeNode(cells))
-      case ("plan", 7): view.plans.append(try LiveUpgradePlan(cells))
-      case ("job", 8): view.jobs.append(try UpgradeJob(cells))
-      case ("controller", 3):
-        view.controller = Controller(image: cells[1], available: Int(cells[2]) ?? 0)
-      default: ending = line
-      }
+    for cells in lines.rows("node") where cells.count == 10 {
+      view.nodes.append(try UpgradeNode(cells))
     }
-    switch ending {
-    case "whole": break
-    case "silent": return nil
-    default: throw Diagnostic("the answer about upgrades is incomplete")
+    for cells in lines.rows("plan") where cells.count == 6 {
+      view.plans.append(try LiveUpgradePlan(cells))
+    }
+    for cells in lines.rows("job") where cells.count == 7 {
+      view.jobs.append(try UpgradeJob(cells))
+    }
+    for cells in lines.rows("controller") where cells.count == 2 {
+      view.controller = Controller(image: cells[0], available: Int(cells[1]) ?? 0)
     }
     view.nodes.sort { $0.name < $1.name }
     view.plans.sort { ($0.namespace, $0.name) < ($1.namespace, $1.name) }
@@ -202,23 +193,30 @@ extension UpgradeObjects {
 
 // MARK: - Rows
 
+extension FactLines {
+  /// Returns the tab-separated cells of each line that starts with a word.
+  func rows(_ word: String) -> [[String]] {
+    all(word).map { $0.split(separator: "\t", omittingEmptySubsequences: false).map(String.init) }
+  }
+}
+
 extension UpgradeNode {
   fileprivate init(_ cells: [String]) throws(Diagnostic) {
-    let taints = try json(cells[7])?.list ?? []
+    let taints = try json(cells[6])?.list ?? []
     self.init(
-      name: cells[1], version: K3sVersion(cells[2]), isReady: cells[3] == "True",
-      isOff: cells[3] != "True" && cells[3] != "False",
-      isVoter: EtcdMember(cell: cells[4])?.isVoter, isCordoned: cells[5] == "true",
-      labels: texts(try json(cells[6])), taints: taints.compactMap { NodeTaint($0) },
-      heldPlan: cells[8].isEmpty ? nil : cells[8],
-      before: NodeLabels.Before(rawValue: cells[9]),
-      cordonedFor: cells[10].isEmpty ? nil : cells[10])
+      name: cells[0], version: K3sVersion(cells[1]), isReady: cells[2] == "True",
+      isOff: cells[2] != "True" && cells[2] != "False",
+      isVoter: EtcdMember(cell: cells[3])?.isVoter, isCordoned: cells[4] == "true",
+      labels: texts(try json(cells[5])), taints: taints.compactMap { NodeTaint($0) },
+      heldPlan: cells[7].isEmpty ? nil : cells[7],
+      before: NodeLabels.Before(rawValue: cells[8]),
+      cordonedFor: cells[9].isEmpty ? nil : cells[9])
   }
 }
 
 extension LiveUpgradePlan {
   fileprivate init(_ cells: [String]) throws(Diagnostic) {
-    let status = try json(cells[4])?.mapping ?? Mapping()
+    let status = try json(cells[3])?.mapping ?? Mapping()
     var conditions: [String: Condition] = [:]
     for condition in status["conditions"]?.list ?? [] {
       guard let fields = condition.mapping, let type = fields["type"]?.text else { continue }
@@ -227,29 +225,29 @@ extension LiveUpgradePlan {
         message: fields["message"]?.text ?? "")
     }
     self.init(
-      namespace: cells[1], name: cells[2], spec: try json(cells[3])?.mapping ?? Mapping(),
+      namespace: cells[0], name: cells[1], spec: try json(cells[2])?.mapping ?? Mapping(),
       latestVersion: status["latestVersion"]?.text ?? "",
       latestHash: status["latestHash"]?.text ?? "",
       applying: (status["applying"]?.list ?? []).compactMap(\.text), conditions: conditions,
-      noted: cells[5], isUnasked: !cells[6].isEmpty)
+      noted: cells[4], isUnasked: !cells[5].isEmpty)
   }
 }
 
 extension UpgradeJob {
   fileprivate init(_ cells: [String]) throws(Diagnostic) {
-    let labels = texts(try json(cells[2]))
+    let labels = texts(try json(cells[1]))
     let state: State
-    if cells[4] == "True" {
+    if cells[3] == "True" {
       state = .complete
-    } else if cells[5] == "True" {
+    } else if cells[4] == "True" {
       state = .failed
     } else {
-      state = cells[3] == "0" ? .waiting : .running
+      state = cells[2] == "0" ? .waiting : .running
     }
     self.init(
-      name: cells[1], plan: labels["upgrade.cattle.io/plan"] ?? "",
+      name: cells[0], plan: labels["upgrade.cattle.io/plan"] ?? "",
       node: labels["upgrade.cattle.io/node"] ?? "",
-      version: labels["upgrade.cattle.io/version"] ?? "", state: state, reason: cells[6],
-      failures: Int(cells[7]) ?? 0)
+      version: labels["upgrade.cattle.io/version"] ?? "", state: state, reason: cells[5],
+      failures: Int(cells[6]) ?? 0)
   }
 }

@@ -139,7 +139,7 @@ struct UpgradePlanResource: Resource {
       ResourceChange(
         steps.live == nil ? .create : .update, fields: fields, reason: steps.reason,
         disruption: steps.disruption, dependencies: Dependency.on(api.waits), warnings: warnings,
-        steps: steps.all))
+        steps: ControllerUpgrade.steps(steps)))
   }
 
   private func unchanged(_ rollout: UpgradeRollout) -> String {

@@ -5,7 +5,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The steps that bring nodes of one role to their release, and what they change.
+/// The steps that upgrade the nodes of one role, and what they change; `ControllerUpgrade` orders them.
 struct UpgradePlanSteps {
   let resource: UpgradePlanResource
   let rollout: UpgradeRollout
@@ -13,16 +13,15 @@ struct UpgradePlanSteps {
   /// The server that the cluster is told through.
   let apiServer: HostName
 
-  private var role: K3sNodeRole { resource.role }
+  var role: K3sNodeRole { resource.role }
   private var address: ResourceAddress { resource.address }
   private var wanted: UpgradePlanObject { rollout.wanted(role) }
   private var scripts: UpgradeScripts {
     UpgradeScripts(plan: wanted, blocked: rollout.blocked(role).map(\.name))
   }
   private var pending: [UpgradeNode] { rollout.pending(role) }
-  /// Servers in the order of their turns: unhealthy ones go before the others, but for one
-  /// that the controller is at already.
-  private var turns: [UpgradeNode] {
+  /// The pending nodes: first those that the controller is already upgrading, then unhealthy servers.
+  var rolloutOrder: [UpgradeNode] {
     let underWay = pending.filter(rollout.isUnderWay)
     let places = clusterState.inRolloutOrder(rollout.cluster.servers).enumerated().map {
       ($1.nodeName, $0)
@@ -35,8 +34,9 @@ struct UpgradePlanSteps {
       }.map(\.element)
   }
   private var failed: [UpgradeJob] { rollout.failedJobs(role) }
-  /// Failed jobs whose nodes may be tried again at once; a server is, when its turn has come and votes
-  /// are counted.
+  /// Failed Jobs that are retried at once.
+  ///
+  /// That of a pending server is retried in the server's own step, after the quorum check.
   private var retried: [UpgradeJob] {
     guard role == .server else { return failed }
     let pending = Set(pending.map(\.name))
@@ -145,23 +145,17 @@ struct UpgradePlanSteps {
     guard !pending.isEmpty else { return nil }
     let drains = wanted.spec.drain == nil ? "" : "drains and "
     let pace = role == .server ? "one after the other" : "\(wanted.spec.concurrency) at a time"
-    return "\(drains)restarts k3s on \(names(turns))\(turns.count > 1 ? ", \(pace)" : "")"
+    return
+      "\(drains)restarts k3s on \(names(rolloutOrder))\(rolloutOrder.count > 1 ? ", \(pace)" : "")"
   }
 }
 
 // MARK: - Steps
 
 extension UpgradePlanSteps {
-  var all: [Step] {
-    var steps = [snapshot, mark, apply, giveUp].compactMap(\.self)
-    steps += role == .server ? turns.compactMap(turn) : [follow].compactMap(\.self)
-    for index in steps.indices.dropFirst() { steps[index].after = [steps[index - 1].id] }
-    return steps
-  }
-
-  /// The way back from an upgrade of servers is a restore.
-  private var snapshot: Step? {
-    guard role == .server, !pending.isEmpty,
+  /// Saves an etcd snapshot, because only a restore rolls back an upgrade of servers.
+  var saveSnapshot: Step? {
+    guard !pending.isEmpty,
       let host = clusterState.runningServers.first(where: {
         clusterState.states[$0.host]?.datastore == .etcd
       })?.host
@@ -173,72 +167,72 @@ extension UpgradePlanSteps {
       StepID(address, "snapshot"), as: name, of: rollout.cluster, on: host, keepsResult: true)
   }
 
-  private var mark: Step {
+  var markNodes: Step {
     let title =
       role == .server
       ? "hold servers until their turn" : "mark agents that are done, hold unreachable ones"
-    return resource.step("mark", title, on: apiServer, [.run(script: scripts.mark)])
+    return resource.step("mark", title, on: apiServer, [scripts.mark])
   }
 
-  /// Nobody is let go before it is seen where a channel leads, also when it was applied before.
-  private var apply: Step? {
+  /// No node is released before a channel's version is checked, even if the UpgradePlan is unchanged.
+  var applyPlan: Step? {
     let applies = !isAsWritten || !retried.isEmpty || timeoutRepair != nil
     guard applies || (wanted.followsChannel && !pending.isEmpty) else { return nil }
     var instructions = isAsWritten ? [] : Self.applying(wanted, over: live)
     if let timeoutRepair { instructions.append(timeoutRepair.instruction) }
-    if !retried.isEmpty { instructions.append(.run(script: scripts.retry(retried.map(\.name)))) }
-    if wanted.followsChannel, live != nil { instructions.append(.run(script: scripts.askAnew)) }
-    instructions += Self.takenUp(scripts)
+    if !retried.isEmpty { instructions.append(scripts.retry(retried.map(\.name))) }
+    if wanted.followsChannel, live != nil { instructions.append(scripts.pollChannel) }
+    instructions += Self.awaitController(scripts)
     return applies
       ? resource.step("apply", "apply UpgradePlan \(wanted.name)", on: apiServer, instructions)
       : resource.step(
         "check", "check that the channel skips no minor release", on: apiServer, instructions)
   }
 
-  /// Servers that run the channel's release already are let go again once it is known.
-  private static func takenUp(_ scripts: UpgradeScripts) -> [Instruction] {
-    guard scripts.plan.followsChannel else { return [.wait(scripts.isTakenUp)] }
-    let again = scripts.plan.role == .server ? [Instruction.run(script: scripts.mark)] : []
-    return [.wait(scripts.isTakenUp), scripts.channelIsNear] + again
+  /// Servers that already run the channel's version are released once it is known.
+  private static func awaitController(_ scripts: UpgradeScripts) -> [Instruction] {
+    guard scripts.plan.followsChannel else { return [.wait(scripts.untilProcessed)] }
+    let again = scripts.plan.role == .server ? [scripts.mark] : []
+    return [.wait(scripts.untilProcessed), scripts.checkChannel] + again
   }
 
-  /// Only now, or the controller would make a job of the old UpgradePlan anew.
-  private var giveUp: Step? {
+  /// It follows `applyPlan`, or the controller would recreate the Jobs from the old UpgradePlan.
+  var cancelObsoleteJobs: Step? {
     let nodes = rollout.givenUp(role).map(\.name)
     guard !nodes.isEmpty else { return nil }
     return resource.step(
       "give-up", "end jobs to another release on \(nodes.joined(separator: ", "))", on: apiServer,
-      [.run(script: scripts.giveUp(nodes))])
+      [scripts.cancelJobs(on: nodes)])
   }
 
-  /// One server's turn, until nothing of it is left to do.
-  private func turn(_ node: UpgradeNode) -> Step? {
+  /// Lets the controller upgrade one server, and waits until the server is healthy.
+  func upgradeServer(_ node: UpgradeNode) -> Step? {
     guard let member = rollout.member(node) else { return nil }
     let gate = HealthGate(node: rollout.cluster.node(member, .server, at: wanted.spec.location))
     var instructions: [Instruction] = [
-      .run(script: EtcdLeadership.handOver), .run(script: scripts.free(node.name)),
-      .wait(scripts.runsRelease(node.name, within: wanted.deadline + 120)),
+      .run(script: EtcdLeadership.handOver), scripts.release(server: node.name),
+      .wait(scripts.untilUpgraded(node.name, within: wanted.deadline + 120)),
     ]
     instructions +=
       gate.onNode.map { .wait($0) } + [
-        .wait(scripts.isDone(node.name)), .wait(EtcdLeadership.settled),
+        .wait(scripts.untilDone(node.name)), .wait(EtcdLeadership.settled),
       ]
-    if wanted.uncordons { instructions.append(.run(script: scripts.settle([node.name]))) }
+    if wanted.uncordons { instructions.append(scripts.restoreCordons(of: [node.name])) }
     return resource.step(
       "upgrade-\(node.name)",
       "upgrade \(node.name) to \(scripts.description) and check that it is healthy",
       on: member.host, instructions, spends: .voter(member.host), brings: member.host)
   }
 
-  /// All agents: the controller keeps to the pace itself.
-  private var follow: Step? {
+  /// Releases all agents at once; the controller limits the concurrency.
+  var upgradeAgents: Step? {
     guard !pending.isEmpty else { return nil }
     let batches = (pending.count + wanted.spec.concurrency - 1) / wanted.spec.concurrency
     let each = (wanted.spec.drain?.timeout ?? 0) + 600
-    let wait = scripts.areDone(
+    let wait = scripts.untilAllDone(
       pending.map(\.name), within: max(wanted.deadline, batches * each))
-    var instructions: [Instruction] = [.run(script: scripts.freeAgents), .wait(wait)]
-    if wanted.uncordons { instructions.append(.run(script: scripts.settle(pending.map(\.name)))) }
+    var instructions: [Instruction] = [scripts.releaseAgents, .wait(wait)]
+    if wanted.uncordons { instructions.append(scripts.restoreCordons(of: pending.map(\.name))) }
     return resource.step(
       "follow", "wait until agents run \(scripts.description)", on: apiServer, instructions)
   }
@@ -302,7 +296,7 @@ extension UpgradePlanSteps {
     return [
       Step(
         StepID(address, "apply"), title: "apply UpgradePlan \(wanted.name)", on: host,
-        [.run(script: scripts.mark)] + applying(wanted, over: nil) + takenUp(scripts))
+        [scripts.mark] + applying(wanted, over: nil) + awaitController(scripts))
     ]
   }
 }

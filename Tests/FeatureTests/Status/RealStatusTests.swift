@@ -67,7 +67,7 @@ struct RealStatusTests {
   }
 
   private func expectUpgradeWait(on api: RealAPI) throws {
-    let wait = UpgradeScripts(plan: try upgradePlan()).isDone("status-agent")
+    let wait = UpgradeScripts(plan: try upgradePlan()).untilDone("status-agent")
     let script = wait.script.replacing(ControllerObjects.namespace, with: api.namespace)
     let done = try api.server.perform(script, stopping: false)
     #expect(done.status == 0 && done.output.contains("label abc, cordoned=true"), "\(done.all)")

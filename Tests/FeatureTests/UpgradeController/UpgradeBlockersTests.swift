@@ -161,17 +161,17 @@ struct UpgradeBlockersTests {
       plan: UpgradePlanObject(
         role: .server, target: .channel("https://example.org/v1.30"), spec: .init(location: place),
         registry: nil, release: nil, taints: []))
-    #expect(scripts.isTakenUp.subject == ["server-plan"])
-    #expect(scripts.runsRelease("master-1", within: 9).subject == ["server-plan", "master-1"])
-    #expect(scripts.isDone("master-1").subject == ["server-plan", "master-1"])
-    #expect(scripts.areDone(["worker-1"], within: 9).subject == ["server-plan"])
+    #expect(scripts.untilProcessed.subject == ["server-plan"])
+    #expect(scripts.untilUpgraded("master-1", within: 9).subject == ["server-plan", "master-1"])
+    #expect(scripts.untilDone("master-1").subject == ["server-plan", "master-1"])
+    #expect(scripts.untilAllDone(["worker-1"], within: 9).subject == ["server-plan"])
   }
 
   @Test("the status reads the last log lines of the newest failed pod")
   func trouble() throws {
     let state = #"{"terminated":{"exitCode":1,"reason":"Error"}}"#
     let rows = Self.pods { name, created in
-      "pod\t\(name)\tapply-m1\tmaster-1\tFailed\t\(created)\tupgrade\timage\t\(state)\t"
+      "pod \(name)\tapply-m1\tmaster-1\tFailed\t\(created)\tupgrade\timage\t\(state)\t"
     }
     try kubectl(pods: rows, log: "out of space\n+ exit 1")
     let pods = try host.ask(UpgradeBlockers.fact).pods

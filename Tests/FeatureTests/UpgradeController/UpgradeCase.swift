@@ -226,7 +226,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     let jobs = rows("job").map(jobRow)
     let controller =
       first("controller")?[0] == "absent"
-      ? [] : ["controller\trancher/system-upgrade-controller:v0.13.4\t1"]
+      ? [] : ["controller rancher/system-upgrade-controller:v0.13.4\t1"]
     return (nodes + plans + jobs + controller + ["whole"]).joined(separator: "\n") + "\n"
   }
 
@@ -254,7 +254,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     }
     let ready = words.contains("off") ? "Unknown" : "True"
     return [
-      "node", words[0], words[1], ready, isServer ? "True" : "",
+      "node \(words[0])", words[1], ready, isServer ? "True" : "",
       words.contains("cordoned") ? "true" : "", Self.json(.fields(labels)),
       taints.isEmpty ? "" : Self.json(.list(taints)), words.contains("held") ? plan : "",
       words.first { $0.hasPrefix("before=") }.map { String($0.dropFirst(7)) } ?? "",
@@ -299,7 +299,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
       body = YAMLNode(.mapping(fields), at: here)
     }
     return [
-      "plan", "system-upgrade", words[0], Self.json(.node(body)), Self.json(status),
+      "plan system-upgrade", words[0], Self.json(.node(body)), Self.json(status),
       words.contains("noted") ? words[1] : "", words.contains("unasked") ? "true" : "",
     ].joined(separator: "\t")
   }
@@ -319,7 +319,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     }
     let status: ManifestValue = ["latestHash": .text(value("hash") ?? "")]
     return [
-      "plan", value("namespace") ?? "system-upgrade", words[0], Self.json(spec),
+      "plan " + (value("namespace") ?? "system-upgrade"), words[0], Self.json(spec),
       Self.json(status), "", "",
     ].joined(separator: "\t")
   }
@@ -332,7 +332,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
           of: "+", with: "-")),
     ]
     return [
-      "job", words[0], Self.json(labels), words[3] == "waiting" ? "0" : "1",
+      "job \(words[0])", Self.json(labels), words[3] == "waiting" ? "0" : "1",
       words[3] == "complete" ? "True" : "", words[3] == "failed" ? "True" : "",
       words.dropFirst(4).first { !$0.contains("=") } ?? "",
       words.first { $0.hasPrefix("failures=") }.map { String($0.dropFirst(9)) } ?? "",
@@ -364,13 +364,13 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
   private var trouble: String {
     let pods = rows("pod").map { words in
       let containers = words.dropFirst(3).joined(separator: " ").split(separator: "|")
-      return ["pod", "\(words[0])-x", words[0], words[1], words[2], "2026-03-01T10:00:00Z\t"]
+      return ["pod \(words[0])-x", words[0], words[1], words[2], "2026-03-01T10:00:00Z\t"]
         .joined(separator: "\t") + containers.map(container).joined()
     }
     let logs = rows("log").map { words in
-      "log\t\(words[0])-x\t\(words.dropFirst().joined(separator: " "))"
+      "log \(words[0])-x\t\(words.dropFirst().joined(separator: " "))"
     }
-    let budgets = rows("budget").map { "budget\t\($0[0])\t0\t1\t1\t{}" }
+    let budgets = rows("budget").map { "budget \($0[0])\t0\t1\t1\t{}" }
     return (pods + logs + budgets).joined(separator: "\n") + "\n"
   }
 }

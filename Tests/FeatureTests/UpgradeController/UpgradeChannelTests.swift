@@ -52,7 +52,7 @@ struct UpgradeChannelTests {
       *' get nodes '*) \(nodes.isEmpty ? "exit 0" : answer) ;;
       esac
       """)
-    let result = try host.run(scripts().channelIsNear)
+    let result = try host.run(scripts().checkChannel)
     #expect((result.status == 0) == (words == nil), "\(result.errors)")
     #expect(result.errors.contains(words ?? ""), "\(result.errors)")
   }
@@ -88,15 +88,15 @@ struct UpgradeChannelTests {
       esac
       """)
     // Also the server that runs the stale release: nobody knows that it is done.
-    let held = try told(.run(script: scripts().mark)).filter { $0.hasPrefix("label") }
+    let held = try told(scripts().mark).filter { $0.hasPrefix("label") }
     #expect(
       held
         == (1...2).map {
           "label node master-\($0) --overwrite plan.upgrade.cattle.io/server-plan=disabled"
         })
-    #expect(try host.run(.wait(scripts().isTakenUp)).status == 1)
-    #expect(try host.run(.wait(scripts().runsRelease("master-1", within: 9))).status == 1)
-    #expect(try host.run(scripts().channelIsNear).status == 1)
+    #expect(try host.run(.wait(scripts().untilProcessed)).status == 1)
+    #expect(try host.run(.wait(scripts().untilUpgraded("master-1", within: 9))).status == 1)
+    #expect(try host.run(scripts().checkChannel).status == 1)
   }
 
   @Test("servers that run the channel's release already are released again when it is known")
@@ -111,8 +111,8 @@ struct UpgradeChannelTests {
         'master-2|v1.29.1+k3s2|disabled|server-plan|True|master-2||' ;;
       esac
       """)
-    #expect(try host.run(.wait(scripts().isTakenUp)).status == 0)
-    let calls = try told(.run(script: scripts().mark))
+    #expect(try host.run(.wait(scripts().untilProcessed)).status == 0)
+    let calls = try told(scripts().mark)
     #expect(calls.count == 2, "\(calls)")
     #expect(calls.first?.hasPrefix("label node master-1 --overwrite") == true)
     #expect(calls.first?.hasSuffix("=disabled") == false)
@@ -131,7 +131,7 @@ struct UpgradeChannelTests {
       *) exit 1 ;;
       esac
       """)
-    let result = try host.run(.wait(scripts().isDone("master-1")))
+    let result = try host.run(.wait(scripts().untilDone("master-1")))
     #expect((result.status == 0) == isDone, "\(result.output)")
   }
 
@@ -141,7 +141,7 @@ struct UpgradeChannelTests {
   func asksAnew(_ isUnasked: Bool) throws {
     try host.program(
       "k3s", "case \"$*\" in *' get plans.'*) printf %s '\(isUnasked ? "true" : "")' ;; esac")
-    let calls = try told(.run(script: scripts().askAnew))
+    let calls = try told(scripts().pollChannel)
     let plan = "-n system-upgrade"
     #expect(
       calls

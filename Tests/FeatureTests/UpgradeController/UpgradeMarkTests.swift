@@ -25,7 +25,7 @@ struct UpgradeMarkTests {
 
   /// What is said to nodes when they are as in `rows`: name, release, mark, hold, ready, hostname.
   private func said(
-    _ script: String, _ rows: [String], applying: String = "", latest: String = ""
+    _ script: Instruction, _ rows: [String], applying: String = "", latest: String = ""
   ) throws -> [String] {
     let host = try ShellHost()
     try host.program(
@@ -39,7 +39,7 @@ struct UpgradeMarkTests {
       *' get node '*) printf %s agent-plan ;;
       esac
       """)
-    let result = try host.run(.run(script: script))
+    let result = try host.run(script)
     #expect(result.status == 0, "\(result.errors)")
     return try host.calls.filter { $0.contains(" label ") || $0.contains(" annotate ") }.map {
       $0.replacing("kubectl --request-timeout=20s ", with: "")
@@ -64,7 +64,7 @@ struct UpgradeMarkTests {
         "label node off --overwrite agent-plan=disabled",
       ])
     #expect(
-      try said(UpgradeScripts(plan: plan(.agent)).freeAgents, rows) == [
+      try said(UpgradeScripts(plan: plan(.agent)).releaseAgents, rows) == [
         "label node unmarked --overwrite agent-plan=due",
         "label node back --overwrite agent-plan=due", "annotate node back holds-plan-",
       ])
@@ -90,7 +90,7 @@ struct UpgradeMarkTests {
   @Test("a node whose turn has come is marked, or the controller would skip it")
   func free() throws {
     #expect(
-      try said(UpgradeScripts(plan: plan(.agent)).free("worker-1"), []) == [
+      try said(UpgradeScripts(plan: plan(.agent)).release(server: "worker-1"), []) == [
         "label node worker-1 --overwrite agent-plan=due", "annotate node worker-1 holds-plan-",
       ])
   }
@@ -98,7 +98,7 @@ struct UpgradeMarkTests {
   @Test("no agent is released before the channel is resolved")
   func channel() throws {
     let channel = UpgradePlanObject.Target.channel("https://example.org/v1.29")
-    let script = UpgradeScripts(plan: plan(.agent, channel)).freeAgents
+    let script = UpgradeScripts(plan: plan(.agent, channel)).releaseAgents
     let rows = ["worker-1|v1.29.1+k3s2|disabled|agent-plan|True|worker-1"]
     #expect(try said(script, rows).isEmpty)
     let asked = "https://example.org/v1.29||True|Channel|"

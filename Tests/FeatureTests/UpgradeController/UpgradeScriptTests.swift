@@ -48,8 +48,8 @@ struct UpgradeScriptTests {
   }
 
   /// What the cluster was told, without what it was asked.
-  private func told(_ script: String) throws -> [String] {
-    let result = try host.run(.run(script: script))
+  private func told(_ script: Instruction) throws -> [String] {
+    let result = try host.run(script)
     #expect(result.status == 0, "\(result.errors)")
     return try host.calls.filter { !$0.contains(" get ") }.map {
       $0.replacingOccurrences(of: "kubectl --request-timeout=20s ", with: "")
@@ -66,7 +66,9 @@ struct UpgradeScriptTests {
       try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
     let gate = HealthGate(node: k3s.node(k3s.servers[0], .server, at: cluster.here))
     let plan = try scripts(.server)
-    for wait in [plan.runsRelease("server-1", within: 1), plan.isDone("server-1"), gate.takesPart] {
+    for wait in [
+      plan.untilUpgraded("server-1", within: 1), plan.untilDone("server-1"), gate.takesPart,
+    ] {
       _ = try host.run(.wait(wait))
     }
     let commandLines = try host.calls
@@ -83,9 +85,23 @@ struct UpgradeScriptTests {
     ])
   func isDone(answer: String, isDone: Bool) throws {
     try kubectl(plan: answer)
-    let wait = try scripts(.server).isDone("server-1")
+    let wait = try scripts(.server).untilDone("server-1")
     #expect((try host.run(.wait(wait)).status == 0) == isDone)
     #expect(try host.calls.count == 1)
+  }
+
+  @Test(
+    "waits until the listed agents run the version, are ready and are schedulable",
+    arguments: [
+      ("v1.29.15+k3s1|True||", true), ("v1.29.1+k3s2|True||", false),
+      ("v1.29.15+k3s1|False||", false), ("v1.29.15+k3s1|True|true|due", false),
+      ("v1.29.15+k3s1|True|true|" + Self.hash, true),
+    ])
+  func agentsAreDone(row: String, isDone: Bool) throws {
+    try kubectl(nodes: "worker-1|\(row)\nworker-11|v1.29.1+k3s2|Unknown||")
+    let result = try host.run(.wait(scripts(.agent).untilAllDone(["worker-1"], within: 1)))
+    #expect((result.status == 0) == isDone)
+    #expect(result.output.contains("worker-1 runs") != isDone)
   }
 
   private func held(_ calls: [String]) -> [String] {
@@ -110,7 +126,7 @@ struct UpgradeScriptTests {
   @Test("a failed job is deleted when its server's turn has come, before the server is released")
   func freesAfterFailure() throws {
     try kubectl(jobs: "apply-m1|True\napply-m1-old|", node: "server-plan||")
-    let calls = try told(scripts(.server).free("master-1"))
+    let calls = try told(scripts(.server).release(server: "master-1"))
     let words = ["delete job", "server-plan=due", "holds-plan-", "helix.infra/retried="]
     let places = words.map { word in calls.firstIndex { $0.contains(word) } }
     #expect(!places.contains(nil), "\(calls)")
@@ -126,7 +142,9 @@ struct UpgradeScriptTests {
     ])
   func notesServers(_ node: String, _ note: String?) throws {
     try kubectl(node: node)
-    let notes = try told(scripts(.server).free("master-1")).filter { $0.contains("before-upgrade") }
+    let notes = try told(scripts(.server).release(server: "master-1")).filter {
+      $0.contains("before-upgrade")
+    }
     #expect(
       notes
         == (note.map { ["annotate node master-1 --overwrite helix.infra/before-upgrade=\($0)"] }
@@ -165,7 +183,7 @@ struct UpgradeScriptTests {
     }
     try kubectl(nodes: rows.joined(separator: "\n"))
     let names = ["worker-1", "worker-2", "worker-3"]
-    let script = try isCutShort ? scripts(.agent).mark : scripts(.agent).settle(names)
+    let script = try isCutShort ? scripts(.agent).mark : scripts(.agent).restoreCordons(of: names)
     let calls = try told(script).filter { !$0.hasPrefix("label") }
     #expect(
       calls == [
@@ -181,7 +199,8 @@ struct UpgradeScriptTests {
     let row =
       isCutShort ? "worker-1|v1.29.15+k3s1|hash||True|worker-1||cordoned" : "worker-1|cordoned"
     try kubectl(jobs: "apply-w1|True\napply-w1-new|", nodes: row)
-    let script = try isCutShort ? scripts(.agent).mark : scripts(.agent).settle(["worker-1"])
+    let script =
+      try isCutShort ? scripts(.agent).mark : scripts(.agent).restoreCordons(of: ["worker-1"])
     let calls = try told(script).filter { !$0.hasPrefix("label") }
     try #require(calls.count == 3, "\(calls)")
     #expect(calls[0].hasSuffix("delete job --ignore-not-found apply-w1"), "\(calls)")
@@ -194,7 +213,7 @@ struct UpgradeScriptTests {
     try kubectl(
       jobs: "master-1||", nodes: row, givenUp: "master-1||",
       names: "apply-m1|master-1\napply-m2|master-2")
-    let calls = try told(scripts(.server).giveUp(["master-1"]))
+    let calls = try told(scripts(.server).cancelJobs(on: ["master-1"]))
     #expect(
       calls == [
         "-n system-upgrade delete job --ignore-not-found apply-m1",
@@ -233,11 +252,11 @@ struct UpgradeScriptTests {
     #expect(try held(told(scripts(.agent, blocked: ["worker-2"]).mark)) == ["worker-2"])
     try kubectl(nodes: "worker-2|v1.29.1+k3s2|disabled|agent-plan|True|worker-2||")
     let scripts = [
-      try scripts(.agent).mark, try scripts(.agent, blocked: ["worker-2"]).freeAgents,
+      try scripts(.agent).mark, try scripts(.agent, blocked: ["worker-2"]).releaseAgents,
     ]
     for script in scripts { #expect(try !told(script).contains { $0.contains("=due") }) }
     #expect(
-      try told(self.scripts(.agent).freeAgents).suffix(2) == [
+      try told(self.scripts(.agent).releaseAgents).suffix(2) == [
         "label node worker-2 --overwrite plan.upgrade.cattle.io/agent-plan=due",
         "annotate node worker-2 helix.infra/holds-plan-",
       ])

@@ -91,7 +91,7 @@ struct UpgradeStatusTests {
   func halfAnAnswer() throws {
     let fixture = UpgradeCase(name: "half", text: Self.one)
     let broken = try UpgradeStatus.read(
-      fixture.silence(saying: "node\tmaster-1"), inventory: fixture.inventory)
+      fixture.silence(saying: "node master-1"), inventory: fixture.inventory)
     guard case .silence(let why) = broken else {
       Issue.record("\(broken)")
       return

@@ -1,0 +1,26 @@
+# Releases the hold on a server, so that the controller upgrades it.
+#
+# A failed Job of the server is deleted only now, because the controller replaces it at once.
+
+node=${node?}
+
+set -e
+. upgrade-nodes.sh
+
+helix_delete_jobs "$node" Failed
+# HOLD|BEFORE|CORDONED; the last is `true` if a user has cordoned the node, and longer if helix-infra has.
+helix_row='{.metadata.annotations.helix\.infra/holds-plan}|{.metadata.annotations.helix\.infra/before-upgrade}'
+helix_node=$(helix_kubectl get node "$node" \
+  -o jsonpath="$helix_row"'|{.spec.unschedulable}{.metadata.annotations.helix\.infra/cordoned}')
+if [ "${helix_node%%|*}" = "$plan" ]; then
+  # While a server is held, only a user cordons it.
+  if "$uncordons"; then
+    case ${helix_node#*|} in
+    '|true') helix_annotate "$node" --overwrite helix.infra/before-upgrade=cordoned ;;
+    '|'*) helix_annotate "$node" --overwrite helix.infra/before-upgrade=open ;;
+    esac
+  fi
+  helix_label "$node" due
+  helix_annotate "$node" helix.infra/holds-plan-
+fi
+[ -z "$helix_ended" ] || helix_requeue
