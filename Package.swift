@@ -80,7 +80,7 @@ let package = Package(
       [
         "HelixApp", "HelixArtifacts", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixModel",
         "HelixPlan", "HelixRun", "HelixSSH", "HelixSpec", "HelixStatus", "HelixSystem",
-      ]),
+      ], hasScripts: true),
     module(
       "HelixApp",
       [
@@ -94,27 +94,31 @@ let package = Package(
     module(
       "HelixLinode",
       [
-        "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixManifests", "HelixModel", "HelixPlan",
-        "HelixSpec",
-      ]),
+        "HelixCloud", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixManifests", "HelixModel",
+        "HelixPlan", "HelixSpec",
+      ], hasScripts: true),
     module(
       "HelixStatus",
       [
         "HelixHost", "HelixK3s", "HelixManifests", "HelixModel", "HelixPlan", "HelixSpec",
         "HelixUpgradeController",
-      ]),
+      ], hasScripts: true),
     module(
       "HelixUpgradeController",
-      ["HelixK3s", "HelixKubernetes", "HelixManifests", "HelixModel", "HelixPlan", "HelixSpec"]),
+      ["HelixK3s", "HelixKubernetes", "HelixManifests", "HelixModel", "HelixPlan", "HelixSpec"],
+      hasScripts: true),
     module(
-      "HelixManifests", ["HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"]),
-    module("HelixK3sOps", ["HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"]),
+      "HelixManifests", ["HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"],
+      hasScripts: true),
+    module(
+      "HelixK3sOps", ["HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"],
+      hasScripts: true),
     module("HelixAnsible", ["HelixK3s", "HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
     module(
       "HelixK3s", ["HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec", "HelixYAML"],
       hasScripts: true),
     module("HelixKubernetes", ["HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
-    module("HelixHost", ["HelixModel", "HelixPlan", "HelixSpec"]),
+    module("HelixHost", ["HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
 
     // The user's files
     module(
@@ -126,19 +130,19 @@ let package = Package(
     module("HelixTemplates", ["HelixModel"]),
 
     // Engine
-    module("HelixRun", ["HelixModel", "HelixPlan", "HelixSystem"]),
-    module("HelixPlan", ["HelixModel"]),
+    module("HelixRun", ["HelixModel", "HelixPlan", "HelixSystem"], hasScripts: true),
+    module("HelixPlan", ["HelixModel"], hasScripts: true),
     module("HelixModel"),
 
     // Support
     module("HelixCloud", ["HelixModel", "HelixSystem"]),
     module("HelixArtifacts", ["HelixModel", "HelixSystem", crypto]),
-    module("HelixSSH", ["CLibSSH2", "HelixModel", "HelixSystem"]),
+    module("HelixSSH", ["CLibSSH2", "HelixModel", "HelixSystem"], hasScripts: true),
     module(
       "HelixSecrets", ["HelixAge", "HelixModel", "HelixSOPS", "HelixSystem", crypto, cryptoExtras]),
     module(
       "HelixSOPS", ["HelixAge", "HelixModel", "HelixRE2", "HelixSystem", "HelixYAML", crypto]),
-    module("HelixAge", ["HelixModel", crypto, cryptoExtras]),
+    module("HelixAge", ["CLibSSH2", "HelixModel", crypto, cryptoExtras]),
     module("HelixYAML", ["HelixModel"]),
     module("HelixRE2", ["CRE2"]),
     module("HelixSystem", ["CHelixSystem", "HelixModel"]),
@@ -153,8 +157,8 @@ let package = Package(
     tests(
       "FeatureTests",
       [
-        "HelixAnsible", "HelixApp", "HelixFailover", "HelixHost", "HelixInventory", "HelixK3s",
-        "HelixK3sOps", "HelixKubernetes", "HelixLinode", "HelixManifests", "HelixModel",
+        "HelixAnsible", "HelixApp", "HelixCloud", "HelixFailover", "HelixHost", "HelixInventory",
+        "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinode", "HelixManifests", "HelixModel",
         "HelixPlan", "HelixRun", "HelixSpec", "HelixStatus", "HelixUpgradeController",
         "TestSupport",
       ], exclude: ["Fixtures"]),
@@ -189,9 +193,7 @@ let package = Package(
     tests(
       "HelixSOPSTests", ["HelixAge", "HelixModel", "HelixSOPS", "TestSupport"],
       exclude: ["Fixtures", "Reference"]),
-    tests(
-      "HelixSSHTests", ["HelixModel", "HelixSSH", "HelixSystem", "TestSupport"],
-      exclude: ["Fixtures"]),
+    tests("HelixSSHTests", ["HelixModel", "HelixSSH", "TestSupport"], exclude: ["Fixtures"]),
     tests(
       "HelixSecretsTests", ["HelixAge", "HelixModel", "HelixSOPS", "HelixSecrets", "TestSupport"],
       exclude: ["Reference"]),
