@@ -2,51 +2,94 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The native role that makes hosts a highly available k3s cluster.
+/// The built-in role that installs, reconfigures and upgrades a highly available k3s cluster.
 package enum K3sRole: BuiltInRole {
   package static let role = RoleSpec.k3s
 
   package static func resources(
     for call: RoleCall, inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {
-    try resources(for: call, inventory: inventory, rotation: nil)
+    try K3sPhases(call, inventory: inventory, rotation: nil).resources
+  }
+}
+
+/// The phases of an install, a rolling restart and an upgrade.
+///
+/// All three use the same list; a phase that has nothing to change adds no steps. The resources
+/// declare the dependencies that enforce this order, and `RolloutDependencies` orders the nodes.
+struct K3sPhases {
+  var resources: [any Resource] {
+    let phases: [[any Resource]] = [
+      preflightChecks,
+      // The before-all hook runs before these four phases, and the after-all hook after them.
+      cluster.withRunHooks(
+        of: call,
+        around: [
+          snapshotDirectories,
+          virtualIP,
+          snapshotBeforeUpgrade,
+          rollout,  // servers one at a time, then agents in batches; see below
+        ]),
+      labelsAndTaints,
+      remainingVersions,  // an upgrade across several minor versions continues in the next run
+      kubeconfig,
+    ]
+    return phases.flatMap(\.self)
   }
 
-  static func resources(
-    for call: RoleCall, inventory: Inventory, rotation: (any KeyRotation)?
-  ) throws(Diagnostics) -> [any Resource] {
-    let spec = try call.clusterSpec(in: inventory, for: role)
-    let hosts = Set(call.hosts)
+  /// The phases of one node, between its before and after hooks.
+  private func rollout(on node: K3sNode) -> [any Resource] {
+    let service = K3sService(node: node)
+    let cordons = cluster.cordons(node.role)
+    let phases: [[any Resource]] = [
+      cordons ? [K3sDrain(node: node)] : [],  // cordon and drain, if the version changes
+      service.parts,  // stage the binary, token, config, unit and registries; copy images
+      [K3sStaleNode(node: node)],  // delete the old Node of a reinstalled host
+      [service],  // start, or restart with health check and rollback: Scripts/restart-k3s.sh
+      cordons ? [K3sUncordon(node: node)] : [],
+    ]
+    return NodeHooks(restart: node).around(phases.flatMap(\.self))
+  }
+
+  private let call: RoleCall
+  private let spec: ClusterSpec
+  private let cluster: K3sCluster
+  /// The nodes of this play, servers first.
+  private let nodes: [K3sNode]
+
+  init(_ call: RoleCall, inventory: Inventory, rotation: (any KeyRotation)?) throws(Diagnostics) {
+    let spec = try call.clusterSpec(in: inventory, for: K3sRole.role)
     var cluster = try K3sCluster(
-      spec, inventory: inventory, managed: hosts.union(call.earlier[role.name] ?? []),
-      given: call.given)
+      spec, inventory: inventory,
+      managed: Set(call.hosts).union(call.earlier[K3sRole.role.name] ?? []), given: call.given)
     cluster.rotation = rotation
     if rotation == nil { try cluster.refuseStrangers(call) }
-    var all = cluster.nodes(of: call)
-    // Agents have nothing to do with it.
-    if rotation?.subject == .secretsKey { all.removeAll { $0.role == .agent } }
-    let servers = all.filter { $0.role == .server }
-    // The play that brings the last of the servers brings the file.
-    let file = servers.isEmpty ? [] : kubeconfig(of: cluster, spec)
-    let isFirst = !cluster.servers.contains { member in
-      call.earlier[role.name]?.contains(member.host) ?? false
+    (self.call, self.spec, self.cluster) = (call, spec, cluster)
+    // Agents do not have the encryption key of Secrets.
+    nodes = cluster.nodes(of: call).filter {
+      $0.role == .server || rotation?.subject != .secretsKey
     }
-    let whole = servers.isEmpty || !isFirst || !cluster.upgradesOverSSH ? nil : cluster
-    let marks = K3sLabelsAndTaints.fact(of: cluster)
-    let directories: [any Resource] = servers.compactMap { SnapshotDirectory(on: $0) }
-    let rollout = all.flatMap(parts)
-    let nodes =
-      directories + address(of: cluster, spec, servers)
-      + (whole.map { [ClusterSnapshot(cluster: $0)] } ?? [])
-      + (rotation?.phases(of: cluster, restart: rollout) ?? rollout)
-    return all.map { K3sPreflight(node: $0) as any Resource } + cluster.aroundAll(nodes, of: call)
-      + all.map { K3sLabelsAndTaints(node: $0, fact: marks) } + (whole.map(ladder) ?? []) + file
+  }
+}
+
+extension K3sPhases {
+  private var servers: [K3sNode] { nodes.filter { $0.role == .server } }
+
+  /// Whether this play has the cluster-wide phases of an upgrade: it is the first one with servers.
+  private var leadsUpgrade: Bool {
+    let earlier = call.earlier[K3sRole.role.name] ?? []
+    return cluster.upgradesOverSSH && !servers.isEmpty
+      && !cluster.servers.contains { earlier.contains($0.host) }
   }
 
-  /// Before k3s, so that whoever joins finds the address.
-  private static func address(
-    of cluster: K3sCluster, _ spec: ClusterSpec, _ servers: [K3sNode]
-  ) -> [any Resource] {
+  private var preflightChecks: [any Resource] { nodes.map { K3sPreflight(node: $0) } }
+
+  private var snapshotDirectories: [any Resource] {
+    servers.compactMap { SnapshotDirectory(on: $0) }
+  }
+
+  /// Precedes k3s, so that joining nodes can reach the address.
+  private var virtualIP: [any Resource] {
     guard spec.k3s.holdsEndpoint, let endpoint = spec.k3s.endpoint else { return [] }
     return servers.map {
       SharedAddress(
@@ -54,24 +97,29 @@ package enum K3sRole: BuiltInRole {
     }
   }
 
-  private static func ladder(of cluster: K3sCluster) -> [any Resource] {
-    cluster.upgrade?.through.isEmpty ?? true ? [] : [RemainingUpgrades(cluster: cluster)]
+  private var snapshotBeforeUpgrade: [any Resource] {
+    leadsUpgrade ? [ClusterSnapshot(cluster: cluster)] : []
   }
 
-  /// What makes one host a node, in an order in which each stands behind what it waits for.
-  private static func parts(of node: K3sNode) -> [any Resource] {
-    let service = K3sService(node: node)
-    let turn: [any Resource] = service.parts + [K3sStaleNode(node: node), service]
-    return NodeHooks(restart: node).around(
-      node.cluster.cordons(node.role)
-        ? [K3sDrain(node: node)] + turn + [K3sUncordon(node: node)] : turn)
+  /// A rotation adds its own phases around the rolling restart.
+  private var rollout: [any Resource] {
+    let restart = nodes.flatMap(rollout(on:))
+    return cluster.rotation?.phases(of: cluster, restart: restart) ?? restart
   }
 
-  /// A run limited to some hosts leaves the operator's files alone.
-  private static func kubeconfig(
-    of cluster: K3sCluster, _ spec: ClusterSpec
-  ) -> [any Resource] {
-    guard let kubeconfig = spec.kubeconfig,
+  private var labelsAndTaints: [any Resource] {
+    let fact = K3sLabelsAndTaints.fact(of: cluster)
+    return nodes.map { K3sLabelsAndTaints(node: $0, fact: fact) }
+  }
+
+  private var remainingVersions: [any Resource] {
+    leadsUpgrade && cluster.upgrade?.through.isEmpty == false
+      ? [RemainingUpgrades(cluster: cluster)] : []
+  }
+
+  /// The play with the last server writes the file, unless the run is limited to some servers.
+  private var kubeconfig: [any Resource] {
+    guard !servers.isEmpty, let kubeconfig = spec.kubeconfig,
       cluster.servers.allSatisfy({ cluster.managed.contains($0.host) })
     else { return [] }
     return [ClusterKubeconfig(cluster: cluster, spec: kubeconfig)]
@@ -79,13 +127,13 @@ package enum K3sRole: BuiltInRole {
 }
 
 extension K3sCluster {
-  /// The nodes that a role's hosts are, servers first.
+  /// Returns the nodes among the hosts of a role, servers first.
   package func nodes(of call: RoleCall) -> [K3sNode] {
     let hosts = Set(call.hosts)
     return nodes(at: call.location).filter { hosts.contains($0.host) }
   }
 
-  /// A host that would silently get nothing is a mistake in the play or in the cluster.
+  /// Refuses hosts that are not nodes: skipping them would hide a mistake in the play or the cluster.
   func refuseStrangers(_ call: RoleCall) throws(Diagnostics) {
     let members = Set(members.map(\.host))
     let strangers = call.hosts.filter { !members.contains($0) }

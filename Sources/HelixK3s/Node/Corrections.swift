@@ -10,12 +10,12 @@ package enum Corrections {
 }
 
 /// A file of a node that may need corrections.
-package protocol CorrectableResource: K3sResource {
+package protocol CorrectableResource: ServicePart {
   /// False if both kinds of comparison always have the same outcome.
   var mayNeedCorrections: Bool { get }
   func outcome(
     _ corrections: Corrections, _ facts: inout FactReader
-  ) throws(Diagnostic) -> ComparisonOutcome
+  ) throws(Diagnostic) -> PartOutcome
 }
 
 extension CorrectableResource {
@@ -24,9 +24,9 @@ extension CorrectableResource {
       + (mayNeedCorrections ? K3sService(node: node).ownFacts : ownFacts)
   }
 
-  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  package func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     let corrected = try outcome(.written, &facts)
-    if case .unchanged = corrected { return corrected }
+    if case .unchanged = corrected.comparison { return corrected }
     guard mayNeedCorrections, try K3sService(node: node).keepsRunning(&facts) else {
       return corrected
     }
@@ -45,17 +45,11 @@ extension K3sService {
     for part in parts {
       if let file = part as? any CorrectableResource {
         if try file.outcome(.postponed, &facts).needsRestart { return false }
-      } else if try part.compare(&facts).needsRestart {
+      } else if try part.partOutcome(&facts).needsRestart {
         return false
       }
     }
     let changing = try maintenance(&facts)
     return RestartDecision.reasons(node, state, clusterState, changing: changing).isEmpty
-  }
-}
-
-extension ComparisonOutcome {
-  var needsRestart: Bool {
-    if case .change(let change) = self { change.needsRestart } else { false }
   }
 }

@@ -3,7 +3,7 @@ import HelixPlan
 import HelixSpec
 
 /// The k3s binary of the wanted release, verified against the release's checksum list.
-struct K3sArtifact: K3sResource {
+struct K3sArtifact: ServicePart {
   static let kind = "k3s-artifact"
   let node: K3sNode
 
@@ -21,33 +21,38 @@ struct K3sArtifact: K3sResource {
     return [ArtifactReference.k3s(round.target, machine: machine)].compactMap(\.self)
   }
 
-  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if let outcome = try release.byController(&facts) { return outcome }
+  func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
+    if let outcome = try release.byController(&facts) { return PartOutcome(outcome) }
     guard let artifact = artifacts(&facts).first else {
       // The host's own check names the machine.
-      return .deferred(Diagnostic("no k3s release runs on \(node.host)"))
+      return PartOutcome(.deferred(Diagnostic("no k3s release runs on \(node.host)")))
     }
     let installed = try facts.read(InstalledBinary.fact, on: node.host)
     guard let sha256 = facts.observation.checksums[artifact] else {
-      return .refused(node.unknownChecksum(artifact))
+      return PartOutcome(.refused(node.unknownChecksum(artifact)))
     }
     let round = try UpgradeRound.read(node.cluster, &facts)
     if installed?.sha256 == sha256, round.refusal == nil {
-      return .unchanged(reason: "already \(round.target)")
+      return PartOutcome(.unchanged(reason: "already \(round.target)"))
     }
-    return try node.judge(&facts) { (facts, context) throws(Diagnostic) in
+    return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       if let refusal = self.release.refusal(installed?.version, context) {
-        return .refused(refusal)
+        return PartOutcome(.refused(refusal))
       }
-      if let outcome = self.release.whileStopped(installed, context) { return outcome }
-      if context.membership.isMember, let obstacle = try self.obstacle(&facts) { return obstacle }
-      return self.inTurn(self.change(artifact, sha256, installed, context.round), context)
+      if let outcome = self.release.whileStopped(installed, context) { return PartOutcome(outcome) }
+      if context.membership.isMember, let obstacle = try self.obstacle(&facts) {
+        return PartOutcome(obstacle)
+      }
+      let binary = StartupFile.artifact(
+        ArtifactInstall(artifact: artifact, sha256: sha256, path: K3sPaths.binary))
+      return self.replace([binary], context) {
+        self.change(binary.instruction($0), sha256, installed, context.round)
+      }
     }
   }
 
   private func change(
-    _ artifact: ArtifactReference, _ sha256: String, _ installed: InstalledBinary?,
-    _ round: UpgradeRound
+    _ install: Instruction, _ sha256: String, _ installed: InstalledBinary?, _ round: UpgradeRound
   ) -> ResourceChange {
     let wanted = round.target
     let before = installed.map { $0.version?.description ?? "another file" }
@@ -62,9 +67,8 @@ struct K3sArtifact: K3sResource {
       reason: reason(installed, round),
       steps: [
         step(
-          "install", "install k3s \(wanted) on \(node.host)", on: node.host,
-          [.install(ArtifactInstall(artifact: artifact, sha256: sha256, path: K3sPaths.binary))],
-          timeout: 900)
+          "install", "install k3s \(wanted) on \(node.host)", on: node.host, [install], timeout: 900
+        )
       ])
   }
 
@@ -79,7 +83,7 @@ struct K3sArtifact: K3sResource {
     }
   }
 
-  /// A disk that cannot take another release; of an agent it is nobody else's trouble.
+  /// A disk without space for another version; on an agent, it does not stop the other nodes.
   private func obstacle(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
     let machine = try facts.read(MachineFacts.fact, on: node.host)
     return node.obstacle(to: .upgrade, on: machine).map {

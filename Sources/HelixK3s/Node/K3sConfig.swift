@@ -19,7 +19,7 @@ struct K3sConfig: CorrectableResource {
 
   func outcome(
     _ corrections: Corrections, _ facts: inout FactReader
-  ) throws(Diagnostic) -> ComparisonOutcome {
+  ) throws(Diagnostic) -> PartOutcome {
     let installed = try facts.read(InstalledConfig.fact, on: node.host)
     let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
     let machine = try facts.read(MachineFacts.fact, on: node.host)
@@ -27,15 +27,17 @@ struct K3sConfig: CorrectableResource {
     let arguments = PartArguments(node)
     var unknown: [String: String] = [:]
     if let fact = arguments.unknown { unknown = try facts.read(fact, on: node.host) }
-    return try node.judge(&facts) { [unknown] (facts, context) throws(Diagnostic) in
+    return try node.compareInCluster(&facts) { [unknown] (facts, context) throws(Diagnostic) in
       let settings = try NodeSettings(self.node, context.membership.joinConfig, &facts)
       let wanted = settings.settings(corrections)
       let has = installed.text.map { K3sConfigReader.read($0) } ?? K3sSettings()
       if context.membership.isMember {
-        guard let has else { return .refused(self.unreadable()) }
+        guard let has else { return PartOutcome(.refused(self.unreadable())) }
         let frozen = try ImmutableKeys(self.node, machine, context)
           .changed(from: has.overlaid(by: unit.flags), to: wanted, fingerprints)
-        if let refusal = frozen ?? arguments.needsStages(from: has) { return .refused(refusal) }
+        if let refusal = frozen ?? arguments.needsStages(from: has) {
+          return PartOutcome(.refused(refusal))
+        }
       }
       let comparison = K3sConfigComparison(
         node: self.node, context: context, fingerprints: fingerprints)
@@ -52,15 +54,22 @@ struct K3sConfig: CorrectableResource {
           ?? settings.kubeconfigModeWarning
       }
       guard !fields.isEmpty else {
-        return .unchanged(reason: "already up to date", warning: postponed)
+        return PartOutcome(.unchanged(reason: "already up to date", warning: postponed))
       }
       let need = try self.need(has, wanted, agrees: agrees, comparison)
-      var change = self.change(installed, wanted, fields, need)
       // The installed binary does not have the flags of another version.
       let unknownFlags = context.release == nil ? arguments.warning(unknown) : nil
-      change.warnings = [postponed, unknownFlags].compactMap(\.self)
-      if context.membership.isMember, let has { change.warnings += arguments.warnings(from: has) }
-      return self.inTurn(change, context)
+      var warnings = [postponed, unknownFlags].compactMap(\.self)
+      if context.membership.isMember, let has { warnings += arguments.warnings(from: has) }
+      let change = { self.change($0, installed, fields, need, warnings) }
+      switch need {
+      case .other:
+        let file = Self.file(wanted)
+        return self.replace([file], context) { change([file.instruction($0)]) }
+      case .joinConfig, .marks:
+        return PartOutcome(.change(change(Self.quietly(wanted, on: self.node.role))))
+      case .mode: return PartOutcome(.change(change([keepToRoot(K3sPaths.config)])))
+      }
     }
   }
 
@@ -95,19 +104,16 @@ struct K3sConfig: CorrectableResource {
   }
 
   private func change(
-    _ installed: InstalledConfig, _ wanted: K3sSettings, _ fields: [FieldChange],
-    _ need: Need
+    _ instructions: [Instruction], _ installed: InstalledConfig, _ fields: [FieldChange],
+    _ need: Need, _ warnings: [Diagnostic]
   ) -> ResourceChange {
     let overlaid =
       installed.overlays.isEmpty
       ? "" : "; overridden by config.yaml.d: \(installed.overlays.joined(separator: ", "))"
     return ResourceChange(
       installed.text == nil ? .create : .update, fields: fields,
-      reason: reason(installed, need) + overlaid, needsRestart: need == .other,
-      steps: [
-        step(
-          "write", "write k3s's config on \(node.host)", on: node.host, instructions(need, wanted))
-      ])
+      reason: reason(installed, need) + overlaid, warnings: warnings, needsRestart: need == .other,
+      steps: [step("write", "write k3s's config on \(node.host)", on: node.host, instructions)])
   }
 
   /// What k3s reads only when a node registers, and `K3sLabelsAndTaints` tells a running one; and where an
@@ -127,14 +133,6 @@ struct K3sConfig: CorrectableResource {
     case mode
   }
 
-  private func instructions(_ need: Need, _ wanted: K3sSettings) -> [Instruction] {
-    switch need {
-    case .other: [Self.write(wanted)]
-    case .joinConfig, .marks: Self.quietly(wanted, on: node.role)
-    case .mode: [keepToRoot(K3sPaths.config)]
-    }
-  }
-
   private func reason(_ installed: InstalledConfig, _ need: Need) -> String {
     switch need {
     case .other: installed.text == nil ? "there is no config" : "the config differs"
@@ -144,13 +142,16 @@ struct K3sConfig: CorrectableResource {
     }
   }
 
-  private static func write(_ settings: K3sSettings) -> Instruction {
-    .write(FileWrite(path: K3sPaths.config, content: settings.rendered, mode: "0600"))
+  private static func file(_ settings: K3sSettings) -> StartupFile {
+    .text(FileWrite(path: K3sPaths.config, content: settings.rendered, mode: "0600"))
   }
 
   /// Writes the config with an old date, so that it does not look as if k3s had yet to take it up.
   static func quietly(_ settings: K3sSettings, on role: K3sNodeRole) -> [Instruction] {
-    [write(settings), .run(script: "touch -r \(K3sPaths.unit(role)) \(K3sPaths.config)")]
+    [
+      file(settings).instruction(.inPlace),
+      .run(script: "touch -r \(K3sPaths.unit(role)) \(K3sPaths.config)"),
+    ]
   }
 
   /// The host's file with fingerprints made words.

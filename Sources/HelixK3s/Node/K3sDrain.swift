@@ -27,7 +27,7 @@ struct K3sDrain: K3sResource {
       return .unchanged(reason: "its release does not change")
     }
     if let obstacle = try obstacle(&facts) { return obstacle }
-    return try node.judge(&facts) { (facts, context) throws(Diagnostic) in
+    return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       guard let kubectlHost = self.kubectlHost(context.clusterState) else {
         return .unchanged(reason: "no server answers that could cordon it")
       }
@@ -39,7 +39,7 @@ struct K3sDrain: K3sResource {
   /// A node is not emptied for an upgrade that is deferred or refused.
   private func obstacle(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
     let service = K3sService(node: node)
-    for part in service.parts + [service] {
+    for part in service.parts as [any K3sResource] + [service] {
       let outcome = try part.compare(&facts)
       switch outcome {
       case .deferred, .refused: return outcome
@@ -68,13 +68,13 @@ struct K3sDrain: K3sResource {
           verb, "\(verb) \(node.name), on \(kubectlHost)", on: kubectlHost, drain.away,
           undo: [drain.back])
       ])
-    change.wait(for: context.clusterState.turn(of: node))
+    change.wait(for: context.clusterState.rolloutDependencies(of: node))
     return change
   }
 }
 
 extension K3sResource {
-  /// Who is told about the node: another server, or itself where there is no other.
+  /// Returns the server that runs kubectl for the node: another one if possible.
   func kubectlHost(_ clusterState: ClusterState) -> HostName? {
     clusterState.apiServer(for: node)?.host ?? clusterState.runningServers.first?.host
   }
@@ -85,7 +85,7 @@ struct K3sUncordon: K3sResource {
   static let kind = "k3s-uncordon"
   let node: K3sNode
 
-  /// Its own service stands before it in every plan that does something.
+  /// Every plan that changes something restarts the service first.
   var dependencies: [Dependency] {
     dependencies(on: [node.address(K3sDrain.kind)])
       + Dependency.on([ClusterState.service(node.host)], .selected)
@@ -96,7 +96,7 @@ struct K3sUncordon: K3sResource {
   func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     var drains = false
     if case .change = try K3sDrain(node: node).compare(&facts) { drains = true }
-    return try node.judge(&facts) { [drains] (facts, context) throws(Diagnostic) in
+    return try node.compareInCluster(&facts) { [drains] (facts, context) throws(Diagnostic) in
       let live = context.clusterState.nodes[self.node.name]
       guard drains || live?.cordonedFor != nil,
         let kubectlHost = self.kubectlHost(context.clusterState)
@@ -107,17 +107,19 @@ struct K3sUncordon: K3sResource {
         return .unchanged(reason: "cordoned by somebody else, left as it is")
       }
       var change = self.change(kubectlHost, drains: drains)
-      if drains { change.rollout = context.clusterState.turn(of: self.node).position }
+      if drains {
+        change.rollout = context.clusterState.rolloutDependencies(of: self.node).position
+      }
       return .change(change)
     }
   }
 
-  /// After a restart that failed, too: with the kept binary the node is healthy again.
+  /// It also runs after a failed restart, since the node is healthy again after its rollback.
   private func change(_ kubectlHost: HostName, drains: Bool) -> ResourceChange {
     let service = [ClusterState.service(node.host)]
     let drain = NodeDrain(node: node, purpose: "upgrade", drain: nil)
-    var isReady = HealthGate(node: node).isReady
-    isReady.timeout = 60
+    var ready = HealthGate(node: node).nodeReady
+    ready.timeout = 60
     return ResourceChange(
       .update, fields: [FieldChange("node", before: "cordoned", after: "schedulable")],
       reason: drains ? "the upgrade is over" : "an earlier run cordoned it and was interrupted",
@@ -125,7 +127,7 @@ struct K3sUncordon: K3sResource {
       steps: [
         step(
           "uncordon", "uncordon \(node.name), on \(kubectlHost)", on: kubectlHost,
-          [.wait(isReady), drain.back])
+          [.wait(ready), drain.back])
       ])
   }
 }

@@ -6,7 +6,7 @@ import HelixSpec
 ///
 /// k3s imports them when it starts, and newer releases also while it runs (k3s
 /// pkg/agent/containerd/watcher.go), so nothing is restarted for them.
-struct K3sImages: K3sResource {
+struct K3sImages: ServicePart {
   static let kind = "k3s-images"
   let node: K3sNode
 
@@ -28,12 +28,12 @@ struct K3sImages: K3sResource {
     return ArtifactReference.images(round.target, machine: machine, more: more)
   }
 
-  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     let installed = try facts.read(archives, on: node.host)
     var installs: [ArtifactInstall] = []
     for artifact in artifacts(&facts) {
       guard let sha256 = facts.observation.checksums[artifact] else {
-        return .refused(node.unknownChecksum(artifact))
+        return PartOutcome(.refused(node.unknownChecksum(artifact)))
       }
       guard installed.sums[artifact.file] != sha256 else { continue }
       installs.append(
@@ -41,9 +41,11 @@ struct K3sImages: K3sResource {
           artifact: artifact, sha256: sha256, path: "\(K3sPaths.images)/\(artifact.file)",
           mode: "0644"))
     }
-    guard !installs.isEmpty else { return .unchanged(reason: "all archives are there") }
-    return try node.judge(&facts) { (_, context) throws(Diagnostic) in
-      .change(self.change(installs, installed, context))
+    guard !installs.isEmpty else {
+      return PartOutcome(.unchanged(reason: "all archives are there"))
+    }
+    return try node.compareInCluster(&facts) { (_, context) throws(Diagnostic) in
+      PartOutcome(.change(self.change(installs, installed, context)))
     }
   }
 

@@ -142,51 +142,33 @@ extension K3sLabelsAndTaints {
       action, fields: fields, reason: reason,
       disruption: action == .create ? nil : disruption(live, wanted),
       dependencies: Dependency.on(dependencies.targets(.selected).filter { $0.host == host }),
-      steps: [step("mark", "label and taint \(node.name)", on: host, run: script(live, wanted))])
+      steps: [step("mark", "label and taint \(node.name)", on: host, [instruction(live, wanted)])])
   }
 
-  /// Remembered first, so that a run that breaks off leaves no mark that nobody knows of.
-  private func script(_ live: LiveLabelsAndTaints, _ wanted: LabelsAndTaints) -> String {
-    let name = shellQuoted(node.name)
+  private func instruction(_ live: LiveLabelsAndTaints, _ wanted: LabelsAndTaints) -> Instruction {
     let labels = wanted.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
     let taints = wanted.taints.sorted { $0.key < $1.key }.map { taint, value in
       value.isEmpty ? "\(taint)" : "\(taint.key)=\(value):\(taint.effect)"
     }
-    let goneLabels = live.marks.labels.keys.filter { wanted.labels[$0] == nil }.sorted()
-    let goneTaints = live.marks.taints.keys.filter { wanted.taints[$0] == nil }.sorted()
-    var lines = ["# label and taint \(node.name)", ScriptLibrary.kubectl.description]
-    let lasting = live.remembered.union(wanted.names)
-    if lasting != wanted.names, lasting != live.remembered { lines.append(remember(lasting)) }
-    if lasting == wanted.names { lines.append(remember(wanted.names)) }
-    let marks = labels + goneLabels.map { "\($0)-" }
-    if !marks.isEmpty {
-      lines.append("helix_kubectl label node \(name) --overwrite \(quoted(marks)) >/dev/null")
-    }
-    if !taints.isEmpty {
-      lines.append("helix_kubectl taint node \(name) --overwrite \(quoted(taints)) >/dev/null")
-    }
-    // A taint that is not there any more is refused by kubectl.
-    lines += goneTaints.map { taint in
-      """
-      if helix_kubectl get node \(name) -o jsonpath='{range .spec.taints[*]}{.key}:{.effect}{"\\n"}{end}' |
-        grep -qxF \(shellQuoted("\(taint)"))
-      then
-        helix_kubectl taint node \(name) \(shellQuoted("\(taint)-")) >/dev/null
-      fi
-      """
-    }
-    if lasting != wanted.names { lines.append(remember(wanted.names)) }
-    return lines.joined(separator: "\n")
+    let removedLabels = live.marks.labels.keys.filter { wanted.labels[$0] == nil }.sorted()
+    let removedTaints = live.marks.taints.keys.filter { wanted.taints[$0] == nil }.sorted()
+    let all = live.remembered.union(wanted.names)
+    let dropsNames = all != wanted.names
+    let script = renderScript(
+      PackageResources.label_node_sh,
+      [
+        "node": node.name,
+        "labels": (labels + removedLabels.map { "\($0)-" }).joined(separator: ","),
+        "taints": taints.joined(separator: ","),
+        "removed_taints": removedTaints.map(\.description).joined(separator: ","),
+        "annotation_before": dropsNames && all == live.remembered ? "" : annotation(all),
+        "annotation_after": dropsNames ? annotation(wanted.names) : "",
+      ], using: [.kubectl])
+    return .run(titled: "label and taint \(node.name)", script)
   }
 
-  private func remember(_ names: Set<String>) -> String {
-    let words = Self.words(names)
-    let mark =
-      words.map { "\(LiveLabelsAndTaints.annotation)=\($0)" }
-      ?? "\(LiveLabelsAndTaints.annotation)-"
-    return "helix_kubectl annotate node \(shellQuoted(node.name)) --overwrite \(shellQuoted(mark))"
-      + " >/dev/null"
+  /// Returns the argument of `kubectl annotate` that records the managed names.
+  private func annotation(_ names: Set<String>) -> String {
+    LiveLabelsAndTaints.annotation + (Self.words(names).map { "=\($0)" } ?? "-")
   }
-
-  private func quoted(_ words: [String]) -> String { words.map(shellQuoted).joined(separator: " ") }
 }

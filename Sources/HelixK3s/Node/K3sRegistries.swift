@@ -2,11 +2,11 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// k3s's registries.yaml, where cluster.yaml says what is to stand in it.
+/// k3s's registries.yaml, if cluster.yaml declares its content.
 ///
 /// It is compared as a whole, by keyed fingerprint: a hand-written file is overwritten once, and
 /// passwords never leave the host.
-struct K3sRegistries: K3sResource {
+struct K3sRegistries: ServicePart {
   static let kind = "k3s-registries"
   let node: K3sNode
 
@@ -14,31 +14,34 @@ struct K3sRegistries: K3sResource {
 
   var ownFacts: [FactQuery] { [FactQuery(InstalledRegistries.fact, on: node.host)] }
 
-  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     let installed = try facts.read(InstalledRegistries.fact, on: node.host)
     guard let wanted = node.cluster.registries else {
-      return .unchanged(reason: "the file is not ours")
+      return PartOutcome(.unchanged(reason: "the file is not ours"))
     }
     let fingerprint = try facts.fingerprints.fingerprint(of: wanted.content)
     let isSame = installed != nil && installed?.fingerprint == fingerprint
-    if isSame, installed?.mode == "600 root" { return .unchanged(reason: "already up to date") }
-    return try node.judge(&facts) { (_, context) throws(Diagnostic) in
-      self.inTurn(self.change(installed, wanted, isSame: isSame), context)
+    if isSame, installed?.mode == "600 root" {
+      return PartOutcome(.unchanged(reason: "already up to date"))
+    }
+    return try node.compareInCluster(&facts) { (_, context) throws(Diagnostic) in
+      let change = { self.change($0, installed, wanted, isSame: isSame) }
+      if isSame { return PartOutcome(.change(change(keepToRoot(K3sPaths.registries)))) }
+      let file = StartupFile.text(
+        FileWrite(path: K3sPaths.registries, content: wanted.content, mode: "0600"))
+      return self.replace([file], context) { change(file.instruction($0)) }
     }
   }
 
   private func change(
-    _ installed: InstalledRegistries?, _ wanted: RegistriesFile, isSame: Bool
+    _ instruction: Instruction, _ installed: InstalledRegistries?, _ wanted: RegistriesFile,
+    isSame: Bool
   ) -> ResourceChange {
     let title = "write k3s's registries on \(node.host)"
-    let file = FileWrite(path: K3sPaths.registries, content: wanted.content, mode: "0600")
     return ResourceChange(
       installed == nil ? .create : .update, fields: fields(installed, wanted, isSame: isSame),
       reason: reason(installed, isSame: isSame), needsRestart: !isSame,
-      steps: [
-        step(
-          "write", title, on: node.host, [isSame ? keepToRoot(K3sPaths.registries) : .write(file)])
-      ])
+      steps: [step("write", title, on: node.host, [instruction])])
   }
 
   private func fields(
@@ -77,33 +80,11 @@ struct InstalledRegistries: Sendable, Hashable {
       if [ -f \(K3sPaths.registries) ]; then
         stat -c 'mode %a %U' \(K3sPaths.registries)
         printf 'fingerprint %s\\n' "$(helix_fingerprint <\(K3sPaths.registries))"
-        awk \(shellQuoted(shape)) \(K3sPaths.registries)
+        awk \(shellQuoted(renderScript(PackageResources.redact_registries_awk))) \(K3sPaths.registries)
         echo end
       else echo absent; fi
       """,
     parse: parse, summary: { $0.map(\.summary) ?? "absent" })
-
-  // A value is shown only behind a key that never holds a secret; the rest of a line that is none
-  // of ours may be the rest of a password. Names and passwords in URLs go, too.
-  private static let shape = #"""
-    function bare(text) { gsub(/["\047 ]/, "", text); return text }
-    /^[ \t]*(#|$)/ { next }
-    { line = $0; sub(/[^ \t-].*$/, "", line); rest = substr($0, length(line) + 1)
-      mark = index(rest, ":")
-      if (line ~ /-/ && !(match(rest, /:([ \t]|$)/))) {
-        if (open) { gsub(/\/\/[^\/@]*@/, "//…@", rest); print "|" line rest }
-        else print "|" line "…"
-        next
-      }
-      if (!match(rest, /:([ \t]|$)/)) { print "|…"; open = 0; next }
-      key = substr(rest, 1, RSTART - 1); value = substr(rest, RSTART + 1)
-      sub(/^[ \t]+/, "", value)
-      open = bare(key) == "endpoint" && value == ""
-      if (value == "") print "|" line key ":"
-      else if (bare(key) ~ /^(endpoint|insecure_skip_verify|override_path|(ca|cert|key)_file)$/) {
-        gsub(/\/\/[^\/@]*@/, "//…@", value); print "|" line key ": " value
-      } else print "|" line key ": ‹a value that stays on the host›" }
-    """#
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> InstalledRegistries? {
@@ -113,8 +94,7 @@ struct InstalledRegistries: Sendable, Hashable {
       throw Diagnostic(
         "\(K3sPaths.registries) cannot be read", reason: "incomplete answer")
     }
-    let shown = answer.output.split(separator: "\n").filter { $0.hasPrefix("|") }
-      .map { $0.dropFirst() + "\n" }.joined()
+    let shown = lines.all("line").map { "\($0)\n" }.joined()
     return InstalledRegistries(mode: mode, fingerprint: fingerprint, shown: shown)
   }
 

@@ -11,8 +11,8 @@ package struct K3sService: K3sResource {
     self.node = node
   }
 
-  /// What k3s runs with; a running one takes up most changes of it only by a restart.
-  package var parts: [any K3sResource] {
+  /// The files that k3s runs with; a running k3s applies most changes only after a restart.
+  package var parts: [any ServicePart] {
     [
       K3sArtifact(node: node), K3sToken(node: node), K3sConfig(node: node), K3sUnit(node: node),
     ] + (node.cluster.registries == nil ? [] : [K3sRegistries(node: node)])
@@ -48,7 +48,7 @@ package struct K3sService: K3sResource {
   package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let changes = try changes(&facts)
     let changing = changes.map(\.reason) + (try maintenance(&facts))
-    return try node.judge(&facts) { (facts, context) throws(Diagnostic) in
+    return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       guard let need = RestartDecision(self.node, context, changing: changing) else {
         return .unchanged(reason: "running, and part of the cluster")
       }
@@ -75,19 +75,16 @@ package struct K3sService: K3sResource {
     try renewal(&facts) + [node.rotationRestartReason(&facts)].compactMap(\.self)
   }
 
-  /// What this plan changes of the parts; asking them keeps both of one mind.
+  /// Returns the changes of parts that need a restart, with the files that each part stages.
   private func changes(
     _ facts: inout FactReader
-  ) throws(Diagnostic) -> [(reason: String, files: [NextFile])] {
-    var changes: [(reason: String, files: [NextFile])] = []
+  ) throws(Diagnostic) -> [(reason: String, files: [StagedFile])] {
+    var changes: [(reason: String, files: [StagedFile])] = []
     for part in parts {
-      guard case .change(let change) = try part.compare(&facts), change.needsRestart else {
-        continue
-      }
-      var files: [NextFile] = []
-      for instruction in change.steps.flatMap(\.instructions) {
-        if let file = try instruction.next(facts.fingerprints) { files.append(file) }
-      }
+      let outcome = try part.partOutcome(&facts)
+      guard outcome.needsRestart else { continue }
+      var files: [StagedFile] = []
+      for file in outcome.stagedFiles { files.append(try file.staged(facts.fingerprints)) }
       let word = part.address.kind.dropFirst("k3s-".count)
       changes.append(("the \(word) change\(word.hasSuffix("s") ? "" : "s")", files))
     }
@@ -107,8 +104,7 @@ package struct K3sService: K3sResource {
     return ["its certificates end on \(first.day), and k3s renews them when it starts"]
   }
 
-  /// Why k3s must not take up another release now that an interrupted run has put there: nobody answers for
-  /// the cluster.
+  /// Defers the restart with a version that an interrupted run installed, while no server responds.
   private func upgradeWhileStopped(_ context: NodeContext) -> Diagnostic? {
     guard context.clusterState.isStopped, context.state.hasUnverifiedFiles,
       context.state.newerFiles.contains(K3sPaths.binary)
@@ -120,7 +116,7 @@ package struct K3sService: K3sResource {
       at: node.place)
   }
 
-  private func noWayBack(_ context: NodeContext) -> Diagnostic? {
+  private func irreversibleUpgradeWarning(_ context: NodeContext) -> Diagnostic? {
     guard let release = context.release, context.isPointOfNoReturn(for: node) else { return nil }
     return Diagnostic(
       "\(release.to) on \(node.host) is not taken back to \(release.from)",
@@ -135,14 +131,14 @@ package struct K3sService: K3sResource {
     var change = ResourceChange(
       need.action, fields: [need.field], reason: need.reason,
       disruption: need.isRestart ? context.clusterState.restartDescription(node) : nil,
-      warnings: noWayBack(context).map { [$0] } ?? [],
+      warnings: irreversibleUpgradeWarning(context).map { [$0] } ?? [],
       steps: steps.all)
     if need.isRestart {
       steps.watch = node.cluster.turns.watch
       change.canarySteps = steps.all
-      change.confirmationReason = context.state.rolledBack?.doubt(of: files, on: node)
+      change.confirmationReason = context.state.rolledBack?.confirmationReason(for: files, on: node)
     }
-    // An agent that is stopped waits for nobody.
+    // A stopped agent waits for no other node.
     if node.role == .server || need.kind != .resume {
       change.wait(for: context.clusterState.waitsForService(of: node, context.membership))
     }

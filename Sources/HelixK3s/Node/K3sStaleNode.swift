@@ -20,7 +20,7 @@ struct K3sStaleNode: K3sResource {
 
   func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let machine = try facts.read(MachineFacts.fact, on: node.host)
-    return try node.judge(&facts) { (_, context) throws(Diagnostic) in
+    return try node.compareInCluster(&facts) { (_, context) throws(Diagnostic) in
       if context.membership.isMember { return self.asMember(context, machine) }
       guard let stale = context.clusterState.nodes[self.node.name] else {
         guard context.clusterState.orphans.contains(self.node.name),
@@ -151,7 +151,7 @@ package struct NodeDeletion {
   package func deletion(machineID: String) -> [Instruction] {
     [
       .run(script: delete(machineID)),
-      .wait(Wait("\(name) is gone", script: isGone, timeout: 120, interval: 2)),
+      .wait(Wait("\(name) is gone", script: absenceCheck, timeout: 120, interval: 2)),
     ]
   }
 
@@ -181,7 +181,7 @@ package struct NodeDeletion {
       + "\(shellQuoted("\(name).node-password.k3s")) --ignore-not-found --wait=false"
   }
 
-  private var isGone: String {
+  private var absenceCheck: String {
     """
     found=$(timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) \\
       --ignore-not-found -o jsonpath='{.metadata.name}') && [ -z "$found" ]

@@ -32,7 +32,7 @@ package struct K3sToken: CorrectableResource {
 
   package func outcome(
     _ corrections: Corrections, _ facts: inout FactReader
-  ) throws(Diagnostic) -> ComparisonOutcome {
+  ) throws(Diagnostic) -> PartOutcome {
     let server = try credentials("server", node.cluster.token, &facts)
     var own = server
     if let agentToken { own = try credentials("node", agentToken, &facts) }
@@ -41,34 +41,31 @@ package struct K3sToken: CorrectableResource {
     // A member that was given the servers' token authenticates with its client certificate.
     let keepsPassword =
       corrections == .postponed && mayNeedCorrections && installed?.isAgentToken == false
-    return try node.judge(&facts) { [own] (facts, context) throws(Diagnostic) in
+    return try node.compareInCluster(&facts) { [own] (facts, context) throws(Diagnostic) in
       if !self.changesToken,
         let other = context.clusterState.holder(ofAnotherTokenThan: server.fingerprint)
       {
-        return .refused(self.anotherToken(other))
+        return PartOutcome(.refused(self.anotherToken(other)))
       }
       if !self.changesToken, context.state.tokenIsProved, self.node.role == .server,
         let installed, installed.password != server.fingerprint
       {
-        return .refused(self.isHalfChanged)
+        return PartOutcome(.refused(self.unfinishedRotation))
       }
-      if let obstacle = self.agentCannotJoin(with: own, context) { return .refused(obstacle) }
+      if let obstacle = self.agentCannotJoin(with: own, context) {
+        return PartOutcome(.refused(obstacle))
+      }
       let content = self.content(own, context, isNewCA: isNewCA)
       let fields =
         installed.map { self.fields($0, keepsPassword ? nil : own, context, isNewCA: isNewCA) }
         ?? [FieldChange("token", after: content.shown.trimmingBlanks)]
       guard !fields.isEmpty else {
-        return .unchanged(
-          reason: keepsPassword
-            ? "it gets the agent token at its next restart" : "the token is the same")
+        let reason =
+          keepsPassword ? "it gets the agent token at its next restart" : "the token is the same"
+        return PartOutcome(.unchanged(reason: reason))
       }
-      var change = self.change(fields, content, context, isNew: installed == nil)
-      guard self.changesToken, self.node.role == .server else {
-        return self.inTurn(change, context)
-      }
-      // Now: a server that starts with the old token, by a crash too, would end.
-      change.dependencies += Dependency.on([ClusterState.service(self.node.host)], .planned)
-      return .change(change)
+      let file = StartupFile.text(FileWrite(path: K3sPaths.token, content: content, mode: "0600"))
+      return self.write(file, fields, context, isNew: installed == nil)
     }
   }
 
@@ -149,22 +146,28 @@ package struct K3sToken: CorrectableResource {
     }
   }
 
-  private func change(
-    _ fields: [FieldChange], _ content: TemplateText, _ context: NodeContext, isNew: Bool
-  ) -> ResourceChange {
+  private func write(
+    _ file: StartupFile, _ fields: [FieldChange], _ context: NodeContext, isNew: Bool
+  ) -> PartOutcome {
     let point = context.membership.joinPoint
     let after = point?.identity == .learned ? point.map { [ClusterState.service($0.server)] } : nil
-    let write = FileWrite(path: K3sPaths.token, content: content, mode: "0600")
-    let title = "write the token on \(node.host)"
     let isSame = fields.allSatisfy { $0.name == "mode" }
-    return ResourceChange(
-      isNew ? .create : .update, fields: fields,
-      reason: isNew ? "there is no token file" : "the token file differs",
-      dependencies: Dependency.on(after ?? []),
-      needsRestart: !isSame,
-      steps: [
-        step("write", title, on: node.host, [isSame ? keepToRoot(K3sPaths.token) : .write(write)])
-      ])
+    func change(_ placement: StartupFile.Placement) -> ResourceChange {
+      let instruction = isSame ? keepToRoot(K3sPaths.token) : file.instruction(placement)
+      return ResourceChange(
+        isNew ? .create : .update, fields: fields,
+        reason: isNew ? "there is no token file" : "the token file differs",
+        dependencies: Dependency.on(after ?? []), needsRestart: !isSame,
+        steps: [step("write", "write the token on \(node.host)", on: node.host, [instruction])])
+    }
+    guard changesToken, node.role == .server else {
+      return isSame
+        ? PartOutcome(.change(change(.inPlace))) : replace([file], context, change: change)
+    }
+    // Not staged: a server that starts with the old token, even after a crash, would exit.
+    var immediate = change(.inPlace)
+    immediate.dependencies += Dependency.on([ClusterState.service(node.host)], .planned)
+    return PartOutcome(.change(immediate))
   }
 }
 
@@ -213,8 +216,8 @@ extension K3sToken {
     }
   }
 
-  /// Only that command writes all files before it restarts anybody.
-  private var isHalfChanged: Diagnostic {
+  /// Only that command writes all files before it restarts any node.
+  private var unfinishedRotation: Diagnostic {
     Diagnostic(
       "the token of \(node.cluster.name) has changed, and \(node.host) does not have the new one yet",
       reason: "k3s would not start there any more", remedy: "go on with: helix-infra token rotate",

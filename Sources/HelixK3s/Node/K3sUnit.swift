@@ -3,7 +3,7 @@ package import HelixPlan
 import HelixSpec
 
 /// The systemd unit of k3s, its environment file, and the commands and scripts that come with it.
-package struct K3sUnit: K3sResource {
+package struct K3sUnit: ServicePart {
   package static let kind = "k3s-unit"
   package let node: K3sNode
 
@@ -17,35 +17,41 @@ package struct K3sUnit: K3sResource {
 
   package var ownFacts: [FactQuery] { NodeSettings.facts(of: node) }
 
-  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  package func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     let installed = try facts.read(fact, on: node.host)
     let digest = { [fingerprints = facts.fingerprints] (text: String) in
       fingerprints.digest(of: text)
     }
-    return try node.judge(&facts) { (facts, context) throws(Diagnostic) in
+    return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       let wanted = try NodeSettings(self.node, context.membership.joinConfig, &facts)
         .settings(.written)
-      if let lost = self.lostFlags(installed, wanted) { return .refused(lost) }
+      if let lost = self.lostFlags(installed, wanted) { return PartOutcome(.refused(lost)) }
       let pieces = self.pieces(installed, digest)
       guard !pieces.isEmpty else {
         let reason = installed.isOurs ? "the unit is in place" : "another tool's unit does the same"
-        return .unchanged(reason: reason)
+        return PartOutcome(.unchanged(reason: reason))
       }
-      return self.inTurn(self.change(pieces, installed), context)
+      guard !installed.does(self.node.role) else {
+        return PartOutcome(.change(self.change(pieces, installed, .inPlace)))
+      }
+      // The scripts are staged and rolled back together with a new unit.
+      return self.replace(pieces.compactMap(\.file).map(StartupFile.text), context) {
+        self.change(pieces, installed, $0)
+      }
     }
   }
 
   private func change(
-    _ pieces: [Piece], _ installed: InstalledUnit
+    _ pieces: [Piece], _ installed: InstalledUnit, _ placement: StartupFile.Placement
   ) -> ResourceChange {
     ResourceChange(
       installed.text == nil ? .create : .update, fields: pieces.map(\.field),
       reason: installed.text == nil ? "there is no unit" : "the unit or what belongs to it differs",
-      needsRestart: pieces.contains { $0.field.name == K3sPaths.unit(node.role) },
+      needsRestart: !installed.does(node.role),
       steps: [
         step(
           "write", "write \(node.role.service)'s unit on \(node.host)", on: node.host,
-          pieces.map(\.instruction))
+          pieces.map { $0.instruction(placement) })
       ])
   }
 }
@@ -57,17 +63,29 @@ extension K3sUnit {
   package var setupOfNewHost: (files: [FileWrite], scripts: [String]) {
     let links = Dictionary(InstalledUnit.commands.map { ($0, InstalledUnit.Link.none) }) { $1 }
     let nothing = InstalledUnit(variables: [], scripts: [:], links: links)
-    let instructions = pieces(nothing) { $0 }.map(\.instruction)
-    return (
-      instructions.compactMap { if case .write(let file) = $0 { file } else { nil } },
-      instructions.compactMap { if case .run(let script) = $0 { script } else { nil } }
-    )
+    let pieces = pieces(nothing) { $0 }
+    return (pieces.compactMap(\.file), pieces.compactMap(\.script))
   }
 
-  /// One thing to mend and how.
+  /// One difference and its fix.
   private struct Piece {
+    enum Fix {
+      case write(FileWrite)
+      case run(script: String)
+    }
+
     var field: FieldChange
-    var instruction: Instruction
+    var fix: Fix
+
+    var file: FileWrite? { if case .write(let file) = fix { file } else { nil } }
+    var script: String? { if case .run(let script) = fix { script } else { nil } }
+
+    func instruction(_ placement: StartupFile.Placement) -> Instruction {
+      switch fix {
+      case .write(let file): StartupFile.text(file).instruction(placement)
+      case .run(let script): .run(script: script)
+      }
+    }
   }
 
   private func pieces(_ installed: InstalledUnit, _ digest: (String) -> String) -> [Piece] {
@@ -81,16 +99,16 @@ extension K3sUnit {
     let text = NodeScripts.unit(node.role)
     return Piece(
       field: FieldChange(path, diff: unifiedDiff(from: installed.text ?? "", to: text)),
-      instruction: .write(FileWrite(path: path, content: TemplateText(text))))
+      fix: .write(FileWrite(path: path, content: TemplateText(text))))
   }
 
-  /// What stands in the environment file is the user's; only its mode is ours.
+  /// The content of the environment file is the user's; only its mode is ours.
   private func environmentPiece(_ installed: InstalledUnit) -> Piece? {
     guard installed.environmentMode != "600 root" else { return nil }
     let path = K3sPaths.environment(node.role)
     return Piece(
       field: FieldChange(path, before: installed.environmentMode, after: "600 root"),
-      instruction: .run(
+      fix: .run(
         script: "umask 077; [ -e \(path) ] || : >\(path); chown root: \(path) && chmod 600 \(path)")
     )
   }
@@ -107,7 +125,7 @@ extension K3sUnit {
       guard has != "other", has != digest(text) else { return nil }
       return Piece(
         field: FieldChange(path, before: has.map(short), after: short(digest(text))),
-        instruction: .write(FileWrite(path: path, content: TemplateText(text), mode: "0755")))
+        fix: .write(FileWrite(path: path, content: TemplateText(text), mode: "0755")))
     }
   }
 
@@ -116,7 +134,7 @@ extension K3sUnit {
       let path = "/usr/local/bin/\(name)"
       return Piece(
         field: FieldChange(path, after: "k3s"),
-        instruction: .run(script: "[ -e \(path) ] || ln -sfn k3s \(path)"))
+        fix: .run(script: "[ -e \(path) ] || ln -sfn k3s \(path)"))
     }
   }
 
@@ -147,7 +165,7 @@ extension InstalledUnit {
   var isOurs: Bool { text?.contains(GeneratedFile.mark) ?? false }
 
   /// Whether the unit runs k3s as ours would: a unit of ours must match exactly, one of another
-  /// tool is judged by what it starts.
+  /// tool is compared by the command that it starts.
   func does(_ role: K3sNodeRole) -> Bool {
     guard let text else { return false }
     if isOurs { return text == NodeScripts.unit(role) }

@@ -20,7 +20,7 @@ struct KubeconfigContent: Sendable, Hashable {
     Fact<KubeconfigContent?>(
       "k3s-kubeconfig",
       command: """
-        \(fingerprints)
+        \(summaryLibrary)
         if [ -f \(K3sPaths.kubeconfig) ]; then
           { \(rewrite.script)
           } | helix_kubeconfig ''
@@ -35,7 +35,7 @@ struct KubeconfigContent: Sendable, Hashable {
     Fact<KubeconfigContent?>(
       "kubeconfig:\(path)",
       command: """
-        \(fingerprints)
+        \(summaryLibrary)
         \(locating(path))
         if [ -f "$helix_path" ]; then
           printf 'mode %s\\n' "$(stat -c %a "$helix_path" 2>/dev/null || stat -f %Lp "$helix_path")"
@@ -54,42 +54,10 @@ struct KubeconfigContent: Sendable, Hashable {
     """
   }
 
-  /// Defines a function that summarizes a kubeconfig; its argument is the name of our entries.
-  ///
-  /// The file cannot be returned and parsed as YAML, because answers must not contain its keys. Values
-  /// are found in any style. Entries are separated only in block style; in flow style and JSON, an entry
-  /// among several is unknown, which causes a backup.
-  private static let fingerprints = #"""
-    helix_kubeconfig() {
-      tr -d "\"'\r" | awk -v name="$1" '
-        function flush() {
-          if (ours && servers == 1) { print "entry-server", server; if (ca != "") print "entry-ca", ca }
-          ours = servers = 0; ca = ""
-        }
-        /^[a-z]/ { flush(); indent = 0 }
-        match($0, /^ *- /) && (!indent || RLENGTH <= indent) { flush(); indent = RLENGTH }
-        {
-          sub(/(^|[ \t])#.*/, ""); gsub(/[{},]/, " ")
-          gsub(/ (name|namespace|server|[a-z-]*-data):/, "& ")
-          for (i = 1; i < NF; i++) {
-            value = $(i + 1) ""
-            if ($i == "name:" && value == name "") { ours = 1; print "ours" }
-            if ($i == "namespace:") print "namespace"
-            if ($i == "server:") { servers++; clusters++; server = value }
-            if ($i == "certificate-authority-data:") ca = value
-            if ($i ~ /^(server|(certificate-authority|client-certificate|client-key)-data):$/)
-              print "value", value
-          }
-        }
-        END { flush(); print "clusters", clusters + 0 }' |
-        while read -r helix_key helix_value; do
-          case $helix_key in
-          value | entry-ca) helix_value=$(printf '%s' "$helix_value" | helix_fingerprint) ;;
-          esac
-          printf '%s\n' "$helix_key${helix_value:+ }$helix_value"
-        done
-    }
-    """#
+  /// Defines `helix_kubeconfig`.
+  private static let summaryLibrary = ScriptLibrary(
+    "kubeconfig-summary.sh", PackageResources.kubeconfig_summary_sh,
+    ["helix_kubeconfig_values": renderScript(PackageResources.kubeconfig_values_awk)])
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> KubeconfigContent? {

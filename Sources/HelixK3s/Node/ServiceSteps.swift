@@ -7,13 +7,13 @@ package struct ServiceSteps {
   let service: K3sService
   let need: RestartDecision
   let context: NodeContext
-  /// What k3s is restarted with.
-  let files: [NextFile]
+  /// The files that the restart activates.
+  let files: [StagedFile]
   /// The config of the server that begins the cluster, once this one has joined as its first peer.
   var firstConfig: K3sSettings?
   /// Whether the node could keep running with its old token file, which is only corrected.
   var oldTokenSuffices = false
-  /// Seconds for which a restarted node must stay healthy.
+  /// Seconds for which a canary must stay healthy after its restart.
   var watch = 0
 
   private var node: K3sNode { service.node }
@@ -44,13 +44,13 @@ package struct ServiceSteps {
     // better from a server, which knows it not yet or well.
     let waits = role == .server || context.state.hasUnverifiedFiles ? gate.onNode : [gate.runs]
     return [.run(script: Self.startOrder(unit))] + waits.map { .wait($0) }
-      + (context.state.hasUnverifiedFiles ? [.run(script: K3sRestart.settleHealthy)] : [])
+      + (context.state.hasUnverifiedFiles ? [K3sRestart.commit(on: node)] : [])
   }
 
   private var restart: K3sRestart {
     K3sRestart(
       node: node, release: context.release?.to, files: files,
-      canGoBack: !context.isPointOfNoReturn(for: node) && !tokenIsUseless, watch: watch)
+      canRollBack: !context.isPointOfNoReturn(for: node) && !tokenIsUseless, watch: watch)
   }
 
   /// Whether an agent could not start with its old token any more: another CA or token is in force.
@@ -151,7 +151,7 @@ extension ServiceSteps {
       StepID(service.address, "ready"),
       title: "check on \(server) that \(node.name) is \(gate.readyWord)",
       host: server, after: [StepID(service.address, verb)],
-      instructions: [.wait(gate.isReady)]
+      instructions: [.wait(gate.nodeReady)]
         + (need.isRestart ? [.wait(gate.others(context.clusterState))] : []),
       timeout: 780)
   }

@@ -1,10 +1,10 @@
 import HelixModel
 import HelixPlan
 
-/// The API's address, which one of the servers holds at any time: keepalived of the distribution sees to it.
+/// The virtual IP of the API, which the distribution's keepalived assigns to one server at a time.
 ///
-/// A server whose API does not answer gives it up, whatever becomes of etcd's quorum, and one that comes back
-/// takes it from nobody (keepalived.conf(5): `track_script` of weight 0, `nopreempt`).
+/// A server releases it when its API does not respond, regardless of etcd's quorum, and the address does
+/// not fail back (keepalived.conf(5): `track_script` of weight 0, `nopreempt`).
 struct SharedAddress: Resource {
   static let kind = "k3s-address"
   let cluster: K3sCluster
@@ -12,9 +12,9 @@ struct SharedAddress: Resource {
   let value: String
   let location: SourceLocation
 
-  private static let folder = "/etc/keepalived"
-  private static let config = "\(folder)/keepalived.conf"
-  private static let check = "\(folder)/k3s-api"
+  private static let directory = "/etc/keepalived"
+  private static let config = "\(directory)/keepalived.conf"
+  private static let check = "\(directory)/k3s-api"
   private static let mark = "# Written by helix-infra"
 
   var address: ResourceAddress { Self.address(on: member.host) }
@@ -193,43 +193,17 @@ struct AddressHolder: Sendable, Hashable {
   static func fact(_ address: String) -> Fact<AddressHolder> {
     Fact<AddressHolder>(
       "shared-address:\(address)",
-      command: """
-        helix_address=\(shellQuoted(address))
-        if helix_row=$(ip -o address show to "$helix_address" | grep .); then
-          echo holds
-          helix_interface=$(printf '%s\\n' "$helix_row" | awk 'NR == 1 { print $2 }')
-          helix_source=$(ip -o address show dev "$helix_interface" scope global |
-            awk -v own="$helix_address" '{ sub("/.*", "", $4) } $4 != own { print $4; exit }')
-        else
-          helix_row=$(ip -o route get "$helix_address" 2>/dev/null)
-          case $helix_row in *' via '*) echo elsewhere ;; esac
-          helix_interface=$(printf '%s\\n' "$helix_row" | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p')
-          helix_source=$(printf '%s\\n' "$helix_row" | sed -n 's/.* src \\([^ ]*\\).*/\\1/p')
-          timeout 2 bash -c ': >"/dev/tcp/$0/6443"' "$helix_address" 2>/dev/null || true
-          ip neighbour show "$helix_address" | grep -q lladdr && echo answered
-        fi
-        echo "source $helix_source"
-        echo "interface $helix_interface"
-        systemctl is-active --quiet keepalived && echo active
-        sed 's/^/config /' /etc/keepalived/keepalived.conf 2>/dev/null
-        echo
-        sed 's/^/check /' /etc/keepalived/k3s-api 2>/dev/null
-        echo whole
-        """,
+      command: renderScript(PackageResources.vip_holder_sh, ["helix_address": address]),
       parse: { (answer) throws(Diagnostic) in
-        let lines = answer.output.split(separator: "\n", omittingEmptySubsequences: false)
-        func text(_ word: String) -> String {
-          lines.filter { $0.hasPrefix("\(word) ") }.map { $0.dropFirst(word.count + 1) + "\n" }
-            .joined()
-        }
-        guard lines.contains("whole") else {
+        let lines = FactLines(answer.output)
+        func text(_ word: String) -> String { lines.all(word).map { "\($0)\n" }.joined() }
+        guard lines.has("whole") else {
           throw Diagnostic("the host did not say who holds \(address)")
         }
         return AddressHolder(
-          source: String(text("source").dropLast()),
-          interface: String(text("interface").dropLast()),
-          isElsewhere: lines.contains("elsewhere"), holds: lines.contains("holds"),
-          isAnswered: lines.contains("answered"), isActive: lines.contains("active"),
+          source: lines["source"] ?? "", interface: lines["interface"] ?? "",
+          isElsewhere: lines.has("elsewhere"), holds: lines.has("holds"),
+          isAnswered: lines.has("answered"), isActive: lines.has("active"),
           config: text("config"), check: text("check"))
       },
       // Who holds it now moves, and means nothing to a plan.

@@ -22,7 +22,7 @@ package struct OSUpdate: K3sResource {
         }, .selected)
   }
 
-  /// What stands last in the turn of a host.
+  /// Returns the last resources in the rollout of a host.
   private func rolloutEnd(of host: HostName) -> [ResourceAddress] {
     [ResourceAddress(host: host, kind: Self.kind)]
       + (node.cluster.turns.hasCommands ? [NodeHooks.after(host, .update)] : [])
@@ -43,7 +43,8 @@ package struct OSUpdate: K3sResource {
     }
     if let trouble = packages.trouble { return .refused(told(trouble)) }
     guard packages.listsAreFresh else { return .deferred(untilListsAreFresh) }
-    return try node.judge(&facts, waitsForUpgrade: false) { (facts, context) throws(Diagnostic) in
+    return try node.compareInCluster(&facts, waitsForUpgrade: false) {
+      (facts, context) throws(Diagnostic) in
       let kubectlHost = self.kubectlHost(context.clusterState)
       guard let need = packages.need(self.spec) else {
         return self.leftover(context, kubectlHost, packages)
@@ -95,7 +96,7 @@ extension OSUpdate {
       disruption: disruption(need, context), steps: steps(need, kubectlHost, context))
     change.canarySteps = steps(need, kubectlHost, context, watch: node.cluster.turns.watch)
     change.rollout =
-      context.clusterState.turn(
+      context.clusterState.rolloutDependencies(
         of: node, atOnce: node.role == .agent ? spec.concurrency : nil
       ).position
     if node.role == .agent {
@@ -136,12 +137,7 @@ extension OSUpdate {
     ]
     let health = HealthGate(node: node)
     var gate: [Instruction] = health.onNode.map { .wait($0) }
-    if watch > 0 {
-      gate.append(
-        .launch(
-          BackgroundScript(
-            "watch \(node.name)", script: health.watch(watch), timeout: watch + 60)))
-    }
+    if watch > 0 { gate.append(health.canaryWatch(seconds: watch)) }
     var before: [Instruction] = []
     if node.role == .server {
       before = [.run(script: EtcdLeadership.handOver)]
@@ -167,18 +163,18 @@ extension OSUpdate {
     if node.role == .agent {
       add(
         "ready", "check on \(kubectlHost) that \(node.name) is ready", on: kubectlHost,
-        [.wait(health.isReady), .wait(health.others(context.clusterState))])
+        [.wait(health.nodeReady), .wait(health.others(context.clusterState))])
     }
     return row + [uncordon(on: kubectlHost, after: row)]
   }
 
   /// After an update that failed, too: the node is schedulable again as soon as it is healthy.
   private func uncordon(on kubectlHost: HostName, after row: [Step]) -> Step {
-    var isReady = HealthGate(node: node).isReady
-    isReady.timeout = 180
+    var ready = HealthGate(node: node).nodeReady
+    ready.timeout = 180
     var uncordon = step(
       "uncordon", "uncordon \(node.name), on \(kubectlHost)", on: kubectlHost,
-      after: row.prefix(1).map(\.id), [.wait(isReady), drain.back])
+      after: row.prefix(1).map(\.id), [.wait(ready), drain.back])
     uncordon.follows = row.dropFirst().suffix(1).map(\.id)
     return uncordon
   }
@@ -223,7 +219,7 @@ extension OSUpdate {
       remedy: "apply this plan, then apply again", at: place)
   }
 
-  /// No server is taken away while another is away: this role brings none back.
+  /// No server is stopped while another one is down, since this role starts none.
   private func missing(_ clusterState: ClusterState) -> Diagnostic? {
     let others = node.cluster.servers.filter { $0.host != node.host }
     let missing = others.first { clusterState.states[$0.host]?.unit(.server).isActive != true }

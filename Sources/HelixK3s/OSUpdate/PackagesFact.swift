@@ -51,30 +51,8 @@ extension PendingPackages {
   /// Nil for a host without apt.
   static let fact = Fact<PendingPackages?>(
     "os-packages",
-    command: """
-      if command -v apt-get >/dev/null; then
-        helix_lists=$(stat -c %Y /var/lib/apt/lists \(stamp) 2>/dev/null | sort -n | tail -n 1)
-        echo "age $(($(date +%s) - ${helix_lists:-0}))"
-        [ -z "$(dpkg --audit 2>/dev/null)" ] || echo half-done
-        { helix_errors=$({ LC_ALL=C apt-get -qq -s dist-upgrade |
-          sed -n \(shellQuoted(lines)) >&3; } 2>&1); } 3>&1
-        [ -z "$helix_errors" ] || printf '%s\n' "$helix_errors" | sed -n 's/^E: /trouble /p'
-        if [ -e /run/reboot-required ] || [ -e /var/run/reboot-required ]; then echo reboot-required; fi
-        helix_kernel=$(uname -r)
-        helix_newest=$(ls /boot/ 2>/dev/null | sed -n "s/^vmlinuz-\\(.*-${helix_kernel##*-}\\)\\$/\\1/p" |
-          sort -V | tail -n 1)
-        # A host that was booted since and still runs an older kernel was told to.
-        if [ -n "$helix_newest" ] && [ "$helix_newest" != "$helix_kernel" ] &&
-          [ "$(stat -c %Z "/boot/vmlinuz-$helix_newest")" -gt "$(awk '$1 == "btime" { print $2 }' /proc/stat)" ]
-        then echo "kernel $helix_newest"; fi
-        echo end
-      else echo none; fi
-      """,
+    command: renderScript(PackageResources.pending_packages_sh),
     parse: parse, summary: { $0.map(\.summary) ?? "no apt" })
-
-  private static let lines =
-    #"s/^Inst \([^ ]*\) \[\([^]]*\)\] (\([^ ]*\) .*/update \1 \3 \2/p; "#
-    + #"s/^Inst \([^ ]*\) (\([^ ]*\) .*/update \1 \2/p; s/^Remv \([^ ]*\) .*/remove \1/p"#
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> PendingPackages? {

@@ -18,10 +18,11 @@ package enum RolloutUpdateRole: BuiltInRole {
     try cluster.refuseStrangers(call)
     let update = spec.osUpdate ?? OSUpdateSpec()
     let all = cluster.nodes(of: call)
-    let turns = all.flatMap { node in
+    let rollout = all.flatMap { node in
       let update = OSUpdate(node: node, spec: update)
       return NodeHooks(update: update).around([update])
     }
-    return all.map { PackageLists(node: $0) as any Resource } + cluster.aroundAll(turns, of: call)
+    return all.map { PackageLists(node: $0) as any Resource }
+      + cluster.withRunHooks(of: call, around: [rollout])
   }
 }

@@ -4,6 +4,8 @@ package import HelixPlan
 import HelixSpec
 
 /// The health checks that a node must pass before the next one is changed.
+///
+/// Scripts/restart-k3s.sh repeats the checks of `onNode`, because it decides on a rollback on the host.
 package struct HealthGate: Sendable {
   let node: K3sNode
   /// The release that the node must report; nil when any will do.
@@ -20,8 +22,7 @@ package struct HealthGate: Sendable {
   private var diagnosis: String { JoinDiagnosis.name }
   private var unit: String { "\(role.service).service" }
 
-  /// Active, and no order to systemd pending: right after a restart was ordered, the old process
-  /// may still stand.
+  /// Right after a restart was requested, the old process may still be active, so no job may be pending.
   var runs: Wait {
     Wait(
       "\(role.service) runs on \(node.host)",
@@ -32,55 +33,41 @@ package struct HealthGate: Sendable {
       timeout: Self.timeout, interval: 2, diagnosis: diagnosis)
   }
 
-  /// Everything that can be asked on the node itself, in the order in which it comes true.
+  /// The checks that run on the node itself, in the order in which they pass.
   package var onNode: [Wait] {
     switch role {
     case .server: [runs, answers, etcdIsHealthy, takesPart]
-    case .agent: [runs, isReadyByItsOwnWord]
+    case .agent: [runs, kubeletReady]
     }
   }
 }
 
-// MARK: - The first node with a change
+// MARK: - The canary
 
 extension HealthGate {
-  /// Sees whether a healthy node stays so for some seconds: k3s does not start again, and the kubelet is
-  /// heard.
-  func watch(_ seconds: Int) -> String {
-    """
-    echo 'watching \(node.name) for \(seconds) s, as the first with this change'
-    now() { cut -d . -f 1 /proc/uptime; }
-    restarts=$(systemctl show -p NRestarts \(unit))
-    end=$(($(now) + \(seconds)))
-    while [ "$(now)" -lt "$end" ]; do
-      sleep 2
-      if [ "$(systemctl show -p NRestarts \(unit))" != "$restarts" ] || ! systemctl is-active --quiet \(unit)
-      then
-        echo 'k3s has ended meanwhile'
-        exit 1
-      fi
-    done
-    recently=$(($(date +%s) - 40))
-    until (
-    \(isHeard(since: "$recently").script)
-    ); do
-      if [ "$(now)" -ge "$((end + 20))" ]; then
-        echo 'its kubelet is not heard any more'
-        exit 1
-      fi
-      sleep 2
-    done
-    """
+  /// Returns the check that a healthy node stays healthy for some seconds.
+  func canaryWatch(seconds: Int) -> Instruction {
+    let arguments = [node.name, unit, "\(seconds)", role == .agent ? K3sPaths.kubeletConfig : ""]
+    let script = """
+      \(ScriptLibrary.watchCanary)
+      helix_watch_canary \(arguments.map(shellQuoted).joined(separator: " "))
+      """
+    return .launch(BackgroundScript("watch \(node.name)", script: script, timeout: seconds + 60))
   }
+}
+
+extension ScriptLibrary {
+  /// Defines `helix_watch_canary`.
+  static let watchCanary = ScriptLibrary("watch-canary.sh", PackageResources.watch_canary_sh)
 }
 
 // MARK: - The other nodes
 
 extension HealthGate {
-  /// Whether nodes that were ready before this run still are: else nobody else gets the change.
+  /// Returns the check that nodes that were ready before this run still are; otherwise the rollout stops.
   ///
-  /// A server looks at those that have the change already. One that dies before its turn tells nothing against it, and
-  /// the votes are counted anyway.
+  /// A server checks only those that already have the change. One that fails before the rollout reaches
+  /// it is no evidence against the change, and the quorum is checked anyway.
   func others(_ clusterState: ClusterState) -> Wait {
     let earlier = Set(clusterState.servers(before: node).map { $0.rawValue.lowercased() })
     let watched = clusterState.nodes.filter { name, live in
@@ -145,7 +132,8 @@ extension HealthGate {
   private func ask(through flags: String = "") -> String {
     let version = release == nil ? "" : " version={.status.nodeInfo.kubeletVersion}"
     return """
-      set -- $(timeout 15 \(Kubectl.command)\(flags) get node \(shellQuoted(node.name)) \\
+      \(ScriptLibrary.kubectl)
+      set -- $(helix_kubectl_within 15\(flags) get node \(shellQuoted(node.name)) \\
         -o jsonpath=\(shellQuoted(Self.conditions + version)))
       """
   }
@@ -160,8 +148,8 @@ extension HealthGate {
 
   private var agrees: String { release.map { #" && [ "$3" = version=\#($0) ]"# } ?? "" }
 
-  /// An agent has no admin's kubeconfig, so a server tells whether its node is ready.
-  var isReady: Wait {
+  /// The check on a server that the node is ready; an agent has no admin kubeconfig.
+  var nodeReady: Wait {
     Wait(
       "\(node.name) is \(readyWord)\(releaseWord)",
       script: """
@@ -171,23 +159,8 @@ extension HealthGate {
       timeout: Self.timeout, interval: 2)
   }
 
-  /// Whether the kubelet has renewed its lease since a time, in seconds since 1970.
-  ///
-  /// It may read its own (kubernetes plugin/pkg/auth/authorizer/node/node_authorizer.go).
-  func isHeard(since time: String) -> Wait {
-    let flags = role == .agent ? " --kubeconfig \(K3sPaths.kubeletConfig)" : ""
-    return Wait(
-      "\(node.name) sends heartbeats",
-      script: """
-        renewed=$(timeout 15 \(K3sPaths.binary) kubectl\(flags) -n kube-node-lease get lease \
-          \(shellQuoted(node.name)) -o jsonpath={.spec.renewTime}) && [ "$(date -d "$renewed" +%s)" -ge "\(time)" ]
-        """,
-      timeout: Self.timeout, interval: 2)
-  }
-
-  /// What an agent's kubelet may ask about its own node; a rollback has to be decided where it is
-  /// done.
-  private var isReadyByItsOwnWord: Wait {
+  /// The check on an agent that its node is ready, which its kubelet may read.
+  private var kubeletReady: Wait {
     Wait(
       "\(node.name) is \(readyWord)\(releaseWord), according to its own kubelet",
       script: """

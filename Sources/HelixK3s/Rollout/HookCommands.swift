@@ -3,11 +3,11 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// What nodes bear while commands behind a turn have yet to run, as an annotation.
+/// The annotations that record a pending hook on nodes.
 package enum HookMark: String {
-  /// On a node that is away; says what for.
+  /// On a node between its before and after hooks; the value is the type of its change.
   case node = "helix.infra/turn"
-  /// On servers, from before the first turn of a run until after the last.
+  /// On servers, between the before-all and after-all hooks.
   case all = "helix.infra/after-all"
 
   /// The same in a jsonpath.
@@ -34,7 +34,7 @@ package enum HookMark: String {
 }
 
 extension HookCommand {
-  /// Whether it runs around the turn of a host.
+  /// Whether it runs for a host.
   func isFor(_ host: HostName) -> Bool { hosts?.contains(host) ?? true }
 
   /// Its first line.
@@ -57,7 +57,7 @@ extension [HookCommand] {
     map { FieldChange("run \($0.place(nil))", after: $0.title) }
   }
 
-  /// One after the other, each as its author would type it in the working folder or on the node.
+  /// One after the other, each as its author would type it in the working directory or on the node.
   func steps(
     of address: ResourceAddress, on node: K3sNode? = nil, in cluster: K3sCluster,
     after first: [StepID]
@@ -100,7 +100,7 @@ extension K3sCluster {
       if written.hasPrefix("~/") {
         "\"$HOME\"/\(shellQuoted(String(written.dropFirst(2))))"
       } else {
-        // A command may go to another folder.
+        // A command may go to another directory.
         (written.hasPrefix("/") ? "" : "\"$PWD\"/") + shellQuoted(written)
       }
     guard kubeconfig.merge else { return ["export KUBECONFIG=\(path)"] }
@@ -112,9 +112,9 @@ extension K3sCluster {
   }
 }
 
-// MARK: - Around all turns of a run
+// MARK: - Hooks around the whole rollout
 
-/// The commands ahead of the first turn of a run.
+/// The hook before the first node of a run is changed.
 package struct BeforeAllHook: Resource {
   package static let address = ResourceAddress(.cluster, kind: "before-all")
   fileprivate static let mark = StepID(address, "mark")
@@ -140,11 +140,11 @@ package struct BeforeAllHook: Resource {
   }
 }
 
-/// The commands behind the last turn of a run, however it went, once no node is away.
+/// The hook after the last node of a run, successful or not, once all nodes are in service.
 package struct AfterAllHook: Resource {
   package static let address = ResourceAddress(.cluster, kind: "after-all")
   let cluster: K3sCluster
-  /// All that belongs to turns of this play.
+  /// The resources of the rollout in this play.
   let follows: [ResourceAddress]
 
   package var address: ResourceAddress { Self.address }
@@ -160,7 +160,7 @@ package struct AfterAllHook: Resource {
     else { return .unchanged(reason: "there is nothing to run") }
     let back = Step(
       StepID(address, "back"), title: "check on \(server) that no node is away", on: server,
-      after: isOwed ? [] : [BeforeAllHook.mark], [.wait(Self.nobodyIsAway)])
+      after: isOwed ? [] : [BeforeAllHook.mark], [.wait(Self.allNodesInService)])
     let steps = [back] + commands.steps(of: address, in: cluster, after: [back.id])
     let done = Step(
       StepID(address, "done"), title: "note on \(server) that after-all has run", on: server,
@@ -175,8 +175,8 @@ package struct AfterAllHook: Resource {
     return .change(change)
   }
 
-  /// Nodes that were healthy before their turn, and are not Ready or still cordoned for it.
-  static var nobodyIsAway: Wait {
+  /// Fails while a node between its hooks is not ready or still cordoned.
+  static var allNodesInService: Wait {
     let row =
       #"{range .items[*]}{.metadata.annotations.\#(HookMark.node.path)} "#
       + #"{.status.conditions[?(@.type=="Ready")].status} {.metadata.name} "#
@@ -192,14 +192,16 @@ package struct AfterAllHook: Resource {
 }
 
 extension K3sCluster {
-  /// The roles whose resources have turns.
-  private static let rolesWithTurns = [K3sRole.role.name, RolloutUpdateRole.role.name]
+  /// The roles that change nodes in a rollout.
+  private static let rolesWithRollout = [K3sRole.role.name, RolloutUpdateRole.role.name]
 
-  /// Resources of a role with the commands around all turns of the run, where it has the first or the last.
-  func aroundAll(_ resources: [any Resource], of call: RoleCall) -> [any Resource] {
+  /// Returns the phases of a role, with the before-all hook if it is the first such role of the run and
+  /// the after-all hook if it is the last.
+  func withRunHooks(of call: RoleCall, around phases: [[any Resource]]) -> [any Resource] {
+    let resources = phases.flatMap(\.self)
     guard turns.hasCommands else { return resources }
-    let isFirst = Self.rolesWithTurns.allSatisfy { call.earlier[$0] == nil }
-    let isLast = call.later.isDisjoint(with: Self.rolesWithTurns)
+    let isFirst = Self.rolesWithRollout.allSatisfy { call.earlier[$0] == nil }
+    let isLast = call.later.isDisjoint(with: Self.rolesWithRollout)
     return (isFirst ? [BeforeAllHook(cluster: self)] : []) + resources
       + (isLast ? [AfterAllHook(cluster: self, follows: resources.map(\.address))] : [])
   }

@@ -1,3 +1,4 @@
+import HelixModel
 package import HelixPlan
 import HelixSpec
 
@@ -6,48 +7,20 @@ package enum JoinDiagnosis {
   static let name = "k3s-join"
 
   package static let diagnosis = TimeoutDiagnosis(
-    name: name, script: script, knownErrors: knownErrors)
+    name: name, script: "\(ScriptLibrary.k3sJournal)\nhelix_k3s_journal", knownErrors: knownErrors)
 
-  /// A k3s that ended again and again does come up where it waits for another server; where only
-  /// its files have changed, it never will.
+  /// A k3s in a crash loop recovers if it only waits for another server, but not after a restart in
+  /// which only its files changed.
   package static let afterRestart = TimeoutDiagnosis(
-    name: "k3s-upgraded", script: countOfEnds + "\n" + script,
+    name: "k3s-upgraded",
+    script: "\(ScriptLibrary.k3sJournal)\nhelix_report_crash_loop\nhelix_k3s_journal",
     knownErrors: knownErrors + [
       TimeoutDiagnosis.KnownError(
-        ending, cause: "k3s keeps exiting on this node",
+        crashLoop, cause: "k3s keeps exiting on this node",
         remedy: "see its last messages: journalctl -u k3s -u k3s-agent", fatal: true)
     ])
 
-  private static let ending = "helix-infra: k3s has ended again and again"
-
-  // On top, so that a line that names a cause outweighs it. One that runs by now has got over it.
-  private static let countOfEnds = """
-    for unit in k3s k3s-agent; do
-      ends=$(systemctl show -p NRestarts "$unit.service" | cut -d= -f2)
-      [ "${ends:-0}" -lt 4 ] || systemctl is-active --quiet "$unit.service" || echo '\(ending)'
-    done
-    """
-
-  // Only the present run of the service counts: what an earlier one said may be mended by now.
-  // While it is being stopped, the present run is still the old one. Of the present run, what stood in
-  // the way before the kubelet ran or the API answered is past, and a line that begins with "Sending HTTP"
-  // is what this server told somebody else: an agent that is turned away asks every few seconds.
-  private static let script = """
-    for unit in k3s k3s-agent; do
-      [ "$(systemctl show -p LoadState "$unit.service" | cut -d= -f2)" = loaded ] || continue
-      [ "$(systemctl show -p ActiveState "$unit.service" | cut -d= -f2)" != deactivating ] || continue
-      run=$(systemctl show -p InvocationID "$unit.service" | cut -d= -f2)
-      if [ -n "$run" ]; then
-        journalctl -o cat -n 400 --no-pager _SYSTEMD_INVOCATION_ID="$run" + INVOCATION_ID="$run"
-      else
-        journalctl -u "$unit" -o cat -n 400 --no-pager
-      fi 2>/dev/null | awk '
-        / msg="Sending HTTP/ { next }
-        / msg="(Running kubelet |k3s (agent )?is up and running)/ { lines = "" }
-        { lines = lines $0 "\\n" }
-        END { printf "%s", lines }' | tail -n 80
-    done
-    """
+  fileprivate static let crashLoop = "helix-infra: k3s has ended again and again"
 
   // Narrow signs stand before wide ones: a line that names a cause often quotes a general one too.
   // A sign is fatal only where k3s ends or asks in vain, in words that it says of itself alone.
@@ -274,4 +247,11 @@ package enum JoinDiagnosis {
       "cni plugin not initialized", cause: "no network plugin is installed",
       remedy: "install one, or take flannel-backend: none out of server-config"),
   ]
+}
+
+extension ScriptLibrary {
+  /// Defines `helix_k3s_journal` and `helix_report_crash_loop`.
+  static let k3sJournal = ScriptLibrary(
+    "k3s-journal.sh", PackageResources.k3s_journal_sh,
+    ["helix_crash_loop": JoinDiagnosis.crashLoop])
 }

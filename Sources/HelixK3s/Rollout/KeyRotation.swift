@@ -30,7 +30,7 @@ extension KeyRotation {
     let call = RoleCall(
       role: K3sRole.role.name, hosts: inventory.hosts.map(\.name), given: [K3sRole.role.name],
       location: spec.name.location)
-    return try K3sRole.resources(for: call, inventory: inventory, rotation: self)
+    return try K3sPhases(call, inventory: inventory, rotation: self).resources
   }
 
   package func requiredFacts(of node: K3sNode) -> [FactQuery] { [] }
@@ -53,24 +53,5 @@ extension K3sNode {
       return "it has the certificate authorities of before"
     }
     return try cluster.rotation?.restartReason(of: self, &facts)
-  }
-
-  /// What is done on the node between the end of the old k3s and the start of the new; nil for nothing.
-  var beforeStart: String? {
-    switch cluster.rotation?.subject {
-    case .certificates:
-      """
-      systemctl stop \(role.service).service
-      \(K3sPaths.binary) certificate rotate >/dev/null || {
-        systemctl --no-block start \(role.service).service
-        return 1
-      }
-      touch \(K3sPaths.rotatedCertificates)
-      """
-    // Else a server may go on showing a certificate of the old ones, which all servers share.
-    case .authorities where role == .server:
-      ": >\(K3sPaths.server)/tls/dynamic-cert-regenerate"
-    default: nil
-    }
   }
 }

@@ -5,8 +5,8 @@ package import HelixSpec
 
 /// Cordons and drains a node for maintenance, and uncordons it afterwards.
 ///
-/// A server other than the node is told, where there is one. The node remembers in an annotation
-/// that it was us: who cordoned it before finds it cordoned after.
+/// The commands run on another server if there is one. An annotation records that helix-infra cordoned
+/// the node, so a node that a user cordoned stays cordoned.
 package struct NodeDrain: Sendable {
   let node: K3sNode
   /// What for, in a word: `upgrade`, `update`.
@@ -28,10 +28,10 @@ package struct NodeDrain: Sendable {
 
   /// Cordons the node, and takes the pods off it if they are to go.
   package var away: [Instruction] {
-    [.run(script: cordon)] + (drain.map { [.launch(launch($0))] } ?? [])
+    [cordon] + (drain.map { [.launch(launch($0))] } ?? [])
   }
 
-  /// Lets pods come again, unless somebody else has cordoned the node.
+  /// Uncordons the node, unless a user has cordoned it.
   ///
   /// What an upgrade by the controller noted of the node's cordon is out of date then.
   package var back: Instruction {
@@ -43,40 +43,29 @@ package struct NodeDrain: Sendable {
         helix_for=$(helix_kubectl get node \(name) --ignore-not-found \\
           -o jsonpath='{.metadata.annotations.\(Self.annotationPath)}')
         [ -z "$helix_for" ] || helix_kubectl patch node \(name) --type merge \\
-          -p '\(Self.patch([(Self.annotation, "null"), (NodeLabels.before, "null")], cordon: "null"))'
+          -p '\(Self.uncordonPatch)'
         """)
   }
 
-  // One patch, so that a run that is cut short leaves no cordon without its mark.
-  private var cordon: String {
-    """
-    set -e
-    \(ScriptLibrary.kubectl)
-    helix_node=$(helix_kubectl get node \(name) \\
-      -o jsonpath='cordoned={.spec.unschedulable} for={.metadata.annotations.\(Self.annotationPath)}')
-    case $helix_node in
-    'cordoned=true for=') echo \(shellQuoted("\(node.name) is already cordoned, and stays so")) ;;
-    'cordoned=true for='*) ;;
-    *)
-      helix_kubectl patch node \(name) --type merge \\
-        -p '\(Self.patch([(Self.annotation, "\"\(purpose)\"")], cordon: "true"))' ;;
-    esac
-    """
-  }
+  private static let uncordonPatch =
+    #"{"metadata":{"annotations":{"\#(annotation)":null,"\#(NodeLabels.before)":null}},"#
+    + #""spec":{"unschedulable":null}}"#
 
-  private static func patch(
-    _ annotations: [(name: String, value: String)], cordon: String
-  ) -> String {
-    let written = annotations.map { #""\#($0.name)":\#($0.value)"# }.joined(separator: ",")
-    return #"{"metadata":{"annotations":{\#(written)}},"spec":{"unschedulable":\#(cordon)}}"#
+  private var cordon: Instruction {
+    .run(
+      titled: "cordon \(node.name)",
+      renderScript(
+        PackageResources.cordon_node_sh, ["node": node.name, "purpose": purpose], using: [.kubectl])
+    )
   }
 
   private func launch(_ drain: UpgradeSpec.Drain) -> BackgroundScript {
     BackgroundScript(
       "drain \(node.name)",
       script: """
+        \(ScriptLibrary.disruptionBudgets)
         if ! \(K3sPaths.binary) kubectl drain \(name) \(Self.flags(drain).joined(separator: " ")); then
-          \(DisruptionBudgets.blockedPodsScript)
+          helix_report_blocking_budgets
           false
         fi
         """,

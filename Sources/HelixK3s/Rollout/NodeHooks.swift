@@ -1,17 +1,16 @@
-import HelixKubernetes
 package import HelixModel
 package import HelixPlan
 
-/// What takes a node away for a while, between the commands that `turns` has for it.
+/// The before and after hooks around a disruptive change of one node.
 struct NodeHooks: Sendable {
-  /// What the node is away for, as its mark tells.
+  /// The type of the change, as `HookMark.node` records it.
   enum Purpose: String, Sendable { case restart, update }
 
   let purpose: Purpose
   let resource: any K3sResource
-  /// What comes ahead of the whole turn.
+  /// The resources that precede the before hook.
   let first: [ResourceAddress]
-  /// What stands last in the turn, however it ends.
+  /// The resources that the after hook follows, whether or not they succeed.
   let ends: [ResourceAddress]
 
   init(restart node: K3sNode) {
@@ -36,22 +35,22 @@ struct NodeHooks: Sendable {
     ResourceAddress(host: host, kind: AfterHook.kind, name: purpose.rawValue)
   }
 
-  /// Its resources with the commands around them, where there are any.
+  /// Returns the resources of the node between its hooks, if the cluster has any.
   func around(_ resources: [any Resource]) -> [any Resource] {
     guard resource.node.cluster.turns.hasCommands else { return resources }
-    return [BeforeHook(turn: self)] + resources + [AfterHook(turn: self)]
+    return [BeforeHook(hooks: self)] + resources + [AfterHook(hooks: self)]
   }
 
-  /// Whether a run has left the commands behind a turn of the node undone, and this one has no other role to do them.
+  /// Whether an earlier run left the after hook pending, and no other role of this run handles it.
   func isOwed(_ clusterState: ClusterState) -> Bool {
     guard let mark = clusterState.nodes[resource.node.name]?.turn else { return false }
     let other = purpose == .restart ? RolloutUpdateRole.role.name : K3sRole.role.name
     return mark == purpose.rawValue || !resource.node.cluster.givenRoles.contains(other)
   }
 
-  /// The change that takes the node away; nil where there is none, or where it repairs an unhealthy node.
+  /// Returns the disruptive change; nil if there is none, or if it repairs an unhealthy node.
   func change(_ facts: inout FactReader) throws(Diagnostic) -> ResourceChange? {
-    // Nothing else is watched on the first node that gets it.
+    // Only disruptive changes have canary steps.
     guard case .change(let change) = try resource.compare(&facts), change.canarySteps != nil,
       change.rollout?.isHealthy == true
     else { return nil }
@@ -59,24 +58,24 @@ struct NodeHooks: Sendable {
   }
 }
 
-/// The commands ahead of a node's turn; the node is marked before the first of them.
+/// The hook before a node is changed; it annotates the node before its first command.
 ///
-/// A run that dies leaves the mark, so the next one knows that the commands behind have yet to run.
+/// An interrupted run leaves the annotation, so the next run detects that the after hook is pending.
 package struct BeforeHook: K3sResource {
   package static let kind = "before"
-  let turn: NodeHooks
+  let hooks: NodeHooks
 
-  package var node: K3sNode { turn.resource.node }
-  package var address: ResourceAddress { NodeHooks.before(node.host, turn.purpose) }
-  /// Who puts things back belongs to a narrowed plan, too.
+  package var node: K3sNode { hooks.resource.node }
+  package var address: ResourceAddress { NodeHooks.before(node.host, hooks.purpose) }
+  /// A plan that is narrowed to this hook also includes the hooks that undo it.
   package var dependencies: [Dependency] {
-    Dependency.on(turn.first + [BeforeAllHook.address])
+    Dependency.on(hooks.first + [BeforeAllHook.address])
       + Dependency.on(
-        turn.resource.dependencies.targets(.selected) + [
-          NodeHooks.after(node.host, turn.purpose), AfterAllHook.address,
+        hooks.resource.dependencies.targets(.selected) + [
+          NodeHooks.after(node.host, hooks.purpose), AfterAllHook.address,
         ], .selected)
   }
-  package var ownFacts: [FactQuery] { turn.resource.ownFacts }
+  package var ownFacts: [FactQuery] { hooks.resource.ownFacts }
 
   static func mark(_ node: HostName, _ purpose: NodeHooks.Purpose) -> StepID {
     StepID(NodeHooks.before(node, purpose), "mark")
@@ -84,22 +83,22 @@ package struct BeforeHook: K3sResource {
 
   package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(node.cluster, &facts)
-    guard let away = try turn.change(&facts), let server = kubectlHost(clusterState) else {
-      guard case .change(let change) = try turn.resource.compare(&facts),
+    guard let away = try hooks.change(&facts), let server = kubectlHost(clusterState) else {
+      guard case .change(let change) = try hooks.resource.compare(&facts),
         change.rollout?.isHealthy == false, clusterState.nodes[node.name] != nil
       else { return .unchanged(reason: "the node stays where it is") }
       return .unchanged(reason: "the node is repaired", warning: notForRepair)
     }
     let commands = node.cluster.turns.before.filter { $0.isFor(node.host) }
     let mark = Step(
-      Self.mark(node.host, turn.purpose), title: "note on \(server) that \(node.name) is away",
-      on: server, [HookMark.node.set(turn.purpose.rawValue, on: [node.name])])
+      Self.mark(node.host, hooks.purpose), title: "note on \(server) that \(node.name) is away",
+      on: server, [HookMark.node.set(hooks.purpose.rawValue, on: [node.name])])
     var change = ResourceChange(
       .update, fields: commands.fields, reason: away.reason,
       dependencies: away.dependencies.filter {
         [.succeeded, .succeededIfChanged].contains($0.condition)
       }
-        + Dependency.on([turn.resource.address], .planned),
+        + Dependency.on([hooks.resource.address], .planned),
       steps: [mark] + commands.steps(of: address, on: node, in: node.cluster, after: [mark.id]))
     change.rollout = away.rollout
     change.confirmationReason = away.confirmationReason
@@ -114,31 +113,31 @@ package struct BeforeHook: K3sResource {
   }
 }
 
-/// The commands behind a node's turn, when it is healthy again, with or without the change.
+/// The hook after a node is healthy again, whether its change succeeded or was rolled back.
 package struct AfterHook: K3sResource {
   package static let kind = "after"
-  let turn: NodeHooks
+  let hooks: NodeHooks
 
-  package var node: K3sNode { turn.resource.node }
-  package var address: ResourceAddress { NodeHooks.after(node.host, turn.purpose) }
-  package var ownFacts: [FactQuery] { turn.resource.ownFacts }
+  package var node: K3sNode { hooks.resource.node }
+  package var address: ResourceAddress { NodeHooks.after(node.host, hooks.purpose) }
+  package var ownFacts: [FactQuery] { hooks.resource.ownFacts }
   package var dependencies: [Dependency] {
-    Dependency.on(turn.resource.dependencies.targets(.selected) + turn.ends, .selected)
+    Dependency.on(hooks.resource.dependencies.targets(.selected) + hooks.ends, .selected)
   }
 
   package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(node.cluster, &facts)
-    let away = try turn.change(&facts)
-    let isOwed = turn.isOwed(clusterState)
+    let away = try hooks.change(&facts)
+    let isOwed = hooks.isOwed(clusterState)
     guard away != nil || isOwed, let server = kubectlHost(clusterState) else {
       return .unchanged(reason: "the node has not been away")
     }
     let commands = node.cluster.turns.after.filter { $0.isFor(node.host) }
-    // Where its turn has not begun, nothing has to be put back.
-    let begin = isOwed ? [] : [BeforeHook.mark(node.host, turn.purpose)]
+    // If the before hook did not start, there is nothing to undo.
+    let begin = isOwed ? [] : [BeforeHook.mark(node.host, hooks.purpose)]
     let back = step(
       "back", "check on \(server) that \(node.name) is back", on: server, after: begin,
-      [.wait(isBack)])
+      [.wait(nodeInService)])
     let steps = [back] + commands.steps(of: address, on: node, in: node.cluster, after: [back.id])
     let done = step(
       "done", "note on \(server) that \(node.name) is back", on: server,
@@ -146,10 +145,10 @@ package struct AfterHook: K3sResource {
     var change = ResourceChange(
       .update, fields: commands.fields,
       reason: isOwed ? "a run that was interrupted has not run them" : "when the node is back",
-      dependencies: Dependency.on(isOwed ? [] : [turn.resource.address], .planned)
-        + Dependency.on([NodeHooks.before(node.host, turn.purpose)] + turn.ends, .finished),
+      dependencies: Dependency.on(isOwed ? [] : [hooks.resource.address], .planned)
+        + Dependency.on([NodeHooks.before(node.host, hooks.purpose)] + hooks.ends, .finished),
       steps: steps + [done])
-    if case .change(let own) = try turn.resource.compare(&facts), own.rollout != nil {
+    if case .change(let own) = try hooks.resource.compare(&facts), own.rollout != nil {
       change.rollout = own.rollout
     } else {
       change.hook = .resumed
@@ -157,13 +156,13 @@ package struct AfterHook: K3sResource {
     return .change(change)
   }
 
-  /// A node that stays cordoned after its drain has yet to come back.
-  private var isBack: Wait {
-    var wait = HealthGate(node: node).isReady
+  /// The node must be ready, and no longer cordoned by its drain.
+  private var nodeInService: Wait {
+    var wait = HealthGate(node: node).nodeReady
     wait.timeout = 120
+    // Its script defines `helix_kubectl`.
     wait.script = """
       \(wait.script) || exit 1
-      \(ScriptLibrary.kubectl)
       helix_cordon=$(helix_kubectl get node \(shellQuoted(node.name)) \\
         -o jsonpath='{.metadata.annotations.\(NodeDrain.annotationPath)}') && [ -z "$helix_cordon" ]
       """

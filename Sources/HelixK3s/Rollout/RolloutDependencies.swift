@@ -17,11 +17,10 @@ extension ResourceChange {
 
 /// In which order nodes are changed, so that etcd keeps its majority and no agent runs ahead.
 extension ClusterState {
-  /// The turn of a node whose k3s runs: servers go one by one, agents a few at once when all servers are
-  /// done.
+  /// Returns the position of a running node in the rollout: servers one at a time, then agents in batches.
   ///
-  /// A silent server is refused anyway, and agents go on without it.
-  func turn(of node: K3sNode, atOnce: Int? = nil) -> RolloutDependencies {
+  /// An unreachable server is refused anyway, and agents continue without it.
+  func rolloutDependencies(of node: K3sNode, atOnce: Int? = nil) -> RolloutDependencies {
     guard node.role == .agent else {
       let place = servers(before: node).count
       let isHealthy = [.begun, .fine, .leads].contains(health(node.member)) && isReady(node.member)
@@ -31,8 +30,8 @@ extension ClusterState {
     }
     let agents = cluster.agents
     let isHealthy = isReady(node.member)
-    // What an interrupted run has begun with is ended first.
-    let group = isInTurn(node.member) ? 0 : isHealthy ? 1 : 2
+    // Nodes that an interrupted run left unfinished come first.
+    let group = hasUnfinishedRollout(node.member) ? 0 : isHealthy ? 1 : 2
     let place = agents.firstIndex { $0.host == node.host } ?? 0
     return RolloutDependencies(
       dependencies: Dependency.on(
@@ -44,8 +43,8 @@ extension ClusterState {
         isHealthy: isHealthy))
   }
 
-  /// Whether a run has begun the node's turn and not ended it.
-  private func isInTurn(_ member: K3sCluster.Member) -> Bool {
+  /// Whether an earlier run started the rollout of the node and did not finish it.
+  private func hasUnfinishedRollout(_ member: K3sCluster.Member) -> Bool {
     nodes[member.nodeName].map { $0.cordonedFor != nil || $0.turn != nil } ?? false
   }
 
@@ -59,9 +58,10 @@ extension ClusterState {
     case (.server, .initialise): return RolloutDependencies()
     case (.agent, .join(let point)) where point.identity == .learned:
       return RolloutDependencies(
-        dependencies: Dependency.on([Self.service(point.server)]), position: turn(of: node).position
+        dependencies: Dependency.on([Self.service(point.server)]),
+        position: rolloutDependencies(of: node).position
       )
-    case (.agent, _): return turn(of: node)
+    case (.agent, _): return rolloutDependencies(of: node)
     case (.server, .join):
       // Members that are well may restart before or after.
       let waits = servers(before: node).filter { isNew || !isRunning($0) }
@@ -69,10 +69,10 @@ extension ClusterState {
       // Where nobody answers yet, who joins needs those before it.
       return RolloutDependencies(
         dependencies: Dependency.on(waits, isRunning ? .succeededIfChanged : .succeeded),
-        position: turn(of: node, atOnce: .max).position)
+        position: rolloutDependencies(of: node, atOnce: .max).position)
     case (.server, .member):
       // It only adds to the majority, without which nobody comes back.
-      return turn(of: node, atOnce: isStopped(node.host) ? .max : nil)
+      return rolloutDependencies(of: node, atOnce: isStopped(node.host) ? .max : nil)
     }
   }
 
@@ -86,7 +86,7 @@ extension ClusterState {
     ResourceAddress(host: host, kind: "k3s-service")
   }
 
-  /// Servers in the order of their turns.
+  /// Returns servers in the order of the rollout.
   ///
   /// Unhealthy ones come first, since repairing them costs no vote and makes the others'
   /// restarts possible: first those whose etcd does not vote, then those that only vote. What an
@@ -97,12 +97,12 @@ extension ClusterState {
     return Health.allCases.flatMap { health in servers.filter { self.health($0) == health } }
   }
 
-  /// The servers that this plan may change and whose turn comes before a node's.
+  /// Returns the servers that this plan may change and that precede a node in the rollout.
   func servers(before node: K3sNode) -> [HostName] {
     inRolloutOrder(cluster.managedServers).prefix { $0.host != node.host }.map(\.host)
   }
 
-  /// How a server takes part in a cluster that lives, in the order of their turns.
+  /// The health of a server in a running cluster, in the order of the rollout.
   private enum Health: CaseIterable {
     case doesNotVote, onlyVotes, begun, fine, leads
   }
@@ -112,7 +112,7 @@ extension ClusterState {
     if isStopped(server.host) || votes.learners.contains(server.nodeName) { return .doesNotVote }
     guard votes.unwell.contains(server.nodeName) else {
       let state = states[server.host]
-      if isInTurn(server) || state?.newerFiles.isEmpty == false {
+      if hasUnfinishedRollout(server) || state?.newerFiles.isEmpty == false {
         return .begun
       }
       return state?.votes.isLeader == true ? .leads : .fine

@@ -1,8 +1,8 @@
 package import HelixModel
 package import HelixPlan
 
-/// A snapshot of etcd before the first server changes its release: the way back from an upgrade
-/// is a restore.
+/// A snapshot of etcd before the first server changes its version: only a restore can roll back
+/// an upgrade.
 package struct ClusterSnapshot: Resource {
   package static let address = ResourceAddress(.cluster, kind: "snapshot")
   let cluster: K3sCluster
@@ -50,7 +50,7 @@ package struct ClusterSnapshot: Resource {
 
   /// The name of a snapshot on the way to a release, nil for a channel's; k3s adds the node and the time.
   ///
-  /// Once a server has run the release, a snapshot is no way back from it, and must not look like one.
+  /// Once a server has run the release, a snapshot cannot roll it back, and its name must not suggest so.
   package static func name(for release: K3sVersion?, hasBegun: Bool) -> String {
     "\(hasBegun ? "during" : "before")-\(release?.imageTag ?? "upgrade")"
   }

@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// What one run brings members to over SSH, and whose turn it is; worked out once and shared.
+/// The version that one run installs over SSH, and the members that it upgrades; computed once.
 ///
 /// Where the cluster upgrades itself, it only tells what nodes that join install.
 ///

@@ -1,6 +1,8 @@
 import Foundation
+import HelixK3sOps
 import HelixModel
 import HelixPlan
+import HelixSpec
 import TestSupport
 import Testing
 
@@ -38,20 +40,40 @@ struct K3sRestartTests {
     try host.write("old\n", to: Self.config)
   }
 
-  private func restart(
-    with files: [String: String], release: K3sVersion? = nil, canGoBack: Bool = true, watch: Int = 0
-  ) throws -> Instruction {
+  private func node(
+    _ role: K3sNodeRole = .agent, rotation: (any KeyRotation)? = nil
+  ) throws -> K3sNode {
     let cluster = try K3sCaseCluster("server master-1 server\nagent worker-1 agent")
-    let k3s = try K3sCluster(
+    var k3s = try K3sCluster(
       try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
+    k3s.rotation = rotation
+    return k3s.node(k3s.members(role)[0], role, at: cluster.here)
+  }
+
+  private func restart(
+    _ node: K3sNode? = nil, with files: [String: String], release: K3sVersion? = nil,
+    canRollBack: Bool = true, watch: Int = 0
+  ) throws -> Instruction {
     for (path, text) in files { try host.write(text, to: "\(path).next") }
     return K3sRestart(
-      node: K3sNode(cluster: k3s, member: k3s.agents[0], role: .agent, location: cluster.here),
-      release: release,
-      files: files.sorted { $0.key < $1.key }.compactMap {
-        NextFile("/\($0.key).next", content: $0.value)
-      }, canGoBack: canGoBack, watch: watch
+      node: try node ?? self.node(), release: release,
+      files: files.sorted { $0.key < $1.key }.map {
+        StagedFile(path: "/\($0.key)", fingerprint: $0.value)
+      }, canRollBack: canRollBack, watch: watch
     ).instruction
+  }
+
+  /// Runs it with `set -eu`, as a host does.
+  private func run(_ instruction: Instruction) throws -> ProcessResult {
+    try host.apply([instruction])
+  }
+
+  /// Makes the host a server with a healthy etcd member, whose node has the given status.
+  private func makeServer(status: String = "ready=True voter=True version=v1.30.8+k3s1") throws {
+    try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/wal")
+    try host.write("", to: "var/lib/rancher/k3s/server/tls/server-ca.crt")
+    try host.program("curl", #"echo '{"health":"true"}'"#)
+    try host.program("k3s", Self.healthy.replacing("ready=True", with: status))
   }
 
   /// Every file that has to do with k3s, as the script left it.
@@ -80,19 +102,14 @@ struct K3sRestartTests {
     if !startOfHostWithImages.isEmpty {
       try host.write("", to: "var/lib/rancher/k3s/agent/images/app.tar")
     }
-    let cluster = try K3sCaseCluster("server master-1 server\nagent worker-1 agent")
-    let k3s = try K3sCluster(
-      try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
-    let restart = K3sRestart(
-      node: k3s.node(k3s.agents[0], .agent, at: cluster.here), release: nil, files: [],
-      canGoBack: true, watch: 0)
-    let ran = try host.run(.run(script: "set -eu\n\(restart.limit)\necho $limit"))
+    let script = try #require(try restart(with: [:]).script)
+    let ran = try run(.run(script: "trap 'echo $limit' EXIT\n\(script)"))
     #expect(ran.output == "\(seconds)\n", "\(ran.all)")
   }
 
   @Test("new files that are good stay, and nothing is left of the old ones")
   func good() throws {
-    let ran = try host.run(
+    let ran = try run(
       restart(with: [Self.config: "good\n", Self.registries: "mirrors\n"], watch: 2))
     #expect(ran.status == 0, "\(ran.all)")
     #expect(ran.output.contains("watching worker-1 for 2 s"))
@@ -101,43 +118,40 @@ struct K3sRestartTests {
     #expect(files == [Self.config, Self.registries])
   }
 
-  @Test("new files that are bad are taken back, with their cause, and are doubted from then on")
+  @Test("new files that are bad are rolled back with their cause, and need approval from then on")
   func bad() throws {
     let restart = try restart(with: [Self.config: "bad\n", Self.registries: "mirrors\n"])
-    let ran = try host.run(restart)
+    let ran = try run(restart)
     #expect(ran.status == 81, "\(ran.all)")
     #expect(ran.output.contains("unknown flag: --bad"))
     #expect(try host.read(Self.config) == "old\n")
     #expect(throws: (any Error).self) { try host.read(Self.registries) }
     let state = try host.ask(K3sHostState.fact)
     #expect(!state.hasUnverifiedFiles)
-    let taken = try #require(state.rolledBack)
-    let cluster = try K3sCaseCluster("server master-1 server\nagent worker-1 agent")
-    let k3s = try K3sCluster(
-      try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
-    let node = K3sNode(cluster: k3s, member: k3s.agents[0], role: .agent, location: cluster.here)
-    let same = [(Self.config, "bad\n"), (Self.registries, "mirrors\n")].compactMap {
-      NextFile("/\($0.0).next", content: $0.1)
+    let change = try #require(state.rolledBack)
+    let node = try node()
+    let same = [(Self.config, "bad\n"), (Self.registries, "mirrors\n")].map {
+      StagedFile(path: "/\($0.0)", fingerprint: $0.1)
     }
-    #expect(taken.doubt(of: same, on: node)?.reason?.contains("kubelet") == true)
-    #expect(taken.doubt(of: [same[1]], on: node) == nil)
+    #expect(change.confirmationReason(for: same, on: node)?.reason?.contains("kubelet") == true)
+    #expect(change.confirmationReason(for: [same[1]], on: node) == nil)
   }
 
-  @Test("a host that is not healthy with its old files either is told apart from a bad change")
+  @Test("a host that is not healthy with its old files either is distinguished from a bad change")
   func badHost() throws {
     try host.write("bad, too\n", to: Self.config)
-    let ran = try host.run(restart(with: [Self.registries: "mirrors\n"]))
+    let ran = try run(restart(with: [Self.registries: "mirrors\n"]))
     #expect(ran.status == 82, "\(ran.all)")
     #expect(throws: (any Error).self) { try host.read(Self.registries) }
     #expect(try host.ask(K3sHostState.fact).rolledBack == nil)
   }
 
-  @Test("where nothing changes, or the data allows no way back, nothing is taken back")
-  func noWayBack() throws {
-    let ran = try host.run(restart(with: [Self.config: "bad\n"], canGoBack: false))
+  @Test("nothing is rolled back if no file changes or the data does not allow it")
+  func noRollback() throws {
+    let ran = try run(restart(with: [Self.config: "bad\n"], canRollBack: false))
     #expect(ran.status == 84, "\(ran.all)")
     #expect(try host.read(Self.config) == "bad\n")
-    #expect(try host.run(restart(with: [:])).status == 84)
+    #expect(try run(restart(with: [:])).status == 84)
   }
 
   @Test(
@@ -149,30 +163,30 @@ struct K3sRestartTests {
     let restart = try restart(with: [Self.binary: "new"])
     try host.program("k3s.next", Self.healthy + " # new")
     let new = try host.read("\(Self.binary).next")
-    let good = try host.run(restart)
+    let good = try run(restart)
     #expect(good.status == 0, "\(good.all)")
     #expect(try host.read("\(Self.binary).prev") == old && host.read(Self.binary) == new)
     // It put the release there, noted its name, and was killed.
     try host.write("v1.29.15+k3s1\n", to: Self.trial)
     #expect(try host.ask(K3sHostState.fact).hasUnverifiedFiles)
     try host.write("bad\n", to: Self.config)
-    let bad = try host.run(self.restart(with: [:]))
+    let bad = try run(self.restart(with: [:]))
     #expect(bad.status == 82, "\(bad.all)")
     #expect(try host.read(Self.binary) == old)
   }
 
-  @Test("a release that is not healthy goes back to one that reports its own version")
+  @Test("an unhealthy version is rolled back to one that reports its own version")
   func release() throws {
     let old = try host.read(Self.binary)
     let restart = try restart(with: [Self.binary: "new"], release: K3sVersion("v1.30.8+k3s1"))
     try host.program("k3s.next", "exit 1")
-    let ran = try host.run(restart)
+    let ran = try run(restart)
     #expect(ran.status == 81, "\(ran.all)")
     #expect(try host.read(Self.binary) == old)
   }
 
-  @Test("a way back that was cut short is ended first, whatever the next plan brings")
-  func unfinishedWayBack() throws {
+  @Test("an interrupted rollback is finished first, whatever the next plan stages")
+  func interruptedRollback() throws {
     for (files, end, config) in [
       ([:], 81, "old\n"), ([Self.config: "good\n"], 0, "good\n"),
       ([Self.registries: "m\n"], 0, "old\n"),
@@ -181,11 +195,99 @@ struct K3sRestartTests {
       try host.write("old\n", to: "\(Self.config).old")
       // The script names whole paths, which the folder of this test comes before.
       try host.write("old \(host.path(Self.config))\nback\n", to: Self.trial)
-      let ran = try host.run(restart(with: files))
+      let ran = try run(restart(with: files))
       #expect(ran.status == end, "\(ran.all)")
       #expect(try host.read(Self.config) == config)
       #expect(try !host.ask(K3sHostState.fact).hasUnverifiedFiles)
     }
+  }
+
+  @Test(
+    "the script runs the same health checks as the waits of other steps",
+    arguments: K3sNodeRole.allCases, [nil, "v1.30.8+k3s1"])
+  func sameChecks(_ role: K3sNodeRole, _ version: String?) throws {
+    try makeServer()
+    let (node, release) = (try node(role), version.flatMap { K3sVersion($0) })
+    let gate = HealthGate(node: node, release: release)
+    #expect(try host.apply(gate.onNode.map { .wait($0) }).status == 0)
+    let expected = try host.calls
+    try host.remove("calls")
+    #expect(try run(restart(node, with: [:], release: release)).status == 0)
+    let checks = try host.calls.drop { !$0.hasPrefix("--no-block restart") }.dropFirst()
+    #expect(Array(checks.dropLast()) == expected)
+    #expect(checks.last?.contains("get lease \(node.name)") == true)
+  }
+
+  @Test(
+    "an unhealthy server keeps the change only while its etcd member is healthy",
+    arguments: [
+      "ready=False voter=True version=v1.30.8+k3s1", "ready=True voter=False version=v1.30.8+k3s1",
+      "ready=True voter=True version=v1.29.15+k3s1",
+    ])
+  func server(status: String) throws {
+    try makeServer(status: status)
+    let restart = try restart(
+      node(.server), with: [Self.config: "new\n"], release: K3sVersion("v1.30.8+k3s1"))
+    let kept = try run(restart)
+    #expect(kept.status == 83, "\(kept.all)")
+    #expect(kept.output.contains("waiting until master-1 is ready and votes, with v1.30.8+k3s1"))
+    #expect(try host.read(Self.config) == "new\n")
+    try host.program("curl", "exit 7")
+    #expect(try run(restart).status == 82)
+    #expect(try host.read(Self.config) == "old\n")
+  }
+
+  @Test("a node without a network plugin only has to register")
+  func withoutNetwork() throws {
+    try makeServer(status: "ready=False voter=True")
+    var node = try node(.server)
+    node.cluster.serverSettings["flannel-backend"] = .text("none")
+    #expect(try run(restart(node, with: [:])).status == 0)
+  }
+
+  @Test("certificates are rotated while k3s is stopped, and k3s starts again if that fails")
+  func certificates() throws {
+    let restart = try restart(node(rotation: RotateCertificates()), with: [:])
+    let changes = { try host.calls.filter { $0.contains(/^(stop|certificate|--no-block)\s/) } }
+    let rotation = ["stop k3s-agent.service", "certificate rotate"]
+    #expect(try run(restart).status == 0)
+    #expect(try changes() == rotation + ["--no-block restart k3s-agent.service"])
+    try host.remove("run/helix-infra-certificates")
+    try host.remove("calls")
+    try host.program("k3s", "exit 1")
+    #expect(try run(restart).status == 84)
+    #expect(try changes() == rotation + ["--no-block start k3s-agent.service"])
+    #expect(throws: (any Error).self) { try host.read("run/helix-infra-certificates") }
+  }
+
+  @Test(
+    "only servers regenerate their serving certificate for new authorities",
+    arguments: K3sNodeRole.allCases)
+  func authorities(_ role: K3sNodeRole) throws {
+    try makeServer()
+    #expect(try run(restart(node(role, rotation: RotateAuthorities()), with: [:])).status == 0)
+    let request = try? host.read("var/lib/rancher/k3s/server/tls/dynamic-cert-regenerate")
+    #expect((request != nil) == (role == .server))
+  }
+
+  @Test("an interrupted restart of a healthy node is committed without another restart")
+  func commit() throws {
+    try host.write("older\n", to: "\(Self.config).old")
+    try host.write("old \(host.path(Self.config))\n", to: Self.trial)
+    for _ in 1...2 { #expect(try run(K3sRestart.commit(on: node())).status == 0) }
+    #expect(
+      try files.keys.filter { !$0.hasSuffix(".lock") }.sorted() == [Self.config, Self.binary])
+    #expect(try host.read(Self.config) == "old\n")
+    #expect(throws: (any Error).self) { try host.calls }
+  }
+
+  @Test("the watch of a canary fails when k3s exits")
+  func canary() throws {
+    let watch = HealthGate(node: try node()).canaryWatch(seconds: 2)
+    #expect(try run(watch).status == 0)
+    try host.write("bad\n", to: Self.config)
+    let ran = try run(watch)
+    #expect(ran.status == 1 && ran.output.hasSuffix("k3s has ended meanwhile\n"), "\(ran.all)")
   }
 
   /// Kills the script with the n-th command that changes something, as a host does that loses its power.
@@ -216,12 +318,12 @@ struct K3sRestartTests {
             """)
         }
         try host.write("0\n", to: "count")
-        let cut = try host.run(restart)
+        let cut = try run(restart)
         isOver = cut.status != 9 && cut.status != 137 && cut.status != -9
         for name in ["mv", "ln", "rm", "chmod"] { try host.remove("bin/\(name)") }
         // The next plan brings what is not there yet.
         let missing = try files.filter { try host.read($0.key) != $0.value }
-        if !isOver { _ = try host.run(self.restart(with: missing)) }
+        if !isOver { _ = try run(self.restart(with: missing)) }
         let ends = try [host.read(Self.config), host.read(Self.registries)]
         let isOld = ends == ["old\n", "old mirrors\n"]
         let isNew = ends == ["\(word)\n", "\(word) mirrors\n"]

@@ -37,7 +37,7 @@ struct RolledBackChangeTests {
   /// Adds the note that the restart's script leaves on its host after a rollback.
   private func rollingBack(_ restart: Step, in observation: Observation) throws -> Observation {
     let script = restart.instructions.compactMap(\.script).joined()
-    let digest = try #require(script.firstMatch(of: /printf '%s %s\\n' (\w+) "\$sign"/)).1
+    let digest = try #require(script.firstMatch(of: /\ndigest=(\w+)\n/)).1
     let host = try #require(restart.host)
     guard case .answered(var answers)? = observation.hosts[host] else {
       throw Diagnostic("\(host) has no answers")

@@ -2,6 +2,8 @@ import HelixModel
 import HelixPlan
 import Testing
 
+@testable import HelixK3s
+
 @Suite("an API address that the servers hold")
 struct SharedAddressTests {
   private static let address = "192.0.2.100"
@@ -54,6 +56,27 @@ struct SharedAddressTests {
     let plan = try plan(answers.mapValues { $0 + check })
     #expect(
       plan.warnings.contains { $0.reason?.contains("drops VRRP") == true }, "\(plan.warnings)")
+  }
+
+  @Test("a server reports its own address and interface, whether or not it holds the virtual IP")
+  func fact() throws {
+    let host = try ShellHost()
+    for name in ["systemctl", "timeout"] { try host.program(name, "true") }
+    for holds in [true, false] {
+      try host.program(
+        "ip",
+        """
+        case "$*" in
+        *'show to \(Self.address)') ! \(holds) || echo '2: eth0 inet \(Self.address)/32' ;;
+        *'show dev eth0'*) printf '2: eth0 inet %s/24\\n' \(Self.address) 192.0.2.1 ;;
+        *route*) echo '\(Self.address) dev eth0 src 192.0.2.1 uid 0' ;;
+        neighbour*) echo lladdr ;;
+        esac
+        """)
+      let holder = try host.ask(AddressHolder.fact(Self.address))
+      #expect(holder.holds == holds && holder.isAnswered == !holds && holder.isActive)
+      #expect(holder.source == "192.0.2.1" && holder.interface == "eth0" && !holder.isElsewhere)
+    }
   }
 
   /// What the plan writes for keepalived, by server.

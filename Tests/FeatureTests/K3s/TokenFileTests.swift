@@ -69,7 +69,8 @@ struct TokenFileTests {
   func rollback() throws {
     let steps = try withAgentToken("agent-config debug true").plan().graph.steps
     let script = try #require(steps.first { $0.id.name == "restart" }?.instructions.first?.script)
-    #expect(script.contains(K3sPaths.token) && !script.contains("for file in ; do"))
+    #expect(script.contains("\nfiles='\(K3sPaths.token) \(K3sPaths.config)'\n"))
+    #expect(script.contains("\ncan_roll_back=true\n"))
   }
 
   @Test("no agent joins while the servers have an agent token that cluster.yaml does not name")

@@ -102,8 +102,12 @@ struct UpgradeLawTests {
       let scripts = restart.instructions.compactMap { instruction -> String? in
         if case .launch(let launch) = instruction { launch.script } else { nil }
       }
-      #expect(scripts.count == 1 && scripts[0].contains("version=v1.29.15+k3s1"))
-      if scripts[0].contains("as the first with this change") { watched.append(restart.host) }
+      #expect(scripts.count == 1 && scripts[0].contains("\nversion=v1.29.15+k3s1\n"))
+      if scripts[0].contains("\nwatch=60\n") {
+        watched.append(restart.host)
+      } else {
+        #expect(scripts[0].contains("\nwatch=0\n"))
+      }
     }
     #expect(watched == (upgrade.agents > 0 ? ["master-1", "worker-1"] : ["master-1"]))
   }

@@ -1,0 +1,101 @@
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// A resource for files that k3s reads when it starts, such as its binary or its config.
+///
+/// While k3s runs, a part only stages its new files, since a crash would activate them at once. The
+/// restart of `K3sService` activates them when the rollout reaches the node.
+package protocol ServicePart: K3sResource {
+  /// Compares the files. Callers use `partOutcome`, which caches the result.
+  func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome
+}
+
+extension ServicePart {
+  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    try partOutcome(&facts).comparison
+  }
+
+  func partOutcome(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
+    try facts.shared(PartOutcome.self, for: address) { (facts) throws(Diagnostic) in
+      try self.decidePart(&facts)
+    }
+  }
+
+  /// Returns a change that k3s applies only after a restart: its files are staged if k3s runs.
+  func replace(
+    _ files: [StartupFile], _ context: NodeContext,
+    change: (StartupFile.Placement) -> ResourceChange
+  ) -> PartOutcome {
+    let unit = context.state.unit(node.role)
+    guard unit.isActive || unit.isStarting else { return PartOutcome(.change(change(.inPlace))) }
+    var change = change(.staged)
+    change.dependencies += Dependency.on([ClusterState.service(node.host)], .planned)
+    change.wait(for: context.clusterState.rolloutDependencies(of: node))
+    var outcome = PartOutcome(.change(change))
+    outcome.stagedFiles = files
+    return outcome
+  }
+}
+
+/// The result of comparing a part, with the files that it stages for the next restart.
+package struct PartOutcome: NodeOutcome, Sendable {
+  let comparison: ComparisonOutcome
+  fileprivate(set) var stagedFiles: [StartupFile] = []
+
+  init(_ comparison: ComparisonOutcome) { self.comparison = comparison }
+
+  var needsRestart: Bool {
+    if case .change(let change) = comparison { change.needsRestart } else { false }
+  }
+}
+
+/// A new file of a part, with the path at which k3s reads it.
+enum StartupFile: Sendable {
+  case text(FileWrite)
+  case artifact(ArtifactInstall)
+
+  enum Placement {
+    case inPlace
+    /// Next to the current file, until the restart.
+    case staged
+
+    fileprivate func path(_ path: String) -> String { self == .staged ? K3sPaths.next(path) : path }
+  }
+
+  /// Returns the instruction that writes the file.
+  func instruction(_ placement: Placement) -> Instruction {
+    switch self {
+    case .text(var file):
+      file.path = placement.path(file.path)
+      return .write(file)
+    case .artifact(var install):
+      install.path = placement.path(install.path)
+      return .install(install)
+    }
+  }
+
+  /// Returns its entry in the list of the restart.
+  func staged(_ fingerprints: any Fingerprinter) throws(Diagnostic) -> StagedFile {
+    switch self {
+    case .text(let file):
+      StagedFile(
+        path: file.path,
+        fingerprint: try fingerprints.fingerprint(of: file.content) ?? file.content.shown)
+    case .artifact(let install): StagedFile(path: install.path, fingerprint: install.sha256)
+    }
+  }
+}
+
+/// A file that a restart activates.
+struct StagedFile {
+  /// The path at which k3s reads it.
+  let path: String
+  /// Identifies its content: a keyed fingerprint or a checksum.
+  let fingerprint: String
+}
+
+/// Sets only owner and mode; the modification time is kept, so that the file does not look changed.
+func keepToRoot(_ path: String) -> Instruction {
+  .run(script: "chown root: \(path) && chmod 600 \(path)")
+}

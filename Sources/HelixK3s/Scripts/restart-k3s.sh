@@ -1,0 +1,317 @@
+# Restarts k3s with its staged files, checks the health of the node, and rolls back if the check fails.
+#
+# It runs in the background with `set -eu`, so it also completes if SSH disconnects. It prints what it waits for, and
+# after a failure the last lines of the log of k3s. Its exit statuses are those of `K3sRestart.Failure`:
+#
+#    0  The node is healthy with the new files.
+#   81  The change was rolled back, and the node is healthy again.
+#   82  The change was rolled back, and the node is still unhealthy.
+#   83  The node is unhealthy but keeps the change, because its etcd member is healthy.
+#   84  The node is unhealthy, and there is nothing to roll back.
+#
+# A staged file is FILE.next, and the backup of the file that it replaces is FILE.old. The rollback log has one line
+# for each replaced file: `old FILE`, or `none FILE` if it did not exist. The line `back` means that a rollback has
+# started. With this log, the next run resumes after a power loss at any point.
+
+host=${host?}
+node=${node?}
+# `server` or `agent`, and the service of that role: `k3s` or `k3s-agent`.
+role=${role?}
+service=${service?}
+# The version that the node must report; empty if any is accepted.
+version=${version?}
+# False if the user installs the network plugin.
+has_network=${has_network?}
+# The paths of the staged files without `.next`, separated by spaces, and a digest of their contents.
+files=${files?}
+digest=${digest?}
+# False if the old files would not work once k3s has run with the new ones.
+can_roll_back=${can_roll_back?}
+# The rotation that this restart completes: `certificates`, `authorities`, or empty.
+rotation=${rotation?}
+# The seconds for which a canary must stay healthy; 0 on other nodes.
+watch=${watch?}
+# The longest wait for a healthy node, in seconds.
+longest=${longest?}
+# Log messages with a known cause, and those among them from which k3s never recovers; one on each line.
+known_errors=${known_errors?}
+fatal_errors=${fatal_errors?}
+# True if an interrupted run has restarted k3s and the node has been healthy since, so that only `commit` is left.
+commit_only=${commit_only?}
+
+. http.sh
+. kubectl.sh
+. k3s-journal.sh
+. watch-canary.sh
+
+unit=$service.service
+binary=/usr/local/bin/k3s
+etcd_member=/var/lib/rancher/k3s/server/db/etcd/member
+rollback_log=/var/lib/helix-infra/k3s-trial
+# The digest of the last change that was rolled back, and its known error. Later plans ask before they repeat it.
+rolled_back=/var/lib/helix-infra/k3s-taken-back
+# An agent has no admin kubeconfig, but its kubelet may read its own node and lease (kubernetes
+# plugin/pkg/auth/authorizer/node/node_authorizer.go).
+kubeconfig=
+[ "$role" = server ] || kubeconfig=/var/lib/rancher/k3s/agent/kubelet.kubeconfig
+since='' missing='' reported=''
+
+# ---- Health checks. `HealthGate` runs the same checks as waits, for steps that do not roll back.
+
+# Right after a restart was requested, the old process may still be active, so no job may be pending.
+service_runs() {
+  job=$(systemctl show -p Job "$unit" | cut -d= -f2)
+  [ "${job:-0}" = 0 ] && systemctl is-active --quiet "$unit"
+}
+
+api_is_ready() { timeout 15 "$binary" kubectl get --raw /readyz; }
+
+etcd_is_healthy() { helix_http 127.0.0.1 2381 /health | grep -q '"health": *"true"'; }
+
+# A server with SQLite has no etcd.
+datastore_is_healthy() { [ ! -d "$etcd_member" ] || etcd_is_healthy; }
+
+# node_is_ready VERSION
+node_is_ready() {
+  wanted=$1
+  [ "$role" = server ] || [ -s "$kubeconfig" ] || return 0
+  fields='ready={.status.conditions[?(@.type=="Ready")].status}'
+  fields=$fields' voter={.status.conditions[?(@.type=="EtcdIsVoter")].status}'
+  [ -z "$wanted" ] || fields=$fields' version={.status.nodeInfo.kubeletVersion}'
+  # shellcheck disable=SC2046  # Each field is one word.
+  set -- $(helix_kubectl_within 15 ${kubeconfig:+--kubeconfig "$kubeconfig"} get node "$node" -o jsonpath="$fields")
+  case ${1-} in
+  ready=True) ;;
+  # Without a network plugin a node is not ready, and the plugin is not installed before there are nodes.
+  ready=False) ! $has_network || return 1 ;;
+  *) return 1 ;;
+  esac
+  [ "$role" = agent ] || [ "${2-}" = voter=True ] || [ ! -d "$etcd_member" ] || return 1
+  [ -z "$wanted" ] || [ "${3-}" = "version=$wanted" ]
+}
+
+# The API reports a dead kubelet as ready for 50 s, so the kubelet must have renewed its lease since k3s runs again.
+lease_is_renewed() {
+  renewed=$(timeout 15 "$binary" kubectl ${kubeconfig:+--kubeconfig "$kubeconfig"} -n kube-node-lease get lease \
+    "$node" -o 'jsonpath={.spec.renewTime}') && [ "$(date -d "$renewed" +%s)" -ge "$since" ]
+}
+
+# `is_healthy VERSION` runs the checks in the order in which they pass, and sets `missing` to the first that fails.
+is_healthy() {
+  if $has_network; then ready=ready; else ready=registered; fi
+  missing="$service runs on $host"
+  service_runs >/dev/null 2>&1 || return 1
+  since=${since:-$(date +%s)}
+  if [ "$role" = server ]; then
+    missing="the API on $host answers"
+    api_is_ready >/dev/null 2>&1 || return 1
+    missing="etcd on $host is healthy"
+    datastore_is_healthy >/dev/null 2>&1 || return 1
+    missing="$node is $ready and votes${1:+, with $1}"
+  else
+    missing="$node is $ready${1:+, with $1}, according to its own kubelet"
+  fi
+  node_is_ready "$1" >/dev/null 2>&1 || return 1
+  missing="$node sends heartbeats"
+  lease_is_renewed >/dev/null 2>&1
+}
+
+k3s_log() (
+  helix_report_crash_loop
+  helix_k3s_journal
+)
+
+# Succeeds if the last known error in the log is a fatal one, twice in a row.
+has_fatal_error() {
+  error=$(k3s_log | grep -F -e "$known_errors" | tail -n 1)
+  if printf '%s\n' "$error" | grep -qF -e "$fatal_errors"; then hits=$((hits + 1)); else hits=0; fi
+  [ "$hits" -ge 2 ]
+}
+
+# ---- Restart, rollback and commit.
+
+uptime() { read -r up _ </proc/uptime; echo "${up%%.*}"; }
+
+# Sets `limit` to the seconds that a start may take: 90, plus three times the duration of the last start.
+#
+# The last start is no measure for a unit that does not wait for k3s to be ready (systemd.service(5), `Type=`), or when
+# k3s has new archives to import first (k3s pkg/agent/containerd, `PreloadImages`).
+set_limit() {
+  limit=$(systemctl show -p ActiveEnterTimestampMonotonic -p ExecMainStartTimestampMonotonic "$unit" |
+    awk -F= -v longest="$longest" '/^Active/ { end = $2 } /^Exec/ { start = $2 }
+      END { took = (end - start) / 1000000; if (took < 0) took = 0; limit = 90 + 3 * took
+        printf "%d", limit < longest + 0 ? limit : longest }')
+  case $(systemctl show -p Type "$unit") in Type=exec | Type=simple) limit=$longest ;; esac
+  started=$(TZ=UTC systemctl show -p ExecMainStartTimestamp "$unit" | cut -d= -f2)
+  if [ -n "$started" ] &&
+    find /var/lib/rancher/k3s/agent/images/ -type f -newerct "$started" 2>/dev/null | grep -q .
+  then
+    limit=$longest
+  fi
+}
+
+# back_up FILE BACKUP
+back_up() { ln -f "$1" "$2" 2>/dev/null || cp -p "$1" "$2"; }
+
+# Logs every file that is replaced, then backs it up, and only then moves the staged files into place.
+activate_staged_files() {
+  # Older versions of helix-infra logged only the k3s version that they had installed.
+  if grep -q '^v' "$rollback_log" 2>/dev/null && [ -x "$binary.prev" ]; then
+    back_up "$binary.prev" "$binary.old"
+    echo old "$binary" >"$rollback_log"
+  fi
+  grep -e '^old ' -e '^none ' "$rollback_log" >"$rollback_log.new" 2>/dev/null || :
+  if $can_roll_back; then
+    for file in $files; do
+      grep -q " $file\$" "$rollback_log.new" && continue
+      if [ -e "$file" ]; then echo "old $file"; else echo "none $file"; fi >>"$rollback_log.new"
+    done
+  fi
+  sync "$rollback_log.new" 2>/dev/null || :
+  mv "$rollback_log.new" "$rollback_log"
+  while read -r had file; do
+    case " $files " in
+    *" $file "*)
+      [ "$had" = none ] || [ -e "$file.old" ] || back_up "$file" "$file.old"
+      case $file in /etc/rancher/*) [ ! -e "$file.old" ] || chmod 600 "$file.old" ;; esac ;;
+    *) rm -f "$file.next" ;;
+    esac
+  done <"$rollback_log"
+  for file in $files; do
+    [ ! -e "$file.next" ] || mv -f "$file.next" "$file"
+  done
+}
+
+# The part of a rotation that runs before every start of k3s.
+before_start() {
+  case $rotation:$role in
+  certificates:*)
+    systemctl stop "$unit"
+    "$binary" certificate rotate >/dev/null || {
+      systemctl --no-block start "$unit"
+      return 1
+    }
+    touch /run/helix-infra-certificates ;;
+  # Otherwise a server may keep serving a certificate of the old authorities, which all servers share.
+  authorities:server) : >/var/lib/rancher/k3s/server/tls/dynamic-cert-regenerate ;;
+  esac
+  return 0
+}
+
+# `restart VERSION SECONDS` restarts k3s and waits until the node is healthy.
+restart() {
+  rm -f /run/systemd/system/k3s.service.d/helix-leaves.conf
+  systemctl daemon-reload && systemctl enable --quiet "$unit" || return 1
+  systemctl reset-failed "$unit" 2>/dev/null || :
+  begun=$(uptime) since='' hits=0
+  before_start || return 1
+  systemctl --no-block restart "$unit" || return 1
+  until is_healthy "$1"; do
+    [ "$missing" = "$reported" ] || echo "waiting until $missing"
+    reported=$missing
+    ! has_fatal_error || return 1
+    [ "$(($(uptime) - begun))" -lt "$2" ] || return 1
+    sleep 2
+  done
+}
+
+# Restores the files in the rollback log and restarts k3s, which may then report any version.
+roll_back() {
+  while read -r had file; do
+    case $had in
+    old)
+      # shellcheck disable=SC3013  # dash and BusyBox have -ef.
+      if [ "$file.old" -ef "$file" ]; then rm -f "$file.old"
+      elif [ -e "$file.old" ]; then mv -f "$file.old" "$file"; fi ;;
+    none) rm -f "$file" ;;
+    esac
+  done <"$rollback_log"
+  restart '' "$limit"
+}
+
+# Keeps the current files, new or restored, and deletes the backups and the log. The previous binary becomes k3s.prev.
+commit() {
+  while read -r had file; do
+    [ -e "$file.old" ] || continue
+    # shellcheck disable=SC3013  # dash and BusyBox have -ef.
+    [ "$file" != "$binary" ] || [ "$file.old" -ef "$binary.prev" ] || mv -f "$file.old" "$binary.prev"
+    rm -f "$file.old"
+  done <"$rollback_log"
+  rm -f "$rollback_log"
+}
+
+# ---- Main program.
+
+if $commit_only; then
+  exec 9>>"$rollback_log.lock"
+  flock 9
+  [ ! -e "$rollback_log" ] || commit
+  exit 0
+fi
+
+umask 077
+
+# 1. Take the lock. The script of an interrupted run may still hold it; its result then counts for this run.
+before=$(cat "$rolled_back" 2>/dev/null || :)
+exec 9>>"$rollback_log.lock"
+if ! flock -n 9; then
+  echo 'an earlier run is restarting it'
+  flock 9
+  now=$(cat "$rolled_back" 2>/dev/null || :)
+  [ -z "$now" ] || [ "$now" = "$before" ] || exit 81
+  if [ -z "$files" ] && [ ! -e "$rollback_log" ] && is_healthy "$version"; then exit 0; fi
+fi
+
+set_limit
+
+# 2. Finish a rollback that was interrupted, for example by a reboot. Continue only if new files are staged.
+if grep -qx back "$rollback_log" 2>/dev/null; then
+  status=0 has_staged_files=false
+  roll_back || status=82
+  commit
+  [ "$status" = 0 ] || exit "$status"
+  for file in $files; do [ ! -e "$file.next" ] || has_staged_files=true; done
+  if ! $has_staged_files; then
+    printf '%s\n' "$digest" >"$rolled_back"
+    exit 81
+  fi
+fi
+
+# 3. Restart with the new files. A new version gets the longest wait, since it may have to convert data first.
+activate_staged_files
+if [ -n "$version" ]; then seconds=$longest; else seconds=$limit; fi
+if restart "$version" "$seconds" &&
+  { [ "$watch" -le 0 ] || helix_watch_canary "$node" "$unit" "$watch" "$kubeconfig"; }
+then
+  commit
+  rm -f "$rolled_back"
+  exit 0
+fi
+
+# 4. The node is unhealthy. Exit if a rollback is impossible or harmful.
+last_lines=$(k3s_log | tail -n 15)
+if ! grep -q . "$rollback_log"; then
+  rm -f "$rollback_log"
+  printf '%s\n' "$last_lines"
+  exit 84
+fi
+# A server that still votes and does not crash would cost etcd its vote once more.
+if [ "$role" = server ] && systemctl is-active --quiet "$unit" &&
+  [ "$(systemctl show -p NRestarts "$unit")" = NRestarts=0 ] && etcd_is_healthy
+then
+  printf '%s\n' "$last_lines"
+  exit 83
+fi
+
+# 5. Roll back.
+echo back >>"$rollback_log"
+echo 'it is not healthy: taking the old files back'
+status=82
+if roll_back; then
+  status=81
+  error=$(printf '%s\n' "$last_lines" | grep -oF -e "$known_errors" | tail -n 1)
+  printf '%s %s\n' "$digest" "$error" >"$rolled_back"
+fi
+commit
+printf '%s\n' "$last_lines"
+exit "$status"

@@ -1,0 +1,36 @@
+# Prints the state of a virtual IP as seen from this server:
+#
+#   holds             this server has the address
+#   elsewhere         the address is behind a router
+#   answered          another machine responds for it
+#   source ADDRESS    the server's own address in that network
+#   interface NAME
+#   active            keepalived runs
+#   config LINE       for each line of keepalived.conf
+#   check LINE        for each line of its health check
+#   whole
+
+helix_address=${helix_address?}
+
+if helix_row=$(ip -o address show to "$helix_address" | grep .); then
+  echo holds
+  helix_interface=$(printf '%s\n' "$helix_row" | awk 'NR == 1 { print $2 }')
+  helix_source=$(ip -o address show dev "$helix_interface" scope global |
+    awk -v own="$helix_address" '{ sub("/.*", "", $4) } $4 != own { print $4; exit }')
+else
+  helix_row=$(ip -o route get "$helix_address" 2>/dev/null)
+  case $helix_row in *' via '*) echo elsewhere ;; esac
+  helix_interface=$(printf '%s\n' "$helix_row" | sed -n 's/.* dev \([^ ]*\).*/\1/p')
+  helix_source=$(printf '%s\n' "$helix_row" | sed -n 's/.* src \([^ ]*\).*/\1/p')
+  # The connection attempt fills the neighbour table.
+  # shellcheck disable=SC2016  # bash expands it.
+  timeout 2 bash -c ': >"/dev/tcp/$0/6443"' "$helix_address" 2>/dev/null || true
+  ip neighbour show "$helix_address" | grep -q lladdr && echo answered
+fi
+echo "source $helix_source"
+echo "interface $helix_interface"
+systemctl is-active --quiet keepalived && echo active
+sed 's/^/config /' /etc/keepalived/keepalived.conf 2>/dev/null
+echo
+sed 's/^/check /' /etc/keepalived/k3s-api 2>/dev/null
+echo whole
