@@ -53,10 +53,6 @@ extension DisruptionBudgets {
   /// drain it is no obstacle (longhorn-manager controller/instance_manager_controller.go).
   package static let liftedInDrain = #""longhorn.io/component":"instance-manager""#
 
-  /// Lists the blocking budgets on stderr.
-  package static let blockedPodsScript =
-    "\(ScriptLibrary.disruptionBudgets)\nhelix_report_blocking_budgets"
-
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> DisruptionBudgets? {
     let lines = answer.output.split(separator: "\n")

@@ -71,9 +71,6 @@ package enum NodeScripts {
       "run \(K3sPaths.uninstallScript(role)) there, which deletes \(data) on it: save them first"
   }
 
-  /// Stops k3s and its containers where a kill script is installed.
-  package static let killing = "\(ScriptLibrary.killK3s)\nhelix_kill_k3s"
-
   /// Returns the instruction that uninstalls k3s and deletes its data.
   package static func uninstallation(_ role: K3sNodeRole) -> Instruction {
     let script = renderScript(

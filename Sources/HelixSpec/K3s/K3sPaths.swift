@@ -3,17 +3,14 @@ package enum K3sPaths {
   /// Left by a failover: names the site that has the cluster now.
   package static let moved = "/etc/rancher/helix-moved"
   package static let binary = "/usr/local/bin/k3s"
-  package static let previousBinary = "/usr/local/bin/k3s.prev"
-  /// Lists the files with which k3s was restarted, until it is healthy with them: see `K3sRestart`.
-  package static let trial = "/var/lib/helix-infra/k3s-trial"
-  /// The latest change that was taken back, and why.
-  package static let takenBack = "/var/lib/helix-infra/k3s-taken-back"
   /// The tokens that the cluster has had since the first was changed, for the snapshots that they open.
   package static let keptTokens = "/var/lib/helix-infra/k3s-tokens"
   /// The hashes of the certificate authorities that the cluster has had since the first were replaced, in order.
   package static let authorities = "/var/lib/helix-infra/k3s-authorities"
-  /// Marks a node whose certificates were rotated. Their age is no evidence: an agent writes them at
-  /// every start (k3s pkg/agent/config/config.go, `get`).
+  /// Marks a node whose certificates were rotated.
+  ///
+  /// Their age is no evidence: an agent writes them at every start
+  /// (k3s pkg/agent/config/config.go, `get`).
   package static let rotatedCertificates = "/run/helix-infra-certificates"
   package static let config = "/etc/rancher/k3s/config.yaml"
   /// Files laid over the config by name; they belong to the user.
