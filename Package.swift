@@ -2,8 +2,10 @@
 
 import PackageDescription
 
-/// Set by the scripts for the demo, the tests, the benchmarks and the fuzzer. It adds their programs, and
-/// optimises the modules that simulations run through. Without it, the package has no unsafe flags.
+/// Set by the scripts for the demo, the tests, the benchmarks and the fuzzer.
+///
+/// It adds their programs, and optimises the modules that simulations run through. Without it, the
+/// package has no unsafe flags.
 let isDevelopment = Context.environment["HELIX_DEVELOPMENT"] == "1"
 
 /// The settings of every target; docs/decisions/0003-strict-flags.md has the reasons.
@@ -38,7 +40,9 @@ func tests(_ name: String, _ dependencies: [Target.Dependency] = [], exclude: [S
   .testTarget(name: name, dependencies: dependencies, exclude: exclude, swiftSettings: strict)
 }
 
-/// Code that tests share. A plain build skips test targets, but a program can only link a library.
+/// Code that tests share.
+///
+/// A plain build skips test targets, but a program can only link a library.
 func testLibrary(_ name: String, _ dependencies: [Target.Dependency] = [], path: String) -> Target {
   isDevelopment
     ? .target(name: name, dependencies: dependencies, path: path, swiftSettings: strict)

@@ -322,7 +322,7 @@ extension LinodePools {
     let pool = try pool(group)
     try await untilRead()
     try await inTurn { (pools) throws(NodeGroupError) in
-      if let node = try pools.machines().lost.first { throw Self.isUnlisted(node) }
+      if let node = try pools.machines().lost.first { throw Self.unlistedNode(node) }
       let size = try pools.machines().target(pool) + count
       guard count > 0, size <= pool.maximum else {
         throw NodeGroupError(
@@ -410,7 +410,7 @@ extension LinodePools {
       || machine.map { reference.isUnregistered($0.providerID) } ?? false
     if machine == nil, let node, node.isReady, isNamed {
       let lost = KnownMachines.PoolNode(name: node.name, id: reference.providerID, pool: pool)
-      throw Self.isUnlisted(lost)
+      throw Self.unlistedNode(lost)
     }
     guard isNamed, machine.map({ $0.pool == pool }) ?? true else {
       throw NodeGroupError(
@@ -437,7 +437,7 @@ extension LinodePools {
       await types.priorities(of: configuration.pools.map(\.template)))
   }
 
-  private static func isUnlisted(_ node: KnownMachines.PoolNode) -> NodeGroupError {
+  private static func unlistedNode(_ node: KnownMachines.PoolNode) -> NodeGroupError {
     NodeGroupError(
       .unavailable,
       "no machine is created or deleted while Linode lists none for the node \(node.name): it was deleted there, or the"

@@ -5,8 +5,6 @@ package enum NodeLabels {
   /// What Kubernetes called it before; new releases do not set it any more.
   package static let legacyControlPlane = "node-role.kubernetes.io/master"
   package static let hostname = "kubernetes.io/hostname"
-  /// Notes on a node which UpgradePlan we keep from it for now.
-  package static let hold = "helix.infra/holds-plan"
   /// Notes on a node how it stood before the upgrade's job: see `Before`.
   package static let before = "helix.infra/before-upgrade"
   /// Notes on an UpgradePlan for which target the cordons of its nodes were noted.
@@ -15,8 +13,6 @@ package enum NodeLabels {
   package static let unasked = "helix.infra/channel-unasked"
   /// The value with which a node is left out.
   package static let disabled = "disabled"
-  /// The value with which a node waits for its job: any but `disabled` and the hash would do.
-  package static let due = "due"
 
   /// How a node stood before the controller had it; it uncordons nodes whoever cordoned them.
   package enum Before: String, Sendable {

@@ -42,7 +42,7 @@ package func renderScript(
   return lines.joined(separator: "\n")
 }
 
-/// Shell functions that scripts share. A short inline script interpolates it.
+/// Shell functions that scripts share; a short inline script interpolates them.
 package struct ScriptLibrary: Sendable, CustomStringConvertible {
   /// The name of its file, by which scripts include it.
   let name: String

@@ -1,5 +1,5 @@
 /// Identifies the files that helix-infra generates on hosts.
 package enum GeneratedFile {
-  /// The text in a comment of each file. Released versions look for it.
+  /// The text in a comment of each file, which released versions look for.
   package static let mark = "written by helix-infra"
 }

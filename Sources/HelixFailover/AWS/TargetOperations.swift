@@ -3,7 +3,9 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// An operation on a failover target. It only calls AWS, so it works while no host is reachable.
+/// An operation on a failover target.
+///
+/// It only calls AWS, so it works while no host is reachable.
 protocol TargetOperation: ClusterOperation {}
 
 extension TargetOperation {

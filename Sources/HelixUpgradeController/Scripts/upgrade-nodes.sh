@@ -1,4 +1,7 @@
-# Functions for the nodes and Jobs of one UpgradePlan. `NodeLabels` describes the labels and annotations.
+# Functions for the nodes and Jobs of one UpgradePlan.
+#
+# The annotation helix.infra/holds-plan names the UpgradePlan that is withheld from a node. A node whose plan label is
+# `due` waits for its Job; any value but `disabled` and the plan's hash would do. `NodeLabels` describes the others.
 
 # `server` or `agent`.
 role=${role?}

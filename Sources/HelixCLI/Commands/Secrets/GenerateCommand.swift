@@ -44,18 +44,18 @@ struct GenerateCommand: AsyncParsableCommand {
     for other in others where try AtomicFile.exists(other) {
       let document = try context.opener.open(try AtomicFile(reading: other))
       if document.values.contains(where: { $0.place.steps.first == .key(name) }) {
-        throw isThere(other)
+        throw alreadyExists(other)
       }
     }
     let store = FolderSecretStore(folder: plain.secrets)
-    if try store.names().contains(SecretName(name)) { throw isThere("\(plain.secrets)/") }
+    if try store.names().contains(SecretName(name)) { throw alreadyExists("\(plain.secrets)/") }
   }
 
   private func add(to path: String, _ context: SecretsContext) throws {
     let file = try AtomicFile(reading: path)
     let document = try context.opener.open(file)
     guard !document.values.contains(where: { $0.place.steps.first == .key(name) }) else {
-      throw isThere(path)
+      throw alreadyExists(path)
     }
     var random = SystemRandomNumberGenerator()
     let value = value(&random)
@@ -93,7 +93,7 @@ struct GenerateCommand: AsyncParsableCommand {
     return [head] + (0..<51).map { _ in digits[Int.random(in: 0..<digits.count, using: &random)] }
   }
 
-  private func isThere(_ place: String) -> Diagnostic {
+  private func alreadyExists(_ place: String) -> Diagnostic {
     Diagnostic(
       "\(place) has a \(name) already", reason: "a new value would lock out whoever uses the old",
       remedy: "to replace the value, use helix-infra secrets set")
