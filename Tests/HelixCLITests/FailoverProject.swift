@@ -3,6 +3,8 @@ import HelixRun
 import TestSupport
 import Testing
 
+@testable import HelixFailover
+
 /// A project with two failover targets and a bucket in moto, whose hosts at home refuse connections.
 struct FailoverProject {
   static let recordAddress = "s3://backups/helix-infra/home/record.json"

@@ -2,6 +2,7 @@ import HelixModel
 import HelixSpec
 import Testing
 
+@testable import HelixApp
 @testable import HelixCLI
 
 @Suite("where a release is declared")

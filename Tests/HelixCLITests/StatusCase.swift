@@ -4,6 +4,7 @@ import HelixPlan
 import HelixSpec
 import Testing
 
+@testable import HelixApp
 @testable import HelixCLI
 @testable import HelixStatus
 
