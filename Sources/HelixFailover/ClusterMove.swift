@@ -37,11 +37,19 @@ package struct ClusterMove<Sites: ClusterSites> {
     self.held = held
   }
 
+  /// Runs the phases of a failover or failback.
+  ///
+  /// 1. Prepare the destination, and install k3s there.
+  /// 2. Save a last snapshot, if the active site can; `origin` names the source of the data.
+  /// 3. Transfer the data: verify the snapshot, record the move, stop the active site, restore, and
+  ///    record the new active site. A destination that still has its own data restores nothing.
+  /// 4. Start one server, and join the other nodes.
+  /// 5. Settle: switch traffic, terminate the machines of other targets, and release the record.
   package func bring(to destination: String, from origin: ClusterRecord.Origin) async throws {
-    let former = await held.record
+    let record = await held.record
     // A drill's copy has diverged from its snapshot.
-    if let copy = former.drill, copy == destination {
-      try await sites.endMachines(exceptOf: former.place)
+    if let copy = record.drill, copy == destination {
+      try await sites.endMachines(exceptOf: record.place)
       try await held.change { $0.drill = nil }
     }
     // This works even with a dead server, because nothing changes at the site.
@@ -50,21 +58,21 @@ package struct ClusterMove<Sites: ClusterSites> {
     switch origin {
     case .neverLeft: break
     case .ownData:
-      if former.place != destination {
+      if record.place != destination {
         // What was restored there may be about to start.
         try await held.change { $0.stage = .moving }
-        try await sites.stop(former.place, movedTo: destination)
+        try await sites.stop(record.place, movedTo: destination)
       }
       // It may never have started at its present site, either.
-      let earlier = former.former == destination ? nil : former.former
+      let earlier = record.former == destination ? nil : record.former
       try await arrive(at: destination, from: earlier)
     case .lastSnapshot:
       // Before the snapshot, because later writes are lost.
       try await sites.install(at: destination)
-      try await move(to: destination, sites.saveLastSnapshot(at: former.place))
+      try await transferData(to: destination, sites.saveLastSnapshot(at: record.place))
     case .snapshot(let snapshot):
       try await sites.install(at: destination)
-      try await move(to: destination, snapshot)
+      try await transferData(to: destination, snapshot)
     }
     try await sites.start(destination)
     if await held.record.former != nil { try await held.change { $0.former = nil } }
@@ -95,7 +103,7 @@ package struct ClusterMove<Sites: ClusterSites> {
     }
   }
 
-  private func move(
+  private func transferData(
     to destination: String, _ snapshot: ClusterRecord.Snapshot
   ) async throws {
     let former = await held.record.place

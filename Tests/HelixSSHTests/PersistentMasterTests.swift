@@ -162,15 +162,32 @@ struct PersistentMasterTests {
     #expect(runs.names.isEmpty)
   }
 
-  @Test("a key's passphrase is asked for once for all hosts, and not for a running master")
-  func passphrase() async throws {
+  @Test(
+    "a key's passphrase is asked for until it fits, for all hosts at once, and not for a running master",
+    arguments: [["sesame"], ["mistyped", "sesame"]])
+  func passphrase(answers: [String]) async throws {
     let key = try makeKey(in: server.folder, "locked", passphrase: "sesame")
     try LoginBench(server).authorize(key)
     let (first, second) = (try server.host("h1", key: key), try server.host("h2", key: key))
-    let prompter = ScriptedPrompter(["sesame"])
+    let prompter = ScriptedPrompter(answers)
     #expect(try await runs.complete(runs.start(server, prompter: prompter), on: first, second) == 2)
     #expect(try await runs.complete(runs.start(server, prompter: prompter), on: first, second) == 0)
-    #expect(prompter.questions.count == 1)
+    #expect(prompter.questions.count == answers.count)
+    try await runs.connections().closeAll()
+  }
+
+  @Test("a ProxyCommand can log after the run that started it")
+  func proxyLogsLater() async throws {
+    let directory = server.folder.path
+    let proxy = try server.folder.write(
+      """
+      (until [ -e \(directory)/go ]; do sleep 0.1; done; echo late >&2 && : >\(directory)/logged) >/dev/null &
+      exec busybox nc \(server.address) \(server.port)
+      """, to: "proxy")
+    try await runs.complete(
+      runs.start(server), on: server.host(options: ["ProxyCommand=sh \(proxy)"]))
+    try server.folder.write("", to: "go")
+    #expect(await eventually { FileManager.default.fileExists(atPath: "\(directory)/logged") })
     try await runs.connections().closeAll()
   }
 

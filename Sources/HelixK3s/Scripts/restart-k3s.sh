@@ -253,14 +253,17 @@ umask 077
 
 # 1. Take the lock. The script of an interrupted run may still hold it; its result then counts for this run.
 before=$(cat "$rolled_back" 2>/dev/null || :)
+# HelixRun sets this if it has already waited for such a script.
+waited=${helix_waited_for_earlier_launch:-false}
 exec 9>>"$rollback_log.lock"
 if ! flock -n 9; then
   echo 'an earlier run is restarting it'
   flock 9
   now=$(cat "$rolled_back" 2>/dev/null || :)
   [ -z "$now" ] || [ "$now" = "$before" ] || exit 81
-  if [ -z "$files" ] && [ ! -e "$rollback_log" ] && is_healthy "$version"; then exit 0; fi
+  waited=true
 fi
+if $waited && [ -z "$files" ] && [ ! -e "$rollback_log" ] && is_healthy "$version"; then exit 0; fi
 
 set_limit
 

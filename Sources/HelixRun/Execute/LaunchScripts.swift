@@ -9,6 +9,10 @@ struct LaunchScripts {
   /// by the whole key, so it counts only for the script that produced it.
   var key: String
   let launch: BackgroundScript
+  /// Whether this run has waited for an earlier launch of the step, which may have done the work.
+  ///
+  /// The script then sees `helix_waited_for_earlier_launch=true`. The key does not depend on it.
+  var hasWaited = false
   private let step: StepID
   private let run: RunIdentity
 
@@ -30,12 +34,14 @@ struct LaunchScripts {
     let runner = renderScript(
       PackageResources.step_runner_sh, ["step": directory, "timeout": launch.timeout],
       using: [.shellEnvironment])
+    let waited = hasWaited ? "helix_waited_for_earlier_launch=true\n" : ""
     return renderScript(
       PackageResources.step_begin_sh,
       [
         "step_id": step.description, "run_id": run.id, "run_owner": run.who,
         "keeps_result": launch.keepsResult, "timeout": launch.timeout,
-        "script": "\(ShellScript.environment)\nset -eu\n\(launch.script)", "runner": runner,
+        "script": "\(ShellScript.environment)\nset -eu\n\(waited)\(launch.script)",
+        "runner": runner,
       ], using: [record])
   }
 

@@ -12,7 +12,7 @@ extension InstructionRunner {
   func launch(_ launch: BackgroundScript) async throws {
     // Where no connection can be lost, nothing needs to outlive it.
     guard become == .root else { return try await run(launch.script) }
-    let scripts = LaunchScripts(launch, of: step.id, run: context.run)
+    var scripts = LaunchScripts(launch, of: step.id, run: context.run)
     // The record of what is running on the host.
     var awaited = scripts
     do {
@@ -22,6 +22,7 @@ extension InstructionRunner {
         awaited.key = state.earlierKey ?? scripts.key
         if state.earlierKey != nil {
           try await awaitEarlierLaunch(awaited)
+          scripts.hasWaited = true
           awaited = scripts
           state = try await begin(scripts)
           await report(state)

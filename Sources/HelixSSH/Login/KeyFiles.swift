@@ -46,7 +46,8 @@ actor KeyFiles {
     case .hardware, .absent: return .failure(.missing(path: file.path))
     }
     var current =
-      unlocking[file.path] ?? Unlocking(task: Task { [prompter] in await ask(prompter, text) })
+      unlocking[file.path]
+      ?? Unlocking(task: Task { [prompter] in await text.unlock(asking: prompter).map(\.key) })
     current.waiting += 1
     unlocking[file.path] = current
     let task = current.task
@@ -74,33 +75,35 @@ actor KeyFiles {
   }
 }
 
-/// Asks until a passphrase fits; deriving a key from it is work for another queue.
-private func ask(_ prompter: any Prompter, _ text: KeyText) async -> Result<
-  PrivateKey, KeyFileProblem
-> {
-  // OpenSSH's own words: askpass programs look for them.
-  var question = "Enter passphrase for key '\(text.path)': "
-  for attempt in 1...KeyFiles.tries {
-    let passphrase: SecretValue
-    do throws(PromptFailure) {
-      passphrase = try await prompter.ask(question)
-    } catch {
-      return .failure(.encrypted(path: text.path, error))
-    }
-    let opened = await blocking { () -> Result<PrivateKey, KeyText.Refusal> in
-      do throws(KeyText.Refusal) {
-        return .success(try text.key(passphrase: passphrase))
+extension KeyText {
+  /// Asks until a passphrase fits; deriving a key from it is work for another queue.
+  func unlock(
+    asking prompter: any Prompter
+  ) async -> Result<(key: PrivateKey, passphrase: SecretValue), KeyFileProblem> {
+    // OpenSSH's own words: askpass programs look for them.
+    var question = "Enter passphrase for key '\(path)': "
+    for attempt in 1...KeyFiles.tries {
+      let passphrase: SecretValue
+      do throws(PromptFailure) {
+        passphrase = try await prompter.ask(question)
       } catch {
-        return .failure(error)
+        return .failure(.encrypted(path: path, error))
+      }
+      let opened = await blocking { () -> Result<PrivateKey, KeyText.Refusal> in
+        do throws(KeyText.Refusal) {
+          return .success(try self.key(passphrase: passphrase))
+        } catch {
+          return .failure(error)
+        }
+      }
+      switch opened {
+      case .success(let key): return .success((key, passphrase))
+      case .failure(.problem(let problem)): return .failure(problem)
+      case .failure(.wrongPassphrase) where attempt == KeyFiles.tries: break
+      case .failure(.wrongPassphrase):
+        question = "Bad passphrase, try again for key '\(path)': "
       }
     }
-    switch opened {
-    case .success(let key): return .success(key)
-    case .failure(.problem(let problem)): return .failure(problem)
-    case .failure(.wrongPassphrase) where attempt == KeyFiles.tries: break
-    case .failure(.wrongPassphrase):
-      question = "Bad passphrase, try again for key '\(text.path)': "
-    }
+    return .failure(.wrongPassphrase(path: path, tries: KeyFiles.tries))
   }
-  return .failure(.wrongPassphrase(path: text.path, tries: KeyFiles.tries))
 }

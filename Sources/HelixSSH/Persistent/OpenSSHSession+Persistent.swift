@@ -12,8 +12,13 @@ extension OpenSSHSession {
   func attach(to master: PersistentMaster, _ keyStore: KeyStore) async throws -> OpenSSHLogin? {
     if try await takeLease(on: master) { return nil }
     let result: OpenSSHLogin??
+    var isRemoved = false
     do {
       result = try await FileLock.holding(master.record, within: Self.startLockTimeout) { file in
+        // `connections --close` may have removed the record while this run waited for its lock.
+        var status = stat()
+        isRemoved = fstat(file, &status) == 0 && status.st_nlink == 0
+        if isRemoved { return nil }
         if try await takeLease(on: master) { return nil }
         // A master that was killed leaves its socket, and ssh does not replace one.
         unlink(master.socket)
@@ -25,6 +30,7 @@ extension OpenSSHSession {
     } catch let error as SystemError {
       throw SSHError.cannotStart(program: "ssh", reason: "\(master.record): \(error.reason)")
     }
+    if isRemoved { return try await attach(to: master, keyStore) }
     if let result { return result }
     try Task.checkCancellation()
     throw SSHError.cannotStart(program: "ssh", reason: "another run has locked \(master.record)")

@@ -2,6 +2,8 @@ import HelixModel
 
 /// Prompts for the passphrase of each key once in a run, although every `ssh` process asks for it.
 actor PassphraseCache: Prompter {
+  private static let prefix = "Enter passphrase for key '"
+
   private let prompter: any Prompter
   private var answers: [String: SecretValue] = [:]
   private var prompts: [String: SharedTask<SecretValue>] = [:]
@@ -10,7 +12,7 @@ actor PassphraseCache: Prompter {
 
   func ask(_ question: String) async throws(PromptFailure) -> SecretValue {
     // A PIN is not repeated: a wrong one would lock the hardware key.
-    guard question.hasPrefix("Enter passphrase for key ") else {
+    guard question.hasPrefix(Self.prefix) else {
       return try await prompter.ask(question)
     }
     if let answer = answers[question] { return answer }
@@ -18,12 +20,28 @@ actor PassphraseCache: Prompter {
     prompts[question] = prompt
     do {
       return try await prompt.value {
-        let answer = try await self.prompter.ask(question)
+        let answer = try await self.verifiedPassphrase(question)
         self.answers[question] = answer
         return answer
       }
     } catch {
       throw error as? PromptFailure ?? .declined
+    }
+  }
+
+  /// Asks again after a typing error, which would otherwise fail the login to every host.
+  ///
+  /// A key that only ssh can read gets the first answer.
+  private func verifiedPassphrase(_ question: String) async throws(PromptFailure) -> SecretValue {
+    let path = String(question.dropFirst(Self.prefix.count).prefix { $0 != "'" })
+    guard case .success(let file?) = await blocking({ KeyFile.load(path) }),
+      case .locked(let text) = file.secret
+    else { return try await prompter.ask(question) }
+    switch await text.unlock(asking: prompter) {
+    case .success(let unlocked): return unlocked.passphrase
+    case .failure(.encrypted(_, let failure)): throw failure
+    case .failure(.wrongPassphrase): throw .declined
+    case .failure: return try await prompter.ask(question)
     }
   }
 

@@ -13,4 +13,10 @@ wait $master
 status=$?
 kill $watcher 2>/dev/null
 rm -rf "$0"
+# The ProxyCommand of a persistent master still logs to the pipe that is this script's standard error, and would get
+# SIGPIPE once the run closes it. So this holds it open and, after the run has read the log of the login, drains it.
+if [ $status -eq 0 ] && [ -p /proc/self/fd/2 ]; then
+  exec 3</proc/self/fd/2
+  { sleep 5; exec cat; } <&3 3<&- >/dev/null 2>&1 &
+fi
 exit $status

@@ -84,6 +84,25 @@ struct K3sRestartTests {
   }
 
   @Test(
+    "does not restart a healthy node again after waiting for an interrupted run, unless files are staged",
+    arguments: [(true, false, 0), (true, true, 1), (false, false, 1)])
+  func afterEarlierLaunch(hasWaited: Bool, hasFiles: Bool, restarts: Int) throws {
+    try host.program(
+      "systemctl", #"case "$*" in *restart*) echo restart >>"$ROOT/restarts" ;; esac"#)
+    try host.write("", to: "restarts")
+    try host.write("", to: "var/lib/helix-infra/exists")
+    guard case .launch(var launch) = try restart(with: hasFiles ? [Self.config: "new\n"] : [:])
+    else {
+      throw Diagnostic("the restart is not a background script")
+    }
+    if hasWaited { launch.script = "helix_waited_for_earlier_launch=true\n\(launch.script)" }
+    let result = try run(.launch(launch))
+    #expect(result.status == 0, "\(result.all)")
+    #expect(
+      try host.run(.run(script: #"grep -c . "$ROOT/restarts" || :"#)).output == "\(restarts)\n")
+  }
+
+  @Test(
     "the time limit follows the last start only where that start is a fair measure",
     arguments: [
       ("notify", "", "120"), ("exec", "", "600"), ("simple", "", "600"),

@@ -63,6 +63,21 @@ struct EarlierLaunchTests {
       ])
   }
 
+  @Test("tells its own script that it has waited, so that the work is not repeated")
+  func reportsWait() async throws {
+    let scratch = try ScratchFolder()
+    let machine = try await hostWithReleasedStep(in: scratch)
+    let script = launch(
+      "echo \"${helix_waited_for_earlier_launch-no}\" >>/var/lib/helix-infra/events")
+    let run = TestRun(shells: [machine], clock: SystemClock())
+    let performing = Task { try await run.perform(script) }
+    await waitUntilAttached(run, to: machine)
+    try machine.put("0\n", in: "state/exit-status")
+    try await performing.value
+    try await TestRun(shells: [machine], identity: runIdentity("run-2")).perform(script)
+    #expect(machine.text(of: "state/events") == Self.ended + "true\nno\n")
+  }
+
   @Test("uses the result of a released version if the script is the same")
   func sameScript() async throws {
     let scratch = try ScratchFolder()
