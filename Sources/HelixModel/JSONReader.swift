@@ -59,7 +59,7 @@ extension JSONReader {
     case .number: return try number(token)
     case .true, .false: return YAMLNode(.bool(token.kind == .true), at: location)
     case .null: return YAMLNode(.null, at: location)
-    case .end: preconditionFailure("a value does not start with a closing bracket")
+    case .end: throw Self.invalid(reason(for: .missingValue))
     }
   }
 

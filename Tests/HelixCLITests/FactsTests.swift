@@ -32,28 +32,25 @@ struct FactsTests {
     FactID("system"): FactAnswer(
       status: 0,
       output: """
-        kernel=6.1.0-18-amd64
-        virtualisation=kvm
-        cpus=2
-        MemAvailable=2101248
-        SwapTotal=0
-        SwapFree=0
-        uptime=273845
-        zone=/usr/share/zoneinfo/Europe/Berlin
-        Version=252.39
-        SystemState=running
-        user=root
-        sudo=ops
-        disk:
-        /dev/vda1 20509264 6625696 524288 35% /
-        addresses:
-        2: eth0    inet 10.77.0.11/24 brd 10.77.0.255
-        2: eth0    inet6 fe80::1/64 scope link
-        5: cni0    inet 10.42.0.1/24 brd 10.42.0.255
-        7: veth1    inet6 fe80::2/64 scope link
-        routes4:
-        default via 10.77.0.1 dev eth0
-        end:
+        kernel 6.1.0-18-amd64
+        virtualisation kvm
+        cpus 2
+        MemAvailable 2101248
+        SwapTotal 0
+        SwapFree 0
+        uptime 273845
+        zone /usr/share/zoneinfo/Europe/Berlin
+        Version 252.39
+        SystemState running
+        user root
+        sudo ops
+        disk /dev/vda1 20509264 6625696 524288 35% /
+        address 2: eth0    inet 10.77.0.11/24 brd 10.77.0.255
+        address 2: eth0    inet6 fe80::1/64 scope link
+        address 5: cni0    inet 10.42.0.1/24 brd 10.42.0.255
+        address 7: veth1    inet6 fe80::2/64 scope link
+        route4 default via 10.77.0.1 dev eth0
+        asked
 
         """),
     FactID("k3s-clock"): FactAnswer(status: 0, output: "1795239932 1795239922\n"),
@@ -106,7 +103,7 @@ struct FactsTests {
   @Test("control characters in facts are escaped")
   func escapes() {
     var answers = Self.answers
-    answers[FactID("system")]?.output = "kernel=6.1\u{1B}[2J\nuser=root\nend:\n"
+    answers[FactID("system")]?.output = "kernel 6.1\u{1B}[2J\nuser root\nasked\n"
     let text = FactsText().render(report(["master-1": .answered(answers)]))
     #expect(text.contains("6.1\\u{1b}[2J"))
   }

@@ -77,7 +77,7 @@ struct CodingTests {
 
     let decoder = JSONDecoder()
     #expect(throws: DecodingError.self) { try decoder.decode(Instruction.self, from: json) }
-    decoder.userInfo[AnyProviderChange.knownTypes] = [Resize.self] as [any ProviderChange.Type]
+    decoder.userInfo = AnyProviderChange.userInfo(accepting: [Resize.self])
     let decoded = try decoder.decode(Instruction.self, from: json)
     #expect(decoded == instruction)
     #expect(decoded != .provider(AnyProviderChange(Resize(size: 3))))

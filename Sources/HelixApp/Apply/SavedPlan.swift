@@ -73,7 +73,7 @@ extension SavedPlan {
         remedy: "make the plan again")
     }
     let decoder = JSONDecoder()
-    decoder.userInfo[AnyProviderChange.knownTypes] = Catalogue.providerChanges
+    decoder.userInfo = AnyProviderChange.userInfo(accepting: Catalogue.providerChanges)
     do {
       return try decoder.decode(SavedPlan.self, from: data)
     } catch {

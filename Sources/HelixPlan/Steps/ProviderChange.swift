@@ -24,18 +24,18 @@ package struct AnyProviderChange: Hashable, Sendable {
 }
 
 extension AnyProviderChange {
-  /// The key in a decoder's `userInfo` of the types that a plan may contain, as
-  /// `[any ProviderChange.Type]`.
-  package static let knownTypes: CodingUserInfoKey = {
-    guard let key = CodingUserInfoKey(rawValue: "provider changes") else {
-      preconditionFailure("every string is a valid key")
-    }
-    return key
-  }()
+  /// Returns the `userInfo` with which a decoder accepts changes of these types.
+  package static func userInfo(
+    accepting types: [any ProviderChange.Type]
+  ) -> [CodingUserInfoKey: any Sendable] {
+    typesKey.map { [$0: types] } ?? [:]
+  }
+
+  private static let typesKey = CodingUserInfoKey(rawValue: "provider changes")
 
   /// Decodes a change; returns nil if the decoder knows no type for the provider.
   init?(provider: String, from decoder: any Decoder) throws {
-    let types = decoder.userInfo[Self.knownTypes] as? [any ProviderChange.Type] ?? []
+    let types = Self.typesKey.flatMap { decoder.userInfo[$0] } as? [any ProviderChange.Type] ?? []
     guard let type = types.first(where: { $0.provider == provider }) else { return nil }
     base = try type.init(from: decoder)
   }

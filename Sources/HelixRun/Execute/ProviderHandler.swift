@@ -17,7 +17,9 @@ package struct ProviderHandler: Sendable {
     provider = Change.provider
     self.apply = { change, fill in
       guard let change = change as? Change else {
-        preconditionFailure("two types of changes have the provider \(Change.provider)")
+        throw Diagnostic(
+          "two types of changes have the provider \(Change.provider)",
+          remedy: "report it: this is a bug in helix-infra")
       }
       try await apply(change, fill)
     }

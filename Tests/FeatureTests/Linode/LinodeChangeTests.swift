@@ -18,7 +18,7 @@ struct LinodeChangeTests {
     ])
   func releasedFormat(json: String, summary: String) throws {
     let decoder = JSONDecoder()
-    decoder.userInfo[AnyProviderChange.knownTypes] = Catalogue.providerChanges
+    decoder.userInfo = AnyProviderChange.userInfo(accepting: Catalogue.providerChanges)
     let instruction = try decoder.decode(Instruction.self, from: Data(json.utf8))
     #expect(instruction.summary == summary)
     let encoder = JSONEncoder()
