@@ -36,7 +36,7 @@ struct JoinScriptTests {
     let stubs = [
       "cloud-init": #"case $2 in *label) echo burst-1 ;; *) echo 7 ;; esac"#,
       "curl": #"[ "$4" != -o ] || printf abc >"$5""#, "getent": "echo 192.0.2.11 STREAM",
-      "ip": "echo 192.0.2.11 dev wg0 src 100.64.0.7 uid 0", "hostname": "",
+      "ip": "echo 192.0.2.11 dev wg0 src 100.64.0.7 uid 0", "hostname": "", "chown": "",
       "systemctl": "echo \"$*\" >>\(folder.file("systemctl.log"))",
     ]
     for (name, body) in stubs { _ = try folder.program("#!/bin/sh\n\(body)\n", name) }
