@@ -16,7 +16,7 @@ package struct ConnectionSettings: Sendable {
 extension ConnectionSettings {
   /// The hosts, with the passwords that the user was asked for where the inventory has none.
   ///
-  /// - Throws: a `Diagnostic` when nobody can be asked.
+  /// - Throws: a `Diagnostic` when there is no terminal.
   func givingPasswords(
     to hosts: [Host], asking prompter: any Prompter = TerminalPrompter()
   ) async throws(Diagnostic) -> [Host] {

@@ -14,7 +14,7 @@ package struct HostConnections {
   /// Looks up what the inventory keeps secret of the way to them, and asks for other passwords if the
   /// options say so.
   ///
-  /// - Throws: a `Diagnostic` when one is unknown, or nobody can be asked for one.
+  /// - Throws: a `Diagnostic` when a secret is missing, or a prompt has no terminal.
   package init(
     _ hosts: [Host], _ options: ConnectionSettings, changing changed: Set<HostName> = [],
     ansible: ExtraEnvironment = ExtraEnvironment(), localHosts: Set<HostName> = [],
@@ -37,7 +37,7 @@ package struct HostConnections {
     let keep = options.keepConnections
     remote = SSHShellProvider(
       hostKeys: hostKeys, keepFor: keep == .zero ? nil : keep, report: { log.take($0) })
-    // They end by themselves in any case, so a fault here is no fault of the run.
+    // Persistent connections expire anyway, so an error here does not fail the run.
     ending = keep == .zero ? Task { try? await PersistentConnections().closeAll() } : nil
     let asked = zip(known, hosts).first { $0.0.connection.becomeMethod.password == nil }?.1
     var ansible = ansible

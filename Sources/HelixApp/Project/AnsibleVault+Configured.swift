@@ -5,7 +5,7 @@ package import HelixSecrets
 import Synchronization
 
 extension AnsibleVault {
-  /// One for all that a process reads, so that nobody is asked for a password twice.
+  /// Vaults are shared within the process, so that each password is prompted for once.
   private static let known = Mutex<[VaultSettings: AnsibleVault]>([:])
 
   /// What decrypts with the passwords that Ansible's settings name, and others.

@@ -17,7 +17,7 @@ package struct HostSelection {
     var inventory = inventory
     let selected: [HostName]
     do {
-      // The pattern stands in no file; the words alone say what is meant.
+      // The pattern is a command-line argument, so its errors have no source location.
       let place = SourceLocation(file: "", line: 1, column: 1)
       selected = try HostPattern(Located(pattern, at: place)).select(from: inventory)
     } catch {

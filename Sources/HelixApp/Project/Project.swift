@@ -72,7 +72,7 @@ package struct Project {
     var project = try load(request, operation: operation, catalogue: catalogue, reader: reader)
     project.vault = vault
     project.sources = reader.sources
-    // Read by itself: a saved plan does not depend on other playbooks.
+    // Uses its own reader, so that a saved plan does not depend on other playbooks.
     if let unapplied = try project.unappliedManifests(DiskSourceReader(vault: vault)) {
       project.warnings.append(unapplied)
     }
@@ -162,7 +162,7 @@ package struct Project {
 
   /// Whether a run looks at a host of the cluster or changes one.
   ///
-  /// A role that tells the cluster something does it on servers, whichever hosts it is given to.
+  /// A role that calls the cluster's API runs on servers, whichever hosts its play selects.
   var isAboutCluster: Bool {
     guard inventory.cluster?.k3s.servers.isEmpty == false else { return false }
     let members = Set(inventory.clusterMembers)
@@ -179,9 +179,10 @@ package struct Project {
       + tasks.flatMap { $0.arguments.entries.flatMap(\.value.value.secrets) }
   }
 
-  /// What HelixSSH cannot do is told before anything is asked, and so is what could not be filled in
-  /// of the hosts that a command is about, and whether it changes one machine under two names: each time
-  /// the cluster's hosts, unless it names others.
+  /// Checks connection settings before any host is contacted.
+  ///
+  /// It reports unsupported options, unresolved settings of the hosts in `names`, and a machine that
+  /// `changed` has under two names. Both lists default to the cluster's hosts.
   ///
   /// - Returns: Warnings.
   @discardableResult package static func checkConnections(
