@@ -45,6 +45,37 @@ struct PersistentMasterTests {
     try await runs.connections().closeAll()
   }
 
+  @Test("a master is listed and closed even if its record was removed while the login waited")
+  func recordRemovedDuringLogin() async throws {
+    let host = try server.host()
+    try await runs.complete(runs.start(server), on: host)
+    let name = try #require(runs.names.first { $0.hasSuffix(PersistentMaster.recordSuffix) })
+    let record = "\(runs.directory)/\(name)"
+    await PersistentMaster(record: record).stop()
+    try #require(await eventually { runs.sockets.isEmpty })
+
+    // Acts as `connections --close`, which removes the record while it holds the lock.
+    let lock = open(record, O_RDWR | O_CLOEXEC)
+    defer { close(lock) }
+    try #require(flock(lock, LOCK_EX | LOCK_NB) == 0)
+    async let logins = runs.complete(runs.start(server), on: host)
+    try #require(await eventually { try descriptorCount(of: record) == 2 })
+    try #require(unlink(record) == 0 && flock(lock, LOCK_UN) == 0)
+
+    #expect(try await logins == 1)
+    #expect(try await runs.connections().list().map(\.host) == ["h1"])
+    try await runs.connections().closeAll()
+    #expect(runs.names.isEmpty)
+  }
+
+  /// Returns the number of descriptors that this process has open for a file.
+  private func descriptorCount(of path: String) throws -> Int {
+    let file = URL(filePath: path).resolvingSymlinksInPath().path
+    return try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").count {
+      (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/\($0)")) == file
+    }
+  }
+
   @Test("a master expires after its run and not during it, even if it is listed all the time")
   func expiry() async throws {
     let run = runs.start(server, keep: .seconds(3))
