@@ -7,7 +7,7 @@ package struct DurationSyntax: Sendable {
   private let units: [Unicode.Scalar: Int]
   private let limit: Int
 
-  /// `units` gives the length of each unit in seconds.
+  /// Creates a notation; `units` maps each unit to its length in seconds.
   package init(units: [Unicode.Scalar: Int], numbersBelow limit: Int) {
     self.units = units
     self.limit = limit
@@ -30,7 +30,7 @@ package struct DurationSyntax: Sendable {
   }
 }
 
-/// The seconds of a positive duration such as `90s`, `5m` or `1h30m`; nil for anything else.
+/// Returns the seconds in a positive duration such as `90s`, `5m` or `1h30m`, or nil for any other text.
 package func secondsOfDuration(_ text: String) -> Int? {
   DurationSyntax.standard.seconds(text).flatMap { $0 > 0 ? $0 : nil }
 }

@@ -2,11 +2,11 @@
 package struct Host: Sendable {
   package let name: HostName
   package var connection: Connection
-  /// What could not be filled in of how to reach it; no matter until something connects.
+  /// Errors from rendering the connection variables, which are reported only if a run connects to the host.
   package var connectionProblems: [Diagnostic] = []
   /// Every group the host is in, ancestors included, sorted.
   package var groups: [String]
-  /// The variables in force after Ansible's precedence.
+  /// The effective variables, after Ansible's precedence rules are applied.
   package var variables: Mapping
   package var location: SourceLocation
 
@@ -22,33 +22,31 @@ package struct Host: Sendable {
   }
 }
 
-/// How to reach a host, from its `ansible_*` variables.
+/// A host's connection settings, from its `ansible_*` variables.
 package struct Connection: Sendable, Hashable {
   /// `ansible_host`, or the host's name.
   package var address: String
-  /// `ansible_port`; nil leaves it to ssh's configuration.
+  /// `ansible_port`; nil uses ssh's configuration.
   package var port: Int?
-  /// `ansible_user`; nil leaves it to ssh's configuration.
+  /// `ansible_user`; nil uses ssh's configuration.
   package var user: String?
-  /// `ansible_password`, shown to servers only after all keys.
+  /// `ansible_password`, which is sent only after all keys have been tried.
   package var password: SecretValue?
-  /// What of this is secret; looked up before anything logs in.
+  /// The settings that contain secrets, which are resolved before the first login.
   package var secrets: [SecretSetting: TemplateText] = [:]
-  /// `ansible_ssh_private_key_file`, as written (relative to the working folder, `~` allowed).
+  /// `ansible_ssh_private_key_file`, as written (relative to the working directory, `~` allowed).
   package var privateKeyFile: String?
-  /// Files of known host keys; empty means OpenSSH's defaults.
+  /// The known_hosts files; empty means OpenSSH's defaults.
   package var knownHostsFiles: [String]
-  /// `-o` options and flags from `ansible_ssh_args`, split as a shell would; they outweigh the
-  /// variables above.
+  /// Options from `ansible_ssh_args`, split into shell words; they override the variables above.
   package var leadingSSHArguments: [Located<String>] = []
-  /// The same from `ansible_ssh_common_args` and `ansible_ssh_extra_args`, which the variables
-  /// above outweigh.
+  /// Options from `ansible_ssh_common_args` and `ansible_ssh_extra_args`; the variables above override them.
   package var sshArguments: [Located<String>]
-  /// What `ansible_become` and `ansible_become_user` ask for.
+  /// The user that `ansible_become` and `ansible_become_user` select.
   package var become: Become
-  /// How commands that need another user get there.
+  /// The privilege escalation method for commands that run as another user.
   package var becomeMethod: BecomeMethod
-  /// `host_key`: the only key the host may show, `ssh-ed25519 AAAA…`; outweighs known_hosts files.
+  /// `host_key`: the only accepted host key, such as `ssh-ed25519 AAAA…`; overrides known_hosts files.
   package var hostKey: Located<String>?
   package var transport: TransportChoice
 
@@ -74,7 +72,7 @@ package struct Connection: Sendable, Hashable {
 }
 
 extension Connection {
-  /// The same without the places where it is written.
+  /// A copy without source locations, for comparing connections.
   package var unplaced: Connection {
     let nowhere = SourceLocation(file: "")
     var connection = self
@@ -85,9 +83,9 @@ extension Connection {
   }
 }
 
-/// A part of a connection whose value may be a secret.
+/// A connection setting whose value may be a secret.
 package enum SecretSetting: Sendable, Hashable {
-  /// `ansible_host`; until it is known, the connection has the host's name in its place.
+  /// `ansible_host`; the address is the host's name until the secret is resolved.
   case address
   /// `ansible_user`.
   case user
@@ -97,28 +95,27 @@ package enum SecretSetting: Sendable, Hashable {
   case becomePassword
 }
 
-/// As whom a command runs on the host.
+/// The user that a command runs as on the host.
 package enum Become: Sendable, Hashable, Codable {
-  /// As the user who logged in.
+  /// The login user.
   case never
-  /// As root, unless the login already is root.
+  /// Root; no escalation is needed if the login user is root.
   case root
-  /// As some other user.
+  /// The named user.
   case user(String)
 }
 
 /// Privilege escalation after the login.
 package struct BecomeMethod: Sendable, Hashable {
-  /// The program that does it.
+  /// The privilege escalation program.
   package enum Method: String, Sendable, Hashable, CaseIterable {
     case sudo, doas
   }
 
   package var method: Method
-  /// Who is meant where something asks to become another user and names nobody
-  /// (`ansible_become_user`).
+  /// `ansible_become_user`: the default user when escalation is requested without one.
   package var user: Become
-  /// What the program may ask for (`ansible_become_password`); nil means that it must not ask.
+  /// `ansible_become_password`; nil means that the program must not prompt for a password.
   package var password: SecretValue?
 
   package init(method: Method = .sudo, user: Become = .root, password: SecretValue? = nil) {
@@ -129,9 +126,9 @@ package struct BecomeMethod: Sendable, Hashable {
 }
 
 extension Host {
-  /// The host with everything in place that its variables keep as a secret.
+  /// Returns the host with the secrets in its connection settings resolved.
   ///
-  /// - Throws: a `Diagnostic` when a secret is unknown, or is nothing to reach a host with.
+  /// - Throws: a `Diagnostic` if a secret is unknown, or is not a valid address or user name.
   package func lookingUpSecrets(in store: some SecretStore) throws(Diagnostic) -> Host {
     var host = self
     for (setting, name) in connection.secrets {
@@ -158,9 +155,9 @@ extension Host {
   }
 }
 
-/// Which program speaks SSH with a host (`transport` in the inventory).
+/// The SSH client that connects to a host (`transport` in the inventory).
 package enum TransportChoice: String, Sendable, Hashable, CaseIterable {
-  /// libssh2, and the system's `ssh` for what libssh2 cannot do.
+  /// libssh2, with a fallback to the system's `ssh` for features that libssh2 lacks.
   case auto
   case libssh2
   case ssh

@@ -1,6 +1,6 @@
 /// Reads the JSON that an API or a program prints; errors have no source location.
 package struct JSONReader {
-  /// Deeper nesting than any Kubernetes object has.
+  /// The nesting limit, which exceeds the depth of any Kubernetes object.
   private static let maximumDepth = 200
 
   private var parser: JSONParser

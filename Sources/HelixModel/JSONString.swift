@@ -1,6 +1,6 @@
-/// Strings of JSON.
+/// Encodes and decodes JSON string literals.
 package enum JSONString {
-  /// How many bytes the escape takes whose backslash stands at an index; nil when it is none.
+  /// Returns the length in bytes of the escape sequence at an index, or nil if it is invalid.
   static func escapeLength(_ text: [UInt8], at index: Int) -> Int? {
     switch text[index + 1] {
     case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"), UInt8(ascii: "b"),
@@ -11,7 +11,7 @@ package enum JSONString {
     }
   }
 
-  /// The UTF-16 unit of a `\u` at an index.
+  /// Returns the UTF-16 code unit of the `\u` escape at an index.
   private static func unit(_ text: [UInt8], at index: Int) -> UInt16? {
     guard index + 6 <= text.count, text[index] == UInt8(ascii: "\\"),
       text[index + 1] == UInt8(ascii: "u")
@@ -24,8 +24,9 @@ package enum JSONString {
     return value
   }
 
-  /// The text of the bytes between quotes, and whether every character in it was whole: of half a
-  /// pair nothing but the replacement character can be kept.
+  /// Decodes the bytes between the quotes of a string.
+  ///
+  /// An unpaired surrogate becomes the replacement character, and the result is then not lossless.
   package static func decode(_ text: [UInt8], _ range: Range<Int>) -> (
     value: [UInt8], isWhole: Bool
   ) {
@@ -40,8 +41,8 @@ package enum JSONString {
         index += 1
         continue
       }
-      if let short = short(text[index + 1]) {
-        result.append(short)
+      if let byte = unescaped(text[index + 1]) {
+        result.append(byte)
         index += 2
         continue
       }
@@ -64,7 +65,7 @@ package enum JSONString {
     result += UTF8.encode(scalar) ?? UTF8.EncodedScalar()
   }
 
-  private static func short(_ letter: UInt8) -> UInt8? {
+  private static func unescaped(_ letter: UInt8) -> UInt8? {
     switch letter {
     case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): letter
     case UInt8(ascii: "b"): 0x08
@@ -76,7 +77,7 @@ package enum JSONString {
     }
   }
 
-  /// Text in double quotes that JSON and YAML both read alike.
+  /// Returns a double-quoted string that has the same value in JSON and YAML.
   package static func quoted(_ text: [UInt8]) -> [UInt8] {
     var result: [UInt8] = [UInt8(ascii: "\"")]
     for scalar in String(decoding: text, as: UTF8.self).unicodeScalars {
@@ -86,7 +87,7 @@ package enum JSONString {
       case "\n": result += Array(#"\n"#.utf8)
       case "\r": result += Array(#"\r"#.utf8)
       case "\t": result += Array(#"\t"#.utf8)
-      // YAML allows the last two escaped only, and JSON as they are; none of both has a use for them.
+      // YAML requires escapes for U+FFFE and U+FFFF, and JSON does not; neither format gives them a meaning.
       case "\0"..."\u{1F}", "\u{7F}"..."\u{9F}", "\u{2028}", "\u{2029}", "\u{FEFF}",
         "\u{FFFE}"..."\u{FFFF}":
         let digits = String(scalar.value, radix: 16)

@@ -1,7 +1,6 @@
 /// A k3s release tag such as `v1.29.1+k3s2`, ordered as k3s orders its releases.
 ///
-/// Semantic versioning ignores what stands after `+`; k3s does not: `+k3s2` follows `+k3s1`
-/// (facts of the k3s release page).
+/// Semantic versioning ignores the text after `+`, but on k3s's release page `+k3s2` follows `+k3s1`.
 package struct K3sVersion: Hashable, Sendable {
   package let major: Int
   package let minor: Int
@@ -18,7 +17,7 @@ package struct K3sVersion: Hashable, Sendable {
     self.build = build
   }
 
-  /// Reads a whole tag; nil for anything that is not one.
+  /// Parses a full tag; returns nil for any other text.
   package init?(_ tag: some StringProtocol) {
     guard tag.first == "v" else { return nil }
     let halves = tag.dropFirst().split(separator: "+", omittingEmptySubsequences: false)
@@ -41,7 +40,7 @@ package struct K3sVersion: Hashable, Sendable {
   }
 }
 
-/// A non-negative decimal number without sign or spaces.
+/// Parses a non-negative decimal number without a sign or spaces.
 private func decimal(_ text: some StringProtocol) -> Int? {
   text.allSatisfy { ("0"..."9").contains($0) } ? Int(text) : nil
 }
@@ -61,10 +60,10 @@ extension K3sVersion: CustomStringConvertible {
 }
 
 extension K3sVersion {
-  /// The release in the spelling of image tags, which cannot hold a `+`.
+  /// The version as an image tag, which cannot contain `+`.
   package var imageTag: String { description.replacing("+", with: "-") }
 
-  /// Nil when the tag is that of no k3s release.
+  /// Parses an image tag; returns nil if it is not a k3s version.
   package init?(imageTag tag: String) {
     guard let mark = tag.lastIndex(of: "-") else { return nil }
     self.init("\(tag[..<mark])+\(tag[tag.index(after: mark)...])")

@@ -9,7 +9,7 @@
 /// | `. library.sh` | the rendered library |
 /// | `# comment`, also indented | nothing |
 ///
-/// Without comments, editing one changes neither saved plans nor the files on hosts.
+/// Comments are removed, so editing one changes neither saved plans nor the files on hosts.
 ///
 /// - Precondition: The script declares exactly the given inputs and libraries.
 package func renderScript(

@@ -1,18 +1,18 @@
-/// A word of k3s's config as a YAML scalar; k3s makes text of numbers and truth values again.
+/// Returns a k3s configuration value as a YAML scalar; k3s converts numbers and Booleans back to strings.
 package func yamlScalar(_ word: String) -> String {
   let isSafe = isPlainNumber(word) || isDottedQuad(word) || ["true", "false"].contains(word)
   return isSafe ? word : yamlText(word)
 }
 
-/// Text as a YAML scalar that every reader takes for that text.
+/// Returns a YAML scalar that every parser reads as the given string.
 package func yamlText(_ text: String) -> String {
   if isPlainText(text) { return text }
-  // Single quotation marks are easier to read, and know no escapes.
+  // Single quotes are easier to read, but do not support escape sequences.
   guard isPrintable(text) else { return SecretName.Coding.quotedForYAML.applied(to: text) ?? "" }
   return "'" + text.replacing("'", with: "''") + "'"
 }
 
-/// Whether a YAML file may hold every character as it is, on one line.
+/// Returns whether the text can appear on one line of a YAML file without escape sequences.
 package func isPrintable(_ text: String) -> Bool {
   text.unicodeScalars.allSatisfy { scalar in
     switch scalar {
@@ -24,7 +24,7 @@ package func isPrintable(_ text: String) -> Bool {
   }
 }
 
-/// Digits without a leading zero, which YAML 1.1 would read as octal.
+/// Returns whether the text is a short number without a leading zero, which YAML 1.1 would read as octal.
 private func isPlainNumber(_ text: String) -> Bool {
   text.utf8.count < 10 && UInt(text)?.description == text
 }
@@ -35,9 +35,9 @@ private func isPlainText(_ text: String) -> Bool {
   guard let first = text.utf8.first, isLetter(first) || first == UInt8(ascii: "/") else {
     return false
   }
-  let wordsOfYAML = ["null", "yes", "no", "on", "off", "y", "n", "true", "false"]
+  let keywords = ["null", "yes", "no", "on", "off", "y", "n", "true", "false"]
   return isPlain(text, and: "/._-=%+@:") && !text.hasSuffix(":")
-    && !wordsOfYAML.contains(text.lowercased())
+    && !keywords.contains(text.lowercased())
 }
 
 private func isLetter(_ byte: UInt8) -> Bool {

@@ -2,7 +2,7 @@ package import HelixModel
 
 /// An edge from one resource to another.
 package struct Dependency: Sendable, Hashable {
-  /// What must be true of the target.
+  /// The condition that the target must meet.
   package enum Condition: Sendable, Hashable {
     /// It is in its desired state. If it is deferred, refused or fails, the dependent is skipped.
     /// It must be declared before the dependent.

@@ -4,33 +4,33 @@ import HelixModel
 struct ItemOrder {
   private(set) var order: [Int] = []
   private let item: [ResourceComparison]
-  private var places: [ResourceAddress: Int] = [:]
-  private var isPlaced: [Bool]
+  private var indices: [ResourceAddress: Int] = [:]
+  private var isVisited: [Bool]
 
   init(of item: [ResourceComparison]) {
     self.item = item
-    isPlaced = item.map { _ in false }
+    isVisited = item.map { _ in false }
     guard item.contains(where: { !$0.dependencies(.succeededIfChanged).isEmpty }) else {
       order = Array(item.indices)
       return
     }
-    for (place, comparison) in item.enumerated() where places[comparison.address] == nil {
-      places[comparison.address] = place
+    for (index, comparison) in item.enumerated() where indices[comparison.address] == nil {
+      indices[comparison.address] = index
     }
-    for place in item.indices { put(place) }
+    for index in item.indices { visit(index) }
   }
 
-  private mutating func put(_ place: Int) {
-    guard !isPlaced[place] else { return }
-    isPlaced[place] = true
-    let comparison = item[place]
+  private mutating func visit(_ index: Int) {
+    guard !isVisited[index] else { return }
+    isVisited[index] = true
+    let comparison = item[index]
     for address in comparison.dependencies(.succeededIfChanged) {
-      if let first = places[address] { put(first) }
+      if let first = indices[address] { visit(first) }
     }
     // These targets must be declared earlier.
     for address in comparison.dependencies(.succeeded) + comparison.dependencies(.finished) {
-      if let first = places[address], first < place { put(first) }
+      if let first = indices[address], first < index { visit(first) }
     }
-    order.append(place)
+    order.append(index)
   }
 }

@@ -1,14 +1,14 @@
 package import HelixModel
 
 extension Resource {
-  /// A step that runs a script; it may take `timeout` seconds.
+  /// Returns a step that runs a script, with a timeout in seconds.
   package func step(
     _ name: String, _ title: String, on host: HostName, run script: String, timeout: Int = 120
   ) -> Step {
     step(name, title, on: host, [.run(script: script)], timeout: timeout)
   }
 
-  /// A step that may take `timeout` beside what its own waits, long scripts and reboots may take.
+  /// Returns a step whose timeout is `timeout` plus the timeouts of its waits, background scripts and reboots.
   package func step(
     _ name: String, _ title: String, on host: HostName, after: [StepID] = [],
     _ instructions: [Instruction], undo: [Instruction] = [], spends: QuorumCost? = nil,
@@ -21,7 +21,7 @@ extension Resource {
 }
 
 extension Step {
-  /// A step that may take `timeout` beside what its own waits, long scripts and reboots may take.
+  /// Creates a step whose timeout is `timeout` plus the timeouts of its waits, background scripts and reboots.
   package init(
     _ id: StepID, title: String, on host: HostName, after: [StepID] = [],
     _ instructions: [Instruction], undo: [Instruction] = [], spends: QuorumCost? = nil,

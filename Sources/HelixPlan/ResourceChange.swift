@@ -22,7 +22,7 @@ package struct ResourceChange: Sendable {
   package var rollout: RolloutPosition?
   /// The steps to use instead if its host is the canary of the rollout.
   package var canarySteps: [Step]?
-  /// Nil unless the change is a hook.
+  /// The role of the change as a hook; nil for other changes.
   package var hook: Hook?
   /// Whether dependents run without waiting for its steps, except those that ask for it.
   package var isDetached = false
@@ -31,7 +31,7 @@ package struct ResourceChange: Sendable {
   package var warnings: [Diagnostic]
   /// Whether the service that it belongs to applies it only after a restart.
   package var needsRestart: Bool
-  /// Steps refer to each other by ID.
+  /// The steps that make the change, which refer to each other by ID.
   package var steps: [Step]
 
   package init(

@@ -6,9 +6,9 @@ import HelixModel
 package struct RolloutPosition: Sendable, Hashable {
   /// The hosts that roll out together: servers, agents.
   package var group: String
-  /// The lowest index comes first.
+  /// The host's order in the group; the lowest index comes first.
   package var index: Int
-  /// How many hosts are changed at once after the canary; `Int.max` waits for no other host.
+  /// The number of hosts that change at once after the canary; with `Int.max`, no host waits for another.
   package var concurrency: Int
   /// Whether the host was healthy before the change.
   package var isHealthy: Bool
@@ -97,7 +97,7 @@ private struct RolloutGroup {
     canary = canaryIndex.map { order[$0].key }
   }
 
-  /// Returns more changes than necessary, so that no host starts early if one is skipped later.
+  /// Returns the changes to wait for, with extra ones so that no host starts early if another is skipped later.
   func changes(before host: HostName, concurrency: Int) -> [ResourceAddress] {
     guard let index = indices[host], index > 0, concurrency < .max else { return [] }
     let nearest = index - concurrency
@@ -108,7 +108,7 @@ private struct RolloutGroup {
     return waits.flatMap { hosts[$0].last }
   }
 
-  /// A change that needs approval on one host also needs it on all later hosts.
+  /// Returns the first confirmation reason of an earlier host, which also applies to all later hosts.
   func confirmationReason(before host: HostName, concurrency: Int) -> Diagnostic? {
     guard let index = indices[host], concurrency < .max else { return nil }
     return hosts[..<index].compactMap(\.confirmationReason).first

@@ -2,7 +2,7 @@ private import CLibSSH2
 
 /// Converts public ed25519 keys with libcrypto's BIGNUM, which is not constant-time.
 enum EdwardsPoint {
-  /// Returns the X25519 public key of an ed25519 one, or nil if that is not a point of the curve.
+  /// Returns the X25519 public key for an ed25519 public key, or nil if the key is not on the curve.
   ///
   /// Ignores the sign of x and accepts a y that is not reduced.
   static func montgomery(_ key: [UInt8]) -> [UInt8]? {

@@ -1,4 +1,4 @@
-/// Reads `word rest` lines, the format in which facts print their answers.
+/// Reads `word rest` lines, the format in which facts print their results.
 package struct FactLines: Sendable {
   private let lines: [(word: Substring, rest: Substring)]
 
@@ -14,7 +14,7 @@ package struct FactLines: Sendable {
     lines.first { $0.word == word && !$0.rest.isEmpty }.map { String($0.rest) }
   }
 
-  /// All values of a word in order, including empty ones.
+  /// Returns all values of a word in order, including empty ones.
   package func all(_ word: String) -> [String] {
     lines.lazy.filter { $0.word == word }.map { String($0.rest) }
   }

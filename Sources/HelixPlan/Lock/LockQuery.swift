@@ -8,7 +8,7 @@ package enum LockQuery {
   /// The file in which a host of the cluster stores the highest run number that it has seen.
   package static let fence = "\(HostPaths.state)/fence"
 
-  /// Prints the lock and its holder; changes nothing.
+  /// Returns a read-only script that prints the lock and its holder.
   package static func script(fence: String = fence) -> String {
     "\(library(fence: fence))\nhelix_print_lock seen"
   }
@@ -24,7 +24,7 @@ package enum LockQuery {
     },
     summary: { lock in lock.holder.map { "\(lock.state.rawValue), \($0.run.who)" } ?? "free" })
 
-  /// The shell functions that read and print the lock.
+  /// Returns the shell functions that read and print the lock.
   package static func library(fence: String = fence) -> ScriptLibrary {
     ScriptLibrary(
       "lock-state.sh", PackageResources.lock_state_sh, ["fence_file": fence], using: [.bootClock])

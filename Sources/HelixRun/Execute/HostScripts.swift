@@ -9,8 +9,9 @@ enum HostScripts {
   /// The exit status of `receive` when the content differs from what was sent.
   static let wrongChecksum = 66
 
-  /// Prints the SHA-256 of the file $1, or nothing when there is none; makes its mode $2 if its
-  /// checksum is $3.
+  /// Prints the SHA-256 of the file $1, or nothing if it does not exist.
+  ///
+  /// If the checksum is $3, it also sets the mode to $2 and removes partial uploads.
   static let check = """
     set -eu
     [ -f "$1" ] || exit 0
@@ -20,7 +21,7 @@ enum HostScripts {
     echo "$sum"
     """
 
-  /// The path to which a file is uploaded before it is installed.
+  /// Returns the path to which a file is uploaded before it is installed.
   ///
   /// It is in the same directory, so the rename is atomic and a running program keeps its old file.
   /// The next run resumes an interrupted upload.

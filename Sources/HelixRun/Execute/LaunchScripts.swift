@@ -62,26 +62,26 @@ struct LaunchScripts {
 /// The state of a background step on a host.
 struct LaunchState: Hashable {
   enum Phase: String {
-    /// Started just now, by the script that reports it.
+    /// The script that reports this state has just started the step.
     case begun
     case starting
     case running
     case finished
-    /// The host was rebooted before the end.
+    /// The host rebooted before the step finished.
     case rebooted
-    /// It does not run, and left no status.
+    /// The step is not running and recorded no exit status.
     case vanished
     case none
   }
 
   let phase: Phase
-  /// Of a step that has finished.
+  /// The exit status, if the step has finished.
   let status: Int?
-  /// Seconds since its start, or since its end.
+  /// Seconds since the step started, or since it finished.
   let age: Int
   let runID: String
   let who: String
-  /// The end of its output.
+  /// The last lines of its output.
   let lines: [String]
   /// The key of the record, if it belongs to an earlier launch of the step with another script.
   let earlierKey: String?

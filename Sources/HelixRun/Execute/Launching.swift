@@ -2,18 +2,18 @@ import HelixModel
 import HelixPlan
 
 extension InstructionRunner {
-  /// How long one question waits for the end at most; the first ones less, for what is quickly done.
+  /// The seconds that successive polls wait; the first polls are shorter, for steps that finish quickly.
   private static let waits = [2, 5, 10, 20]
-  /// How often the start is tried when the connection is lost over it.
+  /// The maximum number of attempts to send a command if the connection is lost.
   private static let attempts = 5
   private static let pauses: [Duration] = [1, 2, 4, 8, 15].map { .seconds($0) }
 
-  /// Starts the script apart from the connection, or finds it running, and waits for its end.
+  /// Starts the script detached from the connection, or attaches to a running one, and waits for it to finish.
   func launch(_ launch: BackgroundScript) async throws {
-    // Where no connection can be lost, nothing needs to outlive it.
+    // Only steps on the controller run without root, and they have no connection to lose.
     guard become == .root else { return try await run(launch.script) }
     var scripts = LaunchScripts(launch, of: step.id, run: context.run)
-    // The record of what is running on the host.
+    // The record of the launch that is running on the host.
     var awaited = scripts
     do {
       var state = try await begin(scripts)
@@ -41,24 +41,24 @@ extension InstructionRunner {
     }
   }
 
-  /// Waits for a launch of the same step with another script, whose result does not count as ours.
+  /// Waits for a launch of the same step with another script, whose result does not count for this run.
   ///
   /// A rollback is the exception: the plan predates it, so it cannot have approved another attempt.
   private func awaitEarlierLaunch(_ earlier: LaunchScripts) async throws {
     let state = try await watch(earlier)
     let rolledBack = BackgroundScript.takenBack
     if state.status == rolledBack, earlier.launch.failures?[rolledBack] != nil {
-      throw ended(state, earlier)
+      throw launchFailure(state, earlier)
     }
     await note("the earlier run has ended; starting \"\(earlier.launch.title)\"")
   }
 
-  /// The script that begins it may be sent again: it never begins what runs.
+  /// Starts the step; retries are safe, because the script never starts a step that is already running.
   private func begin(_ scripts: LaunchScripts) async throws -> LaunchState {
     let command = Command.script(
       ShellScript(scripts.begin, .stopsOnFailure, fence: fence), .change, become: become,
       timeout: max(.seconds(1), min(.seconds(60), remaining)))
-    return try await patiently {
+    return try await retrying {
       try await launchState(command, orFail: "could not start \"\(scripts.launch.title)\"")
     }
   }
@@ -71,8 +71,8 @@ extension InstructionRunner {
     return state
   }
 
-  /// Tries again when a host could not be talked to; what it says itself is final.
-  private func patiently<Value>(
+  /// Retries after connection failures; errors that the host reports are final.
+  private func retrying<Value>(
     _ attempts: Int = attempts, _ work: () async throws -> Value
   ) async throws -> Value {
     var failed = 0
@@ -92,7 +92,7 @@ extension InstructionRunner {
     }
   }
 
-  /// Whether a host has said this itself, or cannot be talked to later, either.
+  /// Returns whether the host reported the error, or the connection failure is permanent.
   func isFinal(_ error: any Error) -> Bool {
     (error as? Diagnostic)?.evidence?.status != nil || context.shells.isPermanentFailure(error)
   }
@@ -110,9 +110,9 @@ extension InstructionRunner {
     }
   }
 
-  /// Goes on from what is known.
+  /// Takes the next action for a state.
   ///
-  /// - Returns: what is known then; nil when all is done.
+  /// - Returns: The next state, or nil if the step has succeeded.
   private func follow(
     _ state: LaunchState, _ scripts: LaunchScripts
   ) async throws -> LaunchState? {
@@ -124,25 +124,25 @@ extension InstructionRunner {
     case .finished where state.status == 0:
       try await acknowledge(scripts)
       return nil
-    case .finished, .vanished, .none: throw ended(state, scripts)
+    case .finished, .vanished, .none: throw launchFailure(state, scripts)
     }
   }
 
-  /// Asks until it has ended, and tells now and then what it printed last.
+  /// Polls until the step stops running, and reports its last line of output whenever that changes.
   private func watch(_ scripts: LaunchScripts) async throws -> LaunchState {
     var reported = ""
-    var asked = 0
+    var polls = 0
     while remaining > .zero {
-      let wait = Self.waits[min(asked, Self.waits.count - 1)]
+      let wait = Self.waits[min(polls, Self.waits.count - 1)]
       let command = Command.script(
         ShellScript(scripts.attach(waiting: wait), .stopsOnFailure), .query, become: become,
         timeout: .seconds(wait + 30))
-      // What runs is worth coming back to for as long as there is time.
-      let state = try await patiently(.max) {
+      // The step is still running, so reconnect until the step's timeout expires.
+      let state = try await retrying(.max) {
         try await launchState(command, orFail: "could not monitor \"\(scripts.launch.title)\"")
       }
       guard state.phase == .running || state.phase == .starting else { return state }
-      asked += 1
+      polls += 1
       if let line = state.lines.last, line != reported {
         reported = line
         await note(await redactor().redacted(lines: state.lines).lastLines.last ?? "")
@@ -154,17 +154,17 @@ extension InstructionRunner {
       remedy: "see it there with: systemctl status \(scripts.unit)")
   }
 
-  /// A success that nobody took note of would spare the next run its work for a while.
+  /// Marks a success as seen; otherwise the next run could reuse it and skip the step.
   private func acknowledge(_ scripts: LaunchScripts) async throws {
     let command = Command.script(
       ShellScript(scripts.acknowledge, .stopsOnFailure), .change, become: become,
       timeout: .seconds(20))
-    guard (try? await patiently { try await execute(command) })?.status != 0 else { return }
+    guard (try? await retrying { try await execute(command) })?.status != 0 else { return }
     try Task.checkCancellation()
     await note("it succeeded, but its record in \(scripts.directory) could not be marked as seen")
   }
 
-  private func ended(_ state: LaunchState, _ scripts: LaunchScripts) -> Diagnostic {
+  private func launchFailure(_ state: LaunchState, _ scripts: LaunchScripts) -> Diagnostic {
     let title = scripts.launch.title
     guard state.phase == .finished, let status = state.status else {
       return Diagnostic(
@@ -182,9 +182,9 @@ extension InstructionRunner {
       failure.evidence = evidence(status: status, state.lines)
       return failure
     }
-    let isOutOfTime = status == 124
+    let hasTimedOut = status == 124
     return failure(
-      isOutOfTime
+      hasTimedOut
         ? "\"\(title)\" did not end within \(scripts.launch.timeout) s, and the host ended it"
         : "\"\(title)\" failed with exit status \(status)",
       status: status, state.lines)

@@ -7,7 +7,7 @@ extension InstructionRunner {
   /// The timeout of one query, including the login; a host that is shutting down may never respond.
   private static let queryTimeout: Duration = .seconds(15)
 
-  /// Reboots the host and waits until it answers from another boot.
+  /// Reboots the host and waits until it responds with a new boot ID.
   func reboot(_ reboot: Reboot) async throws {
     guard !context.shells.isHere(host) else {
       throw Diagnostic(
@@ -15,16 +15,16 @@ extension InstructionRunner {
         remedy: "reboot it by hand, then run apply again")
     }
     let end = min(context.clock.now + .seconds(reboot.timeout), deadline)
-    guard let before = try await order() else { return }
+    guard let before = try await requestReboot() else { return }
     await note("rebooting, boot ID was \(before)")
     var last = "it still answers with the same boot ID"
     while context.clock.now < end {
       do {
-        let boot = try await boot(until: end)
+        let boot = try await readBootID(until: end)
         if boot != before, !boot.isEmpty { return await note("answers again, boot ID \(boot)") }
         last = "it still answers with the same boot ID"
       } catch {
-        // On its way down and up it cannot be talked to; that is no failure.
+        // The host is expected to be unreachable while it shuts down and boots.
         try Task.checkCancellation()
         if context.shells.isPermanentFailure(error) { throw error }
         last = (error as? Diagnostic)?.summary ?? "it does not answer"
@@ -36,10 +36,10 @@ extension InstructionRunner {
       remedy: "look at its console; when it is up, run apply again")
   }
 
-  /// Orders the reboot, at most once for each step and run.
+  /// Requests the reboot, at most once for each step and run.
   ///
   /// - Returns: the current boot ID; nil if the host has already rebooted.
-  private func order() async throws -> String? {
+  private func requestReboot() async throws -> String? {
     let script = renderScript(
       PackageResources.reboot_once_sh,
       ["name": slug(step.id.description), "run_id": context.run.id],
@@ -50,9 +50,9 @@ extension InstructionRunner {
     var left = Self.attempts
     while true {
       do {
-        return try ordered(try await execute(command))
+        return try parseRebootRequest(try await execute(command))
       } catch {
-        // The answer may have been lost with the host: asked again, it tells what it has done.
+        // The reboot may have cut off the output. A retry reports whether the host has already rebooted.
         try Task.checkCancellation()
         left -= 1
         guard !isFinal(error), left > 0, remaining > Self.interval else { throw error }
@@ -61,7 +61,7 @@ extension InstructionRunner {
     }
   }
 
-  private func ordered(_ output: CommandOutput) throws -> String? {
+  private func parseRebootRequest(_ output: CommandOutput) throws -> String? {
     let words =
       plainLines(output.output).last { $0.hasPrefix("helix-reboot") }?
       .split(separator: " ").map(String.init) ?? []
@@ -72,12 +72,12 @@ extension InstructionRunner {
     return words[1] == "done" ? nil : words[2]
   }
 
-  private func boot(until end: Duration) async throws -> String {
+  private func readBootID(until end: Duration) async throws -> String {
     let limit = max(.seconds(1), min(Self.queryTimeout, end - context.clock.now))
     let command = Command.script(
       ShellScript("cat \(HostPaths.bootID)", .stopsOnFailure), .query, become: become,
       timeout: limit)
-    // A question is asked again on a new connection, which may take longer than the question.
+    // A failed query is retried on a new connection, which may take longer than the query itself.
     return try await withTimeout(limit * 2, clock: context.clock) {
       plainLines(try await execute(command).output).last ?? ""
     }

@@ -26,7 +26,7 @@ enum LockScripts {
       using: [library])
   }
 
-  /// Releases a copy; a number under which the run may have changed something stays in force.
+  /// Releases a copy; if the run held the lock and may have made changes, its number remains the fence.
   static func release(number: Int, run: RunIdentity, wasHeld: Bool) -> String {
     renderScript(
       PackageResources.lock_release_sh,

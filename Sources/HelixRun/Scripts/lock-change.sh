@@ -1,7 +1,7 @@
 # The start of every script that changes the lock: takes the mutex and reads the lock.
 #
-# The kernel releases the mutex, a flock(2), if the connection is cut halfway. Files are renamed into
-# place, so a holder is never half written.
+# The kernel releases the mutex, a flock(2), if the connection is lost. Files are renamed into
+# place, so a holder is never partially written.
 
 . lock-state.sh
 . atomic-write.sh

@@ -1,7 +1,7 @@
 # Releases a server's copy of the lock if this run holds it. Prints the lock with the verdict removed.
 
 run_id=${run_id?}
-# Stays in force as the fence; 0 if the run never held the whole lock, and so changed nothing.
+# Remains as the fence; 0 if the run never held the whole lock, and so changed nothing.
 run_number=${run_number?}
 # Such as `alice on laptop`.
 run_owner=${run_owner?}

@@ -1,5 +1,5 @@
-# Renews a server's copy of the lock, and takes it if it has no holder or expired in a reboot. From then
-# on the server refuses older runs. Prints the lock with the verdict renewed or held.
+# Renews a server's copy of the lock, and takes it if it is free or has expired, as after a reboot. The server
+# then refuses older runs. Prints the lock with the verdict renewed or held.
 
 run_id=${run_id?}
 run_number=${run_number?}

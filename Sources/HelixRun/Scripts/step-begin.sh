@@ -57,7 +57,7 @@ create_record() {
   mv "$step/started.new" "$step/started"
 }
 
-# Keeps the mutex, the newest 20 records, and those of running steps.
+# Keeps the newest 21 entries, the mutex, and the records of running steps.
 prune_records() {
   # shellcheck disable=SC2012 # The names are slugs, and find cannot sort by time.
   ls -1t "$steps" | tail -n +22 | while read -r old; do

@@ -5,7 +5,7 @@
 #   $2 mode, followed by any changes that chmod makes to it
 #   $3 owner
 #   $4 group
-#   $5 size, which distinguishes a cut connection from the end of the content
+#   $5 size, which distinguishes a lost connection from the end of the content
 #   $6 nonce
 #   $7 the attributes of an existing file that are preserved
 #   $8 a command that validates the new file, with %s for its path

@@ -1,15 +1,15 @@
 import HelixModel
 
-/// Key files, each read once, and unlocked once, for all hosts.
+/// Reads and decrypts each key file once for all hosts.
 actor KeyFiles {
-  /// How often somebody may mistype a passphrase.
-  fileprivate static let tries = 3
+  /// The maximum number of passphrase attempts.
+  fileprivate static let attempts = 3
 
-  /// Somebody is being asked for a passphrase, or was.
+  /// A pending or completed passphrase prompt.
   private struct Unlocking {
     let task: Task<Result<PrivateKey, KeyFileProblem>, Never>
     var waiting = 0
-    var isOver = false
+    var isFinished = false
   }
 
   nonisolated let prompter: any Prompter
@@ -19,7 +19,7 @@ actor KeyFiles {
 
   init(prompter: any Prompter) { self.prompter = prompter }
 
-  /// The key in a file; nil when there is no such file.
+  /// Returns the key in a file, or nil if the file does not exist.
   func load(_ path: String) async -> Result<KeyFile?, KeyFileProblem> {
     if let reading = files[path] { return await reading.value }
     let reading = Task { await blocking { KeyFile.load(path) } }
@@ -27,7 +27,7 @@ actor KeyFiles {
     return await reading.value
   }
 
-  /// What a certificate file holds; nil when it cannot be read.
+  /// Returns the certificate in a file, or nil if it cannot be read.
   func certificate(in path: String) async -> HostKey? {
     if let reading = certificates[path] { return await reading.value }
     let reading = Task { await blocking { KeyFile.publicKey(in: path) } }
@@ -35,9 +35,9 @@ actor KeyFiles {
     return await reading.value
   }
 
-  /// A file's private key; all who wait for it share one question for its passphrase.
+  /// Returns a file's private key; concurrent callers share one passphrase prompt.
   ///
-  /// The question ends when nobody waits for its answer any more.
+  /// The prompt is cancelled when all callers have been cancelled.
   func unlock(_ file: KeyFile) async -> Result<PrivateKey, KeyFileProblem> {
     let text: KeyText
     switch file.secret {
@@ -56,13 +56,13 @@ actor KeyFiles {
     } onCancel: {
       Task { await self.leave(file.path) }
     }
-    if unlocking[file.path]?.task == task { unlocking[file.path]?.isOver = true }
+    if unlocking[file.path]?.task == task { unlocking[file.path]?.isFinished = true }
     return result
   }
 
-  /// Whether a person's answer has to be waited for before a file's key can be used.
+  /// Returns whether a file's key cannot be used until the user enters its passphrase.
   func mustAsk(for file: KeyFile) -> Bool {
-    file.isLocked && unlocking[file.path]?.isOver != true
+    file.isLocked && unlocking[file.path]?.isFinished != true
   }
 
   private func leave(_ path: String) {
@@ -76,13 +76,13 @@ actor KeyFiles {
 }
 
 extension KeyText {
-  /// Asks until a passphrase fits; deriving a key from it is work for another queue.
+  /// Prompts until the passphrase is correct or no attempts remain; key derivation runs on another queue.
   func unlock(
     asking prompter: any Prompter
   ) async -> Result<(key: PrivateKey, passphrase: SecretValue), KeyFileProblem> {
-    // OpenSSH's own words: askpass programs look for them.
+    // This is OpenSSH's exact prompt, which askpass programs match.
     var question = "Enter passphrase for key '\(path)': "
-    for attempt in 1...KeyFiles.tries {
+    for attempt in 1...KeyFiles.attempts {
       let passphrase: SecretValue
       do throws(PromptFailure) {
         passphrase = try await prompter.ask(question)
@@ -99,11 +99,11 @@ extension KeyText {
       switch opened {
       case .success(let key): return .success((key, passphrase))
       case .failure(.problem(let problem)): return .failure(problem)
-      case .failure(.wrongPassphrase) where attempt == KeyFiles.tries: break
+      case .failure(.wrongPassphrase) where attempt == KeyFiles.attempts: break
       case .failure(.wrongPassphrase):
         question = "Bad passphrase, try again for key '\(path)': "
       }
     }
-    return .failure(.wrongPassphrase(path: path, tries: KeyFiles.tries))
+    return .failure(.wrongPassphrase(path: path, tries: KeyFiles.attempts))
   }
 }

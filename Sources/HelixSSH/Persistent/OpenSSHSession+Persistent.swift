@@ -2,7 +2,7 @@ import Glibc
 import HelixSystem
 
 extension OpenSSHSession {
-  /// How long another run may take to start the master; its user may be typing a passphrase.
+  /// The time that another run may take to start the master; its user may be typing a passphrase.
   private static let startLockTimeout = Duration.seconds(300)
 
   /// Uses a persistent master, and starts it if it is not running.
@@ -36,7 +36,7 @@ extension OpenSSHSession {
     throw SSHError.cannotStart(program: "ssh", reason: "another run has locked \(master.record)")
   }
 
-  /// Connects to the master for the length of the session; false if it is not running.
+  /// Connects to the master for the duration of the session; returns false if it is not running.
   ///
   /// The ControlPersist timer does not run while a client is connected, and the end of the
   /// connection shows that the master has exited.
@@ -52,7 +52,7 @@ extension OpenSSHSession {
       within: settings.loginTimeout, on: loop, otherwise: .failure(timeout))
   }
 
-  /// A master greets each client and then sends nothing more.
+  /// Reads from the lease socket, on which a master sends a greeting and then nothing more.
   private func readLease(_ greeted: Promise<Bool>) {
     while let descriptor = lease?.socket.descriptor {
       let count = read(descriptor, loop.scratch.baseAddress, loop.scratch.count)

@@ -29,9 +29,9 @@ actor PassphraseCache: Prompter {
     }
   }
 
-  /// Asks again after a typing error, which would otherwise fail the login to every host.
+  /// Prompts again after a wrong passphrase, which would otherwise fail the login to every host.
   ///
-  /// A key that only ssh can read gets the first answer.
+  /// The first answer is returned unverified if only ssh can read the key.
   private func verifiedPassphrase(_ question: String) async throws(PromptFailure) -> SecretValue {
     let path = String(question.dropFirst(Self.prefix.count).prefix { $0 != "'" })
     guard case .success(let file?) = await blocking({ KeyFile.load(path) }),

@@ -93,7 +93,7 @@ extension PersistentConnections {
       remedy: "remove it, or set XDG_RUNTIME_DIR to a folder of your own with mode 700")
   }
 
-  /// The reason why other users could use or replace sockets in a directory; nil if it is private.
+  /// Returns the reason why other users could use or replace sockets in a directory, or nil if it is private.
   private static func exposure(of path: String) -> String? {
     var status = stat()
     guard lstat(path, &status) == 0 else { return SystemError.current.reason }

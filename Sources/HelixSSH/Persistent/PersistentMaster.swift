@@ -33,7 +33,7 @@ struct PersistentMaster: Sendable {
   /// Resets the idle time that `connections` shows.
   func markUsed() { utimes(record, nil) }
 
-  /// Stops the master, which also ends the commands of other runs that use it.
+  /// Stops the master, which also terminates the commands of other runs that use it.
   func stop() async {
     await ControlSocket.stopListener(at: socket, with: ControlProtocol.terminateRequest())
   }
@@ -58,7 +58,7 @@ extension ControlSocket {
   /// Time for a process to exit after a request.
   private static let stopTimeoutMilliseconds: Int32 = 10_000
 
-  /// Whether a process listens on a Unix stream socket.
+  /// Returns whether a process listens on a Unix stream socket.
   ///
   /// A connection would restart a master's ControlPersist timer. A datagram socket never connects:
   /// Linux returns EPROTOTYPE if there is a listener, and ECONNREFUSED if there is none.

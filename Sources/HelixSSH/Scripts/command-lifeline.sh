@@ -2,7 +2,7 @@
 # a pipe into the command, so $$ is the shell that waits for the command.
 #
 # A persistent connection outlives its run, and sshd signals no command without a terminal. So the
-# run keeps standard input open after the last byte: end of file means that the run is gone.
+# run keeps standard input open after the last byte: end of file means that the run has exited.
 
 # The number of bytes of input.
 size=${size?}

@@ -1,4 +1,4 @@
-# Answers one query after the other over one channel. After each answer it prints the query's mark:
+# Runs queries sequentially over one channel. After each query it prints the query's mark:
 # with the exit status on standard output, and alone on standard error.
 #
 # The first query may be in the arguments: mark, script, bytes of script to read, bytes of input.

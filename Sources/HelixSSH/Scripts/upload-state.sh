@@ -1,4 +1,4 @@
-# Prints what an upload can build on:
+# Prints the tools and the existing blocks that an upload can use:
 #
 #   checksummer NAME   the program for SHA-256; openssl is preferred, because it uses the processor's
 #                      SHA instructions

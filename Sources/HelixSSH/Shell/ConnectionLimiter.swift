@@ -1,8 +1,7 @@
-/// Limits the connections that have not logged in yet, for sshd and for this machine.
+/// Limits the number of connections that have not logged in yet, to protect sshd and this machine.
 ///
-/// sshd starts to drop connections at random from its `MaxStartups`, by default ten; behind one
-/// address there may be many hosts of ours. The limit over all addresses bounds memory: most of
-/// what a session ever needs, it needs for its handshake.
+/// sshd drops connections at random once it reaches `MaxStartups` (ten by default), and many hosts may share one
+/// address. The total limit bounds memory, because a session allocates most of its memory during the handshake.
 actor ConnectionLimiter {
   /// Allows one handshake; the holder must return it with `leave`.
   struct Permit: Sendable {
@@ -12,16 +11,16 @@ actor ConnectionLimiter {
 
   private let addressLimit: Int
   private let totalLimit: Int
-  /// A handshake that takes longer does not count any more, so that hosts which accept a
-  /// connection and then say nothing cannot hold up the others.
+  /// The time after which a handshake no longer counts toward the total limit, so that hosts that accept a
+  /// connection and never respond cannot block the others.
   private let handshakeTimeout: Duration
 
   private var atAddress: [String: Int] = [:]
-  /// Permits that count toward the limit over all.
+  /// The permits that count toward the total limit.
   private var counted: Set<Int> = []
   private var nextNumber = 0
   private var queue: [(address: String, entry: CheckedContinuation<Permit, Never>)] = []
-  private var isWatching = false
+  private var isTimeoutScheduled = false
 
   init(limit: Int = 10, total: Int = 64, handshakeTimeout: Duration = .seconds(2)) {
     addressLimit = limit
@@ -57,7 +56,7 @@ actor ConnectionLimiter {
     return Permit(address: address, number: number)
   }
 
-  /// Lets in who can go, first come first served at each address.
+  /// Admits waiting connections up to the limits, in FIFO order for each address.
   private func admit() {
     var waiting: [(address: String, entry: CheckedContinuation<Permit, Never>)] = []
     for (address, entry) in queue {
@@ -68,18 +67,18 @@ actor ConnectionLimiter {
       }
     }
     queue = waiting
-    if !queue.isEmpty, !hasRoom { watchForStallers() }
+    if !queue.isEmpty, !hasRoom { scheduleHandshakeTimeout() }
   }
 
-  /// After a while, what is still shaking hands counts no more.
-  private func watchForStallers() {
-    guard !isWatching else { return }
-    isWatching = true
-    let stalling = counted
+  /// Stops counting the current handshakes toward the total limit after `handshakeTimeout`.
+  private func scheduleHandshakeTimeout() {
+    guard !isTimeoutScheduled else { return }
+    isTimeoutScheduled = true
+    let pending = counted
     Task {
       try? await Task.sleep(for: handshakeTimeout)
-      isWatching = false
-      counted.subtract(stalling)
+      isTimeoutScheduled = false
+      counted.subtract(pending)
       admit()
     }
   }

@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// Opens shells over SSH; each host has one connection, shared by all who ask for it.
+/// Opens shells over SSH; each host has one connection, which all callers share.
 package actor SSHShellProvider: ShellProvider {
   private let resolution: HostSettingsCache
   private let report: @Sendable (SSHEvent) -> Void
@@ -14,17 +14,17 @@ package actor SSHShellProvider: ShellProvider {
   private let limiter = ConnectionLimiter()
   private let files = SharedFiles()
   private var links: [SSHSettings: HostLink] = [:]
-  /// Links to hosts that others are reached through, one for all of them.
+  /// The links to jump hosts; all hosts behind a jump host share one link.
   private var jumpHosts: [SSHSettings: HostLink] = [:]
 
   /// - Parameters:
-  ///   - hostKeys: What to do with host keys that no known_hosts file has.
-  ///   - local: The person whose keys, agent and known hosts are used.
-  ///   - prompter: Asks for the passphrases of keys.
+  ///   - hostKeys: The policy for host keys that are in no known_hosts file.
+  ///   - local: The user whose keys, agent and known hosts are used.
+  ///   - prompter: Prompts for the passphrases of keys.
   ///   - keepDuration: How long connections stay open after the run; nil closes them with it.
-  ///   - connections: Where they are kept.
-  ///   - report: Told about connections, new host keys and every command sent; called on an event
-  ///     loop, so it must return at once.
+  ///   - connections: The directory of the persistent connections.
+  ///   - report: Receives events for connections, new host keys and every command sent. It is called on an
+  ///     event loop, so it must not block.
   package init(
     hostKeys: HostKeyPolicy = .strict, local: LocalUser = .current,
     prompter: any Prompter = TerminalPrompter(), keepFor keepDuration: Duration? = nil,
@@ -51,7 +51,7 @@ package actor SSHShellProvider: ShellProvider {
   package func closeAll() async {
     await retire(links.values)
     links = [:]
-    // Nobody is behind them any more.
+    // Jump hosts close last, when no connection uses them.
     await retire(jumpHosts.values)
     jumpHosts = [:]
     await passphrases.close()
@@ -98,7 +98,7 @@ package actor SSHShellProvider: ShellProvider {
   }
 }
 
-/// The settings of hosts, each worked out once and away from everybody's thread.
+/// Resolves each host's settings once, outside the cooperative thread pool.
 actor HostSettingsCache {
   private let local: LocalUser
   private let policy: HostKeyPolicy
@@ -110,11 +110,11 @@ actor HostSettingsCache {
     self.policy = policy
   }
 
-  /// - Throws: all that is wrong with the host's options or with ssh's configuration.
+  /// - Throws: every error in the host's options or in ssh's configuration.
   func settings(of host: Host) async throws -> SSHSettings {
     if let known = known[host.name], known.connection == host.connection { return known.settings }
     let (local, policy, files) = (local, policy, files)
-    // Configuration files are read here, the first time.
+    // This blocks, because configuration files are read on first use.
     let settings = try await blocking {
       Result { () throws(Diagnostics) in
         try SSHSettings(host, local: local, policy: policy, files: files)
@@ -128,14 +128,14 @@ actor HostSettingsCache {
 /// Events of connections, for progress output and statistics.
 package enum SSHEvent: Hashable, Sendable {
   case connected(HostName, address: String)
-  /// An unknown key was written down because new keys are to be accepted.
+  /// An unknown host key was recorded because the policy accepts new keys.
   case acceptedHostKey(HostName, fingerprint: String, file: String)
-  /// The system's `ssh` connects from now on, for what libssh2 cannot do.
+  /// The host needs a feature that libssh2 lacks, so the system's `ssh` is used from now on.
   case openSSHFallback(HostName, reason: String)
-  /// A connection closes with the run although it should be kept; reported for the first such host.
+  /// A connection cannot be kept open after the run; reported only for the first such host.
   case notPersistent(HostName, reason: String)
-  /// A hardware key waits to be touched.
+  /// A hardware key is waiting for a touch.
   case touchNeeded(HostName, key: String)
-  /// A command was sent: one round trip after the channel's own.
+  /// A command was sent, which costs one round trip in addition to opening the channel.
   case requested(HostName)
 }

@@ -2,11 +2,11 @@ import HelixModel
 
 /// The scripts that receive an upload on a host.
 enum UploadScripts {
-  /// Exit statuses by which `receive` says more than that it failed.
+  /// The exit statuses of `receive` that identify a specific failure.
   enum Status {
-    /// The whole file arrived, with another SHA-256.
+    /// The file is complete, but its SHA-256 does not match.
     static let wrongChecksum = 66
-    /// Another transfer to the same path came in between.
+    /// Another upload to the same path interfered.
     static let overtaken = 67
   }
 
@@ -29,19 +29,19 @@ enum UploadScripts {
       ])
   }
 
-  /// Removes what a transfer left.
+  /// Removes the partial files of an upload.
   static func discard(_ path: String) -> String {
     "rm -f \(shellQuoted(path)) \(shellQuoted("\(path).helix-"))*"
   }
 }
 
-/// What a host says a transfer can build on.
+/// The tools and the existing blocks that an upload can use on a host.
 struct UploadState: Hashable, Sendable {
-  /// The command that takes a checksum of its input there.
+  /// The command that prints the SHA-256 of its input.
   private(set) var checksummer = "sha256sum"
-  /// The command that unpacks gzip's format there; nil when there is none.
+  /// The command that decompresses gzip data; nil if the host has none.
   private(set) var unpacker: String?
-  /// SHA-256 of each whole block at the destination, in order.
+  /// The SHA-256 of each complete block at the destination, in order.
   private(set) var blocks: [String] = []
 
   init(_ text: String) {
