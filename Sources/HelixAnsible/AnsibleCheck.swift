@@ -1,31 +1,31 @@
 import HelixModel
 import HelixPlan
 
-/// What `ansible-playbook --check` says, as report.py prints it.
+/// The result of `ansible-playbook --check`, parsed from the output of report.py.
 struct AnsibleCheck: Sendable {
   struct Task: Sendable {
     enum Outcome: String {
       case changed
-      /// The check passes it over.
+      /// Check mode skips the task; a real run executes it.
       case runs
-      /// It depends on what the check passes over.
+      /// The outcome depends on a task that check mode skips.
       case unknown
       case unreachable
       /// The host has no Python.
       case python
-      /// The check has run it, since it changes nothing.
+      /// The task is read-only, so the check has already run it.
       case ran
     }
 
     var host: HostName
     var name: String
-    /// Where it is written: `file:line`.
-    var place: String
+    /// The task's location, as `file:line`.
+    var source: String
     var outcome: Outcome
     var reason: String
     var diff: String
 
-    /// A difference for each file; Ansible's begin with `--- before` and `+++ after: PATH`.
+    /// One diff per file; Ansible starts each with `--- before` and `+++ after: PATH`.
     var fields: [FieldChange] {
       var fields: [FieldChange] = []
       for line in diff.split(separator: "\n") where !line.hasPrefix("--- ") {
@@ -41,7 +41,7 @@ struct AnsibleCheck: Sendable {
     }
   }
 
-  /// Where the run waits until a server may be stopped.
+  /// A point at which the run pauses until a server can be stopped safely.
   struct Gate: Sendable {
     var name: String
     var play: String
@@ -49,24 +49,24 @@ struct AnsibleCheck: Sendable {
   }
 
   var tasks: [Task] = []
-  /// What the run will ask whoever applies.
+  /// The prompts that the user must answer during the run.
   var questions: [String] = []
   var gates: [Gate] = []
 
-  /// - Throws: why Ansible did not begin.
+  /// - Throws: a diagnostic if Ansible reported an error or did not complete the check.
   init(_ answer: FactAnswer, of command: AnsibleCommand) throws(Diagnostic) {
-    var rest: [String] = []
-    var ends = 0
-    var folder = ""
+    var otherLines: [String] = []
+    var checkedPlaybooks = 0
+    var directory = ""
     for line in answer.output.split(separator: "\n").map(String.init) {
-      if line.hasPrefix("folder ") { folder = "\(line.dropFirst(7))/" }
-      let kind = line.split(separator: " ").first ?? ""
-      let fields = String(line.unicodeScalars.dropFirst(kind.unicodeScalars.count + 1))
+      if line.hasPrefix("folder ") { directory = "\(line.dropFirst(7))/" }
+      let event = line.split(separator: " ").first ?? ""
+      let fields = String(line.unicodeScalars.dropFirst(event.unicodeScalars.count + 1))
         .replacing("\u{1E}", with: "\n")
         .split(separator: "\u{1F}", omittingEmptySubsequences: false)
       func field(_ number: Int) -> String { number < fields.count ? String(fields[number]) : "" }
-      switch kind {
-      case "helix-end": ends += 1
+      switch event {
+      case "helix-end": checkedPlaybooks += 1
       case "helix-ask": questions.append(field(0))
       case "helix-gate":
         gates.append(Gate(name: field(0), play: field(1), host: HostName(field(2))))
@@ -74,34 +74,36 @@ struct AnsibleCheck: Sendable {
         guard let outcome = Task.Outcome(rawValue: field(3)) else { continue }
         tasks.append(
           Task(
-            host: HostName(field(0)), name: field(1), place: field(2).replacing(folder, with: ""),
+            host: HostName(field(0)), name: field(1),
+            source: field(2).replacing(directory, with: ""),
             outcome: outcome, reason: field(4), diff: field(5)))
       case "helix-failed":
         throw Diagnostic(
           field(0), remedy: field(1).isEmpty ? nil : field(1),
-          at: location(field(2).split(separator: ":"), below: folder).map { .source($0) })
-      default: rest.append(line)
+          at: location(field(2).split(separator: ":"), below: directory).map { .source($0) })
+      default: otherLines.append(line)
       }
     }
-    // It stops behind a playbook with hosts that it cannot reach.
-    guard ends == command.playbooks.count || ends > 0 && !missing.isEmpty else {
-      throw AnsibleFailure(lines: rest, status: answer.status, command: command).diagnostic
+    // Ansible exits early after a playbook with unreachable hosts.
+    guard checkedPlaybooks == command.playbooks.count || checkedPlaybooks > 0 && !missing.isEmpty
+    else {
+      throw AnsibleFailure(lines: otherLines, status: answer.status, command: command).diagnostic
     }
   }
 
-  /// The same for the same changes; hosts answer in any order.
+  /// A sorted summary, which does not depend on the order in which hosts respond.
   var summary: String {
-    tasks.map { "\($0.host) \($0.place) \($0.outcome.rawValue) \($0.name)\n\($0.diff)" }.sorted()
+    tasks.map { "\($0.host) \($0.source) \($0.outcome.rawValue) \($0.name)\n\($0.diff)" }.sorted()
       .joined(separator: "\n")
   }
 
-  /// Hosts that Ansible cannot work on.
+  /// The hosts that are unreachable or have no Python.
   var missing: [HostName] {
     Set(tasks.filter { [.unreachable, .python].contains($0.outcome) }.map(\.host)).sorted()
   }
 }
 
-/// Why `ansible-playbook` did not begin.
+/// A failure of `ansible-playbook` to start or to load its playbooks.
 struct AnsibleFailure {
   let lines: [String]
   let status: Int
@@ -115,7 +117,7 @@ struct AnsibleFailure {
         remedy:
           "install it, for example: pipx install --include-deps ansible; or: apt install ansible")
     }
-    // ansible-core 2.19 begins errors with the first of these, earlier versions with the second.
+    // ansible-core 2.19 prefixes errors with "[ERROR]: ", earlier versions with "ERROR! ".
     let first = lines.lazy.compactMap { line -> String? in
       ["[ERROR]: ", "ERROR! "].first(where: line.hasPrefix).map { String(line.dropFirst($0.count)) }
     }.first
@@ -123,30 +125,30 @@ struct AnsibleFailure {
       first ?? "ansible-playbook failed with exit status \(status)",
       reason: first == nil ? lines.last : "ansible-playbook does not accept it",
       remedy: "correct it, or see the whole message with: ansible-playbook --syntax-check",
-      at: place.map { .source($0) })
+      at: source.map { .source($0) })
   }
 
-  /// 2.19 writes `Origin: FILE:LINE:COLUMN`, earlier versions `appears to be in 'FILE': line L, column C`.
-  private var place: SourceLocation? {
-    let folder = lines.first { $0.hasPrefix("folder ") }.map { "\($0.dropFirst(7))/" } ?? ""
+  /// The error's location: `Origin: FILE:LINE:COLUMN` in 2.19, `appears to be in 'FILE': line L, column C` before.
+  private var source: SourceLocation? {
+    let directory = lines.first { $0.hasPrefix("folder ") }.map { "\($0.dropFirst(7))/" } ?? ""
     for line in lines {
-      var cells: [Substring] = []
+      var parts: [Substring] = []
       if line.hasPrefix("Origin: ") {
-        cells = line.dropFirst(8).split(separator: ":")
+        parts = line.dropFirst(8).split(separator: ":")
       } else if let start = line.firstRange(of: "appears to be in '") {
-        cells = line[start.upperBound...].split { "':,".contains($0) || $0 == " " }
+        parts = line[start.upperBound...].split { "':,".contains($0) || $0 == " " }
           .filter { !["line", "column"].contains($0) }
       }
-      if let location = location(cells, below: folder) { return location }
+      if let location = location(parts, below: directory) { return location }
     }
     return nil
   }
 }
 
-/// A place from its file, line and perhaps column.
-private func location(_ cells: [Substring], below folder: String) -> SourceLocation? {
-  guard cells.count >= 2, let line = Int(cells[1]) else { return nil }
-  let column = cells.count > 2 ? Int(cells[2]) : nil
+/// Parses a location from a file, a line and an optional column.
+private func location(_ parts: [Substring], below directory: String) -> SourceLocation? {
+  guard parts.count >= 2, let line = Int(parts[1]) else { return nil }
+  let column = parts.count > 2 ? Int(parts[2]) : nil
   return SourceLocation(
-    file: String(cells[0]).replacing(folder, with: ""), line: line, column: column ?? 1)
+    file: String(parts[0]).replacing(directory, with: ""), line: line, column: column ?? 1)
 }

@@ -2,16 +2,16 @@ import HelixModel
 import HelixPlan
 package import HelixSpec
 
-/// What `ansible-playbook` gets of the user's own command line.
+/// The command-line options that are forwarded to `ansible-playbook`.
 package struct AnsibleOptions: Sendable, Hashable {
-  /// Hosts files.
+  /// The paths of the inventory files.
   package var inventory: [String]
   package var playbooks: [String]
   package var limit: String?
   package var tags: [String]
   package var skipTags: [String]
   package var extraVariables: [String]
-  /// Ansible gets an empty role for each of them.
+  /// The built-in roles, for which Ansible receives empty stubs.
   package var builtInRoles: [RoleSpec]
 
   package init(
@@ -28,17 +28,18 @@ package struct AnsibleOptions: Sendable, Hashable {
   }
 }
 
-/// One process of `ansible-playbook` for consecutive plays, as shell scripts.
+/// The shell scripts that run consecutive plays in one `ansible-playbook` process.
 struct AnsibleCommand: Sendable {
   let plays: [AnsiblePlay]
   let options: AnsibleOptions
-  /// The servers of the cluster, of which a play must not stop several at once.
+  /// The cluster's servers, which a play may stop only one at a time.
   let servers: [HostName]
 
-  /// The first thing that is not native, and where it is.
+  /// The first construct without native support, and its location.
   var reason: String {
-    guard let why = plays.first?.reason else { return "" }
-    return why.summary + (why.location.map { ", \($0.file):\($0.line):\($0.column)" } ?? "")
+    guard let diagnostic = plays.first?.reason else { return "" }
+    return diagnostic.summary
+      + (diagnostic.location.map { ", \($0.file):\($0.line):\($0.column)" } ?? "")
   }
 
   /// Defines `helix_setup`.
@@ -61,11 +62,11 @@ struct AnsibleCommand: Sendable {
       ])
   }
 
-  /// Only the playbooks with delegated plays, so that Ansible starts faster.
+  /// The indices of the playbooks with delegated plays; omitting the others makes Ansible start faster.
   var playbooks: [Int] { Set(plays.map(\.source.playbook)).sorted() }
 
   private func arguments(without hosts: [HostName] = []) -> [String] {
-    // "all" is without the localhost that no inventory has. A comma makes colons parts of names.
+    // "all" excludes the implicit localhost. In a pattern with a comma, colons are part of host names.
     let limit = options.limit ?? "all,localhost"
     let separator = limit.contains(":") && !limit.contains(",") ? ":" : ","
     let remaining =
@@ -83,14 +84,14 @@ struct AnsibleCommand: Sendable {
   private var quotedArguments: String { arguments().map(shellQuoted).joined(separator: " ") }
 }
 
-// MARK: - Without changes
+// MARK: - Checks
 
 extension AnsibleCommand {
-  /// What the plays would do, by Ansible's check mode.
+  /// The changes that Ansible's check mode predicts for the plays.
   var check: Fact<AnsibleCheck> {
-    let places = plays.map { "\($0.location)" }.joined(separator: " ")
+    let locations = plays.map { "\($0.location)" }.joined(separator: " ")
     return Fact<AnsibleCheck>(
-      "ansible:\(places)",
+      "ansible:\(locations)",
       command: """
         \(setup)
         dir=$(mktemp -d) || exit
@@ -106,7 +107,7 @@ extension AnsibleCommand {
       summary: { $0.summary })
   }
 
-  /// Prints nothing when Ansible understands the plays.
+  /// A script that runs Ansible's syntax check, and exits with its status.
   var syntaxCheck: String {
     """
     \(setup)
@@ -120,7 +121,7 @@ extension AnsibleCommand {
   }
 }
 
-// MARK: - With changes
+// MARK: - Runs
 
 extension AnsibleCommand {
   private static func events(isLast: Bool) -> ScriptLibrary {
@@ -128,7 +129,7 @@ extension AnsibleCommand {
       "ansible-events.sh", PackageResources.ansible_events_sh, ["helix_is_last": isLast])
   }
 
-  /// Starts the run, and follows it until it needs to stop a server.
+  /// Starts the run, and streams its output until it reaches a gate or exits.
   func start(without hosts: [HostName], isLast: Bool) -> Instruction {
     .run(
       titled: "run ansible-playbook",
@@ -137,7 +138,7 @@ extension AnsibleCommand {
         using: [setup, Self.events(isLast: isLast)]))
   }
 
-  /// Lets the run stop a server, and follows it until it needs to stop the next.
+  /// Allows the run to stop a server, and streams its output until the next gate or its exit.
   static func open(_ gate: String, isLast: Bool) -> Instruction {
     .run(
       titled: "continue ansible-playbook",

@@ -3,7 +3,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// Consecutive plays that one process of `ansible-playbook` runs.
+/// Consecutive plays that run in one `ansible-playbook` process.
 package struct AnsiblePlays: Resource {
   static let kind = "ansible"
 
@@ -12,7 +12,7 @@ package struct AnsiblePlays: Resource {
   private let cluster: K3sCluster?
   private let hosts: Set<HostName>
 
-  /// - Throws: what is wrong in cluster.yaml.
+  /// - Throws: diagnostics for errors in cluster.yaml.
   package init(
     _ plays: [AnsiblePlay], on hosts: [HostName], _ options: AnsibleOptions, inventory: Inventory
   ) throws(Diagnostics) {
@@ -39,10 +39,10 @@ package struct AnsiblePlays: Resource {
     return try ClusterState.read(cluster, &facts).quorum
   }
 
-  /// POSIX sh that has Ansible check the syntax of the plays.
+  /// A POSIX shell script that runs Ansible's syntax check on the plays.
   package var syntaxCheck: String { command.syntaxCheck }
 
-  /// What the syntax check complains about.
+  /// Returns the diagnostic for a failed syntax check.
   package func failure(_ output: CommandOutput) -> Diagnostic {
     let lines = output.output.split(separator: "\n").map(String.init)
     return AnsibleFailure(lines: lines, status: output.status, command: command).diagnostic
@@ -51,7 +51,7 @@ package struct AnsiblePlays: Resource {
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let check = try facts.read(command.check, on: .ansible)
     let missing = check.missing
-    // Without some hosts the check may have left out whole plays.
+    // An unavailable host counts as a change, because the check may have skipped whole plays.
     guard check.tasks.contains(where: { $0.outcome != .ran }) else {
       return .unchanged(reason: "ansible-playbook would change nothing")
     }
@@ -65,7 +65,7 @@ package struct AnsiblePlays: Resource {
     return .change(change)
   }
 
-  /// As with any other step, a server is stopped only while etcd keeps its quorum without it.
+  /// Returns the steps of the run, which stop a server only while etcd keeps quorum without it.
   private func steps(_ check: AnsibleCheck, without missing: [HostName]) -> [Step] {
     let gates = check.gates.filter { !missing.contains($0.host) }
     let names = command.plays.map(\.name).joined(separator: ", ")
@@ -80,7 +80,7 @@ package struct AnsiblePlays: Resource {
         step(
           "\(gate.name)-leader", "let another server than \(gate.host) lead etcd", on: gate.host,
           after: steps.suffix(1).map(\.id),
-          [.run(script: "\(Self.noteRestarts)\n\(EtcdLeadership.handOver)")]))
+          [.run(script: "\(Self.recordPendingRestarts)\n\(EtcdLeadership.handOver)")]))
       steps.append(
         step(
           gate.name, "run \(gate.play) on \(gate.host) with Ansible", on: .ansible,
@@ -92,8 +92,8 @@ package struct AnsiblePlays: Resource {
           "\(gate.name)-settled",
           "wait until \(gate.host) is back, and the others are past a change of etcd's leader",
           on: gate.host, after: steps.suffix(1).map(\.id),
-          [.wait(Self.hasNoRestartAhead), .wait(EtcdLeadership.settled)],
-          timeout: Self.hasNoRestartAhead.timeout + 120))
+          [.wait(Self.noPendingRestart), .wait(EtcdLeadership.settled)],
+          timeout: Self.noPendingRestart.timeout + 120))
     }
     return steps
   }
@@ -104,12 +104,12 @@ package struct AnsiblePlays: Resource {
   private static let pendingRestarts = ScriptLibrary(
     "pending-restarts.sh", PackageResources.pending_restarts_sh)
   /// Records the restarts that were pending before the play ran on a server; the wait ignores them.
-  private static let noteRestarts = """
+  private static let recordPendingRestarts = """
     \(pendingRestarts)
     helix_restarts >\(restarts)
     """
-  /// A task may leave a restart behind: `shutdown -r +1`, or one that `poll: 0` does not wait for.
-  private static let hasNoRestartAhead = Wait(
+  /// Waits for a reboot that a task left pending, for example with `shutdown -r +1` or `poll: 0`.
+  private static let noPendingRestart = Wait(
     "it is up, and no restart is ahead",
     script: """
       \(pendingRestarts)
@@ -120,31 +120,31 @@ package struct AnsiblePlays: Resource {
       esac
       """, timeout: 1800, interval: 2)
 
-  /// What the check says of each host.
+  /// Returns one resource for each task and host in the check's result.
   package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     let check = try facts.read(command.check, on: .ansible)
     var tasks: [ResourceAddress: AnsibleTask] = [:]
     var order: [ResourceAddress] = []
     for task in check.tasks {
-      let one = AnsibleTask(task: task)
-      // A task that is included several times.
-      if tasks[one.address] == nil {
-        order.append(one.address)
-        tasks[one.address] = one
+      let resource = AnsibleTask(task: task)
+      // A task that is included several times becomes one resource.
+      if tasks[resource.address] == nil {
+        order.append(resource.address)
+        tasks[resource.address] = resource
       } else {
-        tasks[one.address]?.task.diff += task.diff
+        tasks[resource.address]?.task.diff += task.diff
       }
     }
     return order.compactMap { tasks[$0] }
   }
 }
 
-/// A task of Ansible on a host, which the run of its play carries out.
+/// An Ansible task on one host; it has no steps, because the run of its play executes it.
 private struct AnsibleTask: Resource {
   var task: AnsibleCheck.Task
 
   var address: ResourceAddress {
-    ResourceAddress(host: task.host, kind: "task", name: "\(task.name) (\(task.place))")
+    ResourceAddress(host: task.host, kind: "task", name: "\(task.name) (\(task.source))")
   }
   var requiredFacts: [FactQuery] { [] }
 
@@ -156,9 +156,9 @@ private struct AnsibleTask: Resource {
           .update, fields: task.fields,
           reason: "Ansible changes it", steps: []))
     case .ran: .unchanged(reason: "the plan has run it, since it changes nothing")
-    case .runs: .change(ResourceChange(.update, reason: with("will run"), steps: []))
+    case .runs: .change(ResourceChange(.update, reason: appendingReason("will run"), steps: []))
     case .unknown:
-      .change(ResourceChange(.update, reason: with("decided during the run"), steps: []))
+      .change(ResourceChange(.update, reason: appendingReason("decided during the run"), steps: []))
     case .unreachable:
       .deferred(
         Diagnostic(
@@ -174,12 +174,13 @@ private struct AnsibleTask: Resource {
     }
   }
 
-  private func with(_ message: String) -> String {
+  private func appendingReason(_ message: String) -> String {
     task.reason.isEmpty ? message : "\(message): \(task.reason)"
   }
 
-  /// Ansible has its own way to the host.
-  func outcome(whenUnreachable silence: Diagnostic, _ facts: inout FactReader) -> ComparisonOutcome
+  /// Compares as usual, because Ansible opens its own connection to the host.
+  func outcome(whenUnreachable diagnostic: Diagnostic, _ facts: inout FactReader)
+    -> ComparisonOutcome
   {
     compare(&facts)
   }

@@ -5,19 +5,19 @@ import HelixPlan
 import HelixRun
 import HelixSSH
 
-/// Shows the progress of a run on stderr: a live region on a terminal, else plain lines.
+/// Shows the progress of a run on stderr, as a live region on a terminal and as plain lines otherwise.
 actor Progress: RunProgress {
   private let console: Console
   private var text: RunText
   private let isLive: Bool
   private var screen = RunScreen()
-  private var drawn = 0
-  private var lastDrawn = -1.0
-  /// Seconds between two pictures; a run of many hosts has thousands of events in one.
-  private static let shortestPause = 0.1
+  private var drawnLineCount = 0
+  private var lastDrawTime = -1.0
+  /// The minimum seconds between redraws; a run on many hosts emits thousands of events per second.
+  private static let minimumRedrawInterval = 0.1
   private var ticker: Task<Void, Never>?
-  /// Lines that wait until a question is answered; nil while there is none.
-  private var held: [String]?
+  /// The lines buffered while a prompt is open; nil without a prompt.
+  private var bufferedLines: [String]?
   private let start = ContinuousClock.now
 
   init(_ console: Console) {
@@ -26,47 +26,49 @@ actor Progress: RunProgress {
     isLive = isatty(STDERR_FILENO) == 1 && ProcessInfo.processInfo.environment["TERM"] != "dumb"
   }
 
-  /// Takes the steps of a run before it begins.
+  /// Registers the steps of a run before it starts.
   func expect(_ graph: StepGraph) { screen.expect(graph) }
 
   func report(_ event: Event) {
     let line = text.line(event)
     if isLive { screen.take(event, now: now) }
-    guard held == nil else {
-      if let line { held?.append(line) }
+    guard bufferedLines == nil else {
+      if let line { bufferedLines?.append(line) }
       return
     }
     guard isLive else {
       if let line { console.note(line + "\n") }
       return
     }
-    // The live region shows what is done; only what went wrong stays on the screen.
+    // The live region already shows successful steps, so only other lines are printed permanently.
     let isDone = if case .stepEnded(let end) = event { end.outcome == .done } else { false }
     let kept = isDone ? nil : line
-    // What comes or goes as a whole is drawn at once: other text may follow.
-    guard kept != nil || screen.isEmpty || drawn == 0 || now - lastDrawn > Self.shortestPause
+    // The region appears and disappears without rate limiting, because other output may follow.
+    guard
+      kept != nil || screen.isEmpty || drawnLineCount == 0
+        || now - lastDrawTime > Self.minimumRedrawInterval
     else { return }
     draw(keeping: kept)
     if ticker == nil { ticker = Task { await tick() } }
   }
 
-  /// Asks a question below all that was told; nothing else is written before it is answered.
+  /// Prompts below the existing output, and buffers further output until the user answers.
   func ask(_ question: Question) async -> SecretValue? {
     finish()
-    held = []
+    bufferedLines = []
     let answer = try? await TerminalPrompter().ask(
       "\(printable(question.message)): ", isHidden: question.isHidden)
-    for line in held ?? [] { console.note(line + "\n") }
-    held = nil
+    for line in bufferedLines ?? [] { console.note(line + "\n") }
+    bufferedLines = nil
     return answer
   }
 
-  /// Clears the live region; to be called before other words are written.
+  /// Clears the live region; call it before writing other output.
   func finish() {
     ticker?.cancel()
     ticker = nil
-    console.note("", after: erasing)
-    drawn = 0
+    console.note("", after: eraseSequence)
+    drawnLineCount = 0
   }
 
   private var now: Double {
@@ -77,7 +79,7 @@ actor Progress: RunProgress {
   private func tick() async {
     while !Task.isCancelled {
       try? await Task.sleep(for: .seconds(0.5))
-      if !Task.isCancelled, drawn > 0 { draw(keeping: nil) }
+      if !Task.isCancelled, drawnLineCount > 0 { draw(keeping: nil) }
     }
   }
 
@@ -85,13 +87,15 @@ actor Progress: RunProgress {
     let (width, height) = terminalSize()
     let lines = screen.lines(width: width, height: min(height - 1, 16), now: now)
     let text = ([line].compactMap { $0 } + lines).map { $0 + "\n" }.joined()
-    console.note(text, after: erasing)
-    drawn = lines.count
-    lastDrawn = now
+    console.note(text, after: eraseSequence)
+    drawnLineCount = lines.count
+    lastDrawTime = now
   }
 
-  /// What takes the live region off the screen.
-  private var erasing: String { drawn > 0 ? "\u{1B}[\(drawn)A\u{1B}[J" : "" }
+  /// The escape sequence that erases the live region.
+  private var eraseSequence: String {
+    drawnLineCount > 0 ? "\u{1B}[\(drawnLineCount)A\u{1B}[J" : ""
+  }
 
   private func terminalSize() -> (width: Int, height: Int) {
     var size = winsize()

@@ -5,7 +5,7 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// Shows a run on the console, as the command's options ask.
+/// Renders a run on the console according to the command's options.
 struct TerminalInterface: ApplyInterface {
   let console: Console
   let options: ApplyOptions
@@ -17,7 +17,7 @@ struct TerminalInterface: ApplyInterface {
   func show(_ plan: Plan, hostCount: Int) {
     let text = options.detail.text(
       of: plan, hostCount: hostCount, style: options.json ? console.errors : console.output)
-    // With --json, stdout belongs to the events.
+    // With --json, stdout is reserved for events.
     if options.json { console.note(text) } else { console.answer(text) }
   }
 

@@ -7,7 +7,7 @@ import HelixPlan
 /// firewall or an sshd that accepts no others. The timer survives a reboot, and does nothing once a newer run
 /// has logged in.
 enum ConnectionGuard {
-  /// The timer around the restart of a service, or a change of sysctl.
+  /// The timer that guards changes to services and kernel parameters.
   private static let timer = RollbackTimer()
 
   /// Prefixes of the files that control access to the host.
@@ -53,21 +53,21 @@ enum ConnectionGuard {
   }
 
   /// Moves files next to the service that loads them, so that the canary has both before other hosts get either.
-  static func gathering(_ stages: [Stage]) -> [Stage] {
+  static func groupingFilesWithServices(_ stages: [Stage]) -> [Stage] {
     stages.map { stage in
       var stage = stage
-      for place in stage.items.indices {
+      for index in stage.items.indices {
         let files = Set(
-          stage.items[place].resources.flatMap {
+          stage.items[index].resources.flatMap {
             ($0 as? ServiceResource)?.dependencies.targets(.succeeded) ?? []
           })
         guard !files.isEmpty else { continue }
         var moved: [any Resource] = []
-        for earlier in stage.items.indices[..<place] {
+        for earlier in stage.items.indices[..<index] {
           moved += stage.items[earlier].resources.filter { files.contains($0.address) }
           stage.items[earlier].resources.removeAll { files.contains($0.address) }
         }
-        stage.items[place].resources.insert(contentsOf: moved, at: 0)
+        stage.items[index].resources.insert(contentsOf: moved, at: 0)
       }
       return stage
     }
@@ -83,7 +83,7 @@ enum ConnectionGuard {
     var change = change
     change.rollout = rollout
     if !change.steps.isEmpty {
-      if takesEffectAtOnce(path) { change.steps[0] = guarding(change.steps[0], writing: path) }
+      if takesEffectImmediately(path) { change.steps[0] = guarding(change.steps[0], writing: path) }
       change.steps[0].instructions.insert(contentsOf: backingUp(path), at: 0)
     }
     return .change(change)
@@ -91,15 +91,15 @@ enum ConnectionGuard {
 
   /// Whether a file is read for each connection: by TCP wrappers (hosts_access(5)), or by an sshd that a
   /// socket unit starts.
-  private static func takesEffectAtOnce(_ path: String) -> Bool {
+  private static func takesEffectImmediately(_ path: String) -> Bool {
     ["/etc/hosts.allow", "/etc/hosts.deny", "/etc/ssh/sshd_config"].contains(path)
       || path.hasPrefix("/etc/ssh/sshd_config.d/") && path.hasSuffix(".conf")
   }
 
-  /// Puts the rollback timer around a step that changes a file.
+  /// Wraps a step that changes a file in a rollback timer.
   ///
-  /// Each file has its own timer and copy: a host's files may be written concurrently, and a later restart
-  /// of a service rolls back to the copies of `backingUp`.
+  /// Each file has its own timer and backup, because a host's files may be written concurrently, and a later service
+  /// restart rolls back to the backups from `backingUp`.
   private static func guarding(_ step: Step, writing path: String) -> Step {
     guard let host = step.host else { return step }
     let timer = RollbackTimer(suffix: "-\(shortDigest(path))")
@@ -111,7 +111,7 @@ enum ConnectionGuard {
       timeout: step.timeout)
   }
 
-  /// Puts the rollback timer around a script that can lock users out.
+  /// Wraps a script that can lock users out in the rollback timer.
   ///
   /// The rollback restores the backups of `files` first.
   static func guarding(

@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// systemd has read its files, whichever unit they are about (`ansible.builtin.systemd` without a name).
+/// A reload of all of systemd's unit files (`ansible.builtin.systemd` without a name).
 package struct DaemonReloadResource: TaskResource {
   package static let module = ServiceResource.module
 
@@ -14,13 +14,13 @@ package struct DaemonReloadResource: TaskResource {
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     host = call.host
-    // Each has its own place: a service may be started between two of them.
-    let place = call.location
+    // Each reload has its own address, because a service may be started between two of them.
+    let source = call.location
     address = ResourceAddress(
-      host: host, kind: "daemon-reload", name: "\(place.file):\(place.line)")
+      host: host, kind: "daemon-reload", name: "\(source.file):\(source.line)")
     location = call.location
-    let idle = call.arguments.entries.first { $0.key != "daemon_reload" }
-    guard idle == nil, Arguments(call).bool("daemon_reload") == true else {
+    let unsupported = call.arguments.entries.first { $0.key != "daemon_reload" }
+    guard unsupported == nil, Arguments(call).bool("daemon_reload") == true else {
       throw Diagnostics(
         Diagnostic(
           "the task names no unit", reason: "without one, only daemon_reload: true has an effect",

@@ -1,10 +1,10 @@
 import HelixModel
 import HelixPlan
 
-/// The mode and owner that a task asks for; what it leaves out stays as it is.
+/// The mode, owner and group that a task requests; omitted attributes are left unchanged.
 struct FileAttributes: Sendable {
   let permissions: FilePermissions?
-  /// Names, or numbers as `chown` takes them.
+  /// A name or numeric ID, as `chown` accepts it.
   let owner: String?
   let group: String?
 
@@ -16,29 +16,29 @@ struct FileAttributes: Sendable {
 
   var isEmpty: Bool { permissions == nil && owner == nil && group == nil }
 
-  /// Four octal digits; nil when the task says nothing of them.
+  /// Returns the desired mode as four octal digits, or nil if the task sets none.
   ///
-  /// A mode in symbols changes what is there, or else the base; nil stands for the usual one.
+  /// A symbolic mode applies to the existing mode, otherwise to `base`, otherwise to the default mode.
   func mode(of seen: FileState, base: String? = nil) -> String? {
     permissions?.applied(to: seen.mode ?? base, isDirectory: seen.type == .directory)
   }
 
-  /// What is not as asked for; of something that is not there yet, everything asked for.
+  /// Returns the attributes that differ; for a missing path, these are all requested attributes.
   func differences(from seen: FileState, base: String? = nil) -> [FieldChange] {
     var fields: [FieldChange] = []
     if let mode = mode(of: seen, base: base), mode != seen.mode {
       fields.append(FieldChange("mode", before: seen.mode, after: mode))
     }
-    if let owner, seen.owner?.answers(to: owner) != true {
+    if let owner, seen.owner?.matches(owner) != true {
       fields.append(FieldChange("owner", before: seen.owner?.name, after: owner))
     }
-    if let group, seen.group?.answers(to: group) != true {
+    if let group, seen.group?.matches(group) != true {
       fields.append(FieldChange("group", before: seen.group?.name, after: group))
     }
     return fields
   }
 
-  /// Returns the commands that set them on a path.
+  /// Returns the commands that set the attributes on a path.
   ///
   /// The mode comes last, because chown clears the set-ID bits.
   func commands(for path: String) -> [String] {
@@ -56,7 +56,7 @@ struct FileAttributes: Sendable {
     guard let text = arguments.text(name) else { return nil }
     guard !text.isEmpty, text.first != "-", !text.contains(where: { ":\n\r\0".contains($0) })
     else {
-      throw arguments.mistake(
+      throw arguments.error(
         in: name, "\"\(text)\" cannot be the \(name) of a file",
         remedy: "write a name or a number")
     }
@@ -64,18 +64,18 @@ struct FileAttributes: Sendable {
   }
 }
 
-/// The permissions that a task asks for: as numbers, or as changes to those that are there.
+/// A requested file mode: octal, or symbolic and relative to the existing mode.
 package struct FilePermissions: Sendable {
   private enum Form {
     case octal(Int)
-    /// As chmod(1) has them, by the comma.
+    /// The comma-separated clauses of chmod(1).
     case symbolic([Clause])
   }
 
-  /// `ug+rX`: whose permissions, and what becomes of them.
+  /// A clause such as `ug+rX`: the user classes and the operations on them.
   private struct Clause {
     var users: [Unicode.Scalar]
-    /// Whether nobody was named, so that the umask has a say.
+    /// Whether the clause names no user class, so that the umask applies.
     var isMasked: Bool
     var operations: [(sign: Unicode.Scalar, permissions: [Unicode.Scalar])]
   }
@@ -83,13 +83,13 @@ package struct FilePermissions: Sendable {
   private static let umask = 0o022
 
   private let form: Form
-  /// What chmod(1) is told, which leaves the set-ID bits of directories unless they are named.
+  /// The argument for chmod(1), which keeps the set-ID bits of directories unless they are cleared explicitly.
   let word: String
 
-  /// What changes a mode that is there; nil when the mode is said in full.
+  /// The argument for chmod(1) if the mode is symbolic; nil if it is octal.
   var symbols: String? { if case .symbolic = form { word } else { nil } }
 
-  /// Takes octal digits or symbols; nil for anything else.
+  /// Parses an octal or symbolic mode; returns nil for anything else.
   init?(_ text: String) {
     if !text.isEmpty, text.utf8.allSatisfy({ (0x30...0x37).contains($0) }) {
       guard let bits = Int(text, radix: 8), text.utf8.count <= 5, bits <= 0o7777 else { return nil }
@@ -109,7 +109,7 @@ package struct FilePermissions: Sendable {
     }.joined(separator: ",")
   }
 
-  private static let everybody: [Unicode.Scalar] = ["u", "g", "o"]
+  private static let allUsers: [Unicode.Scalar] = ["u", "g", "o"]
   private static let signs: [Unicode.Scalar] = ["+", "-", "="]
 
   private static func users(of clause: Substring) -> [Unicode.Scalar] {
@@ -118,9 +118,9 @@ package struct FilePermissions: Sendable {
 
   private static func clause(_ text: Substring) -> Clause? {
     let users = users(of: text)
-    guard users == ["a"] || users.allSatisfy({ Self.everybody.contains($0) }) else { return nil }
+    guard users == ["a"] || users.allSatisfy({ Self.allUsers.contains($0) }) else { return nil }
     var clause = Clause(
-      users: users.isEmpty || users == ["a"] ? Self.everybody : users,
+      users: users.isEmpty || users == ["a"] ? Self.allUsers : users,
       isMasked: users.isEmpty, operations: [])
     for sign in text.unicodeScalars.dropFirst(users.count) {
       if Self.signs.contains(sign) {
@@ -133,7 +133,7 @@ package struct FilePermissions: Sendable {
     return clause.operations.isEmpty ? nil : clause
   }
 
-  /// Four octal digits: the mode of something that has another one, or is new.
+  /// Returns the resulting mode as four octal digits; `mode` is nil for a new file or directory.
   func applied(to mode: String?, isDirectory: Bool) -> String {
     switch form {
     case .octal(let bits): return Self.digits(bits)
@@ -150,28 +150,28 @@ package struct FilePermissions: Sendable {
     var mode = mode
     for (sign, permissions) in clause.operations {
       for user in clause.users {
-        let place = user == "u" ? 6 : user == "g" ? 3 : 0
+        let shift = user == "u" ? 6 : user == "g" ? 3 : 0
         let allowed = clause.isMasked ? ~umask : ~0
-        // Set-user-ID, set-group-ID, and the sticky bit, which chmod counts to the others.
+        // Set-user-ID, set-group-ID, or the sticky bit, which chmod assigns to the class "others".
         let special = user == "u" ? 0o4000 : user == "g" ? 0o2000 : 0o1000
         var change = 0
         for permission in permissions {
           switch permission {
-          case "r": change |= (0o4 << place) & allowed
-          case "w": change |= (0o2 << place) & allowed
-          case "x": change |= (0o1 << place) & allowed
-          case "X": change |= isDirectory || mode & 0o111 != 0 ? 0o1 << place : 0
+          case "r": change |= (0o4 << shift) & allowed
+          case "w": change |= (0o2 << shift) & allowed
+          case "x": change |= (0o1 << shift) & allowed
+          case "X": change |= isDirectory || mode & 0o111 != 0 ? 0o1 << shift : 0
           case "s": change |= user == "o" ? 0 : special
           case "t": change |= user == "o" ? special : 0
-          case "u": change |= ((mode >> 6) & 0o7) << place
-          case "g": change |= ((mode >> 3) & 0o7) << place
-          default: change |= (mode & 0o7) << place
+          case "u": change |= ((mode >> 6) & 0o7) << shift
+          case "g": change |= ((mode >> 3) & 0o7) << shift
+          default: change |= (mode & 0o7) << shift
           }
         }
         switch sign {
         case "+": mode |= change
         case "-": mode &= ~change
-        default: mode = (mode & ~((0o7 << place) | special)) | change
+        default: mode = (mode & ~((0o7 << shift) | special)) | change
         }
       }
     }

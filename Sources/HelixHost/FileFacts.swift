@@ -6,7 +6,7 @@ package struct FileState: Sendable, Hashable {
   package enum FileType: String, Sendable {
     case nothing, file, directory, link, other
 
-    /// With its article, for sentences.
+    /// The type with its article, for use in messages.
     var description: String {
       switch self {
       case .nothing: "nothing"
@@ -18,13 +18,13 @@ package struct FileState: Sendable, Hashable {
     }
   }
 
-  /// A user or a group: one without a name has its number for a name.
+  /// A user or group; its numeric ID is used as the name if it has none.
   package struct Principal: Sendable, Hashable {
     package var name: String
     package var number: String
 
-    /// Whether a task that writes `wanted` means this one.
-    func answers(to wanted: String) -> Bool { wanted == name || wanted == number }
+    /// Whether `wanted` is the name or numeric ID of this user or group.
+    func matches(_ wanted: String) -> Bool { wanted == name || wanted == number }
   }
 
   package var type: FileType
@@ -34,17 +34,17 @@ package struct FileState: Sendable, Hashable {
   package var group: Principal?
   /// The SHA-256 of a file's content, in lower-case hex.
   package var sha256: String?
-  /// The keyed fingerprint of a file's content, where that stays on the host.
+  /// The keyed fingerprint of a file whose content must not leave the host.
   package var fingerprint: String?
-  /// A file's text, when it is text and short enough to be shown.
+  /// The content of a text file of at most `maxDiffBytes`.
   package var content: String?
-  /// Where a link points.
+  /// The target of a symlink.
   package var target: String?
 
   package static let nothing = FileState(type: .nothing)
 
-  /// Files up to so many bytes are shown line by line.
-  static let mostShownBytes = 65536
+  /// The maximum size of a file that is shown as a line diff.
+  static let maxDiffBytes = 65536
 
   var summary: String {
     guard type != .nothing else { return "absent" }
@@ -62,35 +62,34 @@ extension Fact where Value == FileState {
   /// A file's text and a link's target come last, so that they cannot be mistaken for attributes.
   package static func file(_ path: String) -> Fact<FileState> {
     fact(
-      "file", path, proof: \.sha256,
+      "file", path, checksum: \.sha256,
       content: """
         sum=$(sha256sum <"$f") && echo "sha256 ${sum%% *}"
-        if [ "$helix_size" -le \(FileState.mostShownBytes) ]; then echo; cat "$f"; fi
+        if [ "$helix_size" -le \(FileState.maxDiffBytes) ]; then echo; cat "$f"; fi
         """)
   }
 
-  /// The state of a file that holds secrets: its content stays on the host, and so does its
-  /// checksum, from which short secrets could be guessed.
+  /// The state of a file with secrets, without its content or a plain checksum, which would expose short secrets.
   package static func sealedFile(_ path: String) -> Fact<FileState> {
     fact(
-      "sealed-file", path, proof: \.fingerprint,
+      "sealed-file", path, checksum: \.fingerprint,
       content: #"sum=$(helix_fingerprint <"$f") && echo "fingerprint $sum""#)
   }
 
   /// The state of a path, without a file's content.
   package static func fileAttributes(_ path: String) -> Fact<FileState> {
-    fact("file-attributes", path, proof: nil, content: ":")
+    fact("file-attributes", path, checksum: nil, content: ":")
   }
 
-  /// The same for the target of a link.
+  /// The state of a path after following symlinks, without a file's content.
   package static func followedAttributes(_ path: String) -> Fact<FileState> {
-    fact("followed-attributes", path, follows: true, proof: nil, content: ":")
+    fact("followed-attributes", path, follows: true, checksum: nil, content: ":")
   }
 
   /// Only the facts that need sha256sum mention it; see `FactRequest.comparesFiles`.
   private static func fact(
     _ name: String, _ path: String, follows: Bool = false,
-    proof: (@Sendable (FileState) -> String?)?, content: String
+    checksum: (@Sendable (FileState) -> String?)?, content: String
   ) -> Fact<FileState> {
     Fact(
       "\(name):\(path)",
@@ -102,8 +101,8 @@ extension Fact where Value == FileState {
         """,
       parse: { (answer) throws(Diagnostic) in
         let seen = try parse(answer, path: path)
-        guard seen.type == .file, let proof, proof(seen) == nil else { return seen }
-        throw unclear(path, "sha256sum failed")
+        guard seen.type == .file, let checksum, checksum(seen) == nil else { return seen }
+        throw unreadable(path, "sha256sum failed")
       },
       summary: \.summary)
   }
@@ -112,15 +111,15 @@ extension Fact where Value == FileState {
     _ answer: FactAnswer, path: String
   ) throws(Diagnostic) -> FileState {
     let output = answer.output
-    let gap = output.firstRange(of: "\n\n")
-    let head = output[..<(gap?.lowerBound ?? output.endIndex)]
-    let body = gap.map { String(output[$0.upperBound...]) }
+    let separator = output.firstRange(of: "\n\n")
+    let head = output[..<(separator?.lowerBound ?? output.endIndex)]
+    let body = separator.map { String(output[$0.upperBound...]) }
     let lines = FactLines(String(head))
     guard let type = lines["sort"].flatMap(FileState.FileType.init) else {
-      throw unclear(path, "the host's answer ended with status \(answer.status)")
+      throw unreadable(path, "the host's answer ended with status \(answer.status)")
     }
     guard type != .nothing else { return .nothing }
-    guard let mode = lines["mode"] else { throw unclear(path, "stat failed") }
+    guard let mode = lines["mode"] else { throw unreadable(path, "stat failed") }
     return FileState(
       type: type, mode: mode.zeroPadded(to: 4),
       owner: principal(lines["owner"], lines["uid"]),
@@ -135,12 +134,12 @@ extension Fact where Value == FileState {
     return FileState.Principal(name: name == "UNKNOWN" ? number : name, number: number)
   }
 
-  /// Bytes that are no text have arrived as replacement characters.
+  /// Whether content is text; invalid UTF-8 has already been decoded to replacement characters.
   private static func isText(_ content: String) -> Bool {
     !content.unicodeScalars.contains { $0 == "\u{FFFD}" || $0 == "\0" }
   }
 
-  private static func unclear(_ path: String, _ reason: String) -> Diagnostic {
+  private static func unreadable(_ path: String, _ reason: String) -> Diagnostic {
     Diagnostic("the state of \(path) cannot be read", reason: reason)
   }
 }

@@ -18,16 +18,16 @@ package struct FileStateResource: TaskResource {
   )
 
   private enum State {
-    /// With everything in it, where the task says so.
+    /// A directory, including its contents if the task sets `recurse`.
     case directory
     case link(to: String)
     case absent
-    /// Whatever is there already, and whether it must be a file.
+    /// An existing path, and whether it must be a file.
     case present(asFile: Bool)
   }
 
-  /// What no host can live without.
-  private static let vital: Set<String> = [
+  /// The system directories that a playbook must not remove.
+  private static let protectedPaths: Set<String> = [
     "/", "/bin", "/boot", "/dev", "/etc", "/home", "/lib", "/lib64", "/opt", "/proc", "/root",
     "/run", "/sbin", "/srv", "/sys", "/tmp", "/usr", "/usr/bin", "/usr/lib", "/usr/sbin", "/var",
     "/var/lib",
@@ -47,8 +47,8 @@ package struct FileStateResource: TaskResource {
     path = try arguments.path("path")
     attributes = try FileAttributes(arguments)
     recurses = arguments.bool("recurse") ?? false
-    // Another task may have the file or directory itself, before this one or behind it.
-    let kind = Self.saysPermissionsAlone(call) ? "permissions" : "file"
+    // Permissions have their own address, because an earlier or later task may manage the path itself.
+    let kind = Self.setsOnlyPermissions(call) ? "permissions" : "file"
     address = ResourceAddress(host: host, kind: recurses ? "permissions-below" : kind, name: path)
     location = call.location
     switch arguments.text("state") {
@@ -59,13 +59,13 @@ package struct FileStateResource: TaskResource {
     default: state = recurses ? .directory : .present(asFile: false)
     }
     guard isLink || arguments.text("src") == nil else {
-      throw arguments.mistake(
+      throw arguments.error(
         in: "src", "src is what a link leads to",
         remedy: "write state: link, or copy the file instead")
     }
     switch state {
-    case .absent where Self.vital.contains(path):
-      throw arguments.mistake(
+    case .absent where Self.protectedPaths.contains(path):
+      throw arguments.error(
         in: "path", "\"\(path)\" must not be removed by a playbook",
         reason: "the host needs it to work")
     case .link where !attributes.isEmpty:
@@ -77,24 +77,24 @@ package struct FileStateResource: TaskResource {
         ).delegated())
     case .directory: break
     case _ where recurses:
-      throw arguments.mistake(
+      throw arguments.error(
         in: "recurse", "recurse is for folders",
         remedy: "write state: directory, or leave out recurse")
     default: break
     }
   }
 
-  /// Whether the task is about the owner and mode of what is there already.
-  static func saysPermissionsAlone(_ call: TaskCall) -> Bool {
+  /// Whether the task only sets the owner, group or mode of an existing path.
+  static func setsOnlyPermissions(_ call: TaskCall) -> Bool {
     let arguments = Arguments(call)
     return module.names.contains(call.module) && arguments.bool("recurse") != true
       && [nil, "file"].contains(arguments.text("state"))
   }
 
-  /// Whether paths below this one lead elsewhere after its change.
+  /// Whether the path becomes a symlink, which changes how paths below it resolve.
   var isLink: Bool { if case .link = state { true } else { false } }
 
-  /// Owner and mode are those of what a link leads to.
+  /// The state of the path; tasks that set an owner or mode follow symlinks.
   private var fact: Fact<FileState> {
     switch state {
     case .link, .absent: .fileAttributes(path)
@@ -110,15 +110,15 @@ package struct FileStateResource: TaskResource {
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     var seen = try facts.read(fact, on: host)
     var contents = recurses ? try facts.read(DirectoryContents.fact(path), on: host) : nil
-    // What may bring it although nobody sees it now.
+    // An earlier change that may create the path before this task runs.
     var provider = facts.newPackage(for: path, on: host)
     if let link = facts.newLink(above: path, on: host) {
       (seen, contents, provider) = (.nothing, nil, link)
     }
     switch state {
     case .directory:
-      let filling = recurses ? facts.change(below: path, on: host) ?? provider : nil
-      return directory(seen, contents, filledBy: filling)
+      let writer = recurses ? facts.change(below: path, on: host) ?? provider : nil
+      return directory(seen, contents, writtenBy: writer)
     case .link(let target): return link(seen, to: target)
     case .absent: return absence(seen, provider)
     case .present(let mustBeFile):
@@ -131,18 +131,18 @@ package struct FileStateResource: TaskResource {
   // MARK: - Directories
 
   private func directory(
-    _ seen: FileState, _ contents: DirectoryContents?, filledBy filling: ResourceAddress?
+    _ seen: FileState, _ contents: DirectoryContents?, writtenBy writer: ResourceAddress?
   ) -> ComparisonOutcome {
-    guard seen.type == .directory || seen.type == .nothing else { return inTheWay(seen) }
+    guard seen.type == .directory || seen.type == .nothing else { return typeConflict(seen) }
     let isNew = seen.type == .nothing
     let directory = FileState(
       type: .directory, mode: seen.mode, owner: seen.owner, group: seen.group)
     var fields =
       (isNew ? [FieldChange("folder", after: path)] : []) + attributes.differences(from: directory)
     let mismatched = contents.map(attributes.mismatched) ?? 0
-    let changesContents = !attributes.isEmpty && (mismatched > 0 || filling != nil)
+    let changesContents = !attributes.isEmpty && (mismatched > 0 || writer != nil)
     if changesContents {
-      let before = filling.map { "what \($0.onHost) brings" } ?? "\(mismatched) differ"
+      let before = writer.map { "what \($0.onHost) brings" } ?? "\(mismatched) differ"
       fields.append(FieldChange("below", before: before, after: "as requested"))
     }
     guard !fields.isEmpty else { return .unchanged(reason: "already in the desired state") }
@@ -160,10 +160,10 @@ package struct FileStateResource: TaskResource {
       step("make", title, on: host, [.run(titled: title, script)]))
   }
 
-  // MARK: - Links, absence, and what is there
+  // MARK: - Links, removal and permissions
 
   private func link(_ seen: FileState, to target: String) -> ComparisonOutcome {
-    guard seen.type == .link || seen.type == .nothing else { return inTheWay(seen) }
+    guard seen.type == .link || seen.type == .nothing else { return typeConflict(seen) }
     guard seen.target != target else { return .unchanged(reason: "already links to \(target)") }
     let isNew = seen.type == .nothing
     return change(
@@ -185,11 +185,13 @@ package struct FileStateResource: TaskResource {
     guard seen.type != .nothing || provider != nil else {
       return .unchanged(reason: "there is nothing")
     }
-    let mayCome = "what \(provider?.onHost ?? "") may bring"
-    // What is mounted there or below is not the path's own, and stays.
+    let pendingContent = "what \(provider?.onHost ?? "") may bring"
+    // File systems mounted at or below the path are not deleted.
     return change(
       .delete,
-      fields: [FieldChange(seen.type == .nothing ? mayCome : seen.type.rawValue, before: path)],
+      fields: [
+        FieldChange(seen.type == .nothing ? pendingContent : seen.type.rawValue, before: path)
+      ],
       reason: "it should be absent",
       step(
         "remove", "remove \(path)", on: host,
@@ -206,7 +208,9 @@ package struct FileStateResource: TaskResource {
           remedy: "write state: directory to make a folder, or copy a file there first",
           at: .resource(address)))
     }
-    guard seen.type != .link, !mustBeFile || seen.type != .directory else { return inTheWay(seen) }
+    guard seen.type != .link, !mustBeFile || seen.type != .directory else {
+      return typeConflict(seen)
+    }
     let fields = attributes.differences(from: seen)
     guard !fields.isEmpty else { return .unchanged(reason: "mode and owner already match") }
     return change(
@@ -217,7 +221,7 @@ package struct FileStateResource: TaskResource {
         run: attributes.commands(for: path).joined(separator: "\n")))
   }
 
-  private func inTheWay(_ seen: FileState) -> ComparisonOutcome {
+  private func typeConflict(_ seen: FileState) -> ComparisonOutcome {
     .refused(
       Diagnostic(
         "there is already \(seen.type.description) at \(path)",
@@ -235,9 +239,9 @@ package struct FileStateResource: TaskResource {
 
 /// The contents of a directory tree by type, mode and owner; for `recurse`.
 struct DirectoryContents: Sendable {
-  /// How many entries have the same type, mode and owner.
+  /// The entries that share a type, mode and owner.
   struct Group: Sendable {
-    /// Without content and target.
+    /// The shared state, without content or link target.
     var seen: FileState
     var count: Int
   }
@@ -285,9 +289,9 @@ extension DirectoryContents.Group {
 }
 
 extension FileAttributes {
-  /// How much below a directory is not as asked for.
+  /// Counts the entries in a directory tree whose attributes differ from the requested ones.
   ///
-  /// A link has an owner of its own and no mode; what it points to may lie anywhere, and is left alone.
+  /// A symlink has an owner but no mode. Its target may be outside the tree, and is not changed.
   func mismatched(in contents: DirectoryContents) -> Int {
     contents.all.filter { group in
       differences(from: group.seen).contains { group.seen.type != .link || $0.name != "mode" }

@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The name a host gives itself (`ansible.builtin.hostname`).
+/// The hostname of a host (`ansible.builtin.hostname`).
 package struct HostnameResource: TaskResource {
   package static let module = ModuleSpec(
     names: ["ansible.builtin.hostname", "hostname"],
@@ -20,7 +20,7 @@ package struct HostnameResource: TaskResource {
     address = ResourceAddress(host: host, kind: "hostname")
     location = call.location
     guard isHostname(name) else {
-      throw arguments.mistake(
+      throw arguments.error(
         in: "name", "\"\(name)\" is not a hostname",
         reason: "a hostname has letters, digits, dots and hyphens, and begins with neither")
     }
@@ -28,11 +28,13 @@ package struct HostnameResource: TaskResource {
 
   private struct Names: Sendable {
     /// The name after a reboot.
-    var kept: String
-    /// The name the kernel goes by, which the kubelet takes for the node's.
+    var persistent: String
+    /// The kernel's current hostname, which the kubelet uses as the node name.
     var running: String
 
-    var description: String { kept == running ? kept : "\(kept), for now \(running)" }
+    var description: String {
+      persistent == running ? persistent : "\(persistent), for now \(running)"
+    }
   }
 
   private static let fact = Fact<Names>(
@@ -44,19 +46,19 @@ package struct HostnameResource: TaskResource {
       """,
     parse: { answer throws(Diagnostic) in
       let lines = FactLines(answer.output)
-      guard let running = lines.all("running").last, let kept = lines.all("kept").last else {
+      guard let running = lines.all("running").last, let persistent = lines.all("kept").last else {
         throw Diagnostic("the host did not report its name")
       }
-      // Without /etc/hostname a host comes up as localhost, whatever it was called by hand.
-      let name = kept.trimmingBlanks
-      return Names(kept: name.isEmpty ? "localhost" : name, running: running.trimmingBlanks)
+      // Without /etc/hostname, a host boots as localhost regardless of its current name.
+      let name = persistent.trimmingBlanks
+      return Names(persistent: name.isEmpty ? "localhost" : name, running: running.trimmingBlanks)
     }, summary: \.description)
 
   package var requiredFacts: [FactQuery] { [FactQuery(Self.fact, on: host)] }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let now = try facts.read(Self.fact, on: host)
-    guard now.kept != name || now.running != name else {
+    guard now.persistent != name || now.running != name else {
       return .unchanged(reason: "already \(name)")
     }
     let script = """
@@ -75,7 +77,7 @@ package struct HostnameResource: TaskResource {
   }
 }
 
-/// RFC 1123: labels of letters, digits and inner hyphens; Linux keeps 64 bytes of it.
+/// Whether a name is valid under RFC 1123 (labels of letters, digits and inner hyphens) and Linux's 64-byte limit.
 private func isHostname(_ name: String) -> Bool {
   guard name.utf8.count <= 64 else { return false }
   return name.split(separator: ".", omittingEmptySubsequences: false).allSatisfy { label in

@@ -26,16 +26,16 @@ package struct KernelModuleResource: TaskResource {
     address = ResourceAddress(host: host, kind: "kernel-module", name: name)
     location = call.location
     guard isPlain(name, and: "_-"), name.first != "-" else {
-      throw arguments.mistake(in: "name", "\"\(name)\" is not a kernel module's name")
+      throw arguments.error(in: "name", "\"\(name)\" is not a kernel module's name")
     }
   }
 
-  private struct Loading: Sendable {
+  private struct ModuleState: Sendable {
     var isLoaded: Bool
     var isListed: Bool
   }
 
-  private var fact: Fact<Loading> {
+  private var fact: Fact<ModuleState> {
     // A module built into the kernel is loaded, whether or not it has parameters under /sys.
     let underscored = name.replacing("-", with: "_")
     let pattern = underscored.replacing("_", with: "[-_]")
@@ -52,7 +52,7 @@ package struct KernelModuleResource: TaskResource {
         """,
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
-        return Loading(isLoaded: lines["loaded"] == "yes", isListed: lines["listed"] == "yes")
+        return ModuleState(isLoaded: lines["loaded"] == "yes", isListed: lines["listed"] == "yes")
       },
       summary: { "\($0.isLoaded ? "loaded" : "not loaded"), \($0.isListed ? "" : "not ")at boot" })
   }

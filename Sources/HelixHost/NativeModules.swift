@@ -22,8 +22,8 @@ package enum NativeModules {
   package static var specs: [ModuleSpec] { resourceTypes.map { $0.module } }
 
   package static func resource(for call: TaskCall) throws(Diagnostics) -> any Resource {
-    let meant = resourceTypes.first { $0.module.names.contains(call.module) && $0.handles(call) }
-    guard let type = meant else {
+    let match = resourceTypes.first { $0.module.names.contains(call.module) && $0.handles(call) }
+    guard let type = match else {
       throw Diagnostics(Diagnostic("no module \"\(call.module)\"", at: call.location))
     }
     return try type.init(call)

@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// Debian packages that are there, or are not (`ansible.builtin.apt`).
+/// Debian packages that are installed or removed (`ansible.builtin.apt`).
 package struct PackageResource: TaskResource {
   package static let module = ModuleSpec(
     names: ["ansible.builtin.apt", "apt"],
@@ -24,7 +24,7 @@ package struct PackageResource: TaskResource {
 
   enum State: String {
     case present, latest, absent
-    /// Without their configuration.
+    /// Removed together with their configuration files.
     case purged
   }
 
@@ -51,34 +51,35 @@ package struct PackageResource: TaskResource {
       default: .present
       }
     var seen: Set<String> = []
-    let words = arguments.texts("name")
+    let specifiers = arguments.texts("name")
       .flatMap { $0.split(separator: ",").map(\.trimmingBlanks) }
       .filter { seen.insert($0).inserted }
-    address = ResourceAddress(host: host, kind: "package", name: words.joined(separator: ","))
+    address = ResourceAddress(host: host, kind: "package", name: specifiers.joined(separator: ","))
     guard call.arguments["name"] != nil else {
       throw Diagnostics(
         Diagnostic(
           "\"ansible.builtin.apt\" needs the argument \"name\"", remedy: "add name",
           at: call.location))
     }
-    packages = words.compactMap(WantedPackage.init)
+    packages = specifiers.compactMap(WantedPackage.init)
     guard state != .latest || packages.allSatisfy({ $0.version == nil }) else {
-      throw arguments.mistake(
+      throw arguments.error(
         in: "name", "a package has a version of its own or the latest, not both",
         remedy: "leave out the version, or state: latest")
     }
     // Lists of extra packages are often empty.
-    guard packages.count == words.count, !words.isEmpty || arguments.texts("name").isEmpty else {
-      let wrong = words.first { WantedPackage($0) == nil }
-      throw arguments.mistake(
-        in: "name", "\"\(wrong ?? "")\" is not a package name",
+    guard packages.count == specifiers.count, !specifiers.isEmpty || arguments.texts("name").isEmpty
+    else {
+      let invalid = specifiers.first { WantedPackage($0) == nil }
+      throw arguments.error(
+        in: "name", "\"\(invalid ?? "")\" is not a package name",
         reason: "files, URLs and patterns are not supported",
         remedy: "write names, with a version if needed, for example [nfs-common, nginx=1.22*]",
         delegation: .always)
     }
   }
 
-  /// Whether the task names no package, and only wants fresh lists.
+  /// Whether the task only updates the package lists.
   static func onlyRefreshes(_ call: TaskCall) -> Bool {
     call.arguments["name"] == nil && refreshes(Arguments(call))
   }
@@ -89,7 +90,7 @@ package struct PackageResource: TaskResource {
 
   private static let installing = "install"
 
-  /// Whether something comes that may bring files and units which nobody wrote down.
+  /// Whether a change installs packages, which may add files and units that no task declares.
   static func installs(_ change: ResourceChange) -> Bool {
     change.steps.contains { $0.id.name == installing }
   }
@@ -108,11 +109,11 @@ package struct PackageResource: TaskResource {
   }
 }
 
-// MARK: - Packages that should be there
+// MARK: - Installation
 
 extension PackageResource {
   private func installation(_ seen: PackageState) -> ComparisonOutcome {
-    let pending = packages.filter { !isServed($0, seen) }
+    let pending = packages.filter { !isSatisfied($0, seen) }
     let automatic = names.filter { name in
       seen.automatic.contains(name) && !pending.contains { $0.name == name }
     }
@@ -126,8 +127,8 @@ extension PackageResource {
     }
     fields += automatic.map { FieldChange($0, before: "automatically installed", after: "kept") }
     guard !pending.isEmpty else { return .change(keeping(automatic, fields)) }
-    let list = pending.map(\.word).joined(separator: " ")
-    let isNew = pending.contains { !seen.serves($0.name) }
+    let list = pending.map(\.specifier).joined(separator: " ")
+    let isNew = pending.contains { !seen.isProvided($0.name) }
     return .change(
       ResourceChange(
         isNew ? .create : .update, fields: fields,
@@ -139,13 +140,13 @@ extension PackageResource {
         ]))
   }
 
-  private func isServed(_ package: WantedPackage, _ seen: PackageState) -> Bool {
-    guard seen.serves(package.name) else { return false }
+  private func isSatisfied(_ package: WantedPackage, _ seen: PackageState) -> Bool {
+    guard seen.isProvided(package.name) else { return false }
     guard let installed = seen.packages[package.name] else { return package.version == nil }
     if state == .latest, let newest = seen.newest[package.name], newest != installed.version {
       return false
     }
-    return package.takes(installed.version)
+    return package.accepts(installed.version)
   }
 
   private func wanted(_ package: WantedPackage, _ seen: PackageState) -> String {
@@ -178,29 +179,29 @@ extension PackageResource {
   }
 }
 
-// MARK: - Packages that should not
+// MARK: - Removal
 
 extension PackageResource {
   private func removal(_ seen: PackageState, _ provider: ResourceAddress?) -> ComparisonOutcome {
     var pending = names.filter { name in
       seen.packages[name] != nil || (state == .purged && seen.configured.contains(name))
     }
-    let isThere = !pending.isEmpty
-    if !isThere, provider != nil { pending = names }
+    let isInstalled = !pending.isEmpty
+    if !isInstalled, provider != nil { pending = names }
     guard !pending.isEmpty else { return .unchanged(reason: "not installed") }
-    let bystanders = seen.removed.filter { !names.contains($0) }
-    guard bystanders.isEmpty else {
+    let dependents = seen.removed.filter { !names.contains($0) }
+    guard dependents.isEmpty else {
       return .refused(
         Diagnostic(
           "removing \(pending.joined(separator: ", ")) would also remove "
-            + bystanders.joined(separator: ", "), reason: "they need it",
+            + dependents.joined(separator: ", "), reason: "they need it",
           remedy: "name them in the task as well, if they may be removed", at: .resource(address)))
     }
     let fields = pending.map { name in
       FieldChange(
         name,
         before: seen.packages[name]?.description
-          ?? (isThere ? "its configuration" : "what \(provider?.onHost ?? "") may bring"))
+          ?? (isInstalled ? "its configuration" : "what \(provider?.onHost ?? "") may bring"))
     }
     let list = pending.joined(separator: " ")
     let script = renderScript(
@@ -217,33 +218,34 @@ extension PackageResource {
   }
 }
 
-/// A package as a task names it: `nginx`, `nginx=1.22.1-9` or `nginx=1.22*`.
+/// A package specifier: `nginx`, `nginx=1.22.1-9` or `nginx=1.22*`.
 struct WantedPackage: Sendable {
-  let word: String
+  let specifier: String
   let name: String
   let version: String?
 
-  init?(_ word: String) {
-    self.word = word
-    let halves = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-    name = String(halves.first ?? "")
-    version = halves.count == 2 ? String(halves[1]) : nil
+  init?(_ specifier: String) {
+    self.specifier = specifier
+    let parts = specifier.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+    name = String(parts.first ?? "")
+    version = parts.count == 2 ? String(parts[1]) : nil
     guard Self.isName(name) else { return nil }
-    // Debian policy 5.6.12; apt takes a star at the end for any rest.
+    // Debian policy 5.6.12; apt treats a trailing `*` as a wildcard.
     if let version {
       let plain = version.last == "*" ? String(version.dropLast()) : version
       guard !plain.isEmpty, isPlain(plain, and: ".+-~:") else { return nil }
     }
   }
 
-  /// Debian policy 5.6.1: lower-case letters, digits, `+`, `-` and `.`; apt takes a hyphen at the end
-  /// for a wish to remove.
+  /// Whether a name follows Debian policy 5.6.1: lower-case letters, digits, `+`, `-` and `.`.
+  ///
+  /// A trailing hyphen is rejected, because apt treats it as a request to remove the package.
   private static func isName(_ name: String) -> Bool {
     name.utf8.count >= 2 && name == name.lowercased() && isPlain(name, and: "+-.")
       && isPlain(String(name.prefix(1))) && name.last != "-"
   }
 
-  func takes(_ installed: String) -> Bool {
+  func accepts(_ installed: String) -> Bool {
     guard let version else { return true }
     return version.last == "*" ? installed.hasPrefix(version.dropLast()) : installed == version
   }

@@ -4,34 +4,34 @@ import HelixPlan
 /// The state of a task's packages, according to dpkg and apt.
 struct PackageState: Sendable {
   struct Package: Sendable {
-    /// dpkg's word: `installed`, `half-configured` and the like.
+    /// The dpkg status, such as `installed` or `half-configured`.
     var status: String
     var version: String
 
-    /// A package that waits for another's trigger does its work.
-    var works: Bool { status == "installed" || status.hasPrefix("triggers-") }
-    var description: String { works ? version : "\(version), \(status)" }
+    /// Whether the package is usable, which includes packages with pending triggers.
+    var isUsable: Bool { status == "installed" || status.hasPrefix("triggers-") }
+    var description: String { isUsable ? version : "\(version), \(status)" }
   }
 
-  /// All that are on the host in some way; what has left only its configuration is not.
+  /// The fully or partially installed packages, excluding those of which only configuration files remain.
   private(set) var packages: [String: Package] = [:]
-  /// What has left its configuration.
+  /// The removed packages whose configuration files remain; only set for `purged`.
   private(set) var configured: Set<String> = []
   /// Names that other packages provide.
   private(set) var provided: Set<String> = []
-  /// What apt would remove, the packages that were asked for included.
+  /// The packages that apt would remove, including the requested ones.
   private(set) var removed: [String] = []
   /// Packages that apt installed as dependencies.
   private(set) var automatic: Set<String> = []
   private(set) var newest: [String: String] = [:]
 
   /// Whether a package is installed, or provided by another.
-  func serves(_ name: String) -> Bool { packages[name]?.works ?? provided.contains(name) }
+  func isProvided(_ name: String) -> Bool { packages[name]?.isUsable ?? provided.contains(name) }
 
-  /// Omits versions: unattended upgrades change them without affecting the plan.
+  /// A summary without installed versions, because unattended upgrades change them without affecting the plan.
   private var summary: String {
     let own = packages.keys.sorted().map { name in
-      "\(name) \(packages[name]?.works == true ? "installed" : packages[name]?.status ?? "")"
+      "\(name) \(packages[name]?.isUsable == true ? "installed" : packages[name]?.status ?? "")"
     }
     let others = provided.sorted().map { "\($0) by another" }
     let all =

@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// A systemd unit that runs or not, now and at boot (`ansible.builtin.systemd`, `service`).
+/// The state of a systemd unit, now and at boot (`ansible.builtin.systemd`, `service`).
 package struct ServiceResource: TaskResource {
   package static let module = ModuleSpec(
     names: [
@@ -29,15 +29,15 @@ package struct ServiceResource: TaskResource {
   private let mustBeEnabled: Bool?
   private let mustBeMasked: Bool?
   private let reloads: Bool
-  /// What takes up changed files; nil when the task does not ask for it.
-  private let renewal: Renewal?
+  /// How the unit loads changed files; nil if the task neither restarts nor reloads it.
+  private let refresh: Refresh?
   /// Files that earlier tasks of the play write.
   private let files: [String]
 
-  private enum Renewal: String {
+  private enum Refresh: String {
     case restart, reload
 
-    /// When the unit last took up its files, as systemd calls it.
+    /// The systemd property that records when the unit last loaded its files.
     var timestamp: String { self == .restart ? "ActiveEnterTimestamp" : "StateChangeTimestamp" }
   }
 
@@ -47,7 +47,7 @@ package struct ServiceResource: TaskResource {
     let name = try arguments.required("name")
     unit = Self.unit(name)
     mustRun = arguments.text("state").map { $0 != "stopped" }
-    renewal =
+    refresh =
       switch arguments.text("state") {
       case "restarted": .restart
       case "reloaded": .reload
@@ -60,13 +60,13 @@ package struct ServiceResource: TaskResource {
     address = ResourceAddress(host: host, kind: "service", name: Self.shortName(unit))
     location = call.location
     guard isPlain(name, and: ":-_.\\@"), name.first != "-" else {
-      throw arguments.mistake(in: "name", "\"\(name)\" is not a unit's name")
+      throw arguments.error(in: "name", "\"\(name)\" is not a unit's name")
     }
     guard !Self.runsK3s(unit) else {
-      throw Diagnostics(Self.leftToRole(unit, at: .source(arguments.location(of: "name"))))
+      throw Diagnostics(Self.managedByRoleError(unit, at: .source(arguments.location(of: "name"))))
     }
-    guard renewal == nil || !call.earlier.isEmpty else {
-      throw arguments.mistake(
+    guard refresh == nil || !call.earlier.isEmpty else {
+      throw arguments.error(
         in: "state", "no earlier task changes what \(unit) reads",
         reason: "a plan restarts or reloads a service for files and packages that changed, not in"
           + " every run",
@@ -75,14 +75,14 @@ package struct ServiceResource: TaskResource {
         delegation: .always)
     }
     guard mustBeMasked != true || (mustRun != true && mustBeEnabled != true) else {
-      throw arguments.mistake(
+      throw arguments.error(
         in: "masked", "\(unit) cannot be both masked and running",
         reason: "systemd starts no masked unit", remedy: "leave out masked, or stop and disable it")
     }
   }
 
   /// Whether the task acts on files that have changed.
-  static func renews(_ call: TaskCall) -> Bool {
+  static func refreshes(_ call: TaskCall) -> Bool {
     module.names.contains(call.module)
       && (["restarted", "reloaded"].contains(call.arguments["state"]?.text)
         || Arguments(call).bool("daemon_reload") == true)
@@ -92,23 +92,25 @@ package struct ServiceResource: TaskResource {
     K3sNodeRole.allCases.contains { unit == "\($0.service).service" }
   }
 
-  /// A task knows nothing of votes: on the servers of a cluster it would stop all of them at once.
-  private static func leftToRole(_ unit: String, at place: Diagnostic.Place) -> Diagnostic {
+  /// Returns the error for a task on a k3s unit: tasks ignore quorum, and would stop all servers at once.
+  private static func managedByRoleError(_ unit: String, at location: Diagnostic.Place)
+    -> Diagnostic
+  {
     Diagnostic(
       "\(unit) cannot be started or stopped by a task",
       reason: "a task runs on all its hosts at once: every voter of etcd, or every agent",
       remedy: "leave it to the role \(RoleSpec.k3s.name), which enables and starts k3s and restarts"
-        + " one server at a time", at: place
+        + " one server at a time", at: location
     ).delegated()
   }
 
-  /// Like systemctl, takes a name that does not end in a sort of unit for a service.
+  /// Appends `.service` to a name without a unit type suffix, as systemctl does.
   private static func unit(_ name: String) -> String {
-    let sorts: Set<Substring> = [
+    let unitTypes: Set<Substring> = [
       "automount", "device", "mount", "path", "scope", "service", "slice", "socket", "swap",
       "target", "timer",
     ]
-    guard let dot = name.lastIndex(of: "."), sorts.contains(name[name.index(after: dot)...])
+    guard let dot = name.lastIndex(of: "."), unitTypes.contains(name[name.index(after: dot)...])
     else { return "\(name).service" }
     return name
   }
@@ -145,13 +147,13 @@ package struct ServiceResource: TaskResource {
       }, summary: \.summary)
   }
 
-  /// The files that have changed since the unit took them up.
-  private func newerFiles(_ renewal: Renewal) -> Fact<[String]> {
+  /// The files that were modified after the unit last loaded them.
+  private func newerFiles(_ refresh: Refresh) -> Fact<[String]> {
     let paths = files.map(shellQuoted).joined(separator: " ")
     return Fact(
-      "unit-files:\(renewal.rawValue) \(unit) \(files.joined(separator: " "))",
+      "unit-files:\(refresh.rawValue) \(unit) \(files.joined(separator: " "))",
       command: """
-        since=$(TZ=UTC systemctl show -p \(renewal.timestamp) --value -- \(shellQuoted(unit)))
+        since=$(TZ=UTC systemctl show -p \(refresh.timestamp) --value -- \(shellQuoted(unit)))
         [ -n "$since" ] || exit 0
         # Times of systemd are cut to the second.
         since=$(($(date -d "$since" +%s) + 1))
@@ -162,7 +164,7 @@ package struct ServiceResource: TaskResource {
       summary: { $0.isEmpty ? "all taken up" : "\($0.joined(separator: ", ")) changed since" })
   }
 
-  /// Files that decide, as the unit does, on who can log in.
+  /// The files that control access to the host, if the unit also does.
   package var dependencies: [Dependency] {
     guard ConnectionGuard.covers(unit: unit) else { return [] }
     return Dependency.on(
@@ -172,13 +174,13 @@ package struct ServiceResource: TaskResource {
 
   package var requiredFacts: [FactQuery] {
     [FactQuery(fact, on: host)]
-      + (files.isEmpty ? [] : renewal.map { [FactQuery(newerFiles($0), on: host)] } ?? [])
+      + (files.isEmpty ? [] : refresh.map { [FactQuery(newerFiles($0), on: host)] } ?? [])
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let seen = try facts.read(fact, on: host)
     guard !Self.runsK3s(seen.id) else {
-      return .refused(Self.leftToRole(seen.id, at: .resource(address)))
+      return .refused(Self.managedByRoleError(seen.id, at: .resource(address)))
     }
     let staysMasked = seen.isMasked && mustBeMasked != false
     guard !staysMasked || (mustRun != true && mustBeEnabled != true) else {
@@ -199,28 +201,28 @@ package struct ServiceResource: TaskResource {
       return .refused(missing)
     }
     let changedUnits = reloads ? facts.newUnitFile(on: host) : nil
-    let renewed = try staleFile(seen, &facts)
+    let stale = try staleFile(seen, &facts)
     let unmet = settings(of: seen).filter(\.isUnmet)
     let reload = reloads && (seen.isOutdated || changedUnits != nil)
-    guard reload || renewed != nil || !unmet.isEmpty else {
-      return .unchanged(reason: contentment(with: seen))
+    guard reload || stale != nil || !unmet.isEmpty else {
+      return .unchanged(reason: unchangedReason(with: seen))
     }
     var fields = reload ? [FieldChange("definition", before: "outdated", after: "reloaded")] : []
     fields += unmet.map(\.field)
-    if let renewal, let renewed {
-      fields.append(FieldChange("\(renewal.rawValue)ed for", after: renewed))
+    if let refresh, let stale {
+      fields.append(FieldChange("\(refresh.rawValue)ed for", after: stale))
     }
-    let script = script(for: seen, unmet, renews: renewed != nil)
+    let script = script(for: seen, unmet, refreshes: stale != nil)
     let title = "bring \(seen.id) to the desired state"
     var change = ResourceChange(
       .update, fields: fields,
       reason: seen.isMissing
         ? "the unit is not there yet; \(provider?.onHost ?? "an earlier task") may bring it"
         : "it differs",
-      disruption: disruption(seen, isRenewed: renewed != nil),
+      disruption: disruption(seen, isRefreshed: stale != nil),
       steps: [step("set", title, on: host, [.run(titled: title, script)])])
     if ConnectionGuard.covers(unit: seen.isMissing ? unit : seen.id),
-      renewed != nil || !unmet.isEmpty
+      stale != nil || !unmet.isEmpty
     {
       protect(&change, seen, title, script)
     }
@@ -236,7 +238,7 @@ package struct ServiceResource: TaskResource {
       ? ["disable --now"]
       : [
         seen.isMasked ? nil : "unmask",
-        seen.decidesOnBoot ? (seen.isEnabled ? "enable" : "disable") : nil,
+        seen.canBeEnabled ? (seen.isEnabled ? "enable" : "disable") : nil,
         seen.isActive ? "restart" : "stop", seen.isMasked ? "mask" : nil,
       ].compactMap(\.self)
     change.steps = [
@@ -257,32 +259,32 @@ package struct ServiceResource: TaskResource {
       at: location.map { .source($0) } ?? .resource(address))
   }
 
-  /// A file that the running unit has not taken up, or will not have when this task runs.
+  /// Returns a changed file or new package that the running unit will not have loaded when this task runs.
   private func staleFile(_ seen: UnitState, _ facts: inout FactReader) throws(Diagnostic) -> String?
   {
-    guard let renewal, seen.isActive else { return nil }
-    let newer = files.isEmpty ? [] : try facts.read(newerFiles(renewal), on: host)
+    guard let refresh, seen.isActive else { return nil }
+    let newer = files.isEmpty ? [] : try facts.read(newerFiles(refresh), on: host)
     let changed = files.filter {
       facts.changing(ResourceAddress(host: host, kind: "file", name: $0)) != nil
         || newer.contains($0)
     }
-    // Of several the one that is most likely read.
+    // Prefer a path that contains the unit's name, because the unit most likely reads it.
     return changed.last { $0.contains("/\(Self.shortName(seen.id))") } ?? changed.last
       ?? facts.newPackage(on: host)?.onHost
   }
 
-  private func disruption(_ seen: UnitState, isRenewed: Bool) -> String? {
+  private func disruption(_ seen: UnitState, isRefreshed: Bool) -> String? {
     if mustRun == false, seen.isActive { return "stops \(seen.id) on \(host)" }
-    return isRenewed && renewal == .restart ? "restarts \(seen.id) on \(host)" : nil
+    return isRefreshed && refresh == .restart ? "restarts \(seen.id) on \(host)" : nil
   }
 
-  private func script(for seen: UnitState, _ unmet: [UnitSetting], renews: Bool) -> String {
-    // A package starts its services at once, before later tasks write what they read.
-    let renewing = renewal == .restart ? "restart" : "reload-or-restart"
-    let starting = seen.isMissing && renewal != nil ? renewing : "start"
-    var verbs = unmet.map { $0.verb == "start" ? starting : $0.verb }
-    if renews, let renewal { verbs.append(renewal.rawValue) }
-    let starts = mustRun == true && (renews || unmet.contains { $0.verb == "start" })
+  private func script(for seen: UnitState, _ unmet: [UnitSetting], refreshes: Bool) -> String {
+    // A package starts its services on installation, before later tasks write their configuration.
+    let refreshVerb = refresh == .restart ? "restart" : "reload-or-restart"
+    let startVerb = seen.isMissing && refresh != nil ? refreshVerb : "start"
+    var verbs = unmet.map { $0.verb == "start" ? startVerb : $0.verb }
+    if refreshes, let refresh { verbs.append(refresh.rawValue) }
+    let starts = mustRun == true && (refreshes || unmet.contains { $0.verb == "start" })
     return renderScript(
       PackageResources.service_state_sh,
       [
@@ -291,7 +293,7 @@ package struct ServiceResource: TaskResource {
       ])
   }
 
-  /// In the order in which they can come true: a masked unit can neither be enabled nor started.
+  /// Returns the settings in the order they are applied: a masked unit can be neither enabled nor started.
   private func settings(of seen: UnitState) -> [UnitSetting] {
     let isKnown = !seen.isMissing
     return [
@@ -299,7 +301,7 @@ package struct ServiceResource: TaskResource {
         "masked", wanted: mustBeMasked, current: seen.isMasked, words: ("unmasked", "masked"),
         verbs: ("unmask", "mask")),
       UnitSetting(
-        "at boot", wanted: seen.decidesOnBoot ? mustBeEnabled : nil,
+        "at boot", wanted: seen.canBeEnabled ? mustBeEnabled : nil,
         current: isKnown ? seen.isEnabled : nil, words: ("disabled", "enabled"),
         verbs: ("disable", "enable")),
       UnitSetting(
@@ -308,20 +310,20 @@ package struct ServiceResource: TaskResource {
     ]
   }
 
-  private func contentment(with seen: UnitState) -> String {
-    mustBeEnabled == nil || seen.decidesOnBoot
+  private func unchangedReason(with seen: UnitState) -> String {
+    mustBeEnabled == nil || seen.canBeEnabled
       ? "already in the desired state"
       : "already in the desired state; the unit is \(seen.file), so other units start it"
   }
 }
 
-/// Something about a unit that should be so, or not, or does not matter.
+/// A Boolean setting of a unit, which a task may leave unspecified.
 private struct UnitSetting {
   let field: FieldChange
   let verb: String
   let isUnmet: Bool
 
-  /// Words and verbs are in the order no, yes; `current` is nil for a unit that does not exist yet.
+  /// Creates a setting; `words` and `verbs` are (false, true) pairs, and `current` is nil for a missing unit.
   init(
     _ name: String, wanted: Bool?, current: Bool?, words: (String, String), verbs: (String, String)
   ) {
@@ -335,24 +337,23 @@ private struct UnitSetting {
 
 /// The state of a unit, according to systemd.
 private struct UnitState: Sendable {
-  /// Its own name, where it was asked for by an alias; systemctl enables nothing by an alias.
+  /// The canonical name, which is needed because systemctl cannot enable a unit by an alias.
   var id: String
   var load: String
   var active: String
   var file: String
-  /// Whether it is never found running, because it ends by itself.
+  /// Whether it is a oneshot unit that does not remain active after it exits.
   var runsOnce: Bool
-  /// Whether its files have changed since systemd read them, and somebody asked.
+  /// Whether systemd needs to reload the unit's files and the task sets `daemon_reload`.
   var isOutdated: Bool
 
   var isMissing: Bool { load == "not-found" }
   var isMasked: Bool { load == "masked" }
   var isActive: Bool { ["active", "activating", "reloading", "refreshing"].contains(active) }
-  /// What is enabled for this boot alone is not at the next.
+  /// Whether the unit is enabled persistently; `enabled-runtime` does not survive a reboot.
   var isEnabled: Bool { ["enabled", "alias"].contains(file) }
-  /// Units that say nothing of when they start, or that other programs write, stay as they are
-  /// whatever `systemctl enable` does.
-  var decidesOnBoot: Bool { !["static", "indirect", "generated", "transient"].contains(file) }
+  /// Whether `systemctl enable` has an effect, which excludes static, indirect, generated and transient units.
+  var canBeEnabled: Bool { !["static", "indirect", "generated", "transient"].contains(file) }
 
   var summary: String {
     let words = [

@@ -2,9 +2,9 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// No swap, now and after a reboot (`ansible.posix.mount` with `fstype: swap, state: absent`).
+/// Swap disabled now and at boot (`ansible.posix.mount` with `fstype: swap, state: absent`).
 ///
-/// The kubelet refuses to start on a host that swaps, unless told otherwise.
+/// By default, the kubelet refuses to start on a host with swap.
 package struct SwapResource: TaskResource {
   package static let module = ModuleSpec(
     names: ["ansible.posix.mount", "mount"],
@@ -25,9 +25,9 @@ package struct SwapResource: TaskResource {
   }
 
   private struct Swap: Sendable {
-    /// Devices and files swapped to now.
+    /// The active swap devices and files.
     var active: [String]
-    /// Lines of /etc/fstab that would swap again.
+    /// The entries of /etc/fstab that would enable swap at boot.
     var listed: [String]
   }
 
@@ -67,12 +67,12 @@ package struct SwapResource: TaskResource {
         ]))
   }
 
-  /// Swapped pages must fit back into memory, and reading them may take minutes.
+  /// Returns the script that disables swap; swapped pages must fit into memory, and reading them may take minutes.
   private func script(for swap: Swap) -> String {
     var lines: [String] = []
     if !swap.active.isEmpty { lines.append("swapoff -a") }
     if !swap.listed.isEmpty {
-      // The lines stay as comments, so that a person can see what was there.
+      // The lines are commented out, so that the user can see the original entries.
       let program = ##"$1 !~ /^#/ && $3 == "swap" { print "#" $0; next } { print }"##
       lines.append("\(ScriptLibrary.rewriteFile)")
       lines.append("helix_rewrite /etc/fstab awk \(shellQuoted(program))")

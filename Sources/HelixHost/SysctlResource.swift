@@ -21,8 +21,7 @@ package struct SysctlResource: TaskResource {
   private let key: KernelParameter
   /// The name as the task writes it, dots or slashes; Ansible compares it exactly.
   private let writtenName: String
-  /// As it is written, since Ansible compares a file's line exactly; nil when the file should
-  /// have no line about it.
+  /// The value as written, because Ansible compares lines exactly; nil removes the parameter from the file.
   private let value: String?
   private let file: String
   /// Whether the value is also set in the running kernel, as Ansible does on request.
@@ -33,7 +32,7 @@ package struct SysctlResource: TaskResource {
     host = call.host
     let name = try arguments.required("name")
     guard let key = KernelParameter(name) else {
-      throw arguments.mistake(
+      throw arguments.error(
         in: "name", "\"\(name)\" is not a kernel parameter",
         remedy: "write its name with dots, for example net.ipv4.ip_forward")
     }
@@ -86,10 +85,10 @@ package struct SysctlResource: TaskResource {
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let seen = try facts.read(fact, on: host)
     guard let value else { return absence(seen) }
-    let mayCome =
+    let mayAppear =
       facts.newPackage(on: host) != nil
       || ["kernel-module", "service"].contains { !facts.changing($0, on: host).isEmpty }
-    guard seen.isKnown || !setsNow || mayCome else {
+    guard seen.isKnown || !setsNow || mayAppear else {
       return .refused(
         Diagnostic(
           "the kernel of \(host) has no parameter \(key.name)",
@@ -105,12 +104,12 @@ package struct SysctlResource: TaskResource {
       mustSet ? FieldChange("running", before: seen.running, after: value) : nil,
       mustList ? FieldChange("in \(file)", before: seen.listed, after: value) : nil,
     ]
-    // The kernel goes first: what it refuses should not wait in a file for the next boot.
+    // Set the running value first, so that a value the kernel rejects is not persisted for the next boot.
     let script = [mustSet ? setting(value) : nil, mustList ? editing(to: value) : nil]
       .compactMap(\.self).joined(separator: "\n")
     let title = "set \(key.name) to \(value)"
     var instructions = [Instruction.run(titled: title, script)]
-    let former = mustSet && key.decidesOnConnections ? seen.running : nil
+    let former = mustSet && key.affectsConnectivity ? seen.running : nil
     if let former {
       instructions =
         ConnectionGuard.backingUp(file)
@@ -136,7 +135,7 @@ package struct SysctlResource: TaskResource {
       : "it differs"
   }
 
-  /// The running kernel keeps its value until the next boot, as with Ansible.
+  /// Removes the parameter from the file; as with Ansible, the running value remains until the next boot.
   private func absence(_ seen: Setting) -> ComparisonOutcome {
     guard let listed = seen.listed else { return .unchanged(reason: "\(file) does not set it") }
     let title = "take \(key.name) out of \(file)"
@@ -162,43 +161,43 @@ package struct SysctlResource: TaskResource {
   }
 }
 
-/// The name of a kernel parameter in both of its forms.
+/// The name of a kernel parameter, in dotted and path form.
 ///
-/// As sysctl.d(5) has it: when the first separator is a dot, dots divide and a slash stands for a
-/// dot within a name (`net.ipv4.conf.eth0/1.rp_filter`); when it is a slash, it is a path.
+/// According to sysctl.d(5), if the first separator is a dot, dots separate components and a slash represents a
+/// literal dot (`net.ipv4.conf.eth0/1.rp_filter`). If it is a slash, the name is a path.
 struct KernelParameter: Sendable {
-  /// With dots, as people write it.
+  /// The dotted form.
   let name: String
-  /// With slashes, below /proc/sys.
+  /// The path relative to /proc/sys.
   let path: String
 
   var file: String { "/proc/sys/\(path)" }
 
-  /// Whether the host may lose its address or its routes by it.
-  var decidesOnConnections: Bool { path.hasPrefix("net/ipv4/conf/") || path.hasPrefix("net/ipv6/") }
+  /// Whether a change can remove the host's addresses or routes.
+  var affectsConnectivity: Bool { path.hasPrefix("net/ipv4/conf/") || path.hasPrefix("net/ipv6/") }
 
   init?(_ text: String) {
     guard isPlain(text, and: "_-./:@+"), text.first != "-" else { return nil }
     let isPath = text.first { $0 == "." || $0 == "/" } == "/"
-    path = isPath ? text : Self.exchanged(text)
-    name = isPath ? Self.exchanged(text) : text
+    path = isPath ? text : Self.swappingSeparators(text)
+    name = isPath ? Self.swappingSeparators(text) : text
     let parts = path.split(separator: "/", omittingEmptySubsequences: false)
     guard parts.count > 1, !parts.contains(where: { ["", ".", ".."].contains($0) }) else {
       return nil
     }
   }
 
-  private static func exchanged(_ text: String) -> String {
+  private static func swappingSeparators(_ text: String) -> String {
     text.map { $0 == "." ? "/" : $0 == "/" ? "." : "\($0)" }.joined()
   }
 
-  /// The value that a sysctl file gives it, by its last line about it.
+  /// Returns the parameter's value in the content of a sysctl file; the last assignment wins.
   func value(in file: String) -> String? {
     let values = file.split(separator: "\n").compactMap { line -> String? in
-      let halves = line.split(separator: "=", maxSplits: 1).map(\.trimmingBlanks)
-      guard halves.count == 2 else { return nil }
-      let name = halves[0].hasPrefix("-") ? String(halves[0].dropFirst()) : halves[0]
-      return KernelParameter(name)?.path == path ? halves[1] : nil
+      let parts = line.split(separator: "=", maxSplits: 1).map(\.trimmingBlanks)
+      guard parts.count == 2 else { return nil }
+      let name = parts[0].hasPrefix("-") ? String(parts[0].dropFirst()) : parts[0]
+      return KernelParameter(name)?.path == path ? parts[1] : nil
     }
     return values.last
   }

@@ -1,28 +1,28 @@
 import HelixModel
 import HelixSpec
 
-/// Tasks that want different things: no state holds both, and they would undo each other on every run.
+/// Detects tasks with incompatible desired states, which would undo each other on every run.
 struct TaskConflicts {
-  /// By host and path.
+  /// The tasks that remove a path, by host and path.
   private var removed: [HostName: [String: TaskCall]] = [:]
   private var present: [HostName: [String: [TaskCall]]] = [:]
-  /// Tasks about the owner and mode of what others bring.
+  /// The tasks that set the owner or mode of paths that other tasks may create.
   private var permissions: [(path: String, call: TaskCall)] = []
   private var packages: [HostName: [String: [TaskCall]]] = [:]
-  /// Tasks that keep a line in a file.
+  /// The sysctl tasks, each of which manages one line of a file.
   private var parameters: [TaskCall] = []
   private(set) var found: [Diagnostic] = []
 
   mutating func add(_ call: TaskCall, _ address: ResourceAddress) {
     switch address.kind {
-    case "file", "permissions", "permissions-below": note(path: address.name, call)
-    case "package": note(packages: address.name, call)
+    case "file", "permissions", "permissions-below": record(path: address.name, call)
+    case "package": record(packages: address.name, call)
     case "sysctl": parameters.append(call)
     default: break
     }
   }
 
-  /// Looks for what only all tasks together tell.
+  /// Runs the checks that need the complete set of tasks.
   mutating func compareAll(_ calls: [ResourceAddress: TaskCall]) {
     for call in parameters { checkFile(of: call, among: calls) }
     for host in removed.keys.sorted() {
@@ -34,33 +34,33 @@ struct TaskConflicts {
   }
 
   mutating func refuse(_ call: TaskCall, _ first: TaskCall, _ reason: String) {
-    let place = first.location
+    let location = first.location
     let diagnostic = Diagnostic(
-      "this task contradicts the one at \(place.file):\(place.line):\(place.column)",
+      "this task contradicts the one at \(location.file):\(location.line):\(location.column)",
       reason: "\(reason), so every run would undo one of them",
       remedy: "keep one of them, or run the play with ansible-playbook", at: call.location
     ).delegated()
-    // One pair of tasks on many hosts is wrong once.
+    // Report each pair of tasks once, even if it conflicts on many hosts.
     if !found.contains(diagnostic) { found.append(diagnostic) }
   }
 }
 
 extension TaskConflicts {
-  private mutating func note(path: String, _ call: TaskCall) {
+  private mutating func record(path: String, _ call: TaskCall) {
     let arguments = Arguments(call)
     if arguments.text("state") == "absent" {
       removed[call.host, default: [:]][path] = call
       return
     }
     present[call.host, default: [:]][path, default: []].append(call)
-    if arguments.bool("recurse") == true || FileStateResource.saysPermissionsAlone(call) {
+    if arguments.bool("recurse") == true || FileStateResource.setsOnlyPermissions(call) {
       permissions.append((path, call))
     }
   }
 
-  private mutating func note(packages names: String, _ call: TaskCall) {
-    for word in names.split(separator: ",") {
-      guard let package = WantedPackage(String(word)) else { continue }
+  private mutating func record(packages names: String, _ call: TaskCall) {
+    for specifier in names.split(separator: ",") {
+      guard let package = WantedPackage(String(specifier)) else { continue }
       for first in packages[call.host]?[package.name] ?? [] {
         guard let reason = Self.difference(of: package.name, call, first) else { continue }
         refuse(call, first, reason)
@@ -93,7 +93,7 @@ extension TaskConflicts {
     }
   }
 
-  /// What one task gives to a file, and another to everything in its directory or to the same file.
+  /// Reports other tasks that set different permissions on the same path or, with `recurse`, on a path below it.
   private mutating func checkPermissions(of path: String, _ call: TaskCall) {
     let all = present[call.host] ?? [:]
     var others = [path: all[path] ?? []]
@@ -122,7 +122,7 @@ extension TaskConflicts {
     return mode == own ? nil : "mode"
   }
 
-  /// A parameter whose line another task's file has not would be taken out of it by every run.
+  /// Reports a task that writes the whole sysctl file without this parameter, and so removes it on every run.
   private mutating func checkFile(of call: TaskCall, among calls: [ResourceAddress: TaskCall]) {
     let path = call.arguments["sysctl_file"]?.text ?? "/etc/sysctl.conf"
     guard let parameter = call.arguments["name"]?.text.flatMap(KernelParameter.init),

@@ -2,25 +2,24 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// What the tasks of all plays want, so that each knows of those before it, and several about one thing become
-/// one.
+/// Collects the tasks of all plays, links each to the earlier ones, and merges tasks for the same resource.
 package struct TaskDeclarations {
   private var calls: [ResourceAddress: TaskCall] = [:]
-  /// What several tasks say of one thing, as one task.
+  /// The merged task of each resource that several tasks declare.
   private var joined: [ResourceAddress: TaskCall] = [:]
-  /// Things whose last task has the place of all: they begin when all is there that they read.
-  private var comingLast: Set<ResourceAddress> = []
-  /// The files and packages that tasks of the play under way are about.
+  /// The services that take the position of their last task, so that they start after their files are written.
+  private var placedLast: Set<ResourceAddress> = []
+  /// The files and packages that the current play has declared so far.
   private var earlier: [HostName: [ResourceAddress]] = [:]
-  /// Hosts on which a task wants fresh package lists, for those that install something behind it.
+  /// The hosts on which a task updates the package lists; later installations inherit the update.
   private var refreshed: Set<HostName> = []
-  private var contradictions = TaskConflicts()
+  private var conflicts = TaskConflicts()
 
   package init() {}
 
   package mutating func beginPlay() { earlier = [:] }
 
-  /// The task with what it must know of those before it; nil when it only says how later ones do theirs.
+  /// Returns the task with context from earlier tasks, or nil if it only updates the package lists for later ones.
   package mutating func withEarlierTasks(_ call: TaskCall) -> TaskCall? {
     var call = call
     if PackageResource.module.names.contains(call.module) {
@@ -35,57 +34,56 @@ package struct TaskDeclarations {
             value: YAMLNode(.bool(true), at: call.location)))
       }
     }
-    if ServiceResource.renews(call) { call.earlier = earlier[call.host] ?? [] }
+    if ServiceResource.refreshes(call) { call.earlier = earlier[call.host] ?? [] }
     return call
   }
 
-  /// Takes in the task of a resource.
+  /// Registers the task that declares a resource.
   package mutating func add(_ call: TaskCall, _ address: ResourceAddress) {
     if ["file", "package"].contains(address.kind) {
       earlier[call.host, default: []].append(address)
     }
     guard let first = calls[address] else {
       calls[address] = call
-      contradictions.add(call, address)
+      conflicts.add(call, address)
       return
     }
-    let both = join(call, first, address)
-    calls[address] = both
-    joined[address] = both
+    let merged = join(call, first, address)
+    calls[address] = merged
+    joined[address] = merged
   }
 
-  /// What the tasks contradict each other in, once all are taken in.
+  /// Returns the conflicts between tasks; call it after all tasks are added.
   package mutating func findContradictions() -> [Diagnostic] {
-    contradictions.compareAll(calls)
-    return contradictions.found
+    conflicts.compareAll(calls)
+    return conflicts.found
   }
 
-  /// Puts what belongs together in one place: what several tasks say of one thing, and files that decide on who
-  /// can log in with the service that reads them.
+  /// Merges tasks for the same resource, and moves files that control access next to the service that reads them.
   package func joining(_ stages: [Stage]) throws(Diagnostics) -> [Stage] {
-    ConnectionGuard.gathering(try joiningTasks(stages))
+    ConnectionGuard.groupingFilesWithServices(try joiningTasks(stages))
   }
 
   private func joiningTasks(_ stages: [Stage]) throws(Diagnostics) -> [Stage] {
     guard !joined.isEmpty else { return stages }
-    var left: [ResourceAddress: Int] = [:]
+    var remaining: [ResourceAddress: Int] = [:]
     for resource in stages.flatMap(\.items).flatMap(\.resources) {
-      if joined[resource.address] != nil { left[resource.address, default: 0] += 1 }
+      if joined[resource.address] != nil { remaining[resource.address, default: 0] += 1 }
     }
-    let counts = left
+    let counts = remaining
     var stages = stages
     for stage in stages.indices {
       for item in stages[stage].items.indices {
         var kept: [any Resource] = []
         for resource in stages[stage].items[item].resources {
           let address = resource.address
-          guard let call = joined[address], let rest = left[address] else {
+          guard let call = joined[address], let count = remaining[address] else {
             kept.append(resource)
             continue
           }
-          left[address] = rest - 1
-          let isItsTurn = comingLast.contains(address) ? rest == 1 : rest == counts[address]
-          if isItsTurn { kept.append(try NativeModules.resource(for: call)) }
+          remaining[address] = count - 1
+          let isMergePosition = placedLast.contains(address) ? count == 1 : count == counts[address]
+          if isMergePosition { kept.append(try NativeModules.resource(for: call)) }
         }
         stages[stage].items[item].resources = kept
       }
@@ -95,48 +93,50 @@ package struct TaskDeclarations {
 }
 
 extension TaskDeclarations {
-  /// Two tasks about one thing as one; what they disagree in is kept as the first has it, and told.
+  /// Merges two tasks for the same resource; on a conflict, it keeps the first value and records an error.
   private mutating func join(
     _ call: TaskCall, _ first: TaskCall, _ address: ResourceAddress
   ) -> TaskCall {
     let isNamed = !address.name.isEmpty
     let (new, old) = (TaskSettings(call, isNamed: isNamed), TaskSettings(first, isNamed: isNamed))
     if call.module != first.module || new.conflicts(with: old) {
-      contradictions.refuse(
+      conflicts.refuse(
         call, first,
         "they want different states of \(address.name.isEmpty ? address.kind : address.name)")
     }
-    if address.kind == "service", new.addsAnything(to: old) || ServiceResource.renews(call) {
-      comingLast.insert(address)
+    if address.kind == "service", new.addsAnything(to: old) || ServiceResource.refreshes(call) {
+      placedLast.insert(address)
     }
-    var both = first
+    var merged = first
     for entry in call.arguments.entries
-    where both.arguments[entry.key] == nil || new.outranks(old, in: entry.key) {
-      both.arguments.set(entry)
+    where merged.arguments[entry.key] == nil || new.subsumes(old, in: entry.key) {
+      merged.arguments.set(entry)
     }
     let known = Set(first.earlier)
-    both.earlier += call.earlier.filter { !known.contains($0) }
-    return both
+    merged.earlier += call.earlier.filter { !known.contains($0) }
+    return merged
   }
 }
 
-/// What a task says of how something should be.
+/// The arguments of a task that describe the desired state.
 struct TaskSettings {
   private var settings: [String: String] = [:]
 
-  /// Arguments that say what a task is about.
+  /// The arguments that identify the resource.
   private static let names: Set<String> = ["name", "path", "dest"]
-  /// Arguments that say how it does its work.
-  private static let ways: Set<String> = [
+  /// The arguments that only control how a change is made.
+  private static let behaviorArguments: Set<String> = [
     "update_cache", "cache_valid_time", "install_recommends", "allow_downgrade", "daemon_reload",
   ]
 
   /// - Parameters:
   ///   - call: The task.
-  ///   - isNamed: Whether the thing is known by a name; else the name is what is wanted, as of a host.
+  ///   - isNamed: Whether the name identifies the resource; otherwise it is desired state, as for a hostname.
   init(_ call: TaskCall, isNamed: Bool) {
     for entry in call.arguments.entries
-    where !Self.ways.contains(entry.key) && !(isNamed && Self.names.contains(entry.key)) {
+    where !Self.behaviorArguments.contains(entry.key)
+      && !(isNamed && Self.names.contains(entry.key))
+    {
       settings[entry.key] = JSONText.write(entry.value.value)
     }
     if let bytes = call.bytes { settings["content"] = Base64.encode(bytes) }
@@ -147,24 +147,24 @@ struct TaskSettings {
   }
 
   func addsAnything(to other: TaskSettings) -> Bool {
-    settings.contains { key, _ in other.settings[key] == nil || outranks(other, in: key) }
+    settings.contains { key, _ in other.settings[key] == nil || subsumes(other, in: key) }
   }
 
   func conflicts(with other: TaskSettings) -> Bool {
-    settings.contains { key, wish in
-      other.settings[key].map { $0 != wish } == true && !outranks(other, in: key)
-        && !other.outranks(self, in: key)
+    settings.contains { key, value in
+      other.settings[key].map { $0 != value } == true && !subsumes(other, in: key)
+        && !other.subsumes(self, in: key)
     }
   }
 
-  /// Whether it wants the same and more: what is restarted runs, and the latest version is one.
-  func outranks(_ other: TaskSettings, in key: String) -> Bool {
-    guard key == "state", let wish = settings[key], let lesser = other.settings[key] else {
+  /// Whether this state implies the other one, as `restarted` implies `started` and `latest` implies `present`.
+  func subsumes(_ other: TaskSettings, in key: String) -> Bool {
+    guard key == "state", let value = settings[key], let otherValue = other.settings[key] else {
       return false
     }
     return [
       "\"restarted\"": ["\"started\"", "\"reloaded\""], "\"reloaded\"": ["\"started\""],
       "\"latest\"": ["\"present\""],
-    ][wish]?.contains(lesser) == true
+    ][value]?.contains(otherValue) == true
   }
 }

@@ -20,7 +20,7 @@ package struct TimezoneResource: TaskResource {
     address = ResourceAddress(host: host, kind: "timezone")
     location = call.location
     guard isPlain(zone, and: "_+-/"), !zone.hasPrefix("/"), !zone.hasPrefix("-") else {
-      throw arguments.mistake(
+      throw arguments.error(
         in: "name", "\"\(zone)\" is not a time zone",
         remedy: "write a name from the zone database, for example Europe/Berlin")
     }
@@ -46,13 +46,13 @@ package struct TimezoneResource: TaskResource {
           echo "wanted $(readlink -f \(file))"
         fi
         """,
-      parse: { answer throws(Diagnostic) in reading(FactLines(answer.output)) },
+      parse: { answer throws(Diagnostic) in parse(FactLines(answer.output)) },
       summary: { "\($0.current)\($0.isKnown ? "" : ", wanted zone unknown")" })
   }
 
-  private func reading(_ lines: FactLines) -> Zone {
+  private func parse(_ lines: FactLines) -> Zone {
     let wanted = lines["wanted"]
-    // Two names of one zone are one zone: Etc/UTC and UTC.
+    // Aliases such as Etc/UTC and UTC count as the same zone.
     if let wanted, wanted == lines["current"] { return Zone(current: zone, isKnown: true) }
     let current =
       switch lines["link"] {
@@ -63,7 +63,7 @@ package struct TimezoneResource: TaskResource {
     return Zone(current: current, isKnown: wanted != nil)
   }
 
-  /// The zone a link points to: what follows the zone database's directory.
+  /// Returns the zone name in a symlink's target, which is the part after `zoneinfo/`.
   package static func name(of link: String) -> String {
     guard let directory = link.firstRange(of: "zoneinfo/") else { return link }
     return String(link[directory.upperBound...])
@@ -82,7 +82,7 @@ package struct TimezoneResource: TaskResource {
           at: .resource(address)))
     }
     guard seen.current != zone else { return .unchanged(reason: "already \(zone)") }
-    // Only older Debians keep the name in a file too; it is not made where it is not used.
+    // Only older Debian versions use /etc/timezone, so it is updated but never created.
     let script = """
       ln -sfn ..\(file) /etc/.localtime.helix
       mv -fT /etc/.localtime.helix /etc/localtime

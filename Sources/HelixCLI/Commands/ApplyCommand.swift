@@ -30,12 +30,12 @@ struct ApplyCommand: AsyncParsableCommand {
         return run.settings.request = options.project.request(playbooks: plans)
       }
       run.saved = try SavedPlan.read(path: path)
-      try refuseIdleOptions()
+      try rejectPlanningOptions()
     }
   }
 
-  /// A saved plan says itself what it is about.
-  private func refuseIdleOptions() throws {
+  /// Rejects options that have no effect, because a saved plan stores its own.
+  private func rejectPlanningOptions() throws {
     guard options.project.request(playbooks: []) == ProjectOptions.standardRequest else {
       throw Failure(
         .invalidInput,

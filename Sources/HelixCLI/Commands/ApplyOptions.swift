@@ -21,9 +21,9 @@ struct ApplyOptions: ParsableArguments {
 }
 
 extension ApplyOptions {
-  func settings(playbooks: [String] = []) throws -> RunSettings {
+  func settings() throws -> RunSettings {
     RunSettings(
-      request: project.request(playbooks: playbooks), catalogue: .all,
+      request: project.request(playbooks: []), catalogue: .all,
       vault: try project.vault.vault(), connection: try connection.settings(),
       secretsDirectory: secrets.secrets, parallelism: parallelism.parallelism,
       autoApprove: autoApprove)
@@ -48,7 +48,7 @@ extension ApplyOptions {
     }
   }
 
-  /// Refuses options that would leave out a part of what a command does as a whole.
+  /// Rejects `--limit`, `--target` and tags for a command that must not run partially.
   func validateWhole(_ command: String) throws {
     guard project.limit == nil, project.target.isEmpty, project.tags.isEmpty,
       project.skipTags.isEmpty

@@ -3,7 +3,7 @@ import HelixApp
 import HelixK3sOps
 import HelixLinode
 
-/// Takes a whole cluster down.
+/// Uninstalls k3s from all hosts and deletes the cluster.
 struct ResetCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "reset", abstract: "Uninstall k3s from all hosts, and delete the cluster.",
@@ -23,9 +23,9 @@ struct ResetCommand: AsyncParsableCommand {
   @OptionGroup var options: ApplyOptions
 
   func validate() throws {
-    var whole = options
-    whole.project.limit = nil
-    try whole.validateWhole("reset")
+    var withoutLimit = options
+    withoutLimit.project.limit = nil
+    try withoutLimit.validateWhole("reset")
   }
 
   func run() async throws {
