@@ -2,18 +2,17 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// A native role: turns what the inventory declares into resources, in an order in which each
-/// stands behind what it waits for.
+/// A built-in role, which converts the inventory into resources, each listed after its dependencies.
 package protocol BuiltInRole: Sendable {
   static var role: RoleSpec { get }
-  /// - Throws: what is missing in the inventory.
+  /// - Throws: A diagnostic for each required value that the inventory lacks.
   static func resources(
     for call: RoleCall, inventory: Inventory
   ) throws(Diagnostics) -> [any Resource]
 }
 
 extension RoleCall {
-  /// What the inventory says of the cluster that a role works on.
+  /// Returns the inventory's cluster, or throws if it declares none.
   package func clusterSpec(
     in inventory: Inventory, for role: RoleSpec
   ) throws(Diagnostics) -> ClusterSpec {

@@ -1,4 +1,4 @@
-/// Where pods run that look after the cluster itself: on servers.
+/// Scheduling constraints for pods that manage the cluster itself and therefore run on servers.
 package enum ControlPlanePods {
   package static let affinity: ManifestValue = [
     "nodeAffinity": [
@@ -10,9 +10,9 @@ package enum ControlPlanePods {
     ]
   ]
 
-  /// They must run while every server is cordoned, tainted or loaded.
+  /// Tolerations that let the pods run while every server is cordoned, tainted or under load.
   package static let tolerations: [ManifestValue] = {
-    let wholes: [ManifestValue] = [
+    let general: [ManifestValue] = [
       ["key": "CriticalAddonsOnly", "operator": "Exists"],
       ["key": "node-role.kubernetes.io/etcd", "operator": "Exists", "effect": "NoExecute"],
     ]
@@ -21,6 +21,6 @@ package enum ControlPlanePods {
         "key": "node-role.kubernetes.io/\(role)", "operator": "Exists", "effect": "NoSchedule",
       ]
     }
-    return wholes + roles
+    return general + roles
   }()
 }

@@ -6,7 +6,7 @@ package struct DisruptionBudgets: Sendable, Hashable {
   struct Budget: Sendable, Hashable {
     var namespace: String
     var name: String
-    /// As Kubernetes writes it.
+    /// The selector as the API returns it.
     var selector: YAMLNode
     /// Whether pods that are not ready can be evicted although the budget allows no disruption.
     var allowsUnready: Bool
@@ -21,10 +21,10 @@ package struct DisruptionBudgets: Sendable, Hashable {
   }
 
   var budgets: [Budget]
-  /// Those whose eviction depends on a budget: running, not terminating, and neither static nor of a DaemonSet.
+  /// The pods whose eviction depends on a budget: running, not terminating, and neither static nor of a DaemonSet.
   var pods: [Pod]
 
-  /// Budgets that keep pods on a node, each with those pods, in order.
+  /// Returns the budgets that block evictions from a node, each with the affected pods, sorted by name.
   package func obstacles(on node: String) -> [(budget: String, pods: [String])] {
     let here = pods.filter { $0.node == node }
     return budgets.compactMap { budget in
@@ -39,7 +39,7 @@ package struct DisruptionBudgets: Sendable, Hashable {
   }
 }
 
-// MARK: - The question
+// MARK: - Fact
 
 extension DisruptionBudgets {
   package static let fact = Fact<DisruptionBudgets?>(
@@ -47,10 +47,10 @@ extension DisruptionBudgets {
     command: renderScript(PackageResources.evictions_fact_sh, using: [.disruptionBudgets]),
     parse: parse, summary: { $0.map(\.summary) ?? "no answer" })
 
-  /// Found in the selector of a budget that Longhorn has for the pods that serve a node's volumes.
+  /// Text in the selector of the budgets that Longhorn creates for the pods that serve a node's volumes.
   ///
-  /// It allows nothing until all else has left the node, and is then deleted by Longhorn: seen before a
-  /// drain it is no obstacle (longhorn-manager controller/instance_manager_controller.go).
+  /// Such a budget allows no eviction until all other pods have left the node, and Longhorn then deletes it, so it does
+  /// not block a drain (longhorn-manager controller/instance_manager_controller.go).
   package static let liftedInDrain = #""longhorn.io/component":"instance-manager""#
 
   @Sendable
@@ -87,10 +87,10 @@ extension DisruptionBudgets {
     try JSONReader.read(text.isEmpty ? "{}" : text, as: "the API's answer")
   }
 
-  // What blocks where; which pods come and go elsewhere moves by nature.
+  // Lists only blocking budgets and their nodes, because other pods change all the time.
   private var summary: String {
     let nodes = Set(pods.map(\.node)).sorted()
-    let told = nodes.flatMap { node in obstacles(on: node).map { "\($0.budget) on \(node)" } }
-    return told.isEmpty ? "nothing blocks" : told.joined(separator: ", ")
+    let blocking = nodes.flatMap { node in obstacles(on: node).map { "\($0.budget) on \(node)" } }
+    return blocking.isEmpty ? "nothing blocks" : blocking.joined(separator: ", ")
   }
 }

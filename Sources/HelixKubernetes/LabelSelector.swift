@@ -1,10 +1,10 @@
 package import HelixModel
 
-/// Which objects something is for, by their labels.
+/// A Kubernetes label selector.
 package struct LabelSelector {
   package struct Expression {
     package let key: String
-    /// Kubernetes' word: `In`, `NotIn`, `Exists` or `DoesNotExist`.
+    /// The operator: `In`, `NotIn`, `Exists` or `DoesNotExist`.
     package let sort: String
     let values: [String]
   }
@@ -25,7 +25,7 @@ package struct LabelSelector {
     expressions = labels + others
   }
 
-  /// Reads kubectl's words, `app=web,tier!=db,!static`; nil where the text is none of the simple forms.
+  /// Parses kubectl's syntax, such as `app=web,tier!=db,!static`; nil for anything but these simple forms.
   package init?(kubectl text: String) {
     expressions = text.split(separator: ",").map { part -> Expression in
       let word = String(part.filter { $0 != " " })
@@ -45,7 +45,7 @@ package struct LabelSelector {
     else { return nil }
   }
 
-  /// Without any expression it selects everything.
+  /// Returns whether labels match; a selector without expressions matches everything.
   package func selects(_ labels: [String: String]) -> Bool {
     expressions.allSatisfy { expression in
       let value = labels[expression.key]
@@ -54,7 +54,7 @@ package struct LabelSelector {
       case "NotIn": value.map { !expression.values.contains($0) } ?? true
       case "Exists": value != nil
       case "DoesNotExist": value == nil
-      // What cannot be judged may well be selected.
+      // An unknown operator is assumed to match.
       default: true
       }
     }

@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// An object as the YAML that people write.
+/// Renders a Kubernetes object as block-style YAML.
 package enum ManifestText {
   package static func write(_ mapping: Mapping) -> String {
     lines(mapping).joined(separator: "\n") + "\n"
@@ -31,7 +31,7 @@ package enum ManifestText {
     }
   }
 
-  /// The first line stands behind a key, others below it.
+  /// Returns the lines of a scalar; the first follows the key, and the others go below it.
   private static func scalar(_ node: YAMLNode) -> [String] {
     switch node.value {
     case .text(let text): block(text) ?? [yamlText(text)]
@@ -40,7 +40,7 @@ package enum ManifestText {
     }
   }
 
-  /// Text of several lines as a literal block; nil where quotation marks are needed.
+  /// Returns multi-line text as a literal block, or nil if it needs quoting.
   private static func block(_ text: String) -> [String]? {
     var lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
     guard lines.count > 1, let first = lines[0].first, first != " ", lines.allSatisfy(isPrintable)

@@ -1,19 +1,19 @@
 package import HelixModel
 package import HelixSpec
 
-/// A Kubernetes object in the making, written as Swift literals; keys keep their order.
+/// A value in a generated Kubernetes object, written as Swift literals; keys keep their order.
 package indirect enum ManifestValue: Sendable {
   case text(String)
   case number(Int)
   case truth(Bool)
   case list([ManifestValue])
   case fields([(String, ManifestValue)])
-  /// What somebody wrote in a file, as it stands there.
+  /// A value from a user's file, unchanged.
   case node(YAMLNode)
-  /// A key with nothing to say, which is left out.
+  /// A value whose key is omitted.
   case absent
 
-  /// The value with every part at one place.
+  /// Returns the value as YAML, with the same location for every generated node.
   package func node(at location: SourceLocation) -> YAMLNode {
     switch self {
     case .text(let text): YAMLNode(.text(text), at: location)
@@ -26,7 +26,7 @@ package indirect enum ManifestValue: Sendable {
     }
   }
 
-  /// The fields that say something.
+  /// Returns the fields that are not absent.
   func mapping(at location: SourceLocation) -> Mapping {
     guard case .fields(let fields) = self else { return Mapping() }
     var mapping = Mapping()
@@ -50,7 +50,7 @@ extension ManifestValue: ExpressibleByStringLiteral, ExpressibleByStringInterpol
 }
 
 extension ManifestValue {
-  /// The object that a draft describes.
+  /// Returns an object with these fields and the given type and metadata.
   package func object(
     _ apiVersion: String, _ kind: String, _ name: String, in namespace: String? = nil,
     labels: ManifestValue = .absent, annotations: ManifestValue = .absent,

@@ -1,27 +1,27 @@
-/// Labels and annotations of nodes that upgrades go by.
+/// The labels and annotations that upgrades use.
 package enum NodeLabels {
-  /// Every server of k3s carries it with the value `true`.
+  /// The label that every k3s server has, with the value `true`.
   package static let controlPlane = "node-role.kubernetes.io/control-plane"
-  /// What Kubernetes called it before; new releases do not set it any more.
+  /// The former control-plane label, which recent versions no longer set.
   package static let legacyControlPlane = "node-role.kubernetes.io/master"
   package static let hostname = "kubernetes.io/hostname"
-  /// Notes on a node how it stood before the upgrade's job: see `Before`.
+  /// The node annotation that records its state before the upgrade job; see `Before`.
   package static let before = "helix.infra/before-upgrade"
-  /// Notes on an UpgradePlan for which target the cordons of its nodes were noted.
+  /// The UpgradePlan annotation that names the target for which the cordons of its nodes were recorded.
   package static let noted = "helix.infra/cordons-noted"
-  /// Notes on an UpgradePlan that what its status says of a release is not the channel's answer yet.
+  /// The UpgradePlan annotation that marks the version in its status as not yet resolved from the channel.
   package static let unasked = "helix.infra/channel-unasked"
-  /// The value with which a node is left out.
+  /// The label value that excludes a node from a plan.
   package static let disabled = "disabled"
 
-  /// How a node stood before the controller had it; it uncordons nodes whoever cordoned them.
+  /// A node's state before its upgrade, recorded because the controller uncordons every node that it upgrades.
   package enum Before: String, Sendable {
-    /// Somebody had cordoned it, and it is cordoned again afterwards.
+    /// The node was already cordoned, and is cordoned again afterwards.
     case cordoned
-    /// It took pods; a cordon is that of a job.
+    /// The node was schedulable, so any cordon comes from a job.
     case open
   }
 
-  /// The label that tells how far a node is with an UpgradePlan.
+  /// Returns the label that records a node's progress in an UpgradePlan.
   package static func plan(_ name: String) -> String { "plan.upgrade.cattle.io/\(name)" }
 }

@@ -1,9 +1,9 @@
 package import HelixModel
 package import HelixPlan
 
-/// Access to the cluster's API: on a server, through its own kubectl.
+/// Access to the Kubernetes API through the kubectl of a server.
 package struct ClusterAPI: Sendable {
-  /// Whose managed hosts are those that the plan makes nodes.
+  /// The cluster, whose managed hosts are those that the plan installs as nodes.
   package let cluster: K3sCluster
 
   package init(cluster: K3sCluster) {
@@ -12,16 +12,16 @@ package struct ClusterAPI: Sendable {
 
   /// How the cluster can be reached in this plan.
   package enum Availability: Sendable {
-    /// A server answers now.
+    /// The API of this server is available now.
     case available(HostName)
-    /// A server answers once its k3s has been started by this plan.
+    /// The API of this server is available after the plan has started its k3s.
     case starting(HostName)
     case unavailable(Diagnostic)
   }
 
   package var requiredFacts: [FactQuery] { cluster.facts.clusterState }
 
-  /// The API may be gone for a moment while a server is restarted, so those come first.
+  /// The server restarts that must finish first, because the API may be briefly unavailable during one.
   package var waits: [ResourceAddress] {
     cluster.managedServers.map { ClusterState.service($0.host) }
   }
@@ -31,21 +31,21 @@ package struct ClusterAPI: Sendable {
     switch clusterState.status {
     case .running:
       return clusterState.runningServers.first.map { .available($0.host) }
-        ?? .unavailable(nobodyAnswers)
+        ?? .unavailable(noServerAvailable)
     case .stopped: return starting(clusterState.serversWithData.first)
     case .new: return starting(cluster.servers.first)
-    case .unseen(let silence), .unclear(let silence): return .unavailable(silence)
+    case .unseen(let problem), .unclear(let problem): return .unavailable(problem)
     }
   }
 
   private func starting(_ server: K3sCluster.Member?) -> Availability {
     guard let server, cluster.managed.contains(server.host) else {
-      return .unavailable(nobodyAnswers)
+      return .unavailable(noServerAvailable)
     }
     return .starting(server.host)
   }
 
-  private var nobodyAnswers: Diagnostic {
+  private var noServerAvailable: Diagnostic {
     Diagnostic(
       "no server of \(cluster.name) answers",
       reason: "objects are applied through a running server",

@@ -13,15 +13,15 @@ package enum EtcdAPI {
   }
 }
 
-/// Moves etcd's leadership away from a server before that stops.
+/// Transfers etcd leadership away from a server before it stops.
 ///
-/// Otherwise another server's k3s may lose its leases during the election and exit about ten seconds
-/// later: two of three servers would be down at once.
+/// Otherwise another server's k3s may lose its leases during the election and exit about ten seconds later: two of
+/// three servers would be down at once.
 package enum EtcdLeadership {
-  /// Exists after a transfer has failed.
+  /// A file that exists after a failed transfer.
   private static let mark = "/run/helix-infra-etcd-leader"
 
-  /// Transfers leadership if this server has it; a server that cannot is still stopped.
+  /// Transfers leadership if this server is the leader; a failed transfer does not prevent the stop.
   package static let handOver =
     "# let another server lead etcd\n"
     + renderScript(PackageResources.transfer_etcd_leadership_sh, using: [.etcdMembers])

@@ -3,7 +3,7 @@ import HelixPlan
 package import HelixSpec
 
 extension K3sCluster {
-  /// - Throws: every setting and host that cannot be part of a cluster.
+  /// - Throws: A diagnostic for each invalid setting or host.
   package init(
     _ spec: ClusterSpec, inventory: Inventory, managed: Set<HostName>, given: Set<String> = []
   ) throws(Diagnostics) {
@@ -77,7 +77,7 @@ extension K3sCluster {
       clusterState: clusterState)
   }
 
-  /// The registration address without a port that someone may have written.
+  /// Returns the registration address without its port, if it has one.
   private static func host(of endpoint: String) -> String {
     let parts = endpoint.split(separator: ":", omittingEmptySubsequences: false)
     return parts.count == 2 ? String(parts[0]) : endpoint
@@ -92,7 +92,7 @@ extension K3sCluster {
   }
 }
 
-/// Whether Kubernetes takes a text for the name of a node.
+/// Returns whether Kubernetes accepts a string as a node name.
 package func isNodeName(_ name: String) -> Bool {
   let separators = ["-", "."]
   return (1...253).contains(name.utf8.count) && name == name.lowercased()
@@ -103,7 +103,7 @@ package func isNodeName(_ name: String) -> Bool {
 // MARK: - Settings from the inventory
 
 extension K3sCluster {
-  /// The variable `k3s_config` of hosts, by Ansible's precedence.
+  /// Returns the `k3s_config` variable of each host, resolved with Ansible's precedence.
   private static func hostSettings(
     _ spec: K3sSpec, _ inventory: Inventory, _ problems: inout [Diagnostic]
   ) -> [HostName: K3sSettings] {
@@ -118,7 +118,7 @@ extension K3sCluster {
           shared.contains(entry.key.hasSuffix("+") ? String(entry.key.dropLast()) : entry.key)
         }.map(mustBeShared)
       }
-      // What a group says is wrong once.
+      // An error in a group variable is reported once, not once per host.
       problems += found.filter { !problems.contains($0) }
     }
     return settings
@@ -136,7 +136,7 @@ extension K3sCluster {
   ) -> K3sSettings {
     var settings = K3sSettings()
     for entry in mapping.entries {
-      if let problem = unwelcome(entry) {
+      if let problem = forbiddenKey(entry) {
         problems.append(problem)
       } else if let value = value(entry, &problems) {
         settings[entry.key] = value
@@ -145,7 +145,7 @@ extension K3sCluster {
     return settings
   }
 
-  private static func unwelcome(_ entry: Mapping.Entry) -> Diagnostic? {
+  private static func forbiddenKey(_ entry: Mapping.Entry) -> Diagnostic? {
     if let why = ConfigRules.managedKeys[entry.key] {
       return Diagnostic(
         "\"\(entry.key)\" is written by helix-infra", reason: why, remedy: "take it out",
@@ -183,11 +183,11 @@ extension K3sCluster {
     _ node: YAMLNode, of key: String, _ problems: inout [Diagnostic]
   ) -> String? {
     switch node.value {
-    // k3s knows no yes for its own flags; but a region or a folder may be called that.
-    case .bool(let truth):
+    // k3s does not accept `yes` for Boolean flags, but a region or a directory may have that name.
+    case .bool(let flag):
       let written = K3sFlags.type(of: key) == .flag ? nil : node.written
-      return written ?? (truth ? "true" : "false")
-    // As they were written: a mode is octal to k3s, and a folder 1.10 is not 1.1.
+      return written ?? (flag ? "true" : "false")
+    // Keep the original spelling: k3s reads a mode as octal, and a directory 1.10 is not 1.1.
     case .text(let text): return node.written ?? text
     case .integer(let number): return node.written ?? String(number)
     case .number(let number): return node.written ?? number.description

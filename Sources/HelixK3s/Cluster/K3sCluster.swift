@@ -2,11 +2,11 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The declared cluster as the k3s kinds see it, with what only needs working out once.
+/// The declared cluster and its precomputed values, shared by all k3s resources.
 package struct K3sCluster: Sendable {
   package struct Member: Sendable, Hashable {
     package var host: HostName
-    /// What the host is reached by: a name or an IP address.
+    /// The host's connection address: a DNS name or an IP address.
     package var address: String
 
     package init(host: HostName, address: String) {
@@ -26,28 +26,28 @@ package struct K3sCluster: Sendable {
   /// In inventory order.
   package var servers: [Member]
   package var agents: [Member]
-  /// The hosts that this plan may change; the others are only looked at.
+  /// The hosts that this plan may change; the others are only read.
   package var managed: Set<HostName>
   package var serverSettings: K3sSettings
   package var agentSettings: K3sSettings
-  /// What the variable `k3s_config` says of single hosts.
+  /// Per-host overrides from the `k3s_config` variable.
   var hostSettings: [HostName: K3sSettings] = [:]
-  /// How members come to another release; nil when cluster.yaml says nothing of it.
+  /// The upgrade settings; nil if cluster.yaml has none.
   package var upgrade: UpgradeSpec?
-  /// How a change goes from node to node.
+  /// The canary period and the hooks of rollouts.
   package var turns = RolloutSpec()
   var kubeconfig: KubeconfigSpec?
-  /// Image archives beside those of k3s itself; nil when nodes get none.
+  /// Image archives in addition to those of k3s; nil if nodes get none.
   package var images: [String]?
-  /// What every node's registries.yaml says; nil when the file is not ours.
+  /// The contents of every node's registries.yaml; nil if the file is not managed.
   package var registries: RegistriesFile?
-  /// Every role that the run gives to anybody.
+  /// Every role that the run applies to any host.
   var givenRoles: Set<String> = []
   /// The rotation that this run performs, if any.
   package var rotation: (any KeyRotation)?
-  /// Whether a snapshot of elsewhere is all that counts: what its servers have is set aside.
+  /// Whether the cluster is restored from another site's snapshot, so existing data on its servers is ignored.
   package var startsFromSnapshot = false
-  /// Nodes whose machines never come back.
+  /// Nodes that are marked as permanently lost.
   package var lost = LostNodes()
   package var facts: Facts
 
@@ -55,7 +55,7 @@ package struct K3sCluster: Sendable {
   package struct Facts: Sendable {
     package var served: Fact<[String: EndpointProbe]>
     var ports: [K3sNodeRole: Fact<[TakenPort]>]
-    /// What every server is asked for the cluster's state.
+    /// The queries on all servers from which `ClusterState` is computed.
     package var clusterState: [FactQuery]
   }
 
@@ -99,7 +99,7 @@ package struct K3sCluster: Sendable {
   /// The servers that the plan may change, in order.
   package var managedServers: [Member] { servers.filter { managed.contains($0.host) } }
 
-  /// What a node's config says, beside what depends on how it takes part in the cluster.
+  /// Returns a node's declared settings, without those that depend on how it joins the cluster.
   package func settings(of host: HostName, _ role: K3sNodeRole) -> K3sSettings {
     (role == .server ? serverSettings : agentSettings)
       .overlaid(by: hostSettings[host] ?? K3sSettings())
@@ -110,10 +110,10 @@ package struct K3sCluster: Sendable {
     if case .secret(let name) = serverSettings["agent-token"]?.words.first { name } else { nil }
   }
 
-  /// Without a network plugin of its own, k3s leaves nodes not ready until one is installed.
+  /// Whether k3s provides the network plugin; otherwise nodes are not ready until one is installed.
   package var bringsNetwork: Bool { serverSettings["flannel-backend"]?.texts != ["none"] }
 
-  /// How etcd's votes are counted just before a step that may cost one.
+  /// The check that counts etcd's voting members just before a step that may stop one.
   var quorumCheck: QuorumCheck {
     QuorumCheck(
       seats: servers.map { QuorumCheck.Server(host: $0.host, node: $0.nodeName) },
@@ -124,25 +124,24 @@ package struct K3sCluster: Sendable {
 // MARK: - Upgrades
 
 extension K3sCluster {
-  /// Whether members are brought to another release from here; without an `upgrade` part they are,
-  /// each restarted in place.
+  /// Whether helix-infra upgrades nodes itself; without an `upgrade` section it restarts each in place.
   package var upgradesOverSSH: Bool { upgrade.map { $0.strategy == .ssh } ?? true }
 
-  /// How nodes of a role are upgraded from here, when cluster.yaml says so.
+  /// Returns the upgrade settings for a role, if cluster.yaml selects the SSH strategy.
   func upgradePlan(for role: K3sNodeRole) -> UpgradeSpec.PlanSpec? {
     upgrade.flatMap { $0.strategy == .ssh ? $0.plan(for: role) : nil }
   }
 
   var agentsAtOnce: Int { upgrade?.agents.concurrency ?? 10 }
 
-  /// What stands last in the turn of a host.
+  /// Returns the resources that complete the rollout on a host.
   func rolloutEnd(of host: HostName, _ role: K3sNodeRole) -> [ResourceAddress] {
     [ClusterState.service(host)]
       + (cordons(role) ? [ResourceAddress(host: host, kind: K3sUncordon.kind)] : [])
       + (turns.hasCommands ? [NodeHooks.after(host, .restart)] : [])
   }
 
-  /// Whether nodes of a role take no new pods while they are upgraded.
+  /// Returns whether nodes of a role are cordoned during their upgrade.
   func cordons(_ role: K3sNodeRole) -> Bool {
     upgradePlan(for: role).map { $0.cordon || $0.drain != nil } ?? false
   }

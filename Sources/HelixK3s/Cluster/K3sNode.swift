@@ -1,7 +1,7 @@
 package import HelixModel
 package import HelixSpec
 
-/// One node of the cluster; what every k3s kind is made from.
+/// One node of the cluster, from which every k3s resource is built.
 package struct K3sNode: Sendable {
   package var cluster: K3sCluster
   package var member: K3sCluster.Member
@@ -25,9 +25,9 @@ package struct K3sNode: Sendable {
     ResourceAddress(host: host, kind: kind)
   }
 
-  /// What must be so before anything that k3s runs with is touched.
+  /// The resources that must be applied before any file of k3s is changed.
   var prerequisites: [ResourceAddress] {
-    // What follows is for members, which a cluster that comes from a snapshot does not have yet.
+    // The others apply to members, and a cluster that starts from a snapshot has none yet.
     guard !cluster.startsFromSnapshot else { return [address(K3sPreflight.kind)] }
     var prerequisites = [address(K3sPreflight.kind)]
     // Only the token file waits for a token rotation.

@@ -10,6 +10,6 @@ package enum K3sQuorum {
 }
 
 extension ClusterState {
-  /// The cluster's votes as the servers report them.
+  /// The etcd quorum as the servers report it.
   package var quorum: Quorum { Quorum(counting: cluster.quorumCheck, seen: tracker) }
 }

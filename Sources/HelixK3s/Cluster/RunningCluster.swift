@@ -2,29 +2,29 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// A cluster that runs already, as cluster.yaml would describe it.
+/// An existing cluster, inspected to generate a cluster.yaml that describes it.
 package struct RunningCluster {
   private struct Node {
     let host: Host
     let role: K3sNodeRole
     let version: K3sVersion?
-    /// Without what helix-infra sets itself.
+    /// The settings, without those that helix-infra manages.
     var settings: K3sSettings
-    /// Where it has joined.
+    /// The URL through which the node joined.
     let url: String?
   }
 
   private let inventory: Inventory
   private let nodes: [Node]
-  /// What cluster.yaml does not say, and how to add it.
+  /// What the generated cluster.yaml omits, and how to add it.
   package private(set) var notes: [Diagnostic]
 
-  /// What to ask first: it tells which hosts are servers and which are agents.
+  /// The first round of facts, which identifies servers and agents.
   package static let requests = [
     K3sHostState.fact.request, InstalledConfig.fact.request, InstalledBinary.fact.request,
   ]
 
-  /// What to ask next of each node, given the first answers.
+  /// Returns the second round of facts for each node, given the results of the first.
   package static func unitRequests(
     _ observation: Observation, of inventory: Inventory
   ) -> [HostName: [FactRequest]] {
@@ -47,11 +47,11 @@ package struct RunningCluster {
     var nodes: [Node] = []
     var notes: [Diagnostic] = []
     for host in inventory.hosts {
-      if let silence = observation.unreachableReason(of: host.name) {
+      if let failure = observation.unreachableReason(of: host.name) {
         notes.append(
           Diagnostic(
-            "\(host.name) does not answer", reason: silence.summary,
-            remedy: "if it is a node, add it to servers or agents", at: silence.place))
+            "\(host.name) does not answer", reason: failure.summary,
+            remedy: "if it is a node, add it to servers or agents", at: failure.place))
         continue
       }
       guard let role = Self.role(of: host.name, observation) else { continue }
@@ -98,7 +98,7 @@ package struct RunningCluster {
 // MARK: - cluster.yaml
 
 extension RunningCluster {
-  /// The file's text; `notes` gains what it cannot say.
+  /// Returns the text of cluster.yaml, and appends what it cannot express to `notes`.
   package mutating func clusterFile(named name: String) -> String {
     let versions = Set(nodes.compactMap(\.version)).sorted()
     if versions.count > 1 {
@@ -111,7 +111,7 @@ extension RunningCluster {
     let agents = common(nodes.filter { $0.role == .agent })
     let hasAgents = nodes.contains { $0.role == .agent }
     let all = hasAgents ? servers.filter { agents[$0.key] == $0.value } : [:]
-    for node in nodes { noteOwn(of: node, node.role == .server ? servers : agents) }
+    for node in nodes { noteOverrides(of: node, node.role == .server ? servers : agents) }
     let parts = [
       ("config", all), ("server-config", servers.filter { all[$0.key] == nil }),
       ("agent-config", agents.filter { all[$0.key] == nil }),
@@ -153,7 +153,7 @@ extension RunningCluster {
     }
   }
 
-  private mutating func noteOwn(of node: Node, _ common: [String: K3sConfigValue]) {
+  private mutating func noteOverrides(of node: Node, _ common: [String: K3sConfigValue]) {
     let place = Diagnostic.Place.host(node.host.name, address: node.host.connection.address)
     for (key, value) in node.settings.values.sorted(by: { $0.key < $1.key })
     where common[key] == nil {
@@ -170,7 +170,7 @@ extension RunningCluster {
     }
   }
 
-  /// A secret keeps its key's name, and its value stays where it is.
+  /// Renders settings as YAML lines; a secret is named after its key, and its value stays on the host.
   private mutating func text(_ values: [String: K3sConfigValue]) -> [String] {
     var lines: [String] = []
     for (key, value) in values.sorted(by: { $0.key < $1.key }) {
@@ -188,7 +188,7 @@ extension RunningCluster {
     return lines
   }
 
-  /// The group that has exactly the nodes of a role, or their names.
+  /// Returns the group that contains exactly the nodes of a role, or else their names.
   private func pattern(_ role: K3sNodeRole) -> String {
     let members = nodes.filter { $0.role == role }.map(\.host.name)
     let group = inventory.groups.map(\.name).first { name in
@@ -198,7 +198,7 @@ extension RunningCluster {
     return group ?? members.map(\.rawValue).joined(separator: ":")
   }
 
-  /// Where nodes join, if that is no server's own address.
+  /// The address at which nodes join, unless it is a server's own.
   private var endpoint: String? {
     let servers = nodes.filter { $0.role == .server }.map(\.host)
     let own = Set(servers.flatMap { [$0.name.rawValue, $0.connection.address] })

@@ -1,7 +1,7 @@
 import HelixModel
 import HelixSpec
 
-/// What k3s allows to be changed in its config, and when.
+/// The rules for which k3s settings can be changed, and when.
 enum ConfigRules {
   /// Keys whose values are secrets; a host shows only their fingerprints.
   static let secretKeys = [
@@ -9,7 +9,7 @@ enum ConfigRules {
     "etcd-s3-secret-key", "etcd-s3-session-token", "vpn-auth",
   ]
 
-  /// Keys that helix-infra writes itself, and what to say instead of them.
+  /// Keys that helix-infra writes itself, each with the reason shown to the user.
   static let managedKeys = [
     "token": "the token is named by k3s.token", "t": "the token is named by k3s.token",
     "token-file": "the token is named by k3s.token",
@@ -19,7 +19,7 @@ enum ConfigRules {
     "node-name": "a node has the name of its host in the inventory",
   ]
 
-  /// Keys of clusters that this version does not manage.
+  /// Keys that this version does not support, each with the reason.
   static let unsupportedKeys = [
     "data-dir": "k3s is expected in \(K3sPaths.data)",
     "d": "k3s is expected in \(K3sPaths.data)",
@@ -35,8 +35,8 @@ enum ConfigRules {
   /// A key whose value cannot be changed in a running cluster.
   struct ImmutableKey: Sendable {
     let key: String
-    let standard: String
-    /// What changing it takes.
+    let defaultValue: String
+    /// The procedure that a change requires.
     let remedy: String
   }
 
@@ -46,20 +46,20 @@ enum ConfigRules {
     [
       ("cluster-cidr", "10.42.0.0/16"), ("service-cidr", "10.43.0.0/16"),
       ("cluster-dns", "10.43.0.10"), ("cluster-domain", "cluster.local"),
-    ].map { ImmutableKey(key: $0.0, standard: $0.1, remedy: rebuild) }
-    + [ImmutableKey(key: "flannel-backend", standard: "vxlan", remedy: migration)]
+    ].map { ImmutableKey(key: $0.0, defaultValue: $0.1, remedy: rebuild) }
+    + [ImmutableKey(key: "flannel-backend", defaultValue: "vxlan", remedy: migration)]
     + [
-      ImmutableKey(key: "secrets-encryption", standard: "false", remedy: encryption),
-      ImmutableKey(key: "secrets-encryption-provider", standard: "aescbc", remedy: encryption),
+      ImmutableKey(key: "secrets-encryption", defaultValue: "false", remedy: encryption),
+      ImmutableKey(key: "secrets-encryption-provider", defaultValue: "aescbc", remedy: encryption),
     ]
-    + [ImmutableKey(key: "https-listen-port", standard: "6443", remedy: port)]
+    + [ImmutableKey(key: "https-listen-port", defaultValue: "6443", remedy: port)]
     + [
       ("disable-cloud-controller", "false"), ("disable-helm-controller", "false"),
       ("disable-network-policy", "false"), ("egress-selector-mode", "agent"),
       ("embedded-registry", "false"), ("flannel-external-ip", "false"),
       ("flannel-ipv6-masq", "false"),
-    ].map { ImmutableKey(key: $0.0, standard: $0.1, remedy: outage) }
-    + [ImmutableKey(key: "agent-token", standard: "", remedy: agentTokenChange)]
+    ].map { ImmutableKey(key: $0.0, defaultValue: $0.1, remedy: outage) }
+    + [ImmutableKey(key: "agent-token", defaultValue: "", remedy: agentTokenChange)]
 
   /// The one packaged component that all servers must agree on.
   static let sharedComponent = "servicelb"
@@ -85,7 +85,7 @@ enum ConfigRules {
     "switch it by hand (https://docs.k3s.io/cli/secrets-encrypt), then write the new value"
 }
 
-/// Finds the keys that a member's config may not change any more.
+/// Detects changes to settings that are immutable once a node has joined.
 struct ImmutableKeys {
   private let node: K3sNode
   private let machine: MachineFacts
@@ -103,32 +103,33 @@ struct ImmutableKeys {
     agentPassword = context.state.agentPassword
   }
 
-  /// Why the change must not be made; nil when it may.
+  /// Returns the reason to refuse the change, or nil if it is allowed.
   func changed(
-    from has: K3sSettings, to wanted: K3sSettings, _ fingerprints: any Fingerprinter
+    from installed: K3sSettings, to wanted: K3sSettings, _ fingerprints: any Fingerprinter
   ) throws(Diagnostic) -> Diagnostic? {
-    if let renamed = renamed(from: has) { return renamed }
+    if let renamed = renamed(from: installed) { return renamed }
     guard node.role == .server else { return nil }
-    if let readdressed = readdressed(from: has, to: wanted) { return readdressed }
-    var changes: [(told: String, remedy: String)] = []
-    for frozen in ConfigRules.immutableKeys {
-      let before = has[frozen.key] ?? .text(frozen.standard)
-      let after = wanted[frozen.key] ?? .text(frozen.standard)
-      guard try differ(before, after, fingerprints), mattersAlone(frozen) else { continue }
-      if frozen.key == "agent-token", let agentPassword,
+    if let readdressed = readdressed(from: installed, to: wanted) { return readdressed }
+    var changes: [(summary: String, remedy: String)] = []
+    for rule in ConfigRules.immutableKeys {
+      let before = installed[rule.key] ?? .text(rule.defaultValue)
+      let after = wanted[rule.key] ?? .text(rule.defaultValue)
+      guard try differ(before, after, fingerprints), isEnforced(rule) else { continue }
+      if rule.key == "agent-token", let agentPassword,
         try !differ(
           K3sConfigValue(words: [.hidden(agentPassword)], isList: false), after, fingerprints)
       {
         continue
       }
-      changes.append(("\(frozen.key) from \(word(before)) to \(word(after))", frozen.remedy))
+      changes.append(("\(rule.key) from \(word(before)) to \(word(after))", rule.remedy))
     }
-    if node.cluster.servers.count > 1, servesLoadBalancers(has) != servesLoadBalancers(wanted) {
+    if node.cluster.servers.count > 1, servesLoadBalancers(installed) != servesLoadBalancers(wanted)
+    {
       changes.append(("\(ConfigRules.sharedComponent) in disable", ConfigRules.outage))
     }
     guard !changes.isEmpty else { return nil }
     return Diagnostic(
-      "\(node.cluster.name) is up, and would change \(changes.map(\.told).joined(separator: ", "))",
+      "\(node.cluster.name) is up, and would change \(changes.map(\.summary).joined(separator: ", "))",
       reason: "a running cluster keeps the values its servers were started with, or they would not"
         + " start again",
       remedy: "put the old value into server-config; to change it, "
@@ -136,13 +137,15 @@ struct ImmutableKeys {
       at: node.location)
   }
 
-  /// etcd knows a member by the first address of `node-ip`, or by the one that k3s chose without it
-  /// (k3s pkg/cli/server/server.go, `PrivateIP`).
+  /// Returns the refusal for a changed etcd member address.
+  ///
+  /// etcd identifies a member by the first address of `node-ip`, or else by the one that k3s chose (k3s
+  /// pkg/cli/server/server.go, `PrivateIP`).
   private func readdressed(
-    from has: K3sSettings, to wanted: K3sSettings
+    from installed: K3sSettings, to wanted: K3sSettings
   ) -> Diagnostic? {
     let chosen = known?.etcd == nil ? nil : known?.addresses.first
-    guard let before = has["node-ip"]?.items.first ?? chosen,
+    guard let before = installed["node-ip"]?.items.first ?? chosen,
       let after = wanted["node-ip"]?.items.first, before != after
     else { return nil }
     return Diagnostic(
@@ -152,9 +155,9 @@ struct ImmutableKeys {
         + " the cluster and let it rejoin", at: node.place)
   }
 
-  /// A single server has nobody to agree with, but what is baked in stays baked in.
-  private func mattersAlone(_ frozen: ConfigRules.ImmutableKey) -> Bool {
-    node.cluster.servers.count > 1 || frozen.remedy != ConfigRules.outage
+  /// Returns whether a key is immutable in this cluster; a single server may change keys that only have to match.
+  private func isEnforced(_ rule: ConfigRules.ImmutableKey) -> Bool {
+    node.cluster.servers.count > 1 || rule.remedy != ConfigRules.outage
   }
 
   private func servesLoadBalancers(_ settings: K3sSettings) -> Bool {
@@ -178,11 +181,11 @@ struct ImmutableKeys {
     value.plain.isEmpty ? "none" : value.plain
   }
 
-  /// A node that is called otherwise is another node, and the old one stays behind.
-  private func renamed(from has: K3sSettings) -> Diagnostic? {
-    // A config that was lost says nothing; the cluster still knows what the machine is called.
-    if has["node-name"] == nil, let known, known.machineID == machine.machineID { return nil }
-    let old = (has["node-name"]?.texts.first ?? machine.hostname).lowercased()
+  /// Returns the refusal for a changed node name, which would register a new node and leave the old one behind.
+  private func renamed(from installed: K3sSettings) -> Diagnostic? {
+    // If the config was lost, the machine ID of the registered node still confirms its name.
+    if installed["node-name"] == nil, let known, known.machineID == machine.machineID { return nil }
+    let old = (installed["node-name"]?.texts.first ?? machine.hostname).lowercased()
     guard old != node.name, !old.isEmpty else { return nil }
     return Diagnostic(
       "\(node.host) is the node \"\(old)\" in \(node.cluster.name)",

@@ -1,13 +1,13 @@
 package import HelixModel
 import HelixYAML
 
-/// One value of k3s's config file; k3s turns each into the words of a flag, so only words count.
+/// A value in k3s's config file, stored as words because k3s converts each value to flag arguments.
 package struct K3sConfigValue: Sendable, Hashable {
   package enum Word: Sendable, Hashable {
     case text(String)
-    /// Looked up where the file is written.
+    /// A secret that is resolved when the file is written.
     case secret(SecretName)
-    /// On a host: the keyed fingerprint of a value that stayed there.
+    /// The keyed fingerprint of a secret that stays on the host.
     case hidden(String)
   }
 
@@ -27,7 +27,7 @@ package struct K3sConfigValue: Sendable, Hashable {
     K3sConfigValue(words: texts.map(Word.text), isList: true)
   }
 
-  /// The words that are text, joined for people and for comparing.
+  /// The words joined by commas, with placeholders for secrets, for display and comparison.
   package var plain: String {
     words.map { word in
       switch word {
@@ -68,8 +68,7 @@ package struct K3sSettings: Sendable, Hashable {
     K3sSettings(values.filter { !keys.contains($0.key) })
   }
 
-  /// These settings with others laid over them, key by key; `key+` adds to a list
-  /// (k3s pkg/configfilearg/parser.go).
+  /// Returns these settings overridden key by key; `key+` appends to a list (k3s pkg/configfilearg/parser.go).
   func overlaid(by other: K3sSettings) -> K3sSettings {
     var values = values
     for (key, value) in other.values where !key.hasSuffix("+") { values[key] = value }
@@ -98,7 +97,7 @@ package struct K3sSettings: Sendable, Hashable {
   private static func rendered(_ word: K3sConfigValue.Word) -> [TemplateText.Part] {
     switch word {
     case .text(let text): [.literal(yamlScalar(text))]
-    // Single quotes read everything but themselves as it is; tokens hold none.
+    // In single quotes only the quote itself needs escaping, and tokens contain none.
     case .secret(let name): [.literal("'"), .secret(name), .literal("'")]
     case .hidden: [.literal("‹another value›")]
     }
@@ -107,7 +106,7 @@ package struct K3sSettings: Sendable, Hashable {
 
 /// Reads k3s's config file: keys with a scalar or a list of scalars.
 package enum K3sConfigReader {
-  /// The settings in a file; nil where there is anything beyond that, and nobody can tell.
+  /// Returns the settings in a file, or nil if it has any other structure.
   package static func read(_ text: String) -> K3sSettings? {
     guard let documents = try? YAMLReader.read(text, file: "config.yaml", keepingTimes: true),
       documents.count < 2
@@ -138,8 +137,8 @@ package enum K3sConfigReader {
     case .text(let text) where text.hasPrefix(InstalledConfig.hiddenMark):
       .hidden(String(text.dropFirst(InstalledConfig.hiddenMark.count)))
     case .text(let text): .text(text)
-    case .bool(let truth): .text(truth ? "true" : "false")
-    // k3s writes octal numbers anew, and all others as they stand.
+    case .bool(let flag): .text(flag ? "true" : "false")
+    // k3s converts octal numbers to decimal and keeps all others as written.
     case .integer(let number) where node.written?.hasPrefix("0") == true: .text(String(number))
     case .integer, .number, .null: .text(node.written ?? "")
     case .sensitive, .list, .mapping: nil

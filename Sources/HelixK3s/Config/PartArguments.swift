@@ -2,9 +2,9 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// What k3s hands on to its parts: `kubelet-arg`, `kube-apiserver-arg` and their like.
+/// The arguments that k3s passes to its components, such as `kubelet-arg` and `kube-apiserver-arg`.
 ///
-/// A part that does not know an argument ends, and k3s with it (k3s pkg/daemons/executor/embed.go).
+/// A component exits on an unknown argument, and k3s exits with it (k3s pkg/daemons/executor/embed.go).
 struct PartArguments {
   let node: K3sNode
   private let settings: K3sSettings
@@ -14,7 +14,7 @@ struct PartArguments {
     settings = node.cluster.settings(of: node.host, node.role)
   }
 
-  /// The names that it uses, each once.
+  /// The argument names, sorted and without duplicates.
   private var names: [String] {
     let words = settings.values.filter { $0.key.hasSuffix("-arg") }.flatMap(\.value.texts)
     return Set(words.map { Self.halves($0).name }).filter(Self.isName).sorted()
@@ -31,7 +31,7 @@ struct PartArguments {
   private static func halves(_ word: String) -> (name: String, value: String) {
     let word = word.drop { $0 == "-" }
     let halves = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-    // `name+=value` adds to what k3s itself gives.
+    // `name+=value` appends to the value that k3s sets.
     let name = halves[0].hasSuffix("+") ? halves[0].dropLast() : halves[0]
     return (String(name), halves.count > 1 ? String(halves[1]) : "")
   }
@@ -44,10 +44,10 @@ struct PartArguments {
   }
 }
 
-// MARK: - Names that k3s does not know
+// MARK: - Unknown arguments
 
 extension PartArguments {
-  /// Names that are not in the program that k3s has unpacked on the host, with the nearest one that is.
+  /// The names that are missing from the binary that k3s has unpacked on the host, each with its closest match.
   var unknown: Fact<[String: String]>? {
     let names = names.filter { !Self.isGenerated($0) }
     guard !names.isEmpty else { return nil }
@@ -89,22 +89,24 @@ extension PartArguments {
       .map(\.value)
   }
 
-  /// Why an argument of the API server must not be changed at once: servers get it one after the other.
-  func needsStages(from has: K3sSettings) -> Diagnostic? {
+  /// Returns the refusal for an API server argument that needs a staged change, as servers restart one at a time.
+  func needsStages(from installed: K3sSettings) -> Diagnostic? {
     guard node.role == .server, node.cluster.servers.count > 1 else { return nil }
-    return issuers(from: has) ?? encryption(from: has)
+    return issuers(from: installed) ?? encryption(from: installed)
   }
 
-  /// The first one signs, and all are accepted (kubernetes.io/docs/reference/command-line-tools-reference/kube-apiserver).
-  private func issuers(from has: K3sSettings) -> Diagnostic? {
+  /// Checks a change of issuers, of which the first signs and all are accepted.
+  ///
+  /// Source: kubernetes.io/docs/reference/command-line-tools-reference/kube-apiserver
+  private func issuers(from installed: K3sSettings) -> Diagnostic? {
     let name = "service-account-issuer"
     let domain = settings["cluster-domain"]?.plain ?? "cluster.local"
-    let standard = "https://kubernetes.default.svc.\(domain)"
+    let defaultIssuer = "https://kubernetes.default.svc.\(domain)"
     let accepted = { (settings: K3sSettings) in
       let values = Self.values(name, in: settings)
-      return values.isEmpty ? [standard] : values
+      return values.isEmpty ? [defaultIssuer] : values
     }
-    let (old, new) = (accepted(has), accepted(settings))
+    let (old, new) = (accepted(installed), accepted(settings))
     guard !old.contains(new[0]) || !new.contains(old[0]) else { return nil }
     return Diagnostic(
       "\(name) of \(node.cluster.name) would go from \(old[0]) to \(new[0]) at once",
@@ -114,9 +116,9 @@ extension PartArguments {
         + " when its tokens have expired", at: node.location)
   }
 
-  private func encryption(from has: K3sSettings) -> Diagnostic? {
+  private func encryption(from installed: K3sSettings) -> Diagnostic? {
     let name = "encryption-provider-config"
-    let (old, new) = (Self.values(name, in: has), Self.values(name, in: settings))
+    let (old, new) = (Self.values(name, in: installed), Self.values(name, in: settings))
     guard old != new else { return nil }
     return Diagnostic(
       "\(name) of \(node.cluster.name) would change from \(old.first ?? "none") to \(new.first ?? "none")",
@@ -127,23 +129,23 @@ extension PartArguments {
   }
 }
 
-// MARK: - What cannot go back
+// MARK: - Changes that cannot be rolled back
 
 extension PartArguments {
-  /// Policies for which the kubelet keeps a state, and does not start with that of another
+  /// Policies for which the kubelet keeps a state file, and fails to start if it belongs to another policy
   /// (kubernetes.io/docs/tasks/administer-cluster/cpu-management-policies).
   private static let policies = [
     "cpu-manager-policy": "/var/lib/kubelet/cpu_manager_state",
     "memory-manager-policy": "/var/lib/kubelet/memory_manager_state",
   ]
 
-  /// What a change takes that the node cannot do by itself, nor take back.
-  func warnings(from has: K3sSettings) -> [Diagnostic] {
+  /// Returns warnings for changes that need manual steps and cannot be rolled back automatically.
+  func warnings(from installed: K3sSettings) -> [Diagnostic] {
     Self.policies.sorted { $0.key < $1.key }.compactMap { name, file in
       let value = { (settings: K3sSettings) in
         (settings["kubelet-arg"]?.texts ?? []).map(Self.halves).last { $0.name == name }?.value
       }
-      guard value(has) != value(settings) else { return nil }
+      guard value(installed) != value(settings) else { return nil }
       return Diagnostic(
         "\(name) of \(node.host) changes, which takes more than a restart",
         reason:

@@ -1,12 +1,12 @@
 package import HelixModel
 import HelixPlan
 
-/// What cluster.yaml wants registries.yaml to say, written out once for every node.
+/// The registries.yaml that cluster.yaml declares, rendered once for all nodes.
 package struct RegistriesFile: Sendable, Hashable {
   package let content: TemplateText
   let location: SourceLocation
 
-  /// Keys whose values must not stand in cluster.yaml; every other value is shown in plans.
+  /// Keys whose values must not be plain text in cluster.yaml; every other value is shown in plans.
   private static let secretKeys = ["password", "auth", "identity_token", "identitytoken"]
   private static let topKeys = ["mirrors", "configs", "auths"]
 
@@ -20,13 +20,13 @@ package struct RegistriesFile: Sendable, Hashable {
             ?? "k3s knows \(Self.topKeys.joined(separator: " and "))",
           at: entry.keyLocation))
     }
-    Self.refuseWrittenOut(YAMLNode(.mapping(declared.value), at: declared.location), &problems)
+    Self.refusePlainSecrets(YAMLNode(.mapping(declared.value), at: declared.location), &problems)
     var parts: [TemplateText.Part] = [.literal("# \(GeneratedFile.mark)\n")]
     Self.write(declared.value, indent: "", into: &parts)
     content = TemplateText(joining: parts)
   }
 
-  private static func refuseWrittenOut(_ node: YAMLNode, _ problems: inout [Diagnostic]) {
+  private static func refusePlainSecrets(_ node: YAMLNode, _ problems: inout [Diagnostic]) {
     for entry in node.mapping?.entries ?? [] {
       let isPlain = entry.value.mapping == nil && !entry.value.value.holdsSecret
       if isPlain, secretKeys.contains(entry.key) {
@@ -37,9 +37,9 @@ package struct RegistriesFile: Sendable, Hashable {
             remedy: "move it to the secrets and write { secret: NAME }",
             at: entry.value.location))
       }
-      refuseWrittenOut(entry.value, &problems)
+      refusePlainSecrets(entry.value, &problems)
     }
-    for element in node.list ?? [] { refuseWrittenOut(element, &problems) }
+    for element in node.list ?? [] { refusePlainSecrets(element, &problems) }
   }
 }
 
@@ -55,7 +55,7 @@ extension RegistriesFile {
     }
   }
 
-  /// What stands behind a key or a dash, up to the end of its last line.
+  /// Writes the value that follows a key or a dash, including its final newline.
   private static func write(
     _ node: YAMLNode, indent: String, into parts: inout [TemplateText.Part]
   ) {
@@ -77,7 +77,7 @@ extension RegistriesFile {
     if let secret = node.namedSecret { return quoted("\(secret: secret)") }
     switch node.value {
     case .null: return [.literal("null")]
-    case .bool(let truth): return [.literal(truth ? "true" : "false")]
+    case .bool(let flag): return [.literal(flag ? "true" : "false")]
     case .integer(let number): return [.literal(node.written ?? String(number))]
     case .number(let number): return [.literal(node.written ?? number.description)]
     case .text(let text): return [.literal(scalar(text))]
@@ -90,10 +90,10 @@ extension RegistriesFile {
     text.coded(.quotedForYAML)?.parts ?? []
   }
 
-  /// Text that stays text.
+  /// Returns a YAML scalar that is read back as a string.
   ///
-  /// What begins with a letter has single quotation marks or none, and all else double ones: another spelling
-  /// would restart k3s on every node for nothing.
+  /// Text that begins with a letter is plain or single-quoted, and other text is double-quoted. Changing this spelling
+  /// would needlessly restart k3s on every node.
   private static func scalar(_ text: String) -> String {
     let reads = text.first.map { $0.isLetter || $0 == "/" } ?? false
     if !isPrintable(text) || reads && !["true", "false"].contains(text) { return yamlText(text) }

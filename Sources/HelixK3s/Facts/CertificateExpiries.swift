@@ -2,14 +2,14 @@ import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// When a certificate on a host ends.
+/// The expiry time of a certificate on a host.
 package struct CertificateExpiry: Sendable, Hashable {
-  /// Below k3s's data directory: `server/tls/client-admin.crt`.
+  /// The path relative to k3s's data directory, such as `server/tls/client-admin.crt`.
   package var file: String
   /// Seconds since 1970.
   package var ends: Int
 
-  /// `2027-01-31`.
+  /// The expiry date, such as `2027-01-31`.
   var day: String {
     let date = CalendarDate(daysSince1970: ends / 86_400)
     return [date.year, date.month, date.day].map { String($0).zeroPadded(to: 2) }
@@ -17,11 +17,11 @@ package struct CertificateExpiry: Sendable, Hashable {
   }
 }
 
-/// When the certificates that k3s made on a host end; certificates are no secrets, keys stay.
+/// The expiry times of k3s's certificates on a host; only certificates are read, never their keys.
 package struct CertificateExpiries: Sendable, Hashable {
-  /// By file.
+  /// One entry per file.
   var ends: [CertificateExpiry]
-  /// Files that hold no certificate that can be read.
+  /// Files that contain no readable certificate.
   var unreadable: [String]
   /// The host's clock, in seconds since 1970.
   var now: Int?
@@ -33,7 +33,7 @@ package struct CertificateExpiries: Sendable, Hashable {
     "certificates", command: command(directories.map { "\($0)/*.crt" }), parse: parse,
     summary: { $0.first.map { "\($0.file) ends first" } ?? "none" })
 
-  /// Some that k3s makes and renews with all others: a plan need not carry the rest of them.
+  /// A sample of the certificates, which is enough for a plan because k3s renews all of them together.
   static let renewed = Fact<CertificateExpiries>(
     "k3s-certificates",
     command: command([
@@ -77,7 +77,7 @@ package struct CertificateExpiries: Sendable, Hashable {
     return read
   }
 
-  /// Files under names that k3s has given up are renewed by nobody, and nobody reads them.
+  /// Removes obsolete certificate files, which k3s neither renews nor reads.
   private mutating func dropLeftovers() {
     // Unused from v1.29.13 on, and deleted only since k3s commit db778faaf. Older versions copy them to
     // agent/, which is checked.

@@ -2,9 +2,9 @@ import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The config file on a host, its secrets replaced by fingerprints before it travelled.
+/// The config file on a host, with its secrets replaced by fingerprints before the transfer.
 package struct InstalledConfig: Sendable, Hashable {
-  /// The file's words, without comments; nil when there is no file.
+  /// The file's contents without comments; nil if there is no file.
   package var text: String?
   var mode: String
   /// Files of config.yaml.d, each with the keys it sets.
@@ -20,7 +20,7 @@ package struct InstalledConfig: Sendable, Hashable {
       ]),
     parse: parse, summary: \.summary)
 
-  /// Marks a value that stayed on the host; its fingerprint follows.
+  /// The prefix of a fingerprint that replaces a secret.
   static let hiddenMark = "helix-hidden:"
 
   @Sendable

@@ -3,12 +3,12 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// APIs that somebody asked a server for and that a later release does not have.
+/// Deprecated APIs that clients have requested from a server and that a later version removes.
 package struct DeprecatedAPIs: Sendable, Hashable {
   struct API: Sendable, Hashable {
-    /// `policy/v1beta1 podsecuritypolicies`.
+    /// The group, version and resource, such as `policy/v1beta1 podsecuritypolicies`.
     var name: String
-    /// The release without it: `1.25`.
+    /// The version that removes it, such as `1.25`.
     var removedIn: String
 
     fileprivate var minor: Int? { removedIn.split(separator: ".").last.flatMap { Int($0) } }
@@ -16,12 +16,12 @@ package struct DeprecatedAPIs: Sendable, Hashable {
 
   var apis: [API]
 
-  /// Those that a release does not have any more.
+  /// Returns the APIs that a version no longer serves.
   func missing(in version: K3sVersion) -> [API] {
     apis.filter { api in api.minor.map { $0 <= version.minor } ?? false }
   }
 
-  /// Asked only where another minor is wanted: a server's metrics are many megabytes.
+  /// Returns a fact that reads the metrics only if the minor version changes, because they are many megabytes.
   static func fact(_ wanted: K3sVersion) -> Fact<DeprecatedAPIs> {
     Fact<DeprecatedAPIs>(
       "k3s-deprecated",
@@ -46,13 +46,13 @@ package struct DeprecatedAPIs: Sendable, Hashable {
         !removed.isEmpty
       else { return nil }
       let group = [labels["group"], labels["version"]].compactMap(\.self).filter { !$0.isEmpty }
-      let kind = [resource, labels["subresource"] ?? ""].filter { !$0.isEmpty }
+      let path = [resource, labels["subresource"] ?? ""].filter { !$0.isEmpty }
       return API(
-        name: "\(group.joined(separator: "/")) \(kind.joined(separator: "/"))", removedIn: removed)
+        name: "\(group.joined(separator: "/")) \(path.joined(separator: "/"))", removedIn: removed)
     }
   }
 
-  /// `group="policy",version="v1beta1"` taken apart; no label of these holds a quotation mark.
+  /// Parses labels such as `group="policy",version="v1beta1"`; their values contain no quotation marks.
   private static func labels(_ text: String) -> [String: String] {
     let pairs = text.split(separator: "\",").compactMap { pair -> (String, String)? in
       let halves = pair.split(separator: "=", maxSplits: 1)
@@ -63,15 +63,15 @@ package struct DeprecatedAPIs: Sendable, Hashable {
   }
 }
 
-// MARK: - Before another minor release
+// MARK: - Minor version upgrades
 
 extension DeprecatedAPIs {
-  /// What every server is asked: each counts what it was asked for itself.
+  /// Returns a query for every server, because each counts only the requests that it served.
   package static func requiredFacts(_ cluster: K3sCluster) -> [FactQuery] {
     cluster.servers.map { FactQuery(fact(cluster.version.value), on: $0.host) }
   }
 
-  /// What is worth knowing before servers come to another minor release, whoever brings them there.
+  /// Returns a warning if an upgrade of the minor version, by either strategy, removes APIs that are in use.
   package static func warning(
     _ cluster: K3sCluster, from: K3sVersion, to: K3sVersion, _ facts: inout FactReader
   ) throws(Diagnostic) -> Diagnostic? {
@@ -82,9 +82,9 @@ extension DeprecatedAPIs {
       missing.formUnion(try facts.read(fact, on: server.host).missing(in: to))
     }
     guard !missing.isEmpty else { return nil }
-    let told = missing.map { "\($0.name) (gone in \($0.removedIn))" }.sorted()
+    let descriptions = missing.map { "\($0.name) (gone in \($0.removedIn))" }.sorted()
     return Diagnostic(
-      "\(to) does not have APIs that are still requested: \(told.joined(separator: ", "))",
+      "\(to) does not have APIs that are still requested: \(descriptions.joined(separator: ", "))",
       reason: "requests to them fail after the upgrade",
       remedy: "migrate manifests and clients to the newer API first",
       at: cluster.version.location, severity: .warning)

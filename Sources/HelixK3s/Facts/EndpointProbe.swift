@@ -1,16 +1,16 @@
 import HelixModel
 package import HelixPlan
 
-/// What a host finds when it asks a registration address for a cluster's CA.
+/// The result of requesting a cluster's CA from a registration address.
 package enum EndpointProbe: Sendable, Hashable {
-  /// A cluster answers, with this CA.
+  /// A cluster with this CA responds.
   case cluster(ca: String)
-  /// Nothing answers, or nothing that is a k3s cluster.
+  /// Nothing responds, or the service is not k3s.
   case nothing
-  /// The host has no tool to ask with.
+  /// The host has no tool that can send the request.
   case unknown
 
-  /// What stands behind each of some `address:port`, asked at once, so that dead ones cost one wait.
+  /// Returns a fact that probes each `address:port` in parallel, so that unreachable ones share one timeout.
   package static func fact(
     _ targets: [String], id: String = "k3s-served"
   ) -> Fact<[String: EndpointProbe]> {

@@ -1,13 +1,14 @@
 import HelixModel
 
-/// A node's part in etcd, as k3s's leader writes it into the node's condition `EtcdIsVoter` every 15 s.
+/// A node's etcd membership, as k3s's leader writes it to the node condition `EtcdIsVoter` every 15 s.
 ///
-/// Source: k3s pkg/etcd/etcd.go, `manageLearners` and `setEtcdStatusCondition`. Since v1.28.6 and v1.29.1
-/// a member that does not answer is `False` with the reason `Unhealthy`, be it a voter or a learner. It
-/// counts for the majority all the same, so it is taken for a voter.
+/// Source: k3s pkg/etcd/etcd.go, `manageLearners` and `setEtcdStatusCondition`. Since v1.28.6 and v1.29.1 an
+/// unresponsive member is `False` with the reason `Unhealthy`, whether it votes or is a learner. It may still count
+/// towards the majority, so it is treated as a voting member.
 package enum EtcdMember: Sendable, Hashable {
-  /// With whether its etcd answered the leader; a server that died may be said to answer for a while, or
-  /// in some releases for ever.
+  /// A voting member, and whether its etcd responded to the leader.
+  ///
+  /// A crashed server may be reported as responding for a while, or indefinitely in some versions.
   case voter(answers: Bool)
   case learner
 
@@ -16,7 +17,7 @@ package enum EtcdMember: Sendable, Hashable {
     #"{.status.conditions[?(@.type=="EtcdIsVoter")].status}:"#
     + #"{.status.conditions[?(@.type=="EtcdIsVoter")].reason}"#
 
-  /// Reads `cell`; nil for a node that is no member of etcd.
+  /// Parses `cell`; nil for a node that is not an etcd member.
   package init?(cell: some StringProtocol) {
     let words = cell.split(separator: ":", omittingEmptySubsequences: false)
     switch (words[0], words.count > 1 ? words[1] : "") {

@@ -2,21 +2,21 @@ import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// What the etcd on a server counts of itself, from its plain listener on the loopback address.
+/// The metrics of a server's etcd, read from its plain HTTP listener on the loopback address.
 package struct EtcdMetrics: Sendable, Hashable {
-  /// Whether it knows a leader; without one nothing can be written.
+  /// Whether the member has a leader; without one, writes fail.
   package var hasLeader: Bool?
   package var isLeader: Bool
   package var isLearner: Bool
-  /// Since the process started, as all that is counted here.
+  /// The number of leader changes since the process started, which is the period of all counters here.
   package var leaderChanges: Int?
   package var databaseBytes: Int?
   package var usedBytes: Int?
   package var quotaBytes: Int?
-  /// The seconds within which 99 of 100 writes of the log were on the disk.
+  /// The 99th percentile of the WAL fsync duration, in seconds.
   package var fsync99: Double?
 
-  /// Nil where no etcd answers.
+  /// The metrics, or nil if etcd does not respond.
   package static let fact = Fact<EtcdMetrics?>(
     "etcd-metrics",
     command: """
@@ -26,7 +26,7 @@ package struct EtcdMetrics: Sendable, Hashable {
       """,
     parse: parse, summary: { $0.map(\.summary) ?? "no answer" })
 
-  // The whole page has some thousand lines.
+  // The whole page has several thousand lines.
   private static let wanted =
     "^etcd_(server_(has_leader|is_leader|is_learner|leader_changes_seen_total"
     + "|quota_backend_bytes)|mvcc_db_total_size_in_(use_in_)?bytes"
@@ -52,14 +52,14 @@ package struct EtcdMetrics: Sendable, Hashable {
       fsync99: page.quantile(0.99, of: "etcd_disk_wal_fsync_duration_seconds"))
   }
 
-  // What is measured is never the same twice.
+  // Omits measurements, which differ on every read.
   private var summary: String {
     let part = isLearner ? "learner" : isLeader ? "leader" : "follower"
     return hasLeader == false ? "\(part) without a leader" : part
   }
 }
 
-/// The samples of a page in Prometheus's text form, as etcd writes it: one a line, without times.
+/// The samples of a page in the Prometheus text format, as etcd writes it: one per line, without timestamps.
 private struct MetricsPage {
   /// `name{le="0.001"}` and its value.
   private typealias Sample = (series: Substring, value: Double)
@@ -75,14 +75,14 @@ private struct MetricsPage {
 
   subscript(name: String) -> Double? { samples.first { $0.series == name }?.value }
 
-  /// The same as a whole number; nil where it is none.
+  /// Returns a sample rounded to an integer, or nil if it is missing or out of range.
   func count(_ name: String) -> Int? { self[name].flatMap { Int(exactly: $0.rounded()) } }
 
-  /// The seconds within which a part of all was done, by the histogram `name`; nil when nothing was counted.
+  /// Returns a quantile of the histogram `name`, in seconds, or nil if it has no observations.
   ///
-  /// Within a bucket all are taken to lie evenly. What took longer than the last bound counts as that bound.
+  /// Values are interpolated linearly within a bucket. Those above the highest finite bound count as that bound.
   func quantile(_ part: Double, of name: String) -> Double? {
-    // Each bucket counts all that took no longer than its bound.
+    // Buckets are cumulative.
     let beginning = "\(name)_bucket{le=\""
     let buckets = samples.compactMap { series, count -> (bound: Double, count: Double)? in
       guard series.hasPrefix(beginning), count >= 0,

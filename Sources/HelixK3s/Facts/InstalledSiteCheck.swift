@@ -1,20 +1,20 @@
 import HelixModel
 package import HelixPlan
 
-/// The check on a server, and what it has found.
+/// The state of the site check on a server, and its last result.
 package struct InstalledSiteCheck: Sendable, Hashable {
-  /// Of all its files; nil where there are none.
+  /// The fingerprint of all its files; nil if it is not installed.
   package var fingerprint: String?
-  /// Why the last check could not read where the cluster lives.
+  /// The reason the last check could not read the cluster record.
   package var failure: String?
   /// Whether this curl can sign a request to S3.
   package var canSign: Bool
-  /// The highest generation of the record that the server has seen.
+  /// The highest generation of the cluster record that the server has seen.
   package var generation: Int?
   /// Whether its script still obeys a missing or older record.
   package var isOutdated: Bool
 
-  // Before 7.87 curl does not sign the headers that S3 wants (curl's CHANGES, aws_sigv4).
+  // Before 7.87 curl does not sign the headers that S3 requires (curl's CHANGES, aws_sigv4).
   package static let fact = Fact<InstalledSiteCheck>(
     "k3s-place-check",
     command: """
@@ -40,9 +40,9 @@ package struct InstalledSiteCheck: Sendable, Hashable {
 package enum SiteCheckFiles {
   package static let script = "\(HostPaths.state)/place-check"
   package static let request = "\(HostPaths.state)/place-request"
-  /// What the last check found: `here`, `moved PLACE`, or `unknown REASON`.
+  /// The result of the last check: `here`, `moved SITE`, or `unknown REASON`.
   package static let answer = "\(HostPaths.state)/place"
-  /// The highest generation of the record that this server has seen.
+  /// The highest generation of the cluster record that this server has seen.
   package static let generation = "\(HostPaths.state)/place-generation"
   package static let dropIn = "/etc/systemd/system/k3s.service.d/helix-place.conf"
   package static let service = "/etc/systemd/system/helix-place.service"

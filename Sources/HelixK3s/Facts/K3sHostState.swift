@@ -2,12 +2,12 @@ import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// What k3s left on a host's disk and what of it runs.
+/// The state of k3s's data and services on a host.
 package struct K3sHostState: Sendable, Hashable {
   package enum Datastore: String, Sendable { case etcd, sqlite }
 
   package struct Unit: Sendable, Hashable {
-    /// systemd's word: `active`, `activating`, `inactive`, `failed`.
+    /// The systemd state, such as `active`, `activating`, `inactive` or `failed`.
     package var activity: String
     package var isEnabled: Bool
 
@@ -18,43 +18,43 @@ package struct K3sHostState: Sendable, Hashable {
 
   package var units: [K3sNodeRole: Unit]
   package var datastore: Datastore?
-  /// The cluster the server part belongs to, by its CA's hash.
+  /// The hash of the CA in the server's data, which identifies its cluster.
   package var serverCA: String?
-  /// The cluster the agent part belongs to.
+  /// The hash of the CA in the agent's data.
   package var agentCA: String?
-  /// What the cluster's CA was, in order, where it has been replaced.
+  /// The hashes of the cluster's successive CAs, oldest first; empty if the CA was never rotated.
   var authorities: [String] = []
-  /// The keyed fingerprint of the password the server lives with.
+  /// The keyed fingerprint of the token password that the server uses.
   var tokenPassword: String?
-  /// Whether etcd has proved that it is the cluster's; asked where the token has been changed before.
+  /// Whether the password was verified against etcd, which is done only after a token rotation.
   var tokenIsProved = false
   var hasNodePassword: Bool
-  /// What the server says of etcd, without the nodes that its API lists.
+  /// The etcd status that the server reports, without the nodes that its API lists.
   var votes: EtcdStatus
-  /// Whether the API of the running server says that it is ready; true where none runs.
+  /// Whether the API of the running server reports that it is ready; true if no server runs.
   package var apiIsReady: Bool
-  /// Whether the running k3s says that the cluster knows its node with another password.
+  /// Whether the running k3s reports that the cluster has a different password for its node.
   var passwordIsRejected: Bool
   /// When the running process started, in seconds since 1970.
   package var started: Int?
   /// Files that changed after the running process started.
   var newerFiles: [String]
-  /// Whether k3s was restarted with other files, and has not been seen healthy with them.
+  /// Whether k3s was restarted with changed files and has not passed a health check since.
   var hasUnverifiedFiles = false
   /// The latest change that was rolled back.
   var rolledBack: RolledBackChange?
-  /// The site that took the cluster over, where a failover has stopped k3s here.
+  /// The active site, if a failover has stopped k3s on this host.
   package var movedTo: String?
   var settings = HostSettings()
   /// The keyed fingerprint of the password that a server requires of agents, if it has one for them.
   var agentPassword: String?
-  /// The checks that fail in the API's `/readyz`; empty if it is ready or does not answer.
+  /// The checks that fail in the API's `/readyz`; empty if it is ready or does not respond.
   package var failingChecks: [String] = []
 
-  /// Whether etcd says on its local listener that it is healthy; nil where there is none.
+  /// Whether etcd reports on its local listener that it is healthy; nil on a host without etcd.
   package var etcdIsHealthy: Bool? { datastore == .etcd ? votes.etcd == .healthy : nil }
   package var etcdIsLearner: Bool { votes.isLearner }
-  /// Nodes that a job of system-upgrade-controller works on, as this server tells.
+  /// The nodes on which a system-upgrade-controller job is running, according to this server.
   var upgrading: [String] { votes.upgrading.sorted() }
 
   package func unit(_ role: K3sNodeRole) -> Unit {

@@ -2,9 +2,9 @@ package import HelixKubernetes
 package import HelixModel
 import HelixPlan
 
-/// Labels and taints of a node: those that are asked for, or those of them that it has.
+/// The declared or actual labels and taints of a node.
 struct LabelsAndTaints: Sendable, Hashable {
-  /// What tells a taint from the others of its node.
+  /// The key and effect, which identify a taint on its node.
   struct TaintKey: Sendable, Hashable, Comparable, CustomStringConvertible {
     var key: String
     var effect: String
@@ -21,7 +21,7 @@ struct LabelsAndTaints: Sendable, Hashable {
 
   var isEmpty: Bool { labels.isEmpty && taints.isEmpty }
 
-  /// What `node-label` and `node-taint` say.
+  /// Parses the `node-label` and `node-taint` settings.
   init(_ settings: K3sSettings) {
     for word in Self.words(settings["node-label"]) {
       let (key, value) = Self.halves(word)
@@ -43,22 +43,22 @@ struct LabelsAndTaints: Sendable, Hashable {
     return (String(parts[0]), parts.count == 2 ? String(parts[1]) : "")
   }
 
-  /// The names alone, as the node's annotation remembers them.
+  /// The names without values, as the node's annotation records them.
   var names: Set<String> {
     Set(labels.keys.map { "label/\($0)" } + taints.keys.map { "taint/\($0)" })
   }
 }
 
-/// A node's marks as the cluster has them, as far as they are helix-infra's business.
+/// The labels and taints of a node in the cluster, limited to those that helix-infra manages.
 struct LiveLabelsAndTaints: Sendable, Hashable {
-  /// Names which marks of a node helix-infra has set.
+  /// The annotation that lists the labels and taints that helix-infra has set.
   static let annotation = "helix.infra/marks"
 
-  /// Those that are asked for or were set earlier; the others are somebody else's.
+  /// Those that are declared or were set by an earlier run; all others are unmanaged.
   var marks: LabelsAndTaints
   var remembered: Set<String>
 
-  /// By node, of the nodes that are asked for; nil when the API does not answer.
+  /// Returns a fact with an entry for each requested node; its value is nil if the API does not respond.
   static func fact(_ wanted: [String: LabelsAndTaints]) -> Fact<[String: LiveLabelsAndTaints]?> {
     Fact<[String: LiveLabelsAndTaints]?>(
       "k3s-node-marks", command: template, together: NodeQuery.program,
@@ -108,29 +108,30 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
   }
 
   private static func summary(_ nodes: [String: LiveLabelsAndTaints]) -> String {
-    let told = nodes.sorted { $0.key < $1.key }.map { name, live in
+    let descriptions = nodes.sorted { $0.key < $1.key }.map { name, live in
       let labels = live.marks.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
       let taints = live.marks.taints.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
       return "\(name) \((labels + taints + live.remembered.sorted()).joined(separator: " "))"
     }
-    let text = told.joined(separator: ", ")
+    let text = descriptions.joined(separator: ", ")
     return text.utf8.count > 400 ? "\(nodes.count) nodes, \(shortDigest(text))" : text
   }
 }
 
-/// A taint of a node, or one that k3s is told to give it.
+/// A taint on a node, or one that is declared in k3s's config.
 package struct NodeTaint: Sendable, Hashable, Comparable {
   package var key: String
   var value: String
   package var effect: String
 
-  /// Those that Kubernetes puts on nodes and takes away by itself; the controller's jobs tolerate a
-  /// cordon, and on an unhealthy node they should wait.
+  /// Whether Kubernetes adds and removes the taint itself.
+  ///
+  /// The controller's jobs already tolerate a cordon, and should wait on an unhealthy node.
   package var isPassing: Bool { key.hasPrefix("node.kubernetes.io/") }
 
-  /// Taints that an operator has given, each key and effect once.
+  /// Returns tolerations for the taints that an operator has set, one per key and effect.
   ///
-  /// Whatever the value is: another one on the next server must not keep the upgrade off it.
+  /// They match any value, so that a different value on another server does not block its upgrade.
   package static func tolerations(of taints: [NodeTaint]) -> [ManifestValue] {
     var seen: Set<[String]> = []
     return taints.sorted().filter {
@@ -140,7 +141,7 @@ package struct NodeTaint: Sendable, Hashable, Comparable {
     }
   }
 
-  /// Whether a toleration lets pods onto a node with the taint.
+  /// Returns whether a toleration matches the taint.
   package func isTolerated(by toleration: YAMLNode) -> Bool {
     guard let fields = toleration.mapping else { return false }
     if let effect = fields["effect"]?.text, !effect.isEmpty, effect != self.effect { return false }
@@ -157,7 +158,7 @@ package struct NodeTaint: Sendable, Hashable, Comparable {
 }
 
 extension NodeTaint {
-  /// `key=value:effect`, as k3s's `node-taint` has it.
+  /// Parses `key=value:effect`, the format of k3s's `node-taint`.
   package init?(flag: String) {
     guard let colon = flag.lastIndex(of: ":") else { return nil }
     let front = flag[..<colon].split(separator: "=", maxSplits: 1).map(String.init)

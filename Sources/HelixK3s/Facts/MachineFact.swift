@@ -2,9 +2,9 @@ import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// What a machine is and whether k3s can run on it.
+/// The properties of a machine that determine whether k3s can run on it.
 package struct MachineFacts: Sendable, Hashable {
-  /// The word of `uname -m`.
+  /// The output of `uname -m`.
   package var machine: String
   package var machineID: String
   package var bootID: String
@@ -14,11 +14,11 @@ package struct MachineFacts: Sendable, Hashable {
   package var memoryKiB: Int?
   var swaps: Bool
   var hasMemoryController: Bool
-  /// The kubelet of Kubernetes 1.35 and later does not start there unless told to.
+  /// Whether the host uses cgroup v1, on which the kubelet of Kubernetes 1.35 and later does not start by default.
   var hasOldCgroups: Bool
   var data: DiskSpace
   var binary: DiskSpace
-  /// Every address of the host; empty when it could not be told.
+  /// Every address of the host; empty if they could not be read.
   package var addresses: [String]
 
   /// A directory that k3s writes to.
@@ -29,11 +29,11 @@ package struct MachineFacts: Sendable, Hashable {
     var isReadOnly: Bool
   }
 
-  /// What is written to a host, in KiB of data and of binaries.
+  /// An operation that needs disk space for data and binaries, measured in KiB.
   package enum Purpose {
     /// Unpacked binaries, images and the datastore; the binary, the previous one and the upload.
     case install
-    /// Binaries unpacked beside those that run; the upload.
+    /// Binaries unpacked next to the running ones; the upload.
     case upgrade
 
     fileprivate var needed: (data: Int, binary: Int) {
@@ -47,16 +47,16 @@ package struct MachineFacts: Sendable, Hashable {
   /// The problem with the first directory that is read-only or lacks the space that k3s needs.
   func obstacle(to purpose: Purpose) -> (summary: String, reason: String, remedy: String)? {
     let needed = purpose.needed
-    for (room, needed) in [(data, needed.data), (binary, needed.binary)] {
-      if room.isReadOnly {
+    for (space, needed) in [(data, needed.data), (binary, needed.binary)] {
+      if space.isReadOnly {
         return (
-          "cannot be written to in \(room.path)", "its file system is mounted read-only",
-          "see why: findmnt -T \(room.path); journalctl -k; then mount it read-write"
+          "cannot be written to in \(space.path)", "its file system is mounted read-only",
+          "see why: findmnt -T \(space.path); journalctl -k; then mount it read-write"
         )
       }
-      if let free = room.free, free < needed {
+      if let free = space.free, free < needed {
         return (
-          "has too little disk space in \(room.path)",
+          "has too little disk space in \(space.path)",
           "\(purpose == .install ? "a first install" : "another release") of k3s needs"
             + " \(needed >> 10) MiB there, and \(free >> 10) MiB are free",
           "free or add disk space"
@@ -97,12 +97,12 @@ package struct MachineFacts: Sendable, Hashable {
       addresses: words(of: lines["addresses"] ?? ""))
   }
 
-  // Uptime, free bytes and pod bridges move by nature; only what they mean is told.
+  // Omits or rounds values that change on their own, such as uptime, free bytes and pod bridges.
   private var summary: String {
-    let room = obstacle(to: .install) == nil ? "room enough" : "little room"
+    let space = obstacle(to: .install) == nil ? "room enough" : "little room"
     let memory = memoryKiB.map { "\(($0 + (1 << 20) - 1) >> 20) GiB" } ?? "unknown memory"
     return [
-      hostname, machine, system, "machine-id \(machineID)", memory, room,
+      hostname, machine, system, "machine-id \(machineID)", memory, space,
       swaps ? "swap" : "no swap",
       hasMemoryController ? "memory cgroup" : "no memory cgroup",
     ].joined(separator: ", ")

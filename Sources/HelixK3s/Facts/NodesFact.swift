@@ -1,36 +1,35 @@
 package import HelixModel
 package import HelixPlan
 
-/// A node as the cluster knows it.
+/// A node as the Kubernetes API reports it.
 package struct LiveNode: Sendable, Hashable {
   package var machineID: String
   package var version: K3sVersion?
   package var isReady: Bool
-  /// Whether its kubelet speaks to the cluster: a node that waits for a network plugin does, and is
-  /// not ready.
+  /// Whether its kubelet reports to the cluster, as it also does while the node waits for a network plugin.
   package var isHeard: Bool
-  /// Nil for a node that is no member of etcd.
+  /// The etcd membership; nil if the node is not a member.
   package var etcd: EtcdMember?
   package var isVoter: Bool? { etcd?.isVoter }
   var isCordoned = false
-  /// What it was cordoned for by helix-infra; nil when it was not, or by somebody else.
+  /// The reason helix-infra cordoned the node; nil if it is not cordoned, or something else cordoned it.
   var cordonedFor: String?
   var isCordonedByOthers: Bool { isCordoned && cordonedFor == nil }
-  /// The pool whose machine it is; nil for a host.
+  /// The pool that the machine belongs to; nil for an inventory host.
   package var pool: String?
-  /// How a cloud knows its machine: `linode://123`.
+  /// The cloud provider's ID of the machine, such as `linode://123`.
   package var providerID: String?
-  /// What helix-infra has taken it away for; nil when its turn is over.
+  /// The type of change for which the before hooks have run; nil once the after hooks have finished.
   package var turn: String?
-  /// Whether a run has left its last commands owed.
+  /// Whether the after-all hooks of an earlier run are still pending.
   package var owesAfterAll = false
-  /// Of a server, how far the rotation of the key of Secrets is there, and a hash of its keys: `rotate-2c26b4…`.
+  /// A server's stage in the rotation of the Secrets encryption key, and a hash of its keys: `rotate-2c26b4…`.
   package var secretsKeys: String?
   /// Its InternalIP addresses.
   var addresses: [String] = []
 }
 
-/// What a server's API says of the cluster's nodes; nil when it does not answer.
+/// The cluster's nodes as a server's API lists them; the fact is nil if the API does not respond.
 package struct NodeList: Sendable, Hashable {
   /// By name.
   package var nodes: [String: LiveNode]
@@ -78,15 +77,15 @@ package struct NodeList: Sendable, Hashable {
     }
   }
 
-  /// A cell that recordings may lack.
-  private static func text(_ cells: [Substring], _ place: Int) -> String? {
-    cells.count > place && !cells[place].isEmpty ? String(cells[place]) : nil
+  /// Returns a cell, or nil if it is empty or missing, as it may be in recordings.
+  private static func text(_ cells: [Substring], _ index: Int) -> String? {
+    cells.count > index && !cells[index].isEmpty ? String(cells[index]) : nil
   }
 
-  // Agents come and go by the hour where a pool grows and shrinks: only the members of etcd are told.
+  // Omits agents, because an autoscaled pool adds and removes them all the time.
   private var summary: String {
     let members = nodes.filter { $0.value.etcd != nil }.sorted { $0.key < $1.key }
-    let told = members.map { name, node in
+    let descriptions = members.map { name, node in
       "\(name) \(node.isVoter == true ? "voter" : "learner") \(node.isReady ? "ready" : "not ready")"
         + (node.version.map { " \($0)" } ?? "")
     }
@@ -97,6 +96,6 @@ package struct NodeList: Sendable, Hashable {
         node.owesAfterAll ? "\(name) owes after-all" : nil,
       ].compactMap(\.self)
     }
-    return (["answers"] + told + ours).joined(separator: ", ")
+    return (["answers"] + descriptions + ours).joined(separator: ", ")
   }
 }

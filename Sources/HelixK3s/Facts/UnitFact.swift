@@ -6,15 +6,15 @@ import HelixSpec
 struct InstalledUnit: Sendable, Hashable {
   enum Link: String, Sendable { case k3s, other, none }
 
-  /// The unit's lines, continued ones joined and secrets in flags hidden; nil when there is none.
+  /// The unit's text, with continuation lines joined and secrets in flags redacted; nil if there is no unit.
   var text: String?
   /// The mode and owner of the environment file; nil when there is none.
   var environmentMode: String?
   /// The names of the variables in it.
   var variables: [String]
-  /// Checksums of the scripts that carry our mark; `other` for scripts of other tools.
+  /// Checksums of the scripts that helix-infra generated; `other` for scripts of other tools.
   var scripts: [String: String]
-  /// What stands where the commands beside k3s go.
+  /// What is installed at the path of each of `commands`.
   var links: [String: Link]
 
   static let commands = ["kubectl", "crictl", "ctr"]
@@ -73,7 +73,7 @@ struct InstalledUnit: Sendable, Hashable {
 /// The k3s binary that is installed.
 package struct InstalledBinary: Sendable, Hashable {
   package var sha256: String
-  /// What it says of itself; nil when it cannot be run or is no release.
+  /// The version that it reports; nil if it cannot be run or its version is not a release tag.
   package var version: K3sVersion?
 
   package static let fact = Fact<InstalledBinary?>(
@@ -103,19 +103,19 @@ package struct InstalledBinary: Sendable, Hashable {
   }
 }
 
-/// A host's clock, in seconds, and the asker's clock when the question was sent, if it was told.
+/// A host's clock and, if known, the local clock when the query was sent, both in seconds since 1970.
 package struct ClockReading: Sendable, Hashable {
   package var host: Int
   package var asker: Int?
 
-  /// How far k3s lets clocks be apart before certificates look not yet valid.
+  /// The clock skew, in seconds, that k3s tolerates before certificates appear not yet valid.
   package static let tolerance = 30
 
   package static let fact = Fact<ClockReading>(
     "k3s-clock", command: #"printf '%s %s\n' "$(date +%s)" "${\#(FactPrelude.nowVariable):-}""#,
     parse: parse, summary: \.summary)
 
-  /// The reading against the asker's clock, so that hosts asked at different times compare.
+  /// The offset from the local clock, which makes hosts that were queried at different times comparable.
   package var offset: Int { host - (asker ?? 0) }
 
   @Sendable
@@ -127,7 +127,7 @@ package struct ClockReading: Sendable, Hashable {
     return ClockReading(host: host, asker: numbers.count > 1 ? numbers[1] : nil)
   }
 
-  // The reading itself is never the same twice.
+  // Omits the time itself, which differs on every read.
   private var summary: String {
     guard asker != nil else { return "a clock" }
     return abs(offset) <= Self.tolerance ? "in time" : "off by more than \(Self.tolerance) s"
@@ -137,10 +137,10 @@ package struct ClockReading: Sendable, Hashable {
 /// A port that something other than k3s listens on.
 struct TakenPort: Sendable, Hashable {
   var port: Int
-  /// The process's name, if it could be told.
+  /// The name of the process, if known.
   var process: String?
 
-  /// Which of some ports are taken by something that is not k3s.
+  /// Returns a fact that lists which of the ports are used by a process other than k3s.
   static func fact(_ ports: [Int]) -> Fact<[TakenPort]> {
     Fact<[TakenPort]>(
       "k3s-ports", command: command(ports), parse: parse,

@@ -1,15 +1,15 @@
 import HelixModel
 
-/// As much of X.509 as it takes to learn when a certificate ends.
+/// A minimal X.509 parser that reads only the expiry time.
 enum X509 {
-  /// The end of a certificate in DER, in seconds since 1970; nil when it is none.
+  /// Returns the expiry time of a DER certificate in seconds since 1970, or nil if it is malformed.
   static func notAfter(_ der: [UInt8]) -> Int? {
     var outer = DERReader(der[...])
     guard var certificate = outer.enter(0x30), var body = certificate.enter(0x30) else {
       return nil
     }
-    _ = body.enter(0xA0)  // the version, which the oldest do not have
-    // Serial number, algorithm and issuer stand before the two times.
+    _ = body.enter(0xA0)  // The version, which v1 certificates omit.
+    // The serial number, algorithm and issuer precede the validity period.
     guard body.enter(0x02) != nil, body.enter(0x30) != nil, body.enter(0x30) != nil,
       var validity = body.enter(0x30), validity.time() != nil
     else { return nil }
@@ -17,13 +17,13 @@ enum X509 {
   }
 }
 
-/// Walks through values in DER.
+/// Reads DER values in sequence.
 private struct DERReader {
   private var rest: ArraySlice<UInt8>
 
   init(_ bytes: ArraySlice<UInt8>) { rest = bytes }
 
-  /// What is inside of the next value if it has the tag; goes on behind it.
+  /// Consumes the next value and returns a reader for its contents, or nil if it has another tag.
   mutating func enter(_ tag: UInt8) -> DERReader? {
     guard rest.first == tag else { return nil }
     var after = rest.dropFirst()
@@ -40,13 +40,13 @@ private struct DERReader {
     return DERReader(after.prefix(length))
   }
 
-  /// The next value as a time, in seconds since 1970.
+  /// Consumes the next value as a time, in seconds since 1970.
   mutating func time() -> Int? {
     if let short = enter(0x17) { return short.seconds(yearDigits: 2) }
     return enter(0x18)?.seconds(yearDigits: 4)
   }
 
-  /// `YYMMDDhhmmssZ` or `YYYYMMDDhhmmssZ`.
+  /// Parses `YYMMDDhhmmssZ` or `YYYYMMDDhhmmssZ`.
   private func seconds(yearDigits: Int) -> Int? {
     let digits: [Int] = rest.dropLast().map { Int($0) - 0x30 }
     guard rest.last == UInt8(ascii: "Z"), digits.count == yearDigits + 10,

@@ -4,18 +4,17 @@ package import HelixSpec
 
 /// A snapshot of etcd, on a server's disk or in S3.
 package struct EtcdSnapshot: Sendable, Hashable {
-  /// Whether the token in force opens it.
+  /// Whether the current token decrypts the snapshot.
   ///
-  /// It holds the cluster's own keys, encrypted with the token of its time, under the key
-  /// `/bootstrap/` and the first twelve digits of the SHA-256 of the token's password (k3s
-  /// pkg/cluster/encrypt.go). Of a compressed one that cannot be read; of one in S3 k3s notes the
-  /// digits (pkg/etcd/s3/s3.go).
+  /// A snapshot holds the cluster's keys, encrypted with the token of its time, under the key `/bootstrap/` plus the
+  /// first twelve digits of the SHA-256 of the token's password (k3s pkg/cluster/encrypt.go). That key cannot be read
+  /// from a compressed snapshot; for one in S3, k3s records the digits (pkg/etcd/s3/s3.go).
   package enum Token: String, Sendable { case matches, other, unknown }
 
   package var name: String
-  /// Nil for one in S3.
+  /// The server that stores it; nil for a snapshot in S3.
   package var server: HostName?
-  /// A path, or an address that begins with `s3://`.
+  /// A path, or a URL that begins with `s3://`.
   package var location: String
   package var size: Int
   /// In seconds since 1970.
@@ -36,12 +35,12 @@ package struct EtcdSnapshot: Sendable, Hashable {
   package var isRemote: Bool { location.hasPrefix("s3:") }
 }
 
-/// The snapshots that a server knows of.
+/// The snapshots that a server reports.
 package struct SnapshotList: Sendable, Hashable {
   package var snapshots: [EtcdSnapshot]
-  /// Whether k3s told what there is in S3, which it does while it runs.
+  /// Whether the list includes the snapshots in S3, which k3s reports only while it runs.
   package var includesS3: Bool
-  /// When the server's CA or the key of Secrets was last changed, in seconds since 1970.
+  /// When the server's CA or the Secrets encryption key last changed, in seconds since 1970.
   package var keysChanged: Int?
 
   package static func fact(of cluster: K3sCluster, on host: HostName) -> Fact<SnapshotList> {
@@ -114,7 +113,7 @@ package struct SnapshotList: Sendable, Hashable {
 }
 
 extension EtcdSnapshot {
-  /// What the servers of a cluster are asked for their snapshots.
+  /// Returns the requests that list the snapshots on each server.
   package static func requests(
     _ spec: ClusterSpec, _ inventory: Inventory
   ) throws(Diagnostics) -> [HostName: [FactRequest]] {
@@ -124,7 +123,7 @@ extension EtcdSnapshot {
       uniquingKeysWith: { first, _ in first })
   }
 
-  /// All snapshots that the servers told of, those in S3 once, and whether they told of S3.
+  /// Returns all reported snapshots, those in S3 only once, and whether any server listed S3.
   package static func read(
     _ observation: Observation, _ spec: ClusterSpec, _ inventory: Inventory
   ) throws(Diagnostics) -> (snapshots: [EtcdSnapshot], includesS3: Bool) {

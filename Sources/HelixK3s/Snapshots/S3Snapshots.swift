@@ -17,7 +17,7 @@ package enum S3Snapshots {
   }
 }
 
-/// The newest snapshot in S3 that the current token opens, and the newest failed upload, as k3s records them.
+/// The newest snapshot in S3 that the current token decrypts, and the newest failed upload, as k3s records them.
 package struct CopiedSnapshot: Sendable, Hashable {
   package struct Failure: Sendable, Hashable {
     /// In seconds since 1970.

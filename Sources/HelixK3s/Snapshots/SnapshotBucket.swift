@@ -1,23 +1,23 @@
 package import HelixModel
 package import HelixSpec
 
-/// The folder in S3 to which k3s copies snapshots, as its own settings name it.
+/// The S3 bucket and key prefix to which k3s uploads snapshots, as its settings declare them.
 package struct SnapshotBucket: Sendable, Hashable {
   package var name: String
   package var folder: String
-  /// A host with its port, if it has one; nil for AWS itself.
+  /// The host and optional port; nil for AWS itself.
   package var endpoint: String?
   package var region: String?
   package var isInsecure: Bool
   package var skipsVerification: Bool
-  /// Empty where k3s, too, finds them by itself.
+  /// The access key; empty if k3s, too, takes its credentials from elsewhere.
   package var accessKey: TemplateText
   package var secretKey: TemplateText
 
   /// Whether cluster.yaml names both keys.
   package var hasKeys: Bool { !accessKey.parts.isEmpty && !secretKey.parts.isEmpty }
 
-  /// Nil when k3s copies none.
+  /// Reads the bucket from the server settings; nil if k3s does not upload snapshots.
   package init?(_ spec: ClusterSpec, _ inventory: Inventory) throws(Diagnostics) {
     self.init(try K3sCluster(spec, inventory: inventory, managed: []).serverSettings)
   }
@@ -45,7 +45,7 @@ package struct SnapshotBucket: Sendable, Hashable {
     secretKey = key("secret-key")
   }
 
-  /// Returns a config for `curl -K` that signs a GET of one object with k3s's keys, which so stay out of argv.
+  /// Returns a config for `curl -K` that signs a GET of one object with k3s's keys, keeping them out of argv.
   ///
   /// The hash is that of an empty body: S3 requires it, and curl adds it only from 8.1.
   package func curlConfig(for key: String, options: [String]) -> TemplateText {

@@ -5,40 +5,40 @@ package import HelixSpec
 /// The state of the cluster as all servers report it; computed once, shared by every k3s resource.
 package struct ClusterState: Sendable {
   package enum Status: Sendable {
-    /// Every server was seen, and none holds or serves a cluster.
+    /// Every server is reachable, and none stores or serves a cluster.
     case new
-    /// One cluster, and servers that answer for it.
+    /// One cluster exists, and at least one server serves it.
     case running(ca: String)
-    /// One cluster on disk, and nobody who answers for it.
+    /// One cluster exists on disk, and no server serves it.
     case stopped(ca: String)
-    /// A server is silent, and the others know of no cluster.
+    /// A server is unreachable, and the others have no cluster data.
     case unseen(Diagnostic)
-    /// What was seen cannot be one cluster; nothing may be changed.
+    /// The facts are not consistent with a single cluster, so nothing may be changed.
     case unclear(Diagnostic)
   }
 
   package private(set) var cluster: K3sCluster
   package let status: Status
-  /// Of the servers that could be asked.
+  /// The state of each reachable server.
   package let states: [HostName: K3sHostState]
   package let silent: [HostName: Diagnostic]
-  /// Nodes whose hosts do not answer, whatever the cluster still says of them.
+  /// The nodes whose hosts are unreachable, regardless of their status in the cluster.
   let silentNodes: Set<String>
-  /// Servers that answer for the running cluster, in inventory order.
+  /// The servers that serve the running cluster, in inventory order.
   package let runningServers: [K3sCluster.Member]
   /// Servers with the cluster's data on disk, in inventory order.
   package let serversWithData: [K3sCluster.Member]
-  /// The votes of etcd, counted as they are again before a step that may cost one.
+  /// The etcd votes, counted in the same way as before a step that may stop a member.
   package let tracker: QuorumTracker
   /// The nodes, as a running server lists them.
   package let nodes: [String: LiveNode]
   package let endpointServes: Bool
   /// Versions installed on the servers.
   package let versions: [HostName: K3sVersion]
-  /// What the cluster's CA was, in order, where it has been replaced.
+  /// The hashes of the cluster's successive CAs, oldest first; empty if the CA was never rotated.
   package let authorities: [String]
 
-  /// The one view of the servers that a plan's resources share, whatever hosts their play may change.
+  /// Returns the state that all resources of a plan share, regardless of the hosts that their play may change.
   package static func read(
     _ cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> ClusterState {
@@ -49,7 +49,7 @@ package struct ClusterState: Sendable {
     return clusterState
   }
 
-  /// The hash of the cluster's CA, where there is one cluster.
+  /// The hash of the cluster's CA, if exactly one cluster exists.
   package var ca: String? {
     switch status {
     case .running(let ca), .stopped(let ca): ca
@@ -57,22 +57,22 @@ package struct ClusterState: Sendable {
     }
   }
 
-  /// Whether a CA is the cluster's, or was before it was replaced.
+  /// Returns whether a CA is the cluster's current CA or another one in its rotation history.
   package func isOurs(_ ca: String) -> Bool {
     ca == self.ca || authorities.contains(ca) && self.ca.map(authorities.contains) == true
   }
 
-  /// Whether a CA is one that the cluster's has replaced.
+  /// Returns whether a CA is in the cluster's rotation history but is not the current one.
   package func isFormer(_ ca: String?) -> Bool { ca.map { $0 != self.ca && isOurs($0) } ?? false }
 
-  /// Servers that have yet to be restarted with the CA that replaces theirs; all of them, where it was only made.
+  /// The servers that still need a restart with the new CA; all of them, if it has only been generated.
   package var serversWithFormerCA: [HostName] {
     cluster.servers.map(\.host).filter { host in
       states[host]?.serverCA.map { authorities.contains($0) && $0 != authorities.last } ?? false
     }
   }
 
-  /// Why nothing else is changed: some servers have the new CA, or will at their next start, and some the old.
+  /// The refusal for other changes while some servers use the old CA and others use, or will start with, the new one.
   package var unfinishedRotation: Diagnostic? {
     guard !serversWithFormerCA.isEmpty else { return nil }
     let names = serversWithFormerCA.map(\.rawValue).joined(separator: ", ")
@@ -82,7 +82,9 @@ package struct ClusterState: Sendable {
       remedy: "go on with: helix-infra certificate rotate-ca")
   }
 
-  /// Why other keys are not changed: k3s would save those of Secrets again as one server has them.
+  /// The refusal for other rotations during one of the Secrets encryption key.
+  ///
+  /// k3s would store the encryption keys again as a single server has them.
   package var unfinishedSecretsKey: Diagnostic? {
     let stages = Set(nodes.values.compactMap { $0.secretsKeys?.split(separator: "-").first })
     guard stages.count > 1 || !stages.isSubset(of: ["start", "reencrypt_finished"]) else {
@@ -94,12 +96,12 @@ package struct ClusterState: Sendable {
       remedy: "go on with: helix-infra secrets-encrypt rotate-keys")
   }
 
-  /// The hash of its first CA, by which others know the cluster for good.
+  /// The hash of the first CA, which identifies the cluster across rotations.
   package var identity: String? { ca.map { authorities.contains($0) ? authorities[0] : $0 } }
 
   package var isStopped: Bool { if case .stopped = status { true } else { false } }
 
-  /// Whether too many servers were lost for good for etcd ever to have a quorum again.
+  /// Whether so many servers are permanently lost that etcd cannot regain quorum.
   package var hasLostQuorum: Bool {
     let lost = cluster.lost.servers.count
     return isStopped && lost > 0 && serversWithData.count <= (serversWithData.count + lost) / 2
@@ -107,10 +109,9 @@ package struct ClusterState: Sendable {
 
   package var isNew: Bool { if case .new = status { true } else { false } }
 
-  /// Nodes that the cluster does not have any more, and whose members of etcd still count as voters.
+  /// Deleted nodes whose etcd members still count as voting members.
   ///
-  /// k3s takes out a member with its node, but for a node that went without k3s: its finalizer was removed,
-  /// or k3s was down.
+  /// k3s removes a member together with its node, unless the node's finalizer was removed or k3s was down.
   package var orphans: [String] {
     guard !nodes.isEmpty, let members = tracker.votes.members else { return [] }
     let others = tracker.votes.voting.union(tracker.votes.learners).union([EtcdStatus.joining])
@@ -118,10 +119,10 @@ package struct ClusterState: Sendable {
   }
 }
 
-// MARK: - Who speaks for the cluster
+// MARK: - API servers and node health
 
 extension ClusterState {
-  /// A running server for a node to talk to: the same one in every plan, and not the same for all.
+  /// Returns a running server for a node to use: stable across plans, with agents spread over the servers.
   func apiServer(for node: K3sNode) -> K3sCluster.Member? {
     let others = runningServers.filter { $0.nodeName != node.name }
     guard !others.isEmpty else { return nil }
@@ -130,7 +131,7 @@ extension ClusterState {
     return others[Int(sum.magnitude % UInt(others.count))]
   }
 
-  /// Whether a node's disk holds a part of this cluster.
+  /// Returns whether a node's disk holds data of this cluster.
   func isMember(_ role: K3sNodeRole, _ state: K3sHostState) -> Bool {
     switch role {
     case .server: state.serverCA.map(isOurs) == true && state.datastore != nil
@@ -138,7 +139,7 @@ extension ClusterState {
     }
   }
 
-  /// Whether a node takes part as it should, by its own word and the cluster's.
+  /// Returns whether a node is healthy according to both its host and the cluster.
   func isWell(_ node: K3sNode, _ state: K3sHostState) -> Bool {
     guard let live = nodes[node.name], cluster.bringsNetwork ? live.isReady : live.isHeard
     else { return false }
@@ -147,17 +148,17 @@ extension ClusterState {
   }
 }
 
-// MARK: - How a node takes part
+// MARK: - Membership
 
-/// Why a node cannot take part now.
+/// The reason a node cannot be a member of the cluster now.
 struct Obstacle: Error {
   var outcome: ComparisonOutcome
 }
 
 extension ClusterState {
-  /// How a node takes part in the cluster.
+  /// Returns whether a node initialises the cluster, joins it or is already a member.
   ///
-  /// - Throws: why it cannot, when that is so.
+  /// - Throws: An `Obstacle` if it can do none of these now.
   func membership(of node: K3sNode, _ state: K3sHostState) throws(Obstacle) -> NodeMembership {
     if isMember(node.role, state) {
       if let stray = strayData(of: node, state) { throw Obstacle(outcome: .refused(stray)) }
@@ -173,11 +174,12 @@ extension ClusterState {
     }
   }
 
-  /// Why a server that does not run must not be started: etcd took it out, or was restored elsewhere, and its
-  /// data would make a second cluster.
+  /// Returns the refusal to start a stopped server whose data would form a second cluster.
+  ///
+  /// This happens if its member was removed from etcd, or the cluster was restored on another server.
   private func strayData(of node: K3sNode, _ state: K3sHostState) -> Diagnostic? {
     let unit = state.unit(.server)
-    // One that has begun to join has no name in the list yet.
+    // A member that has begun to join has no name in the list yet.
     guard node.role == .server, !runningServers.isEmpty, !unit.isActive, !unit.isStarting,
       let member = state.votes.member, let members = tracker.votes.members,
       members.isDisjoint(with: [node.name, EtcdStatus.joining])
@@ -202,8 +204,8 @@ extension ClusterState {
 
   private func joinPoint(for node: K3sNode, ca: String) throws(Obstacle) -> JoinPoint {
     guard let apiServer = apiServer(for: node) else { throw Obstacle(outcome: noServerRuns) }
-    try refuseLonelyDatastore(for: node)
-    if node.role == .server, let lost = undeclaredSilentServer {
+    try refuseSQLiteDatastore(for: node)
+    if node.role == .server, let lost = undeclaredUnreachableServer {
       throw Obstacle(outcome: .refused(blocksJoining(lost, node)))
     }
     return JoinPoint(
@@ -214,9 +216,9 @@ extension ClusterState {
     guard let holder = serversWithData.first(where: { $0.host != node.host }) else {
       throw Obstacle(outcome: noServerRuns)
     }
-    try refuseLonelyDatastore(for: node)
-    // One holder, the first server, is a cluster whose beginning was interrupted. Otherwise this
-    // server may have been a member: what it was must be taken out first, which needs a quorum.
+    try refuseSQLiteDatastore(for: node)
+    // If only the first server has data, the cluster's initialisation was interrupted. Otherwise this server may have
+    // been a member, and removing its old member first needs quorum.
     if node.role == .server, serversWithData.map(\.host) != cluster.servers.prefix(1).map(\.host) {
       throw Obstacle(outcome: .deferred(joinsLater(node)))
     }
@@ -224,8 +226,10 @@ extension ClusterState {
       server: holder.host, url: joinURL(of: holder, for: node), identity: .known(ca))
   }
 
-  /// Agents keep to the registration address where it leads to the cluster; a server must not
-  /// depend on an address that it may one day carry itself.
+  /// Returns the URL through which a node joins.
+  ///
+  /// Agents use the registration address if it reaches the cluster. A server must not depend on an address that it may
+  /// hold itself later.
   private func joinURL(of server: K3sCluster.Member, for node: K3sNode) -> String {
     guard node.role == .agent, endpointServes, let url = cluster.endpointURL else {
       return cluster.url(server)
@@ -245,21 +249,21 @@ extension ClusterState {
     }
   }
 
-  private func refuseLonelyDatastore(for node: K3sNode) throws(Obstacle) {
+  private func refuseSQLiteDatastore(for node: K3sNode) throws(Obstacle) {
     guard node.role == .server,
-      let lonely = serversWithData.first(where: { states[$0.host]?.datastore == .sqlite })
+      let server = serversWithData.first(where: { states[$0.host]?.datastore == .sqlite })
     else { return }
     throw Obstacle(
       outcome: .refused(
         Diagnostic(
-          "\(lonely.host) keeps its data in SQLite, so no other server can join",
+          "\(server.host) keeps its data in SQLite, so no other server can join",
           reason: "k3s was first started there without cluster-init",
           remedy: "restart it once with cluster-init: true, which moves the data into etcd",
-          at: lonely.place)))
+          at: server.place)))
   }
 
-  /// A member of etcd that does not answer and is in no inventory, so nobody will bring it back.
-  private var undeclaredSilentServer: String? {
+  /// An unreachable etcd member that is not in the inventory, so no apply will restore it.
+  private var undeclaredUnreachableServer: String? {
     let known = cluster.lost.names.union(cluster.members.map(\.nodeName))
     return nodes.filter { !known.contains($0.key) && $0.value.isVoter != nil && !$0.value.isHeard }
       .keys.min()
@@ -294,7 +298,7 @@ extension ClusterState {
 // MARK: - Whether a node may be changed
 
 extension ClusterState {
-  /// Why a node may not be changed now; with quorum, an unreachable server blocks only servers.
+  /// Returns the reason a node may not be changed now; with quorum, an unreachable server blocks only servers.
   package func objection(to role: K3sNodeRole) -> Diagnostic? {
     if let quorumLoss { return quorumLoss }
     guard role == .server, !silent.isEmpty else { return nil }
@@ -309,8 +313,9 @@ extension ClusterState {
       at: hosts.first.map { .host($0, address: address(of: $0)) })
   }
 
-  /// Why k3s is not restarted on a node now: a job of the cluster's own restarts it there when it comes
-  /// to it, and would do so in the middle of what comes after.
+  /// Returns the reason not to restart k3s on a node that has a running system-upgrade-controller job.
+  ///
+  /// The job restarts k3s at an unknown time, possibly during later steps.
   func jobAtWork(on node: K3sNode) -> Diagnostic? {
     guard states.values.contains(where: { $0.upgrading.contains(node.name) }) else { return nil }
     return Diagnostic(

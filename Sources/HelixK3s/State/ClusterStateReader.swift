@@ -10,7 +10,7 @@ struct ClusterStateReader {
   private let silentNodes: Set<String>
   private var lists: [HostName: NodeList] = [:]
   private var versions: [HostName: K3sVersion] = [:]
-  /// What is served at each `address:port`, as far as anyone could tell.
+  /// What is served at each `address:port`, merged from the probes of all servers.
   private var served: [String: EndpointProbe] = [:]
 
   init(_ cluster: K3sCluster, _ facts: inout FactReader) throws(Diagnostic) {
@@ -19,8 +19,8 @@ struct ClusterStateReader {
       cluster.members.filter { !facts.isReachable($0.host) }
         .map(\.nodeName))
     for server in cluster.servers {
-      if let silence = facts.observation.unreachableReason(of: server.host) {
-        silent[server.host] = silence
+      if let failure = facts.observation.unreachableReason(of: server.host) {
+        silent[server.host] = failure
       } else {
         try read(server.host, &facts)
       }
@@ -32,7 +32,7 @@ struct ClusterStateReader {
     lists[host] = try facts.read(NodeList.fact, on: host)
     versions[host] = try facts.read(InstalledBinary.fact, on: host)?.version
     for (target, answer) in try facts.read(cluster.facts.served, on: host) {
-      // One host that reaches a cluster is proof; hosts that do not are none.
+      // One successful probe proves that a cluster exists; failed probes prove nothing.
       switch (served[target], answer) {
       case (.cluster, .nothing), (.cluster, .unknown), (.nothing, .unknown): break
       default: served[target] = answer
@@ -64,18 +64,18 @@ struct ClusterStateReader {
     var tracker = QuorumTracker(seats: cluster.quorumCheck.seats)
     tracker.take(
       Dictionary(
-        cluster.servers.compactMap { server in word(of: server).map { (server.host, $0) } },
+        cluster.servers.compactMap { server in etcdStatus(of: server).map { (server.host, $0) } },
         uniquingKeysWith: { first, _ in first }), at: .zero)
     return tracker
   }
 
-  /// What a server would say if it were asked before a step.
-  private func word(of server: K3sCluster.Member) -> EtcdStatus? {
-    guard var word = states[server.host]?.votes else { return nil }
+  /// Returns the status that a server would report to the quorum check before a step.
+  private func etcdStatus(of server: K3sCluster.Member) -> EtcdStatus? {
+    guard var votes = states[server.host]?.votes else { return nil }
     let voters = lists[server.host]?.nodes.filter { $0.value.isVoter == true }
-    word.voters = voters?.mapValues { $0.isReady && $0.etcd?.answers == true }
-    word.unhealthy = Set(voters?.filter { $0.value.etcd?.answers == false }.keys ?? [:].keys)
-    return word
+    votes.voters = voters?.mapValues { $0.isReady && $0.etcd?.answers == true }
+    votes.unhealthy = Set(voters?.filter { $0.value.etcd?.answers == false }.keys ?? [:].keys)
+    return votes
   }
 
   private func serves(_ address: String, _ ca: String) -> Bool {
@@ -83,7 +83,7 @@ struct ClusterStateReader {
     return isSame(other, ca)
   }
 
-  /// What the cluster's CA was, in order: where it is being replaced, hosts have the one or the other.
+  /// The cluster's successive CAs, oldest first; during a rotation, hosts may have different ones.
   private var authorities: [String] {
     states.values.map(\.authorities).max { $0.count < $1.count } ?? []
   }
@@ -92,7 +92,7 @@ struct ClusterStateReader {
     ca == other || ca.map { authorities.contains($0) && authorities.contains(other) } ?? false
   }
 
-  /// Servers of a cluster that answer with a quorum behind them.
+  /// Returns the servers of a cluster whose API responds and whose etcd has quorum.
   private func runningServers(_ ca: String) -> [K3sCluster.Member] {
     cluster.servers.filter { server in
       guard let state = states[server.host], lists[server.host] != nil else { return false }
@@ -101,7 +101,7 @@ struct ClusterStateReader {
   }
 }
 
-// MARK: - The conclusion
+// MARK: - Status
 
 extension ClusterStateReader {
   private func status(_ serversWithData: [K3sCluster.Member]) -> ClusterState.Status {
@@ -122,7 +122,7 @@ extension ClusterStateReader {
     return .unclear(servedElsewhere(ca, by: claims[ca] ?? []))
   }
 
-  /// What a plain apply would start here is the past, beside the cluster that runs elsewhere.
+  /// Returns the refusal after a failover: an apply here would start stale data alongside the active site.
   private func hasMoved(_ server: K3sCluster.Member) -> Diagnostic {
     let site = states[server.host]?.movedTo ?? ""
     return Diagnostic(
@@ -133,7 +133,7 @@ extension ClusterStateReader {
         + " all servers", at: server.place)
   }
 
-  /// Who says there is a cluster, by the hash of its CA; a CA on disk counts even without data.
+  /// The servers and URLs that indicate a cluster, by the hash of its CA; a CA on disk counts even without data.
   private var claims: [String: [String]] {
     var claims: [String: [String]] = [:]
     for server in cluster.servers {
@@ -144,15 +144,15 @@ extension ClusterStateReader {
       guard case .cluster(let ca) = served[target] else { continue }
       claims[ca, default: []].append("https://\(target)")
     }
-    // The latest of those that replaced each other counts for all of them.
+    // The newest CA of a rotation history represents all of them.
     let latest = authorities.last { claims[$0] != nil }
     for former in authorities where former != latest { claims[former] = nil }
     return claims
   }
 
-  /// Why a server that may hold the cluster could not be asked; nil when all could.
+  /// The error for an unreachable server, which may hold the cluster's data; nil if all are reachable.
   private var unseen: Diagnostic? {
-    silent.min { $0.key < $1.key }.map(silentServer)
+    silent.min { $0.key < $1.key }.map(unreachableServer)
   }
 
   private func statusWithoutClaim(
@@ -161,11 +161,11 @@ extension ClusterStateReader {
     if let holder = serversWithData.first { return .unclear(dataWithoutIdentity(holder)) }
     if let unseen { return .unseen(unseen) }
     if let starting = startingElsewhere { return .unclear(stillStarting(starting)) }
-    if let unasked = unaskedEndpoint { return .unclear(cannotAsk(unasked)) }
+    if let target = unprobedEndpoint { return .unclear(cannotProbe(target)) }
     return .new
   }
 
-  /// A server that runs k3s and has nothing on disk yet, other than the one that is to begin.
+  /// A server, other than the first, that runs k3s but has no data on disk yet.
   private var startingElsewhere: K3sCluster.Member? {
     cluster.servers.dropFirst().first { runs($0.host) }
   }
@@ -175,9 +175,10 @@ extension ClusterStateReader {
     return unit.isActive || unit.isStarting
   }
 
-  /// The registration address, when no server had a tool to ask it; the servers' own addresses
-  /// need no asking, for their disks were seen.
-  private var unaskedEndpoint: String? {
+  /// The registration address, if no server had a tool to probe it.
+  ///
+  /// The servers' own addresses need no probe, because their disks were inspected.
+  private var unprobedEndpoint: String? {
     guard let endpoint = cluster.endpoint,
       !cluster.servers.contains(where: { $0.address == endpoint })
     else { return nil }
@@ -189,19 +190,19 @@ extension ClusterStateReader {
   }
 }
 
-// MARK: - The words
+// MARK: - Diagnostics
 
 extension ClusterStateReader {
   private static let moveAway =
     "stop k3s there, move \(K3sPaths.server) to another place and apply again"
 
   private func manyClusters(_ claims: [String: [String]]) -> Diagnostic {
-    let told = claims.sorted { $0.key < $1.key }.map { ca, who in
-      "\(who.joined(separator: ", ")): \(short(ca))"
+    let descriptions = claims.sorted { $0.key < $1.key }.map { ca, sources in
+      "\(sources.joined(separator: ", ")): \(short(ca))"
     }
     return Diagnostic(
       "\(cluster.name) is \(claims.count) clusters",
-      reason: "these CA hashes differ: \(told.joined(separator: "; "))",
+      reason: "these CA hashes differ: \(descriptions.joined(separator: "; "))",
       remedy:
         "choose the one to keep. On the servers of the others stop k3s, move \(K3sPaths.server) to"
         + " another place, and apply again: they join, and what the other clusters held stays there"
@@ -218,9 +219,9 @@ extension ClusterStateReader {
   }
 
   private func servedElsewhere(_ ca: String, by targets: [String]) -> Diagnostic {
-    let places = targets.joined(separator: ", ")
+    let urls = targets.joined(separator: ", ")
     return Diagnostic(
-      "\(places) already serves a cluster that is on no server of the inventory",
+      "\(urls) already serves a cluster that is on no server of the inventory",
       reason:
         "its CA hash is \(short(ca)); a new cluster behind the same address would be a second one",
       remedy: silent.isEmpty
@@ -246,11 +247,11 @@ extension ClusterStateReader {
       at: server.place)
   }
 
-  private func silentServer(_ host: HostName, _ silence: Diagnostic) -> Diagnostic {
+  private func unreachableServer(_ host: HostName, _ failure: Diagnostic) -> Diagnostic {
     Diagnostic(
       "\(host) cannot be reached, so no new cluster is started",
       reason:
-        "\(silence.summary); \(host) may hold the cluster already, and there must never be two",
+        "\(failure.summary); \(host) may hold the cluster already, and there must never be two",
       remedy: "bring \(host) back, or take it out of the inventory for good",
       at: .host(host, address: cluster.servers.first { $0.host == host }?.address))
   }
@@ -262,7 +263,7 @@ extension ClusterStateReader {
       remedy: "wait a minute, or stop k3s on \(server.host)", at: server.place)
   }
 
-  private func cannotAsk(_ target: String) -> Diagnostic {
+  private func cannotProbe(_ target: String) -> Diagnostic {
     Diagnostic(
       "no server could check https://\(target) for an existing cluster",
       reason: "none of them has curl, wget or openssl, and a second cluster must never be started",

@@ -1,19 +1,19 @@
 package import HelixModel
 
-/// How a node takes part in its cluster.
+/// A node's relation to its cluster.
 enum NodeMembership: Sendable, Hashable {
-  /// The one server that begins a new cluster.
+  /// The one server that initialises a new cluster.
   case initialise
   /// Not in the cluster yet.
   case join(JoinPoint)
-  /// In the cluster already, by what its disk holds.
+  /// Already a member, according to the data on its disk.
   case member(JoinConfig)
 
-  /// What the config file says of the way into the cluster.
+  /// The join setting in the config file: `cluster-init` or `server`.
   enum JoinConfig: Sendable, Hashable {
     case begins
     case joins(url: String)
-    /// Neither: a server with a datastore that knows no peers.
+    /// Neither setting, for a server whose datastore has no peers.
     case alone
   }
 
@@ -27,7 +27,7 @@ enum NodeMembership: Sendable, Hashable {
 
   var isMember: Bool { if case .member = self { true } else { false } }
 
-  /// The identity that goes into the token file.
+  /// The join point of a new node, whose identity goes into the token file.
   var joinPoint: JoinPoint? { if case .join(let point) = self { point } else { nil } }
 }
 
@@ -35,7 +35,7 @@ enum NodeMembership: Sendable, Hashable {
 package struct JoinPoint: Sendable, Hashable {
   package enum Identity: Sendable, Hashable {
     case known(String)
-    /// The cluster begins with this plan.
+    /// This plan creates the cluster, so the CA hash is known only during the apply.
     case learned
 
     package static let name = LearnedName("cluster-ca-hash")

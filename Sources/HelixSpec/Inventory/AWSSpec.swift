@@ -24,20 +24,20 @@ package struct AWSSpec: Sendable {
     /// The bucket that holds Velero's backups.
     package var veleroBucket: Located<String>?
     package var platform: Platform
-    /// The Kubernetes minor of an EKS target; nil means the cluster's own k3s.
+    /// The Kubernetes minor version of an EKS target; nil means that of the cluster's k3s.
     package var version: Located<String>?
-    /// Seconds that the newest snapshot may be old; nil for any age.
+    /// The maximum age of the newest snapshot, in seconds; nil for no limit.
     package var recoveryPoint: Int?
-    /// Gibibytes of each machine's disk.
+    /// The disk size of each machine, in GiB.
     package var diskSize = 40
-    /// An existing network; nil for one of the target's own.
+    /// An existing network; nil creates one for the target.
     package var network: Network?
-    /// TCP ports that are open to everybody.
+    /// TCP ports that are open to the internet.
     package var ports: [Int] = [80, 443]
-    /// Commands of this machine that must succeed before users are sent there.
+    /// Local commands that must succeed before traffic is switched to the target.
     package var checks: [Located<String>] = []
     package var dns: DNSRecord?
-    /// `namespace/name` of deployments that a drill does not start, beside those that are known.
+    /// The `namespace/name` of deployments that a drill does not start, in addition to the built-in list.
     package var quiet: [Located<String>] = []
     /// What an ECS target runs.
     package var services: [Service] = []
@@ -60,7 +60,7 @@ package struct AWSSpec: Sendable {
     }
   }
 
-  /// A VPC that is there, and its subnets.
+  /// An existing VPC and its subnets.
   package struct Network: Sendable, Hashable {
     package var vpc: String
     package var subnets: [String]
@@ -71,11 +71,11 @@ package struct AWSSpec: Sendable {
     }
   }
 
-  /// How users are sent to another site.
+  /// How traffic is switched to another site.
   package enum DNSRecord: Sendable, Hashable {
-    /// An A record of a Route 53 zone, and the addresses that it has while the cluster is at home.
+    /// An A record in a Route 53 zone, and its addresses while the primary site is active.
     case route53(zone: String, name: String, home: [String])
-    /// A command of this machine, which finds the addresses in its environment.
+    /// A local command that receives the addresses in its environment.
     case command(String)
   }
 
@@ -92,18 +92,18 @@ package struct AWSSpec: Sendable {
     }
   }
 
-  /// Which releases of helix-infra may use it: 2 needs one that keeps a record of where the cluster lives.
+  /// The format version; 2 requires a helix-infra that maintains the cluster record.
   package var version = 1
   package var targets: [Target]
   /// The account that may be changed; nil means whichever the credentials belong to.
   package var account: Located<String>?
-  /// For what belongs to no target.
+  /// The region of resources that belong to no target.
   package var region: Located<String>?
   /// Public SSH keys that may log in to the machines.
   package var authorizedKeys: [String] = []
   /// Networks that reach SSH and the Kubernetes API.
   package var allowedNetworks: [String] = []
-  /// Buckets that a stack of their own creates, and keeps.
+  /// Buckets that a separate stack creates and retains.
   package var buckets: [Located<String>] = []
 
   package init(targets: [Target], account: Located<String>? = nil) {

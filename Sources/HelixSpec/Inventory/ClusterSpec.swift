@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// The k3s cluster as `inventory/cluster.yaml` declares it; every value keeps its place.
+/// The k3s cluster as `inventory/cluster.yaml` declares it, with the source location of each value.
 package struct ClusterSpec: Sendable {
   package var name: Located<String>
   package var k3s: K3sSpec
@@ -10,7 +10,7 @@ package struct ClusterSpec: Sendable {
   package var turns = RolloutSpec()
   package var secrets: SecretsSpec?
   package var manifests: ManifestsSpec?
-  /// The file itself, for messages about what is missing in it.
+  /// The location of the file itself, for diagnostics about missing keys.
   package var location: SourceLocation
 
   package init(name: Located<String>, k3s: K3sSpec, location: SourceLocation) {
@@ -20,7 +20,7 @@ package struct ClusterSpec: Sendable {
   }
 }
 
-/// The `k3s:` part of cluster.yaml.
+/// The `k3s:` section of cluster.yaml.
 package struct K3sSpec: Sendable {
   package var version: Located<K3sVersion>
   /// The hosts that `servers:` selects, in inventory order.
@@ -28,19 +28,19 @@ package struct K3sSpec: Sendable {
   package var agents: [HostName]
   /// Registration address: virtual IP, DNS name or load balancer.
   package var endpoint: Located<String>?
-  /// Whether it is an address that the servers hold themselves.
+  /// Whether the endpoint is a virtual IP that the servers hold themselves.
   package var holdsEndpoint = false
   package var token: Located<SecretName>
   /// Every node's config.yaml.
   package var config = Mapping()
-  /// Laid over `config` on servers.
+  /// Overrides of `config` on servers.
   package var serverConfig = Mapping()
-  /// Laid over `config` on agents.
+  /// Overrides of `config` on agents.
   package var agentConfig = Mapping()
   package var artifacts = ArtifactOrigin.releases
-  /// Image archives that every node gets beside those of k3s itself; nil when it gets none.
+  /// Image archives for every node, in addition to those of k3s; nil if nodes get none.
   package var images: [String]?
-  /// What every node's registries.yaml says; nil when that file is not ours.
+  /// The contents of every node's registries.yaml; nil if the file is not managed.
   package var registries: Located<Mapping>?
 
   package init(
@@ -71,7 +71,7 @@ extension YAMLNode {
     return mapping["secret"]?.text.map { SecretName($0) }
   }
 
-  /// The names in every `{ secret: NAME }`, however deep.
+  /// The names in every `{ secret: NAME }`, at any depth.
   package var namedSecrets: [SecretName] {
     if let namedSecret { return [namedSecret] }
     let parts = (mapping?.entries.map(\.value) ?? []) + (list ?? [])
@@ -79,11 +79,11 @@ extension YAMLNode {
   }
 }
 
-/// What becomes of the cluster's kubeconfig on the machine that runs helix-infra.
+/// Where the cluster's kubeconfig is stored on the machine that runs helix-infra.
 package struct KubeconfigSpec: Sendable {
-  /// The file to keep, as written (`~` allowed).
+  /// The path as written; it may start with `~`.
   package var path: Located<String>
-  /// Put into an existing kubeconfig beside other clusters, rather than a file of its own.
+  /// Whether to merge the cluster into an existing kubeconfig instead of writing a separate file.
   package var merge: Bool
 
   package init(path: Located<String>, merge: Bool = false) {
@@ -92,14 +92,14 @@ package struct KubeconfigSpec: Sendable {
   }
 }
 
-/// The `turns:` part of cluster.yaml: how a change goes from node to node, and what else is done for it.
+/// The `turns:` section of cluster.yaml: the canary period and the hooks of a rollout.
 package struct RolloutSpec: Sendable {
-  /// Seconds for which the first node with a change must stay healthy before others get it.
+  /// Seconds for which the canary must stay healthy before other nodes get the change.
   package var watch = 60
-  /// Ahead of a node's turn, and when it is back.
+  /// The hooks that run before a node is changed, and after it has recovered.
   package var before: [HookCommand] = []
   package var after: [HookCommand] = []
-  /// Ahead of the first turn of a run, and behind the last.
+  /// The hooks that run before the first node of a run, and after the last.
   package var beforeAll: [HookCommand] = []
   package var afterAll: [HookCommand] = []
 
@@ -108,7 +108,7 @@ package struct RolloutSpec: Sendable {
   package var hasCommands: Bool { ![before, after, beforeAll, afterAll].allSatisfy(\.isEmpty) }
 }
 
-/// A command of the operator's own.
+/// A user-defined command that runs as a hook.
 package struct HookCommand: Sendable, Hashable {
   package enum Place: String, Sendable, Hashable, CaseIterable {
     /// The machine that runs helix-infra.
@@ -119,7 +119,7 @@ package struct HookCommand: Sendable, Hashable {
   /// POSIX sh.
   package var script: String
   package var place = Place.here
-  /// Whose turns it is for; nil for all.
+  /// The hosts that the hook applies to; nil for all.
   package var hosts: Set<HostName>?
   /// Seconds.
   package var timeout = 300
@@ -127,7 +127,7 @@ package struct HookCommand: Sendable, Hashable {
   package init(_ script: String) { self.script = script }
 }
 
-/// The `secrets:` part of cluster.yaml: where secrets and the age identity come from.
+/// The `secrets:` section of cluster.yaml: where secrets and the age identity come from.
 package struct SecretsSpec: Sendable {
   /// Files encrypted with SOPS whose top-level keys are the names of secrets.
   package var files: [Located<String>]
@@ -145,12 +145,12 @@ package struct SecretsSpec: Sendable {
   }
 }
 
-/// What the cluster gets so that Flux can decrypt by itself.
+/// The Secrets that the cluster needs so that Flux can decrypt manifests.
 package struct BootstrapSpec: Sendable {
   /// The namespace of the Secret with the identities; Flux looks in the Kustomization's own.
   package var namespace: Located<String>
   package var name: Located<String>
-  /// Secrets of the repository that must be there before Flux is.
+  /// Secrets from the repository that must exist before Flux is installed.
   package var manifests: [SecretManifest]
 
   package init(
@@ -178,11 +178,11 @@ package struct SecretManifest: Hashable, Sendable {
 
   package var namespace: String
   package var name: String
-  /// Kubernetes's word, such as `Opaque`.
+  /// The Secret's type, such as `Opaque`.
   package var type: String
   package var labels: [String: String]
   package var annotations: [String: String]
-  /// In order of their keys.
+  /// The entries, sorted by key.
   package var data: [Entry]
   package var location: SourceLocation
 

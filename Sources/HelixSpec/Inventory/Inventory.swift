@@ -1,8 +1,8 @@
 package import HelixModel
 
-/// The contents of the inventory folder.
+/// The contents of the inventory directory.
 package struct Inventory: Sendable {
-  /// The folder or the hosts file that it was read from; nil for one that was put together.
+  /// The directory or hosts file that it was read from; nil if it was built in memory.
   package var source: String?
   /// Its hosts files, in the order in which Ansible merges them.
   package var hostsFiles: [String] = []
@@ -12,16 +12,15 @@ package struct Inventory: Sendable {
   package var cluster: ClusterSpec?
   package var linode: LinodeSpec?
   package var aws: AWSSpec?
-  /// The program that servers get for Linode pools; nil where this machine has none.
+  /// The autoscaler binary that servers get for Linode pools; nil if this machine has none.
   package var autoscaler: LocalProgram?
-  /// Nodes whose machines never come back, as the operator says; they are no hosts here any more.
+  /// Nodes that the operator has marked as permanently lost; they are removed from `hosts`.
   package private(set) var lost = LostNodes()
   /// Warnings: unusual, but not an error.
   package var warnings: [Diagnostic]
-  /// Looks up what ansible-vault has encrypted; nil for an inventory that was put together.
+  /// The store for values that ansible-vault has encrypted; nil if the inventory was built in memory.
   package var vaultedValues: (any SecretStore)?
-  /// The failover target whose machines are the hosts, as its hosts file says; nil at home, and for a copy
-  /// that is tried beside it.
+  /// The failover target that the hosts belong to, from its hosts file; nil for the primary site and for a drill.
   package var target: String? {
     hosts.lazy.compactMap { $0.variables["helix_place"]?.text }.first { $0 != "home" }
   }
@@ -37,7 +36,7 @@ package struct Inventory: Sendable {
     self.warnings = warnings
   }
 
-  /// The inventory without some nodes, whose machines never come back.
+  /// Returns the inventory without the given nodes, which are marked as permanently lost.
   package func losing(_ nodes: [String]) -> Inventory {
     var inventory = self
     let names = Set(nodes.map { $0.lowercased() })
@@ -48,7 +47,7 @@ package struct Inventory: Sendable {
     inventory.lost.agents = (cluster?.k3s.agents ?? []).filter(isLost)
     inventory.lost.addresses = servers.compactMap { host($0)?.connection.address }
     inventory.hosts.removeAll { isLost($0.name) }
-    for place in groups.indices { inventory.groups[place].hosts.removeAll(where: isLost) }
+    for index in groups.indices { inventory.groups[index].hosts.removeAll(where: isLost) }
     inventory.cluster?.k3s.servers.removeAll(where: isLost)
     inventory.cluster?.k3s.agents.removeAll(where: isLost)
     return inventory
@@ -58,7 +57,7 @@ package struct Inventory: Sendable {
   package func host(_ name: HostName) -> Host? { hosts.first { $0.name == name } }
 }
 
-/// A program of this machine that hosts get.
+/// A local executable that is uploaded to hosts.
 package struct LocalProgram: Sendable, Hashable {
   package var path: String
   /// Lower-case hex.
@@ -70,13 +69,13 @@ package struct LocalProgram: Sendable, Hashable {
   }
 }
 
-/// Nodes that were named as lost, and those of them that the inventory had.
+/// The nodes that are marked as lost, and the inventory hosts among them.
 package struct LostNodes: Sendable, Hashable {
-  /// In lower case, as nodes are called.
+  /// The node names, in lower case.
   package var names: Set<String> = []
   package var servers: [HostName] = []
   package var agents: [HostName] = []
-  /// Of those servers.
+  /// The addresses of `servers`.
   package var addresses: [String] = []
 
   package init() {}

@@ -36,7 +36,7 @@ package struct LinodeSpec: Sendable {
   package var pools: [Pool]
   /// Public SSH keys that may log in to the machines as root.
   package var authorizedKeys: [String]
-  /// Networks that may reach the machines, beside the hosts of the inventory.
+  /// Networks that may reach the machines, in addition to the hosts of the inventory.
   package var allowedNetworks: [String]
 
   package init(

@@ -2,25 +2,25 @@ package import HelixModel
 
 /// Options for helix-infra in a manifest's annotations; these are not applied.
 package struct ManifestOptions: Hashable, Sendable {
-  /// Every annotation that steers; others of the prefix would be passed over in silence.
+  /// All supported annotations; any other with the prefix would be silently ignored.
   package static let annotations = [waitKey, timeoutKey, forceKey]
-  /// What all of them begin with.
+  /// The prefix of all these annotations.
   package static let prefix = "helix.infra/"
 
   private static let waitKey = "\(prefix)wait"
   private static let timeoutKey = "\(prefix)timeout"
   private static let forceKey = "\(prefix)force-conflicts"
 
-  /// Whether to wait until the cluster has made of the object what it says.
+  /// Whether to wait until the object is ready.
   package var waits: Bool
-  /// Seconds that waiting may take.
+  /// The time limit of the wait, in seconds.
   package var timeout: Int
-  /// Whether fields of other managers are taken over.
+  /// Whether to take ownership of fields that other field managers own.
   package var forcesConflicts: Bool
 
   package static let standardTimeout = 300
 
-  /// What the annotations of an object say; what cannot be read counts as not said.
+  /// Reads the options from an object's annotations; an invalid value counts as unset.
   package init(of body: Mapping) {
     let annotations = body["metadata"]?.mapping?["annotations"]?.mapping
     let text = { (key: String) in annotations?[key]?.scalarText }
@@ -29,7 +29,7 @@ package struct ManifestOptions: Hashable, Sendable {
     forcesConflicts = text(Self.forceKey) == "true"
   }
 
-  /// What is wrong with an annotation of the prefix; nil for one that is well.
+  /// Returns the error in an annotation with the prefix, or nil if it is valid.
   package static func problem(_ entry: Mapping.Entry) -> Diagnostic? {
     let text = entry.value.scalarText ?? ""
     let wanted: String
@@ -51,7 +51,7 @@ package struct ManifestOptions: Hashable, Sendable {
       at: entry.value.location)
   }
 
-  /// An object without the annotations that steer.
+  /// Returns an object without these annotations.
   package static func stripped(_ body: Mapping) -> Mapping {
     guard var metadata = body.entry("metadata"), let inner = metadata.value.mapping,
       var own = inner.entry("annotations"), let all = own.value.mapping,
@@ -72,12 +72,12 @@ package struct ManifestOptions: Hashable, Sendable {
 package struct ManifestObject: Hashable, Sendable {
   package var apiVersion: String
   package var kind: String
-  /// Nil for an object of the whole cluster.
+  /// The namespace; nil for a cluster-scoped object.
   package var namespace: String?
   package var name: String
-  /// All of it, `apiVersion` and `kind` included.
+  /// The whole object, including `apiVersion` and `kind`.
   package var body: Mapping
-  /// Where the user wrote it, or asked for what it belongs to.
+  /// The location of the manifest, or of the setting that generated the object.
   package var location: SourceLocation
 
   package init(
@@ -98,7 +98,7 @@ package struct ManifestObject: Hashable, Sendable {
     return halves.count > 1 ? String(halves[0]) : ""
   }
 
-  /// The kind that a CustomResourceDefinition brings; nil for any other object.
+  /// The kind that a CustomResourceDefinition defines; nil for any other object.
   package var defined: (group: String, kind: String)? {
     guard group == "apiextensions.k8s.io", kind == "CustomResourceDefinition",
       let spec = body["spec"]?.mapping, let group = spec["group"]?.text,
@@ -108,13 +108,13 @@ package struct ManifestObject: Hashable, Sendable {
   }
 }
 
-/// The `manifests:` part of cluster.yaml: Kubernetes objects to apply.
+/// The `manifests:` section of cluster.yaml: Kubernetes objects to apply.
 package struct ManifestsSpec: Sendable {
-  /// Each is applied when the one before it is ready.
+  /// The phases, each of which is applied when the previous one is ready.
   package var phases: [ManifestPhase]
-  /// Whether what was applied earlier and left the files is deleted.
+  /// Whether previously applied objects are deleted when they are removed from the files.
   package var prune: Bool
-  /// Why some of their folders could not be built.
+  /// The errors of directories that could not be built.
   package var unbuilt: [Diagnostic] = []
   package var location: SourceLocation
 
@@ -124,18 +124,18 @@ package struct ManifestsSpec: Sendable {
     self.location = location
   }
 
-  /// All of them, in the order of the files.
+  /// The objects of all phases, in file order.
   package var objects: [ManifestObject] { phases.flatMap(\.objects) }
 }
 
 /// Objects that are applied together.
 package struct ManifestPhase: Sendable, Hashable {
-  /// Nil where there is one phase alone, for which nothing waits.
+  /// The name; nil if there is only one phase, for which nothing waits.
   package var name: String?
   package var objects: [ManifestObject]
-  /// What has to be ready besides them.
+  /// Additional readiness checks.
   package var checks: [ReadyCheck] = []
-  /// Whether the objects are left to others once they are ready.
+  /// Whether the objects are no longer managed once they are ready.
   package var isOnce = false
   /// Seconds until the phase counts as failed.
   package var timeout = 600
@@ -146,15 +146,15 @@ package struct ManifestPhase: Sendable, Hashable {
   }
 }
 
-/// What else must be ready before a phase is.
+/// An additional condition for a phase to be ready.
 package enum ReadyCheck: Sendable, Hashable {
   /// An object, by its type as kubectl takes it: `deployment.apps`.
   case object(type: String, namespace: String?, name: String)
-  /// A path of the API, whose answer contains a text.
+  /// An API path whose response must contain the text.
   case answer(path: String, text: String)
 }
 
-/// Which kinds live in a namespace, as far as it is known without asking a cluster.
+/// Whether a kind is namespaced, as far as that is known without querying a cluster.
 package enum KindScope: Sendable, Hashable {
   case cluster, namespaced, unknown
 
@@ -173,14 +173,14 @@ package enum KindScope: Sendable, Hashable {
     "admissionregistration.k8s.io/ValidatingAdmissionPolicyBinding",
   ]
 
-  /// Groups whose other kinds all live in a namespace.
+  /// Groups in which all other kinds are namespaced.
   private static let knownGroups: Set<String> = [
     "", "apps", "autoscaling", "batch", "coordination.k8s.io", "discovery.k8s.io",
     "events.k8s.io", "helm.cattle.io", "k3s.cattle.io", "networking.k8s.io", "policy",
     "rbac.authorization.k8s.io", "storage.k8s.io",
   ]
 
-  /// The scope of a kind that every k3s cluster has; unknown for kinds that somebody adds.
+  /// Returns the scope of a kind that every k3s cluster has, and `unknown` for custom kinds.
   package static func of(group: String, kind: String) -> KindScope {
     if ofCluster.contains("\(group)/\(kind)") { return .cluster }
     return knownGroups.contains(group) ? .namespaced : .unknown

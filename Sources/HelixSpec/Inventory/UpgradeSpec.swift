@@ -1,8 +1,8 @@
 package import HelixModel
 
-/// The `upgrade:` part of cluster.yaml: how a running cluster is upgraded.
+/// The `upgrade:` section of cluster.yaml: how a running cluster is upgraded.
 package struct UpgradeSpec: Sendable, Hashable {
-  /// Who carries an upgrade out.
+  /// The component that performs an upgrade.
   package enum Strategy: String, Sendable, Hashable, CaseIterable {
     /// The system-upgrade-controller, in the cluster.
     case controller
@@ -11,9 +11,9 @@ package struct UpgradeSpec: Sendable, Hashable {
   }
 
   package var strategy: Strategy
-  /// Releases to stop at on the way to one that is more than a minor away, oldest first.
+  /// The intermediate versions for an upgrade across more than one minor version, oldest first.
   package var through: [Located<K3sVersion>]
-  /// Where the controller learns its release from in place of `k3s.version`: a release channel's URL.
+  /// The URL of a release channel that the controller follows instead of `k3s.version`.
   package var channel: Located<String>?
   package var controller: Controller
   package var servers: PlanSpec
@@ -36,15 +36,15 @@ package struct UpgradeSpec: Sendable, Hashable {
 }
 
 extension UpgradeSpec {
-  /// Which system-upgrade-controller there should be.
+  /// The system-upgrade-controller to install.
   package struct Controller: Sendable, Hashable {
     /// A release tag such as `v0.13.4`.
     package var version: Located<String>
-    /// A folder of its manifests, in place of those that are generated.
+    /// A directory of manifests that replace the generated ones.
     package var manifests: Located<String>?
-    /// What the folder holds; nil where there is none.
+    /// The objects in that directory; nil if there is none.
     package var objects: [ManifestObject]?
-    /// The registry that its images come from, in place of Docker Hub.
+    /// The registry that its images come from, instead of Docker Hub.
     package var registry: Located<String>?
 
     package init(
@@ -58,9 +58,9 @@ extension UpgradeSpec {
     }
   }
 
-  /// How one sort of node is upgraded; both strategies go by it.
+  /// The upgrade settings for one node role, which both strategies use.
   package struct PlanSpec: Sendable, Hashable {
-    /// How many nodes at once.
+    /// The number of nodes that are upgraded at once.
     package var concurrency = 1
     /// Nil means that nodes are cordoned and not drained.
     package var drain: Drain?
@@ -71,7 +71,7 @@ extension UpgradeSpec {
     /// Whether no other upgrade may run on a node at the same time.
     package var exclusive = false
     package var window: Window?
-    /// Seconds that one node's upgrade may take.
+    /// The time limit for upgrading one node, in seconds.
     package var deadline: Int?
     /// The image whose `prepare` waits for the servers; nil means k3s-upgrade's own.
     package var prepare: Located<String>?
@@ -83,17 +83,17 @@ extension UpgradeSpec {
     }
   }
 
-  /// How pods are taken off a node, in the words of `kubectl drain`.
+  /// The options of `kubectl drain`.
   package struct Drain: Sendable, Hashable {
     /// Seconds for the whole drain.
     package var timeout: Int
-    /// Seconds that a pod may take to end; nil leaves it to the pod.
+    /// Seconds that a pod may take to terminate; nil uses the pod's own grace period.
     package var gracePeriod: Int?
-    /// Whether pods go that nothing brings back.
+    /// Whether to also remove pods that no controller recreates.
     package var force = false
     package var deleteEmptyDirData = true
     package var ignoreDaemonSets = true
-    /// Whether pods are deleted rather than evicted, past every disruption budget.
+    /// Whether pods are deleted instead of evicted, which bypasses disruption budgets.
     package var disableEviction = false
     package var skipWaitForDeleteTimeout: Int?
     package var podSelector: String?
@@ -123,11 +123,11 @@ extension UpgradeSpec {
   }
 }
 
-/// The `os-update:` part of cluster.yaml: how the packages of nodes are brought up to date.
+/// The `os-update:` section of cluster.yaml: how the packages of nodes are updated.
 package struct OSUpdateSpec: Sendable, Hashable {
   /// When a node reboots.
   package enum Reboot: String, Sendable, Hashable, CaseIterable {
-    /// When the system asks for it, or a package comes that it asks for it for.
+    /// When the system requires a reboot, or the update includes a package that will require one.
     case whenRequired = "when-required"
     /// After every update.
     case always
@@ -135,7 +135,7 @@ package struct OSUpdateSpec: Sendable, Hashable {
   }
 
   package var reboot = Reboot.whenRequired
-  /// How many agents at once; servers always go one at a time.
+  /// The number of agents that are updated at once; servers are always updated one at a time.
   package var concurrency = 1
   /// Nil means that nodes are cordoned and not drained.
   package var drain: UpgradeSpec.Drain? = UpgradeSpec.Drain()

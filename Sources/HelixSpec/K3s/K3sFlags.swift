@@ -2,12 +2,12 @@ package import HelixModel
 
 /// The flags of k3s, which are the keys of its config.yaml.
 ///
-/// Those of v1.29.0 and what later releases added, by k3s's release notes up to v1.37.1 and its pull
-/// requests (k3s-io/docs docs/release-notes).
+/// The tables hold the flags of v1.29.0 and later additions, taken from k3s's pull requests and its release notes up to
+/// v1.37.1 (k3s-io/docs docs/release-notes).
 package enum K3sFlags {
   package enum ValueType { case flag, text, number, list }
 
-  /// What a key takes, also with the `+` that adds to earlier files; nil for one that is no flag.
+  /// Returns the value type of a key, with or without the `+` suffix that appends; nil for an unknown flag.
   package static func type(of key: String) -> ValueType? {
     all[key.hasSuffix("+") ? String(key.dropLast()) : key]
   }
@@ -72,9 +72,9 @@ package enum K3sFlags {
     ],
   ])
 
-  /// From which patch release on a flag is known: of v1.28 first, then of the minors after it.
+  /// The first patch version that supports a flag, for v1.28 and each following minor version.
   ///
-  /// Nil is a minor that never knew it; those after the last one know it from their beginning.
+  /// Nil marks a minor version that never supported it. Minor versions beyond the list support it from patch 0.
   private static let since: [String: [Int?]] = [
     "supervisor-metrics": [11, 6, 2], "write-kubeconfig-group": [11, 6, 2],
     "etcd-s3-config-secret": [12, 7, 3], "etcd-s3-proxy": [12, 7, 3],
@@ -88,12 +88,12 @@ package enum K3sFlags {
     "write-kubeconfig-name": Array(repeating: nil, count: 9),
   ]
 
-  /// Flags that agents know later than servers (k3s ff679fb3a).
+  /// Flags that agents support since a later version than servers (k3s ff679fb3a).
   private static let sinceOnAgents: [String: [Int?]] = [
     "bind-address": [11, 6, 2], "enable-pprof": [11, 6, 2],
   ]
 
-  /// The first release that knows a flag of the tables, when the wanted one does not.
+  /// Returns the first version that supports a listed flag, or nil if the given version already does.
   package static func firstRelease(
     with flag: String, after release: K3sVersion, onAgents: Bool
   ) -> String? {
@@ -106,7 +106,7 @@ package enum K3sFlags {
     return "v1.\(28 + next.offset).\(next.element ?? 0)"
   }
 
-  /// The last minor release whose flags were read; a later one may know more.
+  /// The newest minor version that the tables cover; a later one may have more flags.
   package static let lastMinor = 37
 
   /// The packaged components that `disable` accepts; `gateway-api-crd` came with v1.37.0 (k3s issue 14564).
@@ -157,8 +157,8 @@ package enum K3sFlags {
 
   private static func table(_ types: [ValueType: [String]]) -> [String: ValueType] {
     var table: [String: ValueType] = [:]
-    for (sort, names) in types {
-      for name in names { table[name] = sort }
+    for (type, names) in types {
+      for name in names { table[name] = type }
     }
     return table
   }

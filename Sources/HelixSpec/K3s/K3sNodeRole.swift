@@ -1,4 +1,4 @@
-/// What a node is to its cluster, in k3s's words.
+/// The role of a node, as k3s names it.
 package enum K3sNodeRole: String, Sendable, Hashable, CaseIterable {
   case server, agent
 

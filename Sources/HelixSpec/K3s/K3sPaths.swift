@@ -1,11 +1,11 @@
-/// Where k3s and its official installer keep things, so that either tool can take over from the other.
+/// The paths that k3s and its official installer use, so that either tool can adopt a node from the other.
 package enum K3sPaths {
-  /// Left by a failover: names the site that has the cluster now.
+  /// The marker that a failover writes, which names the active site.
   package static let moved = "/etc/rancher/helix-moved"
   package static let binary = "/usr/local/bin/k3s"
-  /// The tokens that the cluster has had since the first was changed, for the snapshots that they open.
+  /// The tokens that the cluster has had since its first rotation, kept to decrypt older snapshots.
   package static let keptTokens = "/var/lib/helix-infra/k3s-tokens"
-  /// The hashes of the certificate authorities that the cluster has had since the first were replaced, in order.
+  /// The hashes of the cluster's successive CAs, oldest first, recorded since its first CA rotation.
   package static let authorities = "/var/lib/helix-infra/k3s-authorities"
   /// Marks a node whose certificates were rotated.
   ///
@@ -13,7 +13,7 @@ package enum K3sPaths {
   /// (k3s pkg/agent/config/config.go, `get`).
   package static let rotatedCertificates = "/run/helix-infra-certificates"
   package static let config = "/etc/rancher/k3s/config.yaml"
-  /// Files laid over the config by name; they belong to the user.
+  /// The user's drop-in files, which override the config in the order of their names.
   package static let configFolder = "/etc/rancher/k3s/config.yaml.d"
   package static let registries = "/etc/rancher/k3s/registries.yaml"
   package static let token = "/etc/rancher/k3s/token"
@@ -23,12 +23,12 @@ package enum K3sPaths {
   package static let data = "/var/lib/rancher/k3s"
   /// The cluster's identity, its datastore and its snapshots.
   package static let server = "\(data)/server"
-  /// The token a server lives with, in the full form, whatever form it was given.
+  /// The token that a server uses, always in the full form.
   package static let serverToken = "\(server)/token"
   /// A link to the server's token, unless agents have their own (k3s pkg/server/server.go, `printTokens`).
   package static let agentToken = "\(server)/agent-token"
   package static let serverCA = "\(server)/tls/server-ca.crt"
-  /// With which keys a server encrypts Secrets.
+  /// The keys with which a server encrypts Secrets.
   package static let secretsKey = "\(server)/cred/encryption-config.json"
   package static let secretsState = "\(server)/cred/encryption-state.json"
   package static let images = "\(data)/agent/images"
@@ -37,14 +37,14 @@ package enum K3sPaths {
   package static let etcd = "\(database)/etcd"
   package static let etcdMember = "\(etcd)/member"
 
-  /// With it an agent asks about its own node.
+  /// The kubeconfig with which an agent queries its own node.
   package static let kubeletConfig = "\(data)/agent/kubelet.kubeconfig"
 
-  /// Keeps a server that leaves the cluster from starting again by itself.
+  /// A drop-in that prevents systemd from restarting a server that is being removed from the cluster.
   package static let noRestart = "/run/systemd/system/k3s.service.d/helix-leaves.conf"
   package static let killScript = "/usr/local/bin/k3s-killall.sh"
 
-  /// Where a file of a running k3s waits for the restart that takes it up.
+  /// Returns the path at which a new version of a file is staged until k3s restarts.
   package static func next(_ path: String) -> String { "\(path).next" }
 
   package static func unit(_ role: K3sNodeRole) -> String {

@@ -1,4 +1,4 @@
-/// What a playbook may say to one module; the catalogue of kinds hands these to HelixPlaybooks.
+/// The parameters that a module accepts in a playbook; `Catalogue` passes these specs to HelixPlaybooks.
 package struct ModuleSpec: Sendable, Hashable {
   package enum ParameterType: Sendable, Hashable {
     case text
@@ -13,8 +13,9 @@ package struct ModuleSpec: Sendable, Hashable {
     case list
     case mapping
     case any
-    /// A file beside the playbook, its templates filled in or not. The kinds never see it: its
-    /// text arrives as the argument `content`, and what is no text as `TaskCall.bytes`.
+    /// A file next to the playbook, optionally rendered as a template.
+    ///
+    /// Resource types never see it: text arrives as the argument `content`, and binary data as `TaskCall.bytes`.
     case sourceFile(rendered: Bool)
   }
 
@@ -25,7 +26,7 @@ package struct ModuleSpec: Sendable, Hashable {
     package var isRequired: Bool
     /// The only values allowed, when not empty.
     package var choices: [String]
-    /// Whether secrets may be in it: only in what is written on a host's own disk.
+    /// Whether the value may contain secrets, which is allowed only if it is written to the host's own disk.
     package var mayHoldSecrets: Bool
 
     package init(
@@ -44,7 +45,7 @@ package struct ModuleSpec: Sendable, Hashable {
   /// Fully qualified first (`ansible.builtin.copy`), then the short forms.
   package var names: [String]
   package var parameters: [Parameter]
-  /// What docs/playbooks.md says beside them.
+  /// The note that docs/playbooks.md shows next to the parameters.
   package var remark: String
 
   package init(names: [String], parameters: [Parameter], remark: String = "") {

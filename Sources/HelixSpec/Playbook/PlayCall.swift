@@ -1,12 +1,12 @@
 package import HelixModel
 
-/// What the playbooks call, in order: plays of items, every template already filled in.
+/// A play with its tasks and roles in order, and all templates rendered.
 package struct PlayCall: Sendable {
   package var name: String
   package var hosts: [HostName]
   package var items: [PlayItem]
   package var location: SourceLocation
-  /// Where `ansible-playbook` finds it; nil for what it cannot or must not run.
+  /// The position at which `ansible-playbook` finds the play; nil if it cannot or must not run it.
   package var source: PlaySource?
 
   package init(
@@ -20,7 +20,7 @@ package struct PlayCall: Sendable {
     self.source = source
   }
 
-  /// The same play, run by `ansible-playbook`; nil where that is not possible.
+  /// Returns the play delegated to `ansible-playbook`, or nil if that is not possible.
   package func delegated(
     because reason: Diagnostic, prompts: [VariablePrompt] = []
   ) -> PlayCall? {
@@ -36,18 +36,18 @@ package struct PlayCall: Sendable {
 }
 
 extension [Diagnostic] {
-  /// The first of a play's problems that `ansible-playbook` does not have: then it runs the play.
+  /// Returns the first problem that `ansible-playbook` does not have, which is the reason to delegate the play.
   package func reasonForAnsible(afterOthers: Bool = false) -> Diagnostic? {
     first { $0.delegation == .always || $0.delegation == .afterOthers && afterOthers }
   }
 }
 
-/// A play's place among all that playbooks lead to, as Ansible counts them from 0.
+/// The position of a play among all plays of a playbook and its imports, counted from 0 as Ansible does.
 package struct PlaySource: Sendable, Hashable {
-  /// Among the playbooks of the command line.
+  /// The index among the playbooks on the command line.
   package var playbook: Int
   package var number: Int
-  /// Whether all behind it belong to it, of which only Ansible knows how many there are.
+  /// Whether all later plays are included too, because only Ansible can determine their number.
   package var andLater: Bool
 
   package init(playbook: Int, number: Int, andLater: Bool = false) {
@@ -62,9 +62,9 @@ package struct AnsiblePlay: Sendable, Hashable {
   package var name: String
   package var source: PlaySource
   package var location: SourceLocation
-  /// The first thing in it that is not native.
+  /// The first construct in the play that is not supported natively.
   package var reason: Diagnostic
-  /// What it asks before it begins.
+  /// The variables that it prompts for before it starts.
   package var prompts: [VariablePrompt]
 }
 
@@ -72,11 +72,11 @@ package struct AnsiblePlay: Sendable, Hashable {
 package struct VariablePrompt: Sendable, Hashable {
   package var name: String
   package var question: String
-  /// Whether the answer must not be seen.
+  /// Whether the input is hidden.
   package var isPrivate: Bool
   /// Whether it has to be typed twice.
   package var isConfirmed: Bool
-  /// What an empty answer means; nil when there must be one.
+  /// The value for empty input; nil if input is required.
   package var defaultValue: String?
 
   package init(
@@ -90,7 +90,7 @@ package struct VariablePrompt: Sendable, Hashable {
   }
 }
 
-/// One line of a play: a task on each of its hosts, or a native role; or the whole play.
+/// An item of a play: a task on each of its hosts, a built-in role, or the whole play if it is delegated.
 package enum PlayItem: Sendable {
   case ansible(AnsiblePlay)
   /// The same task on one or more hosts; a loop gives one call per host and element.
@@ -104,7 +104,7 @@ package struct TaskCall: Sendable {
   package var module: String
   /// Rendered and checked against the module's spec; aliases already replaced.
   package var arguments: Mapping
-  /// What a file that it copies holds, where that is no text.
+  /// The contents of the file to copy, if they are not text.
   package var bytes: [UInt8]?
   package var host: HostName
   package var title: String
@@ -126,15 +126,15 @@ package struct TaskCall: Sendable {
   }
 }
 
-/// A native role on the hosts of its play.
+/// A built-in role on the hosts of its play.
 package struct RoleCall: Sendable {
   package var role: String
   package var hosts: [HostName]
-  /// The hosts that were given each role before, by the role's name.
+  /// The hosts to which each role was applied earlier in the run, by role name.
   package var earlier: [String: [HostName]]
-  /// The roles that the run gives to anybody after this.
+  /// The roles that the run applies to any host after this call.
   package var later: Set<String> = []
-  /// Every role that this run gives to anybody, before or after.
+  /// Every role that the run applies to any host.
   package var given: Set<String>
   package var location: SourceLocation
 
