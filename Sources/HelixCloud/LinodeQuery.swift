@@ -1,10 +1,10 @@
 package import HelixModel
 
-/// What a plan asks of Linode's API.
+/// A query that a plan sends to Linode's API.
 package enum LinodeQuery: Hashable, Sendable {
-  /// The machines of some pools of a cluster, and the names that others have.
+  /// The machines of the given pools of a cluster, and the names that other machines use.
   case machines(cluster: String, pools: [String])
-  /// What a type is and costs in a region.
+  /// The specifications and price of a machine type in a region.
   case type(String, region: String)
   case firewall(String)
 }
@@ -34,16 +34,16 @@ extension LinodeQuery: LosslessStringConvertible {
 /// A machine of a pool, as Linode lists it.
 package struct LinodeMachine: Hashable, Sendable, Encodable {
   package var id: Int
-  /// Its label at Linode, which is the name of its node as well.
+  /// The machine's label at Linode, which is also its node name.
   package var name: String
   package var pool: String
-  /// The beginning of the CA hash of the cluster that it is part of.
+  /// A prefix of the CA hash of the machine's cluster.
   package var cluster: String
-  /// The digest of the template that it was made from.
+  /// The digest of the template from which the machine was created.
   package var template: String
-  /// Linode's word: `provisioning`, `booting`, `running`, `deleting`.
+  /// The status that Linode reports, such as `provisioning`, `booting`, `running` or `deleting`.
   package var status: String
-  /// Seconds since 1970.
+  /// The creation time, in seconds since 1970.
   package var created: Int
 
   package init(
@@ -59,20 +59,20 @@ package struct LinodeMachine: Hashable, Sendable, Encodable {
     self.created = created
   }
 
-  /// How the machine's node is known to Kubernetes.
+  /// The provider ID of the machine's node in Kubernetes.
   package var providerID: String { Self.providerID(id) }
   package static func providerID(_ id: Int) -> String { "linode://\(id)" }
 
   package var isLeaving: Bool { status == "deleting" }
 
-  /// So many digits of a CA hash tell clusters apart, and fit into a tag.
+  /// Returns a prefix of a CA hash that is long enough to identify a cluster and short enough for a tag.
   package static func clusterMark(_ caHash: String) -> String {
     String(Substring(caHash.utf8.prefix(32)))
   }
 }
 
 extension LinodeMachine {
-  /// Reads a machine in an answer to a `LinodeQuery`.
+  /// Parses a machine from the response to a `LinodeQuery`.
   package init?(_ json: YAMLNode) {
     let json = json.mapping
     guard let id = json?.number("id"), let name = json?["name"]?.text,
@@ -90,14 +90,14 @@ extension Mapping {
   fileprivate func number(_ key: String) -> Int? { self[key]?.scalarText.flatMap { Int($0) } }
 }
 
-/// What a Linode type is, and what it costs in one region.
+/// The specifications of a Linode type, and its price in one region.
 package struct LinodeType: Hashable, Sendable, Encodable {
   package var id: String
-  /// Millionths of a US dollar an hour.
+  /// The hourly price, in millionths of a US dollar.
   package var price: Int
-  /// Megabytes.
+  /// The memory size in megabytes.
   package var memory: Int
-  /// Megabytes.
+  /// The disk size in megabytes.
   package var disk: Int
   package var cores: Int
 
@@ -113,7 +113,7 @@ package struct LinodeType: Hashable, Sendable, Encodable {
 extension LinodeType: CustomStringConvertible {
   package var description: String { "\(id) \(price) \(memory) \(disk) \(cores)" }
 
-  /// Reads a type in an answer to a `LinodeQuery`.
+  /// Parses a type from the response to a `LinodeQuery`.
   package init?(_ json: YAMLNode) {
     let json = json.mapping
     guard let id = json?["id"]?.text, let price = json?.number("price"),
@@ -124,10 +124,10 @@ extension LinodeType: CustomStringConvertible {
   }
 }
 
-/// A firewall that lets some networks in, and the machines out.
+/// A firewall that allows inbound traffic from some networks, and all outbound traffic.
 package struct LinodeFirewall: Hashable, Sendable, Codable {
   package var label: String
-  /// Networks with their prefix, in order.
+  /// The allowed networks in CIDR notation, sorted.
   package var networks: [String]
 
   package init(label: String, networks: [String]) {

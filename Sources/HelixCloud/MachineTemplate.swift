@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// All that makes a machine of a pool but its name and its user data.
+/// The settings of a pool machine, except for its name and user data.
 package struct MachineTemplate: Hashable, Sendable, Codable {
   package var pool: String
   /// The cluster's name; two clusters may share one.
@@ -11,7 +11,7 @@ package struct MachineTemplate: Hashable, Sendable, Codable {
   /// The firewall's label.
   package var firewall: String
   package var authorizedKeys: [String]
-  /// Tells machines of an earlier template from new ones.
+  /// The digest that distinguishes machines of an earlier template from current ones.
   package var digest: String
 
   package init(
@@ -30,11 +30,12 @@ package struct MachineTemplate: Hashable, Sendable, Codable {
 }
 
 extension MachineTemplate {
-  /// Before it is encoded, as Linode's own cluster provider keeps to it; the API's docs say "65535 bytes, or about
-  /// 16kb encoded", which cannot both be.
+  /// The size limit before encoding, as Linode's own cluster provider enforces it.
+  ///
+  /// The API documentation is contradictory: "65535 bytes, or about 16kb encoded".
   private static let maximumUserDataSize = 16_384
 
-  /// - Throws: a `Diagnostic` when user data is longer than Linode takes.
+  /// Throws a `Diagnostic` if the user data exceeds Linode's limit.
   package static func check(userDataSize size: Int, of pool: String) throws(Diagnostic) {
     guard size > maximumUserDataSize else { return }
     throw Diagnostic(
@@ -42,9 +43,9 @@ extension MachineTemplate {
       remedy: "make the file that linode.yaml names as user-data shorter, or let it download")
   }
 
-  /// The lowest free numbers behind the pool's name.
+  /// Returns machine names made of the pool's name and the lowest free numbers.
   ///
-  /// Labels are unique in an account, so two who create the same machine get one.
+  /// Labels are unique in an account, so two processes that create the same machine create only one.
   package static func names(_ count: Int, pool: String, taken: Set<String>) -> [String] {
     var names: [String] = []
     var number = 1

@@ -1,12 +1,12 @@
-/// How many machines pools are to have: a ConfigMap, so that all servers and helix-infra agree.
+/// The desired sizes of the pools, stored in a ConfigMap so that all servers and helix-infra agree.
 package enum PoolSizes {
   package static let name = "helix-infra-pools"
   /// The label that names a node's pool.
   package static let label = "helix.infra/pool"
-  /// Stands in user data where the token goes that a machine joins with.
+  /// The placeholder for the join token in user data.
   package static let joinTokenMark = "@HELIX_JOIN_TOKEN@"
 
-  /// POSIX sh that saves a size, for a server.
+  /// Returns a POSIX shell script that saves a pool's size when it runs on a server.
   package static func script(pool: String, size: Int) -> String {
     """
     # save the size \(size) of the pool \(pool)
@@ -19,7 +19,7 @@ package enum PoolSizes {
   }
 }
 
-/// The Secret with the certificate by which cluster-autoscaler and `helix-autoscaler` know each other.
+/// The Secret with the certificate that cluster-autoscaler and `helix-autoscaler` use for mutual TLS.
 package enum AutoscalerCertificate {
   package static let name = "cluster-autoscaler-externalgrpc"
 }

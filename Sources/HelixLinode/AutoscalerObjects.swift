@@ -3,10 +3,10 @@ import HelixKubernetes
 import HelixModel
 import HelixSpec
 
-/// cluster-autoscaler as Kubernetes objects; it asks the `helix-autoscaler` of the server that it runs on.
+/// The Kubernetes objects of cluster-autoscaler, which calls the `helix-autoscaler` on the server that it runs on.
 ///
-/// What it may do is what its own examples for all clouds let it do
-/// (kubernetes/autoscaler, cluster-autoscaler/cloudprovider/*/examples).
+/// The RBAC rules follow the upstream examples for all cloud providers (kubernetes/autoscaler,
+/// cluster-autoscaler/cloudprovider/*/examples).
 struct AutoscalerObjects: Sendable {
   static let name = "cluster-autoscaler"
   static let configMap = "\(name)-externalgrpc"
@@ -16,7 +16,7 @@ struct AutoscalerObjects: Sendable {
   private static let configPath = "/etc/cluster-autoscaler"
   private static let user = 65534
 
-  /// The last release for each minor of Kubernetes, which it has to match.
+  /// The latest cluster-autoscaler version for each Kubernetes minor version; the minor versions must match.
   private static let releases = [
     29: "v1.29.5", 30: "v1.30.7", 31: "v1.31.5", 32: "v1.32.7", 33: "v1.33.6", 34: "v1.34.5",
     35: "v1.35.2", 36: "v1.36.1", 37: "v1.37.0",
@@ -31,18 +31,18 @@ struct AutoscalerObjects: Sendable {
     return Self.releases[minor] ?? ""
   }
 
-  /// In the order in which they are needed.
+  /// All objects, in dependency order.
   var all: [ManifestObject] {
     [
       ManifestValue.fields([]).object(
         "v1", "ServiceAccount", Self.name, in: Self.namespace, at: location),
       rules("ClusterRole", nil, clusterRules), binding("ClusterRoleBinding", "ClusterRole", nil),
-      rules("Role", Self.namespace, ownRules), binding("RoleBinding", "Role", Self.namespace),
+      rules("Role", Self.namespace, namespaceRules), binding("RoleBinding", "Role", Self.namespace),
       configuration, deployment,
     ]
   }
 
-  /// The certificate is its own authority.
+  /// The externalgrpc provider's configuration; the certificate is self-signed, so it is also the CA.
   private var configuration: ManifestObject {
     let text = """
       address: \(AutoscalerService.address)
@@ -66,13 +66,13 @@ struct AutoscalerObjects: Sendable {
       "apps/v1", "Deployment", Self.name, in: Self.namespace, at: location)
   }
 
-  /// On the host's network, since `helix-autoscaler` listens on loopback alone.
+  /// The pod spec, which uses the host network because `helix-autoscaler` listens only on loopback.
   private var pod: ManifestValue {
     [
       "serviceAccountName": .text(Self.name), "priorityClassName": "system-cluster-critical",
       "hostNetwork": true, "dnsPolicy": "ClusterFirstWithHostNet",
       "affinity": ControlPlanePods.affinity, "tolerations": .list(ControlPlanePods.tolerations),
-      // The group of the files in its volumes, which others cannot read.
+      // This group owns the files in the volumes, which are not world-readable.
       "securityContext": ["fsGroup": .number(Self.user)],
       "containers": [
         [
@@ -109,8 +109,9 @@ struct AutoscalerObjects: Sendable {
     ]
   }
 
-  /// A machine that is paid for by the hour is not kept for a pod that could run elsewhere, and the cheapest pool
-  /// that fits grows: `helix-autoscaler` saves the prices as priorities.
+  /// The command line, which lets cluster-autoscaler delete an hourly billed machine whose pods can run elsewhere.
+  ///
+  /// It grows the cheapest pool that fits, because `helix-autoscaler` saves the prices as priorities.
   private var command: [String] {
     [
       "./cluster-autoscaler", "--cloud-provider=externalgrpc",
@@ -122,7 +123,7 @@ struct AutoscalerObjects: Sendable {
   }
 }
 
-// MARK: - What it may do
+// MARK: - RBAC
 
 extension AutoscalerObjects {
   private var clusterRules: [ManifestValue] {
@@ -150,7 +151,7 @@ extension AutoscalerObjects {
     ]
   }
 
-  private var ownRules: [ManifestValue] {
+  private var namespaceRules: [ManifestValue] {
     [
       rule("", ["configmaps"], ["create", "list", "watch"]),
       rule(

@@ -5,15 +5,14 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// `helix-autoscaler` on a server: it creates and deletes the pools' machines for the cluster-autoscaler
-/// beside it.
+/// Installs `helix-autoscaler` on a server, where it creates and deletes pool machines for cluster-autoscaler.
 ///
-/// The files are those that `PoolConfiguration` of HelixCloud reads.
+/// `PoolConfiguration` in HelixCloud reads the files that this resource writes.
 package struct AutoscalerService: Resource {
   package static let kind = "autoscaler"
   package static let address = "127.0.0.1:8086"
-  private static let folder = "/etc/helix-infra/autoscaler"
-  fileprivate static let tokenPath = "\(folder)/token"
+  private static let directory = "/etc/helix-infra/autoscaler"
+  fileprivate static let tokenPath = "\(directory)/token"
   fileprivate static let binary = "/usr/local/bin/helix-autoscaler"
   fileprivate static let unit = "helix-autoscaler.service"
   fileprivate static let socket = "helix-autoscaler.socket"
@@ -27,7 +26,7 @@ package struct AutoscalerService: Resource {
   package var address: ResourceAddress { ResourceAddress(host: host, kind: Self.kind) }
   private var fact: Fact<InstalledAutoscaler> {
     InstalledAutoscaler.fact(
-      files: ["pools.json", "cluster", "token"].map { "\(Self.folder)/\($0)" }
+      files: ["pools.json", "cluster", "token"].map { "\(Self.directory)/\($0)" }
         + pools.map { userDataPath($0.pool) } + Self.units.map(\.path))
   }
   package var dependencies: [Dependency] { Dependency.on(after) }
@@ -47,12 +46,12 @@ package struct AutoscalerService: Resource {
       guard fingerprint == nil || installed.files[file.path] != fingerprint else { continue }
       writes.append(file)
     }
-    let isOther = installed.binary != program.sha256
-    guard !writes.isEmpty || isOther || !installed.isActive else {
+    let isBinaryOutdated = installed.binary != program.sha256
+    guard !writes.isEmpty || isBinaryOutdated || !installed.isActive else {
       return .unchanged(reason: "running with these pools")
     }
     let fields =
-      (isOther
+      (isBinaryOutdated
         ? [
           FieldChange(
             Self.binary, before: installed.binary.map(short), after: short(program.sha256))
@@ -69,7 +68,7 @@ package struct AutoscalerService: Resource {
         steps: [
           step(
             "install", "install and start helix-autoscaler on \(host)", on: host,
-            (isOther ? upload : []) + writes.map { .write($0) } + [start, answers], timeout: 600)
+            (isBinaryOutdated ? upload : []) + writes.map { .write($0) } + [start, waitUntilHealthy], timeout: 600)
         ]))
   }
 
@@ -94,7 +93,7 @@ package struct AutoscalerService: Resource {
         """)
   }
 
-  private var answers: Instruction {
+  private var waitUntilHealthy: Instruction {
     .wait(
       Wait(
         "helix-autoscaler answers",
@@ -108,11 +107,11 @@ package struct AutoscalerService: Resource {
   }
 }
 
-// MARK: - Its files
+// MARK: - Files
 
 extension AutoscalerService {
   private func userDataPath(_ pool: LinodeSpec.Pool) -> String {
-    "\(Self.folder)/\(pool.name.value).user-data"
+    "\(Self.directory)/\(pool.name.value).user-data"
   }
 
   private func files(_ facts: inout FactReader) throws(Diagnostic) -> [FileWrite] {
@@ -125,12 +124,12 @@ extension AutoscalerService {
       userData.append(secret(userDataPath(pool.pool), template.script.userData))
     }
     let ca = try ClusterState.read(pools[0].api.cluster, &facts).identity
-    let place = pools[0].pool.name.location
-    let json = JSONText.write(ManifestValue.fields([("pools", .list(configured))]).node(at: place))
+    let location = pools[0].pool.name.location
+    let json = JSONText.write(ManifestValue.fields([("pools", .list(configured))]).node(at: location))
     return [
-      secret("\(Self.folder)/pools.json", TemplateText(json + "\n")),
+      secret("\(Self.directory)/pools.json", TemplateText(json + "\n")),
       secret(
-        "\(Self.folder)/cluster",
+        "\(Self.directory)/cluster",
         ca.map { "\($0)\n" } ?? "\(learned: JoinPoint.Identity.name)\n"),
       secret(Self.tokenPath, "\(secret: token)\n"),
     ] + userData + Self.units
@@ -140,7 +139,7 @@ extension AutoscalerService {
     FileWrite(path: path, content: content, mode: "0600")
   }
 
-  /// Takes cluster-autoscaler out of the cluster first, where that answers.
+  /// The script that uninstalls the service, after deleting cluster-autoscaler if the API is reachable.
   fileprivate static let removal = """
     # remove helix-autoscaler, and cluster-autoscaler with it
     \(ScriptLibrary.kubectl)
@@ -150,14 +149,14 @@ extension AutoscalerService {
         secret/\(AutoscalerCertificate.name) || exit
     fi
     systemctl disable --quiet --now \(socket) \(unit) 2>/dev/null || :
-    rm -rf \(folder) \(binary) \(units.map(\.path).joined(separator: " "))
+    rm -rf \(directory) \(binary) \(units.map(\.path).joined(separator: " "))
     systemctl daemon-reload
     """
 
-  /// The service, and its address, on which systemd listens.
+  /// The socket and service units.
   ///
-  /// Whoever asks while the service starts again waits: cluster-autoscaler 1.29 ends when it is refused while
-  /// it drains a node.
+  /// systemd holds the socket, so that requests wait while the service restarts: cluster-autoscaler 1.29 exits if its
+  /// connection is refused while it drains a node.
   private static let units = [
     FileWrite(
       path: "/etc/systemd/system/\(socket)",
@@ -185,7 +184,7 @@ extension AutoscalerService {
         [Service]
         EnvironmentFile=-/etc/default/%N
         Environment=PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-        ExecStart=\(binary) --config \(folder) --address \(address)
+        ExecStart=\(binary) --config \(directory) --address \(address)
         Restart=always
         RestartSec=5s
 
@@ -197,7 +196,7 @@ extension AutoscalerService {
 }
 
 extension LinodePool {
-  /// The pool for `pools.json`.
+  /// Returns the pool's entry in `pools.json`.
   fileprivate func configuration(_ template: PoolTemplate) -> ManifestValue {
     let machine = template.machine
     let settings = template.script.settings
@@ -220,7 +219,7 @@ extension LinodePool {
   }
 }
 
-/// A server without `helix-autoscaler`, where no pool may grow or shrink.
+/// Removes `helix-autoscaler` from a server when no pool may grow or shrink.
 struct AutoscalerRemoval: Resource {
   let host: HostName
 
@@ -245,14 +244,14 @@ struct AutoscalerRemoval: Resource {
   }
 }
 
-/// What a server has of `helix-autoscaler`.
+/// The state of `helix-autoscaler` on a server.
 struct InstalledAutoscaler: Sendable, Hashable {
   /// Keyed fingerprints by path.
   var files: [String: String]
   var binary: String?
   var isActive: Bool
 
-  /// Whether anything of it is there.
+  /// The fact that detects whether the binary or the token file is installed.
   static let presence = fact(files: [AutoscalerService.tokenPath])
 
   static func fact(files: [String]) -> Fact<InstalledAutoscaler> {

@@ -4,32 +4,32 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The user data with which a new machine makes itself a node.
+/// The user data with which a new machine joins the cluster.
 ///
-/// cloud-init runs it once, at the first boot. What it writes and starts is what `helix.infra.k3s`
-/// writes and starts on an agent over SSH.
+/// cloud-init runs it once, at the first boot. It writes the same files and starts the same service as
+/// `helix.infra.k3s` does on an agent over SSH.
 struct JoinScript {
   let cluster: K3sCluster
   let pool: LinodeSpec.Pool
-  /// Where release files are downloaded from.
+  /// The base URL of the k3s release files.
   let mirror: String
-  /// k3s and, where nodes get them, its image archives.
+  /// The k3s binary, and its image archives if the cluster installs them.
   let installs: [ArtifactInstall]
   var token: TemplateText
 
   private var server: String { cluster.endpointURL ?? cluster.url(cluster.servers[0]) }
   private var serverAddress: String { cluster.endpoint ?? cluster.servers[0].address }
 
-  /// A node that stands for all of the pool.
+  /// A placeholder node that represents every machine of the pool.
   private var node: K3sNode {
     K3sNode(
       cluster: cluster, member: .init(host: HostName(pool.name.value), address: ""), role: .agent,
       location: pool.name.location)
   }
 
-  /// The user's part and ours, each with its kind told by its first line.
+  /// A MIME document with the user's part and the join script; the first line of each part determines its type.
   ///
-  /// cloud-init runs scripts in the order of their names, those of a cloud-config as `runcmd`.
+  /// cloud-init runs scripts in the order of their names, and names the script of a cloud-config `runcmd`.
   var userData: TemplateText {
     let parts = [pool.userData?.value, script].compactMap(\.self)
     let boundary = "==helix-infra=="
@@ -54,7 +54,7 @@ struct JoinScript {
     return TemplateText(joining: whole.parts)
   }
 
-  /// The settings of every machine of the pool, but its name and its provider id.
+  /// The settings that all machines of the pool share, without the node name and provider ID.
   var settings: K3sSettings {
     var settings = cluster.agentSettings
     settings["token-file"] = .text(K3sPaths.token)
@@ -72,7 +72,7 @@ struct JoinScript {
       .filter { !$0.hasPrefix("# ") || $0.contains(GeneratedFile.mark) }.map { "\($0)\n" }.joined()
   }
 
-  /// The program, after the functions with its files and the commands of the k3s role.
+  /// The complete script: functions with the files and commands of the k3s role, followed by `program`.
   var script: TemplateText {
     let setup = K3sUnit(node: node).setupOfNewHost
     let registries = cluster.registries.map {
@@ -140,24 +140,23 @@ struct JoinScript {
 }
 
 extension K3sSettings {
-  /// The words of a list, under whichever of its two spellings it stands.
+  /// Returns the items of a list setting, whether it is written as `key` or `key+`.
   func words(of key: String) -> [String] { (self[key] ?? self["\(key)+"])?.texts ?? [] }
 
-  /// Adds words to a list, under whichever of its two spellings it stands.
+  /// Appends items to a list setting, whether it is written as `key` or `key+`.
   fileprivate mutating func append(_ words: [String], to key: String) {
     guard !words.isEmpty else { return }
     let key = self["\(key)+"] == nil ? key : "\(key)+"
-    let there = self[key]?.words ?? []
-    self[key] = K3sConfigValue(words: there + words.map { .text($0) }, isList: true)
+    let existing = self[key]?.words ?? []
+    self[key] = K3sConfigValue(words: existing + words.map { .text($0) }, isList: true)
   }
 }
 
-/// Keeps pods away from Linode's metadata service, which gives a machine's user data to whoever asks on it.
+/// Blocks pods from Linode's metadata service, which returns a machine's user data to any process on it.
 ///
-/// The addresses are those of cloud-init's DataSourceAkamai.py. The rules are routing rules because Cilium's
-/// host routing bypasses iptables (docs.cilium.io, "eBPF Host-Routing") and asks the kernel for routes
-/// (bpf/lib/fib.h). systemd-networkd deletes what others have set up, but for the protocol `kernel`
-/// (networkd-routing-policy-rule.c).
+/// The addresses come from cloud-init's DataSourceAkamai.py. The rules are routing rules because Cilium's host routing
+/// bypasses iptables (docs.cilium.io, "eBPF Host-Routing") and looks up routes in the kernel (bpf/lib/fib.h).
+/// systemd-networkd deletes foreign rules unless their protocol is `kernel` (networkd-routing-policy-rule.c).
 enum MetadataRules {
   private static let script = "/usr/local/sbin/helix-infra-metadata"
 

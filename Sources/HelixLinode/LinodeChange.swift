@@ -3,7 +3,7 @@ package import HelixModel
 import HelixPlan
 
 extension HostName {
-  /// The pseudo-host whose facts Linode's API answers.
+  /// The pseudo-host whose facts are read from Linode's API.
   package static let linode = HostName("linode")
 }
 
@@ -18,7 +18,7 @@ package enum LinodeChange: Hashable, Sendable {
   case write(LinodeFirewall)
 }
 
-/// Machines to create from one template; those whose names are there already are left alone.
+/// The machines to create from one template; names that already exist are skipped.
 package struct MachineCreation: Hashable, Sendable, Codable {
   package var names: [String]
   package var template: MachineTemplate

@@ -6,8 +6,8 @@ import HelixSpec
 
 /// A pool of machines at Linode, which join the cluster as agents.
 ///
-/// Any size between the minimum and the maximum is as it should be: how many there are is
-/// cluster-autoscaler's decision.
+/// Any size between the minimum and the maximum is up to date, because cluster-autoscaler decides the number of
+/// machines.
 package struct LinodePool: Resource {
   package static let kind = "pool"
   static let joinToken = LearnedName("join token")
@@ -15,9 +15,9 @@ package struct LinodePool: Resource {
   let api: ClusterAPI
   let pool: LinodeSpec.Pool
   let spec: LinodeSpec
-  /// Where release files are downloaded from.
+  /// The base URL of the k3s release files.
   let mirror: String
-  /// What a command asks for; nil leaves the size alone.
+  /// The size that a command requests; nil keeps the current size.
   var size: Int?
   let firewall: LinodeFirewall
   let after: [ResourceAddress]
@@ -46,7 +46,7 @@ package struct LinodePool: Resource {
   }
 
   package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
-    // Linode has no other machines.
+    // Linode offers no other architecture.
     let machine = "x86_64"
     guard let round = try? UpgradeRound.read(cluster, &facts),
       let k3s = ArtifactReference.k3s(round.target, machine: machine)
@@ -58,14 +58,14 @@ package struct LinodePool: Resource {
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if let silence = facts.observation.unreachableReason(of: .linode) { return .deferred(silence) }
+    if let failure = facts.observation.unreachableReason(of: .linode) { return .deferred(failure) }
     let host: HostName
     switch try api.availability(&facts) {
     case .unavailable(let why): return .deferred(why)
     case .available(let server), .starting(let server): host = server
     }
     let clusterState = try ClusterState.read(cluster, &facts)
-    // Without the list of nodes every machine would look like none.
+    // Without the node list, every machine would appear not to have joined.
     guard clusterState.isNew || !clusterState.runningServers.isEmpty else {
       return .deferred(Self.noNodes(of: cluster))
     }
@@ -104,7 +104,7 @@ package struct LinodePool: Resource {
 
 func machineCount(_ count: Int) -> String { count == 1 ? "1 machine" : "\(count) machines" }
 
-/// Millionths of a dollar for people: `0.0225 USD`.
+/// Formats millionths of a dollar for display, for example `0.0225 USD`.
 package func dollars(_ millionths: Int) -> String {
   var digits = String(millionths % 1_000_000 + 1_000_000).dropFirst()
   while digits.utf8.count > 2, digits.hasSuffix("0") { digits.removeLast() }
@@ -113,7 +113,7 @@ package func dollars(_ millionths: Int) -> String {
 
 // MARK: - The template
 
-/// What machines of a pool are made from.
+/// The template from which the machines of a pool are created.
 struct PoolTemplate {
   var script: JoinScript
   let machine: MachineTemplate
@@ -121,7 +121,7 @@ struct PoolTemplate {
 }
 
 extension LinodePool {
-  /// - Throws: what a machine could not be made with.
+  /// Returns the pool's template, or throws if a checksum is unknown or the user data is too large.
   func template(_ facts: inout FactReader) throws(Diagnostic) -> PoolTemplate {
     var installs: [ArtifactInstall] = []
     let artifacts = artifacts(&facts)
@@ -148,7 +148,7 @@ extension LinodePool {
         error.summary, reason: error.reason, remedy: error.remedy,
         at: pool.userData?.location ?? pool.name.location)
     }
-    // What people decide, and not how we write it down: a new helix-infra replaces no machine.
+    // The digest covers the settings, not the generated script, so that upgrading helix-infra replaces no machine.
     let parts = [
       pool.type.value, pool.region.value, pool.image.value, script.settings.rendered.shown,
       pool.userData?.value.shown ?? "", cluster.registries?.content.shown ?? "",
@@ -162,7 +162,7 @@ extension LinodePool {
   }
 }
 
-// MARK: - What cannot be right
+// MARK: - Diagnostics
 
 extension LinodePool {
   static func noNodes(of cluster: K3sCluster) -> Diagnostic {
@@ -193,10 +193,10 @@ extension LinodePool {
 
 // MARK: - Facts
 
-/// The machines of a cluster's pools at Linode, read by one request for all.
+/// The machines of all pools of a cluster, read from Linode with one query.
 struct PoolMachines: Sendable, Hashable {
   var machines: [LinodeMachine]
-  /// Labels like theirs that belong to somebody else.
+  /// The labels of unrelated machines that a new pool machine could conflict with.
   var otherNames: [String]
 
   static func fact(cluster: String, pools: [String]) -> Fact<PoolMachines> {

@@ -8,7 +8,7 @@ package struct LinodePoolCleanup: PoolCleanup {
   package init() {}
 
   package func emptinessCheck(of cluster: K3sCluster) -> any Resource {
-    MachinesLeft(cluster: cluster)
+    PoolEmptinessCheck(cluster: cluster)
   }
 
   package func autoscalerRemovals(of cluster: K3sCluster, in inventory: Inventory) -> [any Resource]

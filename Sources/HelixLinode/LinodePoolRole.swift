@@ -4,7 +4,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The native role that gives a cluster its pools of Linodes, and lets them follow the load.
+/// The built-in role that creates a cluster's Linode pools and autoscales them.
 package enum LinodePoolRole: BuiltInRole {
   package static let role = RoleSpec(name: "helix.infra.linode_pool")
 
@@ -15,7 +15,7 @@ package enum LinodePoolRole: BuiltInRole {
       try call.clusterSpec(in: inventory, for: role), in: inventory,
       managed: Set(call.earlier[K3sRole.role.name] ?? []), at: call.location)
     let elastic = pools.filter { $0.pool.minimum < $0.pool.maximum }
-    // Before machines leave that the autoscaler would create again.
+    // The autoscaler is removed first, because it would recreate deleted machines.
     let removals = elastic.isEmpty ? cluster.servers.map { AutoscalerRemoval(host: $0.host) } : []
     let former = FormerPools(
       api: ClusterAPI(cluster: cluster), pools: pools.map(\.pool.name.value),
@@ -42,7 +42,7 @@ package enum LinodePoolRole: BuiltInRole {
     return (firewall, pools, cluster)
   }
 
-  /// A pool whose size cannot change needs nobody who decides on it.
+  /// Returns the autoscaler's resources; none if every pool has a fixed size.
   private static func autoscaler(
     _ pools: [LinodePool], _ call: RoleCall, _ inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {
@@ -66,10 +66,9 @@ package enum LinodePoolRole: BuiltInRole {
     }
     return services + objects
   }
-
 }
 
-// MARK: - What is missing
+// MARK: - Diagnostics
 
 extension LinodePoolRole {
   private static func noPools(at location: SourceLocation) -> Diagnostic {

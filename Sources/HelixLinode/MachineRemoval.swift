@@ -4,11 +4,11 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// A machine that leaves: drained, its node deleted, then the machine itself.
+/// Removes a pool machine: drains its node, deletes the node, and then deletes the machine.
 struct MachineRemoval {
   let cluster: K3sCluster
   let machine: LinodeMachine
-  /// Its node as the cluster knows it; nil for a machine that is none.
+  /// The machine's node; nil if the machine is not a node of the cluster.
   let node: LiveNode?
 
   init(_ machine: LinodeMachine, in clusterState: ClusterState) {
@@ -19,14 +19,14 @@ struct MachineRemoval {
   }
 
   private var drain: NodeDrain {
-    let place = SourceLocation(file: machine.name, line: 1, column: 1)
+    let location = SourceLocation(file: machine.name, line: 1, column: 1)
     return NodeDrain(
       node: K3sNode(
         cluster: cluster, member: .init(host: HostName(machine.name), address: ""), role: .agent,
-        location: place), purpose: "removal", drain: UpgradeSpec.Drain())
+        location: location), purpose: "removal", drain: UpgradeSpec.Drain())
   }
 
-  /// The step of a resource, on a server that answers.
+  /// Returns the removal as a step of the resource at `address`, which runs on a reachable server.
   func step(of address: ResourceAddress, on server: HostName, after: [StepID]) -> Step {
     let deletion = NodeDeletion(name: machine.name)
     var instructions: [Instruction] = []
@@ -34,7 +34,7 @@ struct MachineRemoval {
       if node.isHeard { instructions += drain.away }
       instructions += deletion.deletion(machineID: node.machineID)
     } else {
-      // k3s keeps the password of a machine that asked for certificates and never became a node.
+      // k3s keeps the password of a machine that requested certificates and never became a node.
       instructions.append(.run(script: deletion.deletePassword))
     }
     return Step(
@@ -44,10 +44,10 @@ struct MachineRemoval {
   }
 }
 
-/// Machines of this cluster whose pools linode.yaml does not name any more.
+/// Removes the cluster's machines whose pools are no longer in linode.yaml.
 struct FormerPools: Resource {
   let api: ClusterAPI
-  /// The pools that stay.
+  /// The pools that linode.yaml still declares.
   let pools: [String]
   let after: [ResourceAddress]
 
@@ -60,7 +60,7 @@ struct FormerPools: Resource {
   var requiredFacts: [FactQuery] { api.requiredFacts + [FactQuery(machines, on: .linode)] }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if let silence = facts.observation.unreachableReason(of: .linode) { return .deferred(silence) }
+    if let failure = facts.observation.unreachableReason(of: .linode) { return .deferred(failure) }
     let clusterState = try ClusterState.read(api.cluster, &facts)
     let mark = clusterState.identity.map(LinodeMachine.clusterMark)
     let former = try facts.read(machines, on: .linode).machines.filter {
@@ -81,8 +81,8 @@ struct FormerPools: Resource {
   }
 }
 
-/// Machines of pools that nobody would delete any more once the cluster is gone.
-struct MachinesLeft: Resource {
+/// Refuses a reset while pools have machines, because nothing would delete them once the cluster is gone.
+struct PoolEmptinessCheck: Resource {
   let cluster: K3sCluster
 
   var address: ResourceAddress { ResourceAddress(.provider("linode"), kind: "machines") }

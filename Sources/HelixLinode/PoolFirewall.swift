@@ -4,12 +4,12 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The firewall before the machines of all pools: the cluster's hosts and named networks may come in.
+/// The firewall of all pool machines, which allows inbound traffic from the cluster's hosts and the listed networks.
 struct PoolFirewall: Resource {
   let firewall: LinodeFirewall
   let location: SourceLocation?
 
-  /// A label has 3 to 32 characters, and no two dashes in a row.
+  /// Returns the firewall's label; Linode requires 3 to 32 characters and no consecutive dashes.
   static func label(of cluster: String) -> String {
     var label = "helix-\(cluster)".split(separator: "-").joined(separator: "-").prefix(32)
     while label.hasSuffix("-") { label.removeLast() }
@@ -33,18 +33,18 @@ struct PoolFirewall: Resource {
   var requiredFacts: [FactQuery] { [FactQuery(fact, on: .linode)] }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if let silence = facts.observation.unreachableReason(of: .linode) { return .deferred(silence) }
-    let there = try facts.read(fact, on: .linode)
-    guard there?.sorted() != firewall.networks else {
+    if let failure = facts.observation.unreachableReason(of: .linode) { return .deferred(failure) }
+    let current = try facts.read(fact, on: .linode)
+    guard current?.sorted() != firewall.networks else {
       return .unchanged(reason: "its rules are the same")
     }
     let text = { (networks: [String]) in networks.map { "\($0)\n" }.joined() }
-    let diff = unifiedDiff(from: text(there ?? []), to: text(firewall.networks))
+    let diff = unifiedDiff(from: text(current ?? []), to: text(firewall.networks))
     return .change(
       ResourceChange(
-        there == nil ? .create : .update,
+        current == nil ? .create : .update,
         fields: [FieldChange("allowed networks", diff: diff)],
-        reason: there == nil ? "there is no firewall of this label" : "its rules differ",
+        reason: current == nil ? "there is no firewall of this label" : "its rules differ",
         steps: [
           step(
             "write", "write the firewall \(firewall.label)", on: .controller,
@@ -54,7 +54,7 @@ struct PoolFirewall: Resource {
 }
 
 extension LinodeFirewall {
-  /// The networks that a firewall lets in; nil where there is none of that label.
+  /// Returns the fact with the networks that a firewall allows; its value is nil if no firewall has that label.
   static func fact(_ label: String) -> Fact<[String]?> {
     Fact<[String]?>(
       "linode-firewall:\(label)", command: LinodeQuery.firewall(label).description,

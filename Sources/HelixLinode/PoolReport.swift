@@ -8,17 +8,17 @@ package import HelixSpec
 package struct PoolReport: Sendable {
   package struct Machine: Sendable, Hashable, Encodable {
     package var name: String
-    /// Linode's word: `running`, `booting`.
+    /// The status that Linode reports, such as `running` or `booting`.
     package var status: String
-    /// How the cluster sees its node.
+    /// The status of the machine's node in the cluster.
     package var node: Node
 
     package enum Node: String, Sendable, Encodable {
       case ready
       case notReady = "not-ready"
-      /// It has not joined, or not yet.
+      /// The machine has not joined the cluster.
       case none
-      /// No server answers.
+      /// No server returned the node list.
       case unknown
     }
   }
@@ -29,7 +29,7 @@ package struct PoolReport: Sendable {
     package var region: String
     package var minimum: Int
     package var maximum: Int
-    /// US dollars an hour for all its machines, in millionths.
+    /// The hourly price of all its machines, in millionths of a US dollar.
     package var price: Int
     package var machines: [Machine]
   }
@@ -37,12 +37,12 @@ package struct PoolReport: Sendable {
   package var pools: [Pool]
 }
 
-/// What is asked for a report on pools.
+/// The facts that a `PoolReport` needs.
 package struct PoolQuery: Sendable {
   private let cluster: K3sCluster
   private let spec: LinodeSpec
 
-  /// - Throws: everything in the declaration that cannot be a cluster.
+  /// Creates the query, or throws all errors in the cluster's declaration.
   package init(
     _ cluster: ClusterSpec, _ spec: LinodeSpec, inventory: Inventory
   ) throws(Diagnostics) {
@@ -66,7 +66,7 @@ package struct PoolQuery: Sendable {
     [machines.request] + spec.pools.map { type($0).request }
   }
 
-  /// - Throws: why Linode did not answer.
+  /// Returns the report, or throws if Linode's API did not respond.
   package func report(_ observation: Observation) throws(Diagnostic) -> PoolReport {
     let all = try machines.value(in: observation, of: .linode).machines
     let nodes = cluster.servers.lazy.compactMap { server -> NodeList? in

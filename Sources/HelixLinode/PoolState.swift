@@ -3,18 +3,18 @@ import HelixK3s
 import HelixModel
 import HelixSpec
 
-/// The machines and nodes of one pool, and which of them should come and go; pure.
+/// The machines and nodes of one pool, and which of them to create and delete, computed without side effects.
 struct PoolState: Sendable {
-  /// Seconds that a machine gets to become a node; as long as cluster-autoscaler gives it.
+  /// The seconds that a machine has to become a node, which matches cluster-autoscaler's timeout.
   static let joinTimeout = 900
 
-  /// Why a machine leaves.
+  /// The reason to delete a machine.
   enum Departure: Sendable, Hashable {
-    /// There are more than are wanted.
+    /// The pool is larger than its desired size.
     case surplus
-    /// It was made from an earlier template.
+    /// The machine was created from an earlier template.
     case outdated
-    /// It never became a node, or is none any more.
+    /// The machine never joined, or its node was deleted.
     case withoutNode
   }
 
@@ -23,25 +23,25 @@ struct PoolState: Sendable {
     var why: Departure
   }
 
-  /// Machines that count: nodes, and those that are still joining.
+  /// The machines that count towards the size: nodes, and machines that are still joining.
   private(set) var members: [LinodeMachine] = []
   private(set) var joining: [LinodeMachine] = []
-  /// New machines, by their names.
+  /// The names of the machines to create.
   private(set) var created: [String] = []
   private(set) var leaving: [Leaving] = []
   /// Nodes whose machines are gone.
   private(set) var lostNodes: [String] = []
-  /// Nodes that run, though Linode does not list their machines.
+  /// Running nodes whose machines Linode does not list.
   private(set) var unknownNodes: [String] = []
 
   /// - Parameters:
-  ///   - pool: What is declared.
-  ///   - machines: All of the cluster's machines, of all pools.
+  ///   - pool: The pool's declaration.
+  ///   - machines: The machines of all pools of the cluster.
   ///   - nodes: The nodes of the cluster.
-  ///   - taken: Names that a new machine cannot have, beside those of machines and nodes.
-  ///   - digest: Of the template as it is now.
-  ///   - size: How many there should be; nil for as many as there are, within the limits.
-  ///   - now: Seconds since 1970.
+  ///   - taken: Names that a new machine cannot have, in addition to those of machines and nodes.
+  ///   - digest: The digest of the current template.
+  ///   - size: The desired size; nil keeps the current size, clamped to the pool's limits.
+  ///   - now: The current time, in seconds since 1970.
   init(
     _ pool: LinodeSpec.Pool, machines: [LinodeMachine], nodes: [String: LiveNode],
     taken: Set<String>, digest: String, size: Int?, now: Int
@@ -60,14 +60,14 @@ struct PoolState: Sendable {
     }
     let known = Set(machines.map(\.providerID))
     for (node, live) in nodes.sorted(by: { $0.key < $1.key }) where live.pool == name {
-      // A host may bear the pool's label as well.
+      // An inventory host may also have the pool's label.
       guard let id = live.providerID, id.hasPrefix("linode://"), !known.contains(id) else {
         continue
       }
       if live.isHeard { unknownNodes.append(node) } else { lostNodes.append(node) }
     }
     let wanted = min(max(size ?? members.count, pool.minimum), pool.maximum)
-    // Whoever is ready is worth more than who is joining, and low numbers more than high ones.
+    // Prefer to keep ready machines over joining ones, and then low numbers over high ones.
     let current = members.filter { $0.template == digest }.sorted { left, right in
       let isReady = { nodes[$0]?.isReady == true }
       guard isReady(left.name) == isReady(right.name) else { return isReady(left.name) }
@@ -81,6 +81,6 @@ struct PoolState: Sendable {
       taken: taken.union(machines.map(\.name)).union(nodes.keys))
   }
 
-  /// How many machines there are afterwards.
+  /// The number of machines after the change.
   var size: Int { members.count + created.count - leaving.count { $0.why != .withoutNode } }
 }

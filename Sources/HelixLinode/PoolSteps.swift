@@ -73,7 +73,7 @@ package struct PoolSteps {
   let pool: LinodePool
   let state: PoolState
   let clusterState: ClusterState
-  /// Where the cluster is asked.
+  /// The server that runs kubectl.
   let server: HostName
 
   private var name: String { pool.pool.name.value }
@@ -90,7 +90,7 @@ package struct PoolSteps {
       + state.lostNodes.map { deleteNode($0) }
   }
 
-  /// Before anything is created or deleted: cluster-autoscaler would put it back otherwise.
+  /// The step that saves the size; it runs first, because cluster-autoscaler would otherwise revert the change.
   private var saveSize: Step {
     let token = Instruction.learn(
       LinodePool.joinToken,
@@ -106,7 +106,7 @@ package struct PoolSteps {
     Step(
       id("create"), title: "create \(creation.names.joined(separator: ", "))", on: .controller,
       after: [id("size")], [.linode(.create(creation))],
-      // Linode lets ten be created in half a minute.
+      // Linode's rate limit is ten new machines in 30 seconds.
       timeout: 300 + 10 * creation.names.count)
   }
 
@@ -139,7 +139,7 @@ package struct PoolSteps {
       NodeDeletion(name: name).deletion(machineID: clusterState.nodes[name]?.machineID ?? ""))
   }
 
-  /// Nobody can log in to a machine that has not joined, so its console is where to look.
+  /// The diagnosis of a join timeout, which points to the console because such a machine cannot be logged in to.
   package static let diagnosis = TimeoutDiagnosis(
     name: "linode-join",
     script: """

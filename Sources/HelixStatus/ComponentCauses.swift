@@ -1,11 +1,12 @@
 import HelixModel
 
-/// Finds what holds up the rest among things that wait for each other.
+/// Finds the root causes among components that are not ready and depend on each other.
 struct ComponentCauses {
-  /// Reasons of Flux for what only waits (fluxcd/pkg apis/meta/conditions.go, kustomize-controller).
+  /// The reasons that Flux reports for an object that only waits (fluxcd/pkg apis/meta/conditions.go,
+  /// kustomize-controller).
   private static let waiting: Set<String> = ["DependencyNotReady", "SourceNotReady"]
   private static let progress: Set<String> = ["Progressing", "ProgressingWithRetry"]
-  /// Restarts of a chart's installer that cause a warning; its Job allows a thousand.
+  /// The number of restarts of a chart's installer that causes a warning; its Job allows a thousand.
   static let manyRestarts = 2
 
   private let states: [String: ComponentState]
@@ -16,7 +17,7 @@ struct ComponentCauses {
     order = components.map(\.key)
   }
 
-  /// Nil where nothing is installed by controllers.
+  /// The summary of all components; nil if no controller installs anything.
   var report: StatusReport.Components? {
     guard !order.isEmpty else { return nil }
     let open = order.filter { !isReady($0) }
@@ -41,13 +42,13 @@ struct ComponentCauses {
     return !state.isSuspended && state.isReady == true
   }
 
-  /// How it is by itself; nil for what only waits for others.
+  /// Returns the component's own state; nil if it only waits for its dependencies.
   private func phase(_ state: ComponentState) -> StatusReport.Component.State? {
     if state.isSuspended { return .suspended }
     let isHeldUp = state.needs.contains { $0 != state.key && !isReady($0) }
     if state.isStalled { return isHeldUp ? nil : .failed }
     guard !isHeldUp, !Self.waiting.contains(state.reason) else { return nil }
-    // A HelmRelease is tried again until it stalls; others are retried for ever.
+    // A HelmRelease is retried until it stalls; other objects are retried forever.
     let isRetried = state.isK3sChart || state.kind == "HelmRelease"
     return state.isReady == false && !isRetried && !Self.progress.contains(state.reason)
       ? .failed : .working
@@ -73,11 +74,11 @@ struct ComponentCauses {
 }
 
 extension StatusReport {
-  /// What controllers of Flux and k3s install.
+  /// The objects that the Flux and k3s controllers install.
   package struct Components: Sendable, Hashable, Encodable {
     package var total: Int
     package var ready: Int
-    /// What is not ready by itself, the worst first; what waits for it is only counted.
+    /// The root causes, most severe first; components that wait for them are only counted.
     package var causes: [Component]
   }
 
@@ -93,9 +94,9 @@ extension StatusReport {
     package var name: String
     package var state: State
     package var message: String
-    /// How many others are not ready because of it.
+    /// The number of other components that are not ready because of this one.
     package var holdsUp: Int
-    /// The revision that is applied, and the one that its source has.
+    /// The applied revision; `offered` is the revision of its source.
     package var revision: String?
     package var offered: String?
     var isK3sChart = false
@@ -106,7 +107,7 @@ extension StatusReport {
       case kind, namespace, name, state, message, holdsUp, revision, offered
     }
 
-    /// `HelmRelease shop/web`.
+    /// The name in messages, for example `HelmRelease shop/web`.
     package var title: String { "\(kind) \(namespace)/\(name)" }
   }
 }
@@ -125,17 +126,17 @@ extension HealthChecks {
   }
 
   private func remedy(_ cause: StatusReport.Component) -> String {
-    let place = "-n \(cause.namespace)"
+    let namespaceFlag = "-n \(cause.namespace)"
     switch cause.kind {
     case "HelmRelease":
-      return "mend what it says, then: flux reconcile helmrelease \(cause.name) \(place) --reset"
+      return "mend what it says, then: flux reconcile helmrelease \(cause.name) \(namespaceFlag) --reset"
     case "HelmChart" where cause.isK3sChart:
-      return "see what it says: kubectl \(place) logs job/helm-install-\(cause.name)"
+      return "see what it says: kubectl \(namespaceFlag) logs job/helm-install-\(cause.name)"
     case "HelmChart":
-      return "see its events: kubectl \(place) describe helmcharts.source.toolkit.fluxcd.io"
+      return "see its events: kubectl \(namespaceFlag) describe helmcharts.source.toolkit.fluxcd.io"
         + " \(cause.name)"
     default:
-      return "see what it says: kubectl \(place) describe \(cause.kind.lowercased()) \(cause.name)"
+      return "see what it says: kubectl \(namespaceFlag) describe \(cause.kind.lowercased()) \(cause.name)"
     }
   }
 }

@@ -1,10 +1,10 @@
 import HelixModel
 import HelixUpgradeController
 
-// MARK: - A node's certificates, clock, disk and the rest
+// MARK: - Certificates, clock, disk and other machine checks
 
 extension HealthChecks {
-  /// What may stop a node that takes part, or will; then what is worth knowing and stops nothing.
+  /// Returns the problems that can stop a running node, followed by informational warnings.
   func machine(_ node: StatusReport.Node) -> [Diagnostic?] {
     [
       certificate(node), clock(node), slowDisk(node), fullDisk(node), database(node), cordon(node),

@@ -1,7 +1,7 @@
 import HelixModel
 
 extension HealthChecks {
-  /// Reports what a ready API did not return, because the checks that need it cannot fail.
+  /// Reports the lists that a ready API did not return, because the checks that need them would otherwise pass.
   var unlisted: [Diagnostic] {
     let servers = reading.cluster.servers.compactMap { reading.hosts[$0.host] }
     guard report.status == .running, servers.contains(where: { $0.state?.apiIsReady == true })

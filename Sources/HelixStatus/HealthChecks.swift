@@ -2,29 +2,29 @@ import HelixK3s
 package import HelixModel
 import HelixPlan
 
-/// The problems of a cluster (errors: it is not healthy; or warnings), and how to fix them.
+/// Finds the problems of a cluster and their fixes; errors make it unhealthy, and warnings do not.
 struct HealthChecks {
-  /// Restarts by systemd that are more than a slow beginning.
+  /// The number of restarts by systemd that a slow start no longer explains.
   static let manyRestarts = 3
 
   let reading: StatusFacts
   let report: StatusReport
 
-  /// Errors first; causes before what comes of them.
+  /// All problems, with errors before warnings and causes before their effects.
   var problems: [Diagnostic] {
-    var all = [status].compactMap(\.self) + report.nodes.flatMap(of) + orphans
-    all += [votes].compactMap(\.self) + unfinished + reach + components + unlisted + unread
+    var all = [status].compactMap(\.self) + report.nodes.flatMap(nodeProblems) + orphans
+    all += [votes].compactMap(\.self) + unfinished + clusterProblems + components + unlisted + parseErrors
     return all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
   }
 
-  /// What hosts said that makes no sense, but for what makes them count as silent.
-  private var unread: [Diagnostic] {
-    let told = Set(reading.silent.values)
-    return reading.unread.filter { !told.contains($0) }.map(\.asWarning)
+  /// Warnings for responses that could not be parsed, except those that already mark a host as unreachable.
+  private var parseErrors: [Diagnostic] {
+    let reported = Set(reading.unreachable.values)
+    return reading.parseErrors.filter { !reported.contains($0) }.map(\.asWarning)
   }
 }
 
-// MARK: - The whole
+// MARK: - Cluster checks
 
 extension HealthChecks {
   private var status: Diagnostic? {
@@ -41,21 +41,21 @@ extension HealthChecks {
           reason: "it is on their disks, and no API answers with a majority of etcd behind it",
           remedy: "start k3s where it does not run, as helix-infra apply does; else see its journal"
         )
-    case .unseen where reading.cluster.servers.allSatisfy { reading.silent[$0.host] != nil }: nil
+    case .unseen where reading.cluster.servers.allSatisfy { reading.unreachable[$0.host] != nil }: nil
     case .unseen:
       Diagnostic(
         "no server that answers knows of a cluster",
-        reason: "\(silentServers) may hold it", remedy: "bring \(silentServers) back")
+        reason: "\(unreachableServers) may hold it", remedy: "bring \(unreachableServers) back")
     case .unclear(let diagnostic): diagnostic
     case nil:
       Diagnostic(
         "the servers contradict each other about the cluster",
-        reason: reading.unread.first?.summary)
+        reason: reading.parseErrors.first?.summary)
     }
   }
 
-  private var silentServers: String {
-    reading.cluster.servers.map(\.host).filter { reading.silent[$0] != nil }
+  private var unreachableServers: String {
+    reading.cluster.servers.map(\.host).filter { reading.unreachable[$0] != nil }
       .map(\.rawValue).joined(separator: ", ")
   }
 
@@ -79,12 +79,12 @@ extension HealthChecks {
         remedy: quorum.remedy)
     }
     let counted = "\(etcd.well) of \(etcd.voters) voters \(etcd.well == 1 ? "is" : "are") healthy"
-    let unreachable = reading.cluster.servers.filter { reading.silent[$0.host] != nil }
+    let unreachable = reading.cluster.servers.filter { reading.unreachable[$0.host] != nil }
       .map(\.nodeName)
     if etcd.spare < 0 {
       // `status` has reported it, with the recovery.
       guard reading.clusterState?.quorumLoss == nil else { return nil }
-      // While a server answers for the cluster, the others may only be unreachable over SSH.
+      // While a server serves the cluster, the others may only be unreachable over SSH.
       let isMajorityUnreachable = report.status != .running && unreachable.count * 2 >= etcd.voters
       return Diagnostic(
         "etcd has no majority: \(counted)", reason: "nothing can be written without one",
@@ -104,15 +104,15 @@ extension HealthChecks {
       remedy: "have one server or three", severity: .warning)
   }
 
-  private var reach: [Diagnostic] {
+  private var clusterProblems: [Diagnostic] {
     [endpoint, pods].compactMap(\.self) + plans + [versions, ownClock].compactMap(\.self)
-      + recoveryPoint + placeChecks
+      + recoveryPoint + siteChecks
   }
 
-  /// Servers that would start the cluster here although it has moved.
-  private var placeChecks: [Diagnostic] {
+  /// Warnings for servers that would start the cluster at this site after a failover.
+  private var siteChecks: [Diagnostic] {
     reading.cluster.servers.compactMap { server in
-      guard let check = reading.hosts[server.host]?.placeCheck else { return nil }
+      guard let check = reading.hosts[server.host]?.siteCheck else { return nil }
       let (reason, remedy): (String, String)
       if !check.canSign {
         (reason, remedy) = (
@@ -138,7 +138,7 @@ extension HealthChecks {
     }
   }
 
-  /// What a failover would lose.
+  /// Warnings about the data that a failover would lose.
   private var recoveryPoint: [Diagnostic] {
     guard report.status == .running, reading.hasListedSnapshots else { return [] }
     return failedUploads
@@ -146,7 +146,7 @@ extension HealthChecks {
         let name = target.name.value
         let remedy = "see whether k3s copies them there: helix-infra etcd list"
         guard let age = report.snapshot?.age else {
-          // Where k3s is not told to copy them, nobody has switched the target on yet.
+          // If k3s is not configured to upload snapshots, the target is not enabled yet.
           guard reading.cluster.serverSettings["etcd-s3"] != nil else { return nil }
           return Diagnostic(
             "there is no snapshot in S3 for \(name)",
@@ -197,11 +197,11 @@ extension HealthChecks {
   private var versions: Diagnostic? {
     let others = report.nodes.filter { $0.version != nil && $0.version != report.release }
     guard !others.isEmpty else { return nil }
-    let told = others.prefix(5).map { "\($0.name) \($0.version ?? "")" }.joined(separator: ", ")
+    let listed = others.prefix(5).map { "\($0.name) \($0.version ?? "")" }.joined(separator: ", ")
     let rest = others.count > 5 ? " and \(others.count - 5) more" : ""
     return Diagnostic(
       "\(count(others.count, "node")) \(others.count == 1 ? "does" : "do") not run \(report.release)",
-      reason: told + rest, remedy: "helix-infra plan says what would be done", severity: .warning)
+      reason: listed + rest, remedy: "helix-infra plan says what would be done", severity: .warning)
   }
 
   private var ownClock: Diagnostic? {
@@ -217,25 +217,25 @@ extension HealthChecks {
   }
 }
 
-// MARK: - A node
+// MARK: - Node checks
 
 extension HealthChecks {
-  private func of(_ node: StatusReport.Node) -> [Diagnostic] {
-    if let silence = node.unreachable {
-      // An agent that the cluster hears is well; only we do not reach it. Where the cluster itself is
-      // not heard, that is the trouble.
-      let isHeard = node.ready ?? (report.status != .running)
-      return [node.role == .agent && isHeard ? silence.asWarning : silence]
+  private func nodeProblems(_ node: StatusReport.Node) -> [Diagnostic] {
+    if let failure = node.unreachable {
+      // An agent that is ready in the cluster is healthy, and only unreachable over SSH. If the cluster itself is not
+      // running, that is the error to report.
+      let isReady = node.ready ?? (report.status != .running)
+      return [node.role == .agent && isReady ? failure.asWarning : failure]
     }
-    return ([life(node)] + machine(node)).compactMap(\.self).map { problem in
+    return ([membership(node)] + machine(node)).compactMap(\.self).map { problem in
       var placed = problem
       placed.place = problem.place ?? place(node)
       return placed
     }
   }
 
-  /// Whether it takes part; one problem at most, since the others would come of it.
-  private func life(_ node: StatusReport.Node) -> Diagnostic? {
+  /// Returns the first reason that the node is not a working member; any others would be its effects.
+  private func membership(_ node: StatusReport.Node) -> Diagnostic? {
     guard report.status != .new else { return nil }
     if let service = node.service, service.state != "active" { return stopped(node, service) }
     if report.status == .running, node.ready == nil {
@@ -324,20 +324,20 @@ extension Diagnostic {
   }
 }
 
-// MARK: - What runs have left undone
+// MARK: - Interrupted runs
 
 extension HealthChecks {
-  /// While a run is at work, it has yet to come to it.
+  /// Warnings for unfinished work; empty while a run holds the lock, because that run may still finish it.
   var unfinished: [Diagnostic] {
     guard report.lock?.state != .live, let clusterState = reading.clusterState else { return [] }
     return [
-      clusterState.unfinishedRotation ?? oldAgents(clusterState), clusterState.unfinishedSecretsKey,
-      behindTurns, behindAll,
+      clusterState.unfinishedRotation ?? agentsWithFormerCA(clusterState), clusterState.unfinishedSecretsKey,
+      pendingAfterHooks, pendingAfterAllHook,
     ].compactMap { $0?.asWarning }
   }
 
-  /// They go on with it until they restart.
-  private func oldAgents(_ clusterState: ClusterState) -> Diagnostic? {
+  /// Returns a warning for agents that keep using the replaced CA until they restart.
+  private func agentsWithFormerCA(_ clusterState: ClusterState) -> Diagnostic? {
     let agents = reading.cluster.agents.map(\.host).filter {
       clusterState.isFormer(reading.hosts[$0]?.state?.agentCA)
     }
@@ -348,7 +348,7 @@ extension HealthChecks {
       remedy: "helix-infra apply gives it the new one")
   }
 
-  private var behindTurns: Diagnostic? {
+  private var pendingAfterHooks: Diagnostic? {
     let nodes = reading.liveNodes.filter { $0.value.turn != nil }.keys.sorted()
     guard !nodes.isEmpty else { return nil }
     return Diagnostic(
@@ -356,7 +356,7 @@ extension HealthChecks {
       reason: "a run has ended while it was away", remedy: remedy(.node, on: nodes))
   }
 
-  private var behindAll: Diagnostic? {
+  private var pendingAfterAllHook: Diagnostic? {
     let nodes = reading.liveNodes.filter(\.value.owesAfterAll).keys.sorted()
     guard !nodes.isEmpty else { return nil }
     return Diagnostic(

@@ -4,7 +4,7 @@ package import HelixPlan
 
 /// The facts of a host that `helix-infra facts` shows.
 ///
-/// Its names are the keys of the JSON document; sizes are bytes, times seconds.
+/// The property names are the keys of the JSON document. Sizes are in bytes, and times in seconds.
 package struct HostFacts: Hashable, Sendable, Encodable {
   package var hostname: String
   package var machineID: String
@@ -19,11 +19,11 @@ package struct HostFacts: Hashable, Sendable, Encodable {
   package var clock: Clock
   package var timezone: String?
   package var systemd: Systemd?
-  /// Nil where there is neither its binary nor a service of it.
+  /// Nil if the host has neither the k3s binary nor a k3s service.
   package var k3s: K3s?
   package var login: Login
 
-  /// What runs on the machine, in os-release's words.
+  /// The operating system, as os-release describes it.
   package struct System: Hashable, Sendable, Encodable {
     package var id: String?
     package var version: String?
@@ -38,12 +38,12 @@ package struct HostFacts: Hashable, Sendable, Encodable {
     package var cpus: Int?
   }
 
-  /// Room, and how much of it can be had now.
+  /// A total size, and the part of it that is available.
   package struct Space: Hashable, Sendable, Encodable {
     package var total: Int?
     package var available: Int?
 
-    /// From figures in KiB.
+    /// Converts sizes in KiB.
     fileprivate init(kibibytes total: Int?, _ available: Int?) {
       self.total = total.map { $0 << 10 }
       self.available = available.map { $0 << 10 }
@@ -51,44 +51,44 @@ package struct HostFacts: Hashable, Sendable, Encodable {
   }
 
   package struct Network: Hashable, Sendable, Encodable {
-    /// A way to everywhere else.
+    /// A default route.
     package struct Route: Hashable, Sendable, Encodable {
       package var interface: String
       package var gateway: String?
-      /// The address that the host sends from.
+      /// The source address of the route.
       package var address: String?
     }
 
-    /// Every address, as `hostname -I` has them.
+    /// All addresses, as `hostname -I` prints them.
     package var addresses: [String]
-    /// Addresses with prefix lengths by interface, but for the loopback's.
+    /// The addresses with their prefix lengths, by interface, except for loopback.
     package var interfaces: [String: [String]]
     package var defaultRoutes: [Route]
   }
 
   package struct Clock: Hashable, Sendable, Encodable {
-    /// Since 1970.
+    /// The host's time, in seconds since 1970.
     package var time: Int
-    /// How far it is ahead of ours; a second or two is the way the question took.
+    /// The seconds by which the clock is ahead of the local one, including a second or two of request latency.
     package var offset: Int?
   }
 
   package struct Systemd: Hashable, Sendable, Encodable {
     package var version: String
-    /// `running`, `degraded`, `starting`.
+    /// The system state, such as `running`, `degraded` or `starting`.
     package var state: String?
   }
 
   package struct K3s: Hashable, Sendable, Encodable {
     package struct Service: Hashable, Sendable, Encodable {
-      /// systemd's word: `active`, `failed`.
+      /// The state that systemd reports, such as `active` or `failed`.
       package var state: String
       package var enabled: Bool
     }
 
     package var version: String?
     package var sha256: String?
-    /// Those that run, should run, or failed, by the unit's name.
+    /// The services that are running, enabled or failed, by unit name.
     package var services: [String: Service]
     package var datastore: String?
     package var etcdHealthy: Bool?
@@ -96,23 +96,23 @@ package struct HostFacts: Hashable, Sendable, Encodable {
 
   package struct Login: Hashable, Sendable, Encodable {
     package var user: String
-    /// As whom helix-infra's commands run.
+    /// The user that runs helix-infra's commands.
     package var runsAs: String
-    /// How it gets there from the login: `sudo`, `doas`.
+    /// The privilege escalation program: `sudo` or `doas`.
     package var through: String?
   }
 }
 
 extension HostFacts {
-  /// What a host must be asked.
+  /// The facts to request from a host.
   package static let requests = [
     MachineFacts.fact.request, SystemFacts.fact.request, ClockReading.fact.request,
     InstalledBinary.fact.request, K3sHostState.fact.request,
   ]
 
-  /// Reads a host's answers.
+  /// Parses a host's responses.
   ///
-  /// - Throws: what cannot be made sense of.
+  /// - Throws: a `Diagnostic` if a response cannot be parsed.
   package init(_ answers: [FactID: FactAnswer]) throws(Diagnostic) {
     func read<Value>(_ fact: Fact<Value>) throws(Diagnostic) -> Value {
       try fact.parse(answers[fact.request.id] ?? FactAnswer(status: 127, output: ""))

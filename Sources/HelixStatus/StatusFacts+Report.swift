@@ -3,7 +3,7 @@ package import HelixPlan
 import HelixSpec
 
 extension StatusFacts {
-  /// What was read as values, before anything is judged.
+  /// Returns the report of the facts, before any health check runs.
   func report(now: Int) -> StatusReport {
     let agents = cluster.agents.filter { query.shown.contains($0.host) }
     let declared =
@@ -11,18 +11,18 @@ extension StatusFacts {
       + agents.map { node($0, .agent, now: now) }
     let members = cluster.servers + cluster.agents
     let names = Set(members.map(\.nodeName))
-    let strangers = liveNodes.keys.filter { !names.contains($0) }.sorted()
-    let everybody = members.allSatisfy { query.shown.contains($0.host) }
+    let undeclared = liveNodes.keys.filter { !names.contains($0) }.sorted()
+    let showsAllHosts = members.allSatisfy { query.shown.contains($0.host) }
     return StatusReport(
       cluster: cluster.name, status: status, release: "\(cluster.version.value)", etcd: etcd,
       endpoint: endpoint,
-      nodes: declared + (everybody ? strangers.map(stranger) : []),
-      upgradePlans: plans, clockReference: Self.common(declared.compactMap(\.clockOffset)),
+      nodes: declared + (showsAllHosts ? undeclared.map(undeclaredNode) : []),
+      upgradePlans: plans, clockReference: Self.commonOffset(declared.compactMap(\.clockOffset)),
       pods: clusterMessages?.pods.map { StatusReport.Pods(notReady: $0.count, first: $0.pods) })
   }
 
-  // Clocks that agree with each other are right, and ours is wrong.
-  private static func common(_ offsets: [Int]) -> Int? {
+  // If most hosts agree on an offset, the local clock is the one that is wrong.
+  private static func commonOffset(_ offsets: [Int]) -> Int? {
     guard offsets.count >= 3 else { return nil }
     let median = offsets.sorted()[offsets.count / 2]
     let agreeing = offsets.count { abs($0 - median) <= StatusReport.clockWarning }
@@ -60,11 +60,10 @@ extension StatusFacts {
   }
 }
 
-// MARK: - Votes
+// MARK: - Quorum
 
 extension StatusFacts {
-  /// The votes as they are counted for a plan, too; those of two clusters add up to nothing, and of silent
-  /// servers alone nobody knows.
+  /// The voting members, counted as for a plan; nil if the servers form two etcd clusters or are all unreachable.
   private var etcd: StatusReport.Etcd? {
     guard let votes = clusterState?.tracker.votes, !votes.voters.isEmpty, votes.apart == nil,
       cluster.servers.contains(where: { hosts[$0.host] != nil })
@@ -88,7 +87,7 @@ extension StatusFacts {
   ) -> StatusReport.Node {
     var node = StatusReport.Node(
       name: member.nodeName, role: role == .server ? .server : .agent, declared: true,
-      unreachable: silent[member.host])
+      unreachable: unreachable[member.host])
     describe(&node)
     guard let reading = hosts[member.host] else { return node }
     node.installed = reading.binary?.version?.description
@@ -96,7 +95,7 @@ extension StatusFacts {
     node.etcd = etcdMember(reading)
     if let clock = reading.clock, clock.asker != nil { node.clockOffset = clock.offset }
     node.certificate = reading.certificates?.first.map { first in
-      // Towards the past: a certificate that ended an hour ago has ended.
+      // Round down, so that a certificate that expired an hour ago counts as expired.
       let days = Int((Double(first.ends - now) / 86_400).rounded(.down))
       return StatusReport.Certificate(file: first.file, ends: first.ends, days: days)
     }
@@ -106,7 +105,7 @@ extension StatusFacts {
     return node
   }
 
-  private func stranger(_ name: String) -> StatusReport.Node {
+  private func undeclaredNode(_ name: String) -> StatusReport.Node {
     let isServer =
       clusterMessages?.conditions?[name]?.isServer ?? (liveNodes[name]?.isVoter != nil)
     var node = StatusReport.Node(name: name, role: isServer ? .server : .agent, declared: false)
@@ -115,7 +114,7 @@ extension StatusFacts {
     return node
   }
 
-  /// What the cluster says of a node.
+  /// Adds the node's state from the cluster's API.
   private func describe(_ node: inout StatusReport.Node) {
     let name = node.name
     if let live = liveNodes[name] {
@@ -163,37 +162,38 @@ extension StatusFacts {
 }
 
 extension StatusReport {
-  /// Who holds the lock that keeps two runs apart, as its copies on the servers tell together.
+  /// The state of the cluster's lock, combined from its copies on the servers.
   ///
-  /// All times are by the servers' uptime: wall clocks play no part in the lock.
+  /// All times are measured by the servers' uptime, because the lock does not use wall clocks.
   package struct Lock: Sendable, Hashable, Encodable {
     package enum State: String, Sendable, Hashable, Encodable {
       case free
-      /// Its run may well be at work.
+      /// The holder may still be running.
       case live
-      /// Its run's process is known to have ended, and the next run takes it over.
+      /// The holder's process is known to have exited, and the next run acquires the lock.
       case gone
-      /// Its run has not renewed it for too long, and the next run takes it over.
+      /// The holder has not renewed the lock in time, and the next run acquires it.
       case expired
     }
 
     package var state: State
-    /// Whose it is or was, as the copy tells that was taken first; nil when it is free.
+    /// The current or last holder, from the copy that was acquired first; nil if the lock is free.
     package var holder: LockHolder?
-    /// The hosts with its copies, in inventory order.
+    /// The hosts that have the holder's copies, in inventory order.
     package var servers: [String] = []
-    /// How many servers there are for copies.
+    /// The number of servers that can hold a copy.
     package var copies: Int
 
-    /// Whether enough copies are the holder's to keep all others out.
+    /// Whether the holder has a majority of the copies, which excludes all other runs.
     package var isWhole: Bool { servers.count > copies / 2 }
   }
 }
 
 extension StatusFacts {
-  /// What the servers say of the lock together.
+  /// Returns the state of the lock, combined from all servers.
   ///
-  /// A live copy is told whoever else is silent; that nobody holds it only a majority can tell.
+  /// A live copy is reported even if other servers are unreachable. Only a majority can show that no run holds the
+  /// lock.
   func lock(_ hasEnded: (LockHolder) -> Bool) -> StatusReport.Lock? {
     let seen = cluster.servers.compactMap { server in
       hosts[server.host]?.lock.map { (host: server.host, lock: $0) }
@@ -205,7 +205,7 @@ extension StatusFacts {
       runs.append(run)
     }
     let held = runs.map { run in seen.filter { $0.lock.holder?.run.id == run } }
-    // While two runs begin, one of them has more copies, and gets the others.
+    // If two runs start at once, the one with more copies acquires the rest.
     if let most = held.max(by: { $0.count < $1.count }),
       let holder = most.compactMap(\.lock.holder).max(by: { $0.held < $1.held })
     {

@@ -3,8 +3,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// Everything that hosts and API said, each thing read once; what a host said that makes no sense
-/// counts as not said.
+/// The responses of the hosts and the API, each parsed once; a response that cannot be parsed counts as missing.
 struct StatusFacts: Sendable {
   struct HostReading: Sendable {
     var clock: ClockReading?
@@ -16,16 +15,16 @@ struct StatusFacts: Sendable {
     var clusterMessages: ClusterMessages?
     var lock: ServerLock?
     var copiedSnapshot: CopiedSnapshot?
-    var placeCheck: InstalledSiteCheck?
+    var siteCheck: InstalledSiteCheck?
   }
 
   let query: StatusQuery
   private(set) var hosts: [HostName: HostReading] = [:]
-  /// Why hosts could not be asked, or what they said could not be read.
-  private(set) var silent: [HostName: Diagnostic] = [:]
-  private(set) var unread: [Diagnostic] = []
+  /// The reason that each host is unreachable, or that its state could not be parsed.
+  private(set) var unreachable: [HostName: Diagnostic] = [:]
+  private(set) var parseErrors: [Diagnostic] = []
   private(set) var clusterState: ClusterState?
-  /// From the first server with the most complete answer.
+  /// The most complete response, from the first server that returned it.
   private(set) var clusterMessages: ClusterMessages?
 
   var cluster: K3sCluster { query.cluster }
@@ -35,25 +34,25 @@ struct StatusFacts: Sendable {
     var known = observation
     let asked = query.requiredFacts
     for member in cluster.servers + cluster.agents where asked[member.host] != nil {
-      if let silence = observation.unreachableReason(of: member.host) {
-        silent[member.host] = silence.placed(at: member)
+      if let failure = observation.unreachableReason(of: member.host) {
+        unreachable[member.host] = failure.placed(at: member)
         continue
       }
       let isServer = cluster.servers.contains(member)
       let reading = read(member, observation, isServer: isServer)
       hosts[member.host] = reading
-      if reading.state == nil, let problem = unread.last {
-        silent[member.host] = problem
+      if reading.state == nil, let problem = parseErrors.last {
+        unreachable[member.host] = problem
         known.hosts[member.host] = .unreachable(problem)
       } else if isServer, case .answered(var answers) = known.hosts[member.host],
         answers[NodeList.fact.request.id] == nil
       {
-        // The cluster's state needs an answer from every server; this one was not asked.
+        // `ClusterState` needs a response from every server, and this one was not queried.
         answers[NodeList.fact.request.id] = FactAnswer(status: 0, output: "silent\n")
         known.hosts[member.host] = .answered(answers)
       }
     }
-    clusterState = surveyed(known)
+    clusterState = readClusterState(known)
     let answering =
       clusterState?.runningServers.compactMap { hosts[$0.host]?.clusterMessages } ?? []
     let others = cluster.servers.compactMap { hosts[$0.host]?.clusterMessages }
@@ -70,7 +69,7 @@ struct StatusFacts: Sendable {
       do throws(Diagnostic) {
         return try fact.value(in: observation, of: member.host)
       } catch {
-        unread.append(error.placed(at: member))
+        parseErrors.append(error.placed(at: member))
         return nil
       }
     }
@@ -85,17 +84,17 @@ struct StatusFacts: Sendable {
       clusterMessages: takeIfAsked(ClusterMessages.fact),
       lock: isServer ? take(LockQuery.fact) : nil,
       copiedSnapshot: takeIfAsked(CopiedSnapshot.fact),
-      placeCheck: isServer && query.readsPlace ? take(InstalledSiteCheck.fact) : nil)
+      siteCheck: isServer && query.readsActiveSite ? take(InstalledSiteCheck.fact) : nil)
   }
 
-  /// When the newest snapshot in S3 was saved, as far as a server knows.
+  /// The time of the newest snapshot in S3 that any server knows of.
   var copiedSnapshot: Int? { hosts.values.compactMap { $0.copiedSnapshot?.saved }.max() }
 
   /// Whether a server could list the snapshots in S3.
   var hasListedSnapshots: Bool { hosts.values.contains { $0.copiedSnapshot?.isListed == true } }
 
-  /// What all servers say together; a server whose answers make no sense spoils only its own.
-  private mutating func surveyed(_ observation: Observation) -> ClusterState? {
+  /// Returns the cluster's state; a server whose responses cannot be parsed is treated as unreachable.
+  private mutating func readClusterState(_ observation: Observation) -> ClusterState? {
     var known = observation
     for _ in 0...cluster.servers.count {
       var facts = FactReader(observation: known, fingerprints: NoFingerprints())
@@ -104,7 +103,7 @@ struct StatusFacts: Sendable {
       } catch {
         guard case .host(let host, _) = error.place else { return nil }
         known.hosts[host] = .unreachable(error)
-        if !unread.contains(where: { $0.summary == error.summary }) { unread.append(error) }
+        if !parseErrors.contains(where: { $0.summary == error.summary }) { parseErrors.append(error) }
       }
     }
     return nil
@@ -119,7 +118,7 @@ extension Diagnostic {
   }
 }
 
-/// What a status compares holds no secrets.
+/// A fingerprinter that computes nothing, because a status compares no secrets.
 private struct NoFingerprints: Fingerprinter {
   let key = SecretValue("")
 
@@ -131,15 +130,15 @@ private struct NoFingerprints: Fingerprinter {
 /// The facts that the status of a cluster needs, and how they are read.
 package struct StatusQuery: Sendable {
   let cluster: K3sCluster
-  /// The hosts that are told of; servers are asked in any case.
+  /// The hosts to report; servers are always queried.
   let shown: Set<HostName>
   let pools: [LinodeSpec.Pool]
   /// Failover targets that start from a snapshot in S3.
   let targets: [AWSSpec.Target]
-  /// Whether servers are to read where the cluster lives.
-  let readsPlace: Bool
+  /// Whether servers must read the cluster record to find the active site.
+  let readsActiveSite: Bool
 
-  /// - Throws: everything in the declaration that cannot be a cluster.
+  /// Creates the query, or throws all errors in the cluster's declaration.
   package init(
     _ spec: ClusterSpec, inventory: Inventory, shown: [HostName]
   ) throws(Diagnostics) {
@@ -147,7 +146,7 @@ package struct StatusQuery: Sendable {
     self.shown = Set(shown)
     pools = inventory.linode?.pools ?? []
     targets = (inventory.aws?.targets ?? []).filter { $0.platform == .ec2 }
-    readsPlace = !targets.isEmpty && inventory.aws?.version ?? 1 >= 2 && inventory.target == nil
+    readsActiveSite = !targets.isEmpty && inventory.aws?.version ?? 1 >= 2 && inventory.target == nil
   }
 
   /// Whether servers are asked for their uploads to S3.
@@ -165,7 +164,7 @@ package struct StatusQuery: Sendable {
     return requiredFacts
   }
 
-  // The clock first: what takes its time before it would pass for an offset.
+  // The clock is read first, because the duration of an earlier command would appear as an offset.
   private static let ofEveryHost = [
     ClockReading.fact.request, K3sHostState.requestWithoutUpgrades, InstalledBinary.fact.request,
     HostVitals.fact.request, CertificateExpiries.fact.request,
@@ -173,12 +172,12 @@ package struct StatusQuery: Sendable {
 
   private var ofServers: [FactRequest] {
     [EtcdMetrics.fact.request, cluster.facts.served.request, LockQuery.fact.request]
-      + (readsPlace ? [InstalledSiteCheck.fact.request] : [])
+      + (readsActiveSite ? [InstalledSiteCheck.fact.request] : [])
   }
 
-  /// How the cluster is by what its hosts answered at a time in seconds since 1970.
+  /// Returns the cluster's status from the hosts' responses; `now` is in seconds since 1970.
   ///
-  /// `hasEnded` tells whether a run's process is known to have ended, which only its own machine can.
+  /// `hasEnded` returns whether a run's process is known to have exited, which only its own machine can detect.
   package func report(
     _ observation: Observation, now: Int,
     hasEnded: (LockHolder) -> Bool = { _ in false }

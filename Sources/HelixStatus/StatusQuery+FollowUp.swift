@@ -27,7 +27,7 @@ extension StatusQuery {
     return Dictionary(uniqueKeysWithValues: next.map { ($0.host, objectRequests(for: $0.state)) })
   }
 
-  /// An API that is not ready may still list the nodes, which proves that the cluster runs.
+  /// Returns the requests for a server; an API that is not ready may still list nodes, proving that the cluster runs.
   private func objectRequests(for state: K3sHostState) -> [FactRequest] {
     [NodeList.fact.request] + (state.apiIsReady ? [ClusterMessages.fact.request] : [])
       + (readsUploads ? [CopiedSnapshot.fact.request] : [])

@@ -1,81 +1,80 @@
 import HelixK3s
 package import HelixModel
 
-/// The status of a cluster: what was read of it, and what is wrong.
+/// The status of a cluster: its observed state and its problems.
 ///
-/// Its names are the keys of the JSON document; sizes are bytes.
+/// The property names are the keys of the JSON document, except where `Key` renames them. Sizes are in bytes.
 package struct StatusReport: Sendable, Hashable {
   package enum Status: String, Sendable, Hashable, Encodable {
-    /// Servers answer for it.
+    /// At least one server serves the cluster.
     case running = "living"
-    /// It is on disks, and no server answers for it.
+    /// The cluster's data is on disk, and no server serves it.
     case stopped = "asleep"
     /// No server holds or serves a cluster.
     case new
-    /// What was seen tells nothing for sure, or cannot be one cluster.
+    /// The facts are inconclusive, or do not describe a single cluster.
     case unclear
   }
 
   package var cluster: String
   package var status: Status
-  /// The release that the inventory wants.
+  /// The k3s version that the inventory declares.
   package var release: String
   package var etcd: Etcd?
   package var endpoint: Endpoint?
   /// Servers, then agents, in inventory order; then nodes that are in no inventory, by name.
   package var nodes: [Node]
   package var upgradePlans: [UpgradePlanState]
-  /// The pools of linode.yaml, by what the cluster has of them.
+  /// The pools of linode.yaml, with their node counts in the cluster.
   package var pools: [Pool] = []
-  /// Nil where no controller installs anything.
+  /// Nil if no controller installs anything.
   package var components: Components?
-  /// The newest in S3, where aws.yaml has targets that start from it.
+  /// The newest snapshot in S3, if aws.yaml has targets that start from it.
   package var snapshot: Snapshot?
-  /// By how many seconds the hosts' clocks, which agree with each other, are ahead of ours; nil when
-  /// ours is right, or they do not agree.
+  /// The seconds by which the hosts' clocks are ahead of the local one; nil if it is correct or the hosts disagree.
   package var clockReference: Int?
-  /// Nil when no API says.
+  /// Nil if no API listed the pods.
   package var pods: Pods?
-  /// Who holds the cluster's lock; nil when too few servers say.
+  /// The cluster's lock; nil if too few servers responded.
   package var lock: Lock?
   /// Whether every server was reached and none has a datastore; not part of the JSON document.
   package var hasNoData = false
-  /// All that is wrong or odd, errors first.
+  /// All errors, followed by all warnings.
   package var problems: [Diagnostic] = []
 
-  /// Milliseconds; etcd's own advice for the 99th percentile.
+  /// The fsync latency in milliseconds that etcd recommends as the limit for the 99th percentile.
   package static let slowestDisk = 10.0
-  /// Seconds that a clock may be off before it is told; the question's own way is among them.
+  /// The clock offset in seconds above which a warning is reported; it allows for request latency.
   package static let clockWarning = 2
-  /// Seconds beyond which k3s takes certificates for not yet valid.
+  /// The clock offset in seconds above which k3s rejects certificates as not yet valid.
   package static let clockTolerance = ClockReading.tolerance
-  /// Days in which somebody should have restarted k3s, which renews certificates when it starts.
+  /// The days before a certificate expires at which a warning asks for a restart of k3s, which renews certificates.
   package static let shortestCertificate = 30
 
-  /// Whether nothing is wrong; what is odd alone is not.
+  /// Whether there are no errors; warnings do not count.
   package var isHealthy: Bool { problems.allSatisfy { $0.severity != .error } }
 }
 
 extension StatusReport {
-  /// The votes of etcd, counted.
+  /// The quorum of etcd.
   package struct Etcd: Sendable, Hashable, Encodable {
     package var voters: Int
-    /// Voters whose own etcd reports itself healthy.
+    /// The number of voting members that report themselves healthy.
     package var well: Int
-    /// How many of them can restart without losing quorum; below 0 when it is lost.
+    /// The number of them that can restart without losing quorum; negative if quorum is lost.
     package var spare: Int
     package var leader: String?
     /// The largest of the members' databases.
     package var databaseBytes: Int?
   }
 
-  /// Seconds since 1970, and until now.
+  /// The time of a snapshot in seconds since 1970, and its age in seconds.
   package struct Snapshot: Sendable, Hashable, Encodable {
     package var saved: Int
     package var age: Int
   }
 
-  /// A pool of machines that come and go.
+  /// A pool of autoscaled machines.
   package struct Pool: Sendable, Hashable, Encodable {
     package var name: String
     package var nodes: Int
@@ -87,7 +86,7 @@ extension StatusReport {
   /// The registration address.
   package struct Endpoint: Sendable, Hashable, Encodable {
     package var address: String
-    /// Whether the cluster is behind it; nil when nobody could ask.
+    /// Whether the cluster responds at the address; nil if it could not be checked.
     package var answers: Bool?
   }
 
@@ -97,27 +96,27 @@ extension StatusReport {
 
     package var name: String
     package var role: Role
-    /// Whether the inventory has it.
+    /// Whether the node is in the inventory.
     package var declared: Bool
-    /// The pool that its machine is of.
+    /// The pool that the node's machine belongs to.
     package var pool: String?
-    /// Why it could not be asked; nil when it was, and for nodes that are in no inventory.
+    /// The reason that the host could not be queried; nil if it was, and for nodes that are in no inventory.
     package var unreachable: Diagnostic?
-    /// The release its kubelet reports, and the one that is on its disk.
+    /// The version that the kubelet reports; `installed` is the version on disk.
     package var version: String?
     package var installed: String?
     package var service: Service?
-    /// As the cluster sees it; nil when no API says, or the cluster does not know it.
+    /// Whether the cluster lists the node as ready; nil if no API responded or the cluster has no such node.
     package var ready: Bool?
     package var reason: String?
     package var pressures: [String] = []
     package var cordoned = false
-    /// Who cordoned it, as far as that can be told.
+    /// The actor that cordoned the node, if known.
     package var cordonedBy: String?
     package var etcd: Member?
-    /// How many seconds its clock is ahead of ours.
+    /// The seconds by which the node's clock is ahead of the local one.
     package var clockOffset: Int?
-    /// The certificate that ends first.
+    /// The certificate that expires first.
     package var certificate: Certificate?
     package var disk: DiskSpace?
     package var podsNotReady: Int?
@@ -125,7 +124,7 @@ extension StatusReport {
 
   package struct Service: Sendable, Hashable, Encodable {
     package var unit: String
-    /// systemd's word: `active`, `failed`.
+    /// The state that systemd reports, such as `active` or `failed`.
     package var state: String
     package var restarts: Int?
   }
@@ -133,7 +132,7 @@ extension StatusReport {
   package struct Member: Sendable, Hashable, Encodable {
     package enum Part: String, Sendable, Hashable, Encodable { case leader, follower, learner }
 
-    /// Nil where its etcd does not answer.
+    /// Nil if the member does not respond.
     package var part: Part?
     package var healthy: Bool
     package var fsync99Milliseconds: Double?
@@ -144,9 +143,9 @@ extension StatusReport {
 
   package struct Certificate: Sendable, Hashable, Encodable {
     package var file: String
-    /// Seconds since 1970.
+    /// The expiry time, in seconds since 1970.
     package var ends: Int
-    /// Whole days from now; below nothing when it has ended.
+    /// The whole days until expiry; negative if the certificate has expired.
     package var days: Int
   }
 
@@ -154,13 +153,13 @@ extension StatusReport {
     package var total: Int
     package var free: Int
 
-    /// Whether the kubelet may soon put pods out.
+    /// Whether the kubelet may soon evict pods.
     package var isShort: Bool { free < max(total / 10, 1 << 30) }
   }
 
   package struct Pods: Sendable, Hashable, Encodable {
     package var notReady: Int
-    /// Not more than the first two hundred.
+    /// The first 200 pods, and any further pods of kube-system.
     package var first: [Pod]
   }
 
@@ -168,12 +167,12 @@ extension StatusReport {
   package struct Pod: Sendable, Hashable, Encodable {
     package var namespace: String
     package var name: String
-    /// `0/1`.
+    /// The ready containers, for example `0/1`.
     package var ready: String
-    /// In kubectl's word: `CrashLoopBackOff`.
+    /// The status that kubectl prints, such as `CrashLoopBackOff`.
     package var reason: String
     package var node: String?
-    /// Whether it was made within the last two minutes, and may only be starting.
+    /// Whether the pod was created within the last two minutes, and may still be starting.
     package var isYoung: Bool
 
     private enum CodingKeys: String, CodingKey { case namespace, name, ready, reason, node }

@@ -3,9 +3,9 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Points a node's config at a server that stays, before the one it names leaves.
+/// Points a node's config at a remaining server before the server that it names is removed.
 ///
-/// A node that runs does not look at it; one that is restarted would not find the cluster.
+/// A running node does not read the setting, but a restarted node would not find the cluster.
 struct K3sServerURL: Resource {
   let node: K3sNode
   let leaving: [String]
@@ -20,7 +20,7 @@ struct K3sServerURL: Resource {
     let config = try facts.read(InstalledConfig.fact, on: node.host)
     let url = config.text.flatMap(K3sConfigReader.read)?["server"]?.texts.first
     guard let url,
-      let gone = node.cluster.servers.first(where: {
+      let removed = node.cluster.servers.first(where: {
         leaving.contains($0.nodeName) && url.hasPrefix(node.cluster.url($0))
       })
     else { return .unchanged(reason: "its config names no server that leaves") }
@@ -34,7 +34,7 @@ struct K3sServerURL: Resource {
     return .change(
       ResourceChange(
         .update, fields: [FieldChange("server", before: url, after: other)],
-        reason: "\(gone.host) leaves the cluster",
+        reason: "\(removed.host) leaves the cluster",
         steps: [
           step(
             "write", "let \(node.host) join through \(server.host)", on: node.host,
@@ -42,7 +42,7 @@ struct K3sServerURL: Resource {
         ]))
   }
 
-  /// The file keeps its date, or k3s would seem to have yet to take it up.
+  /// Preserves the file's modification time, so that k3s does not appear to need a restart.
   private func script(_ url: String) -> String {
     """
     set -e

@@ -18,7 +18,7 @@ struct NodeRemoval: Resource {
   let serverURLs: [ResourceAddress]
   let after: [ResourceAddress]
 
-  /// What the facts report about the node, which selects the steps.
+  /// The facts about the node that select the steps.
   struct Findings {
     /// The remaining server through which the node is drained and deleted.
     let server: HostName
@@ -87,7 +87,7 @@ struct NodeRemoval: Resource {
     return try outcome(state, nil, &facts)
   }
 
-  /// `state` is nil if the node's machine is unreachable or in no inventory.
+  /// Compares the node; `state` is nil if its machine is unreachable or in no inventory.
   private func outcome(
     _ state: K3sHostState?, _ failure: Diagnostic?, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {

@@ -20,7 +20,7 @@ extension ClusterState {
       remedy: "check the inventory", at: .host(host, address: address(of: host)))
   }
 
-  /// The refusal for the removal of a node; an agent can leave whatever the servers' layout is.
+  /// Returns the refusal to remove a node from an unsupported layout; the servers' layout does not affect an agent.
   func layoutRefusal(forRemovalOf leaving: LeavingNode, _ state: K3sHostState?) -> Diagnostic? {
     guard let node = leaving.declared else {
       let isInEtcd = nodes[leaving.name]?.etcd != nil || orphans.contains(leaving.name)

@@ -19,11 +19,11 @@ package struct ResetCluster: ClusterOperation {
   {
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
     let snapshot = snapshotDirectory.map {
-      SnapshotSave(cluster: cluster, name: "before-reset", folder: $0, isLast: true)
+      SnapshotSave(cluster: cluster, name: "before-reset", copyDirectory: $0, isLast: true)
     }
     let saved = snapshot.map { [$0.address] } ?? []
     let poolCheck = pools.emptinessCheck(of: cluster)
-    // Agents go first: without servers they would retry their connection forever.
+    // Agents are uninstalled first: without servers they would retry their connection forever.
     let agents = cluster.agents.map {
       Uninstallation(
         cluster: cluster, host: $0.host, role: .agent, after: saved + [poolCheck.address])

@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// A host without k3s.
+/// Uninstalls k3s from one host.
 struct Uninstallation: Resource {
   let cluster: K3sCluster
   let host: HostName
@@ -18,12 +18,12 @@ struct Uninstallation: Resource {
   }
 
   func outcome(
-    whenUnreachable silence: Diagnostic, _ facts: inout FactReader
+    whenUnreachable failure: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
     .refused(
       Diagnostic(
         "\(host) cannot be reached, so k3s would stay on it",
-        reason: silence.summary,
+        reason: failure.summary,
         remedy: "bring it back, or leave it out if its machine is gone for good: --lost \(host)",
         at: .host(host, address: nil)))
   }

@@ -4,9 +4,9 @@ import HelixPlan
 
 /// Recovers etcd after most of its members were lost permanently.
 ///
-/// It runs the phases of `SnapshotRestore` on the remaining server with the newest data, and uses that data as the snapshot.
+/// It runs the phases of `SnapshotRestore` on the remaining server with the newest data, which serves as the snapshot.
 struct QuorumRecovery: Resource {
-  /// Without the nodes that are lost.
+  /// The cluster without its lost nodes.
   let cluster: K3sCluster
   let lost: [String]
   let location: SourceLocation
@@ -46,16 +46,16 @@ struct QuorumRecovery: Resource {
       return .unchanged(reason: "etcd can have its quorum without them")
     }
     if let layout = clusterState.unsupportedLayout { return .refused(layout) }
-    if let alive = try cluster.livingLostServer(&facts) { return .refused(alive) }
-    if let silent = clusterState.silent.keys.min() {
-      return .refused(restore.unreachable(silent, clusterState.silent[silent]))
+    if let refusal = try cluster.runningLostServer(&facts) { return .refused(refusal) }
+    if let host = clusterState.silent.keys.min() {
+      return .refused(restore.unreachable(host, clusterState.silent[host]))
     }
     var revisions: [(server: K3sCluster.Member, revision: Int?)] = []
     for server in clusterState.serversWithData {
       revisions.append((server, try facts.read(Self.revision, on: server.host)))
     }
-    if revisions.count > 1, let mute = revisions.first(where: { $0.revision == nil }) {
-      return .refused(unknownRevision(mute.server))
+    if revisions.count > 1, let unknown = revisions.first(where: { $0.revision == nil }) {
+      return .refused(unknownRevision(unknown.server))
     }
     let best = revisions.max { ($0.revision ?? 0) < ($1.revision ?? 0) }
     guard let server = best?.server else { return .unchanged(reason: "no server has data") }
@@ -89,19 +89,19 @@ struct QuorumRecovery: Resource {
 
 extension K3sCluster {
   /// Probes the addresses of the lost servers.
-  private var lostServed: Fact<[String: EndpointProbe]> {
+  private var lostServerProbes: Fact<[String: EndpointProbe]> {
     EndpointProbe.fact(lost.addresses.map(authority), id: "k3s-lost-served")
   }
 
   var lostServerQueries: [FactQuery] {
-    lost.addresses.isEmpty ? [] : members.map { FactQuery(lostServed, on: $0.host) }
+    lost.addresses.isEmpty ? [] : members.map { FactQuery(lostServerProbes, on: $0.host) }
   }
 
   /// Returns the refusal of a reset if any host still reaches a server that is declared lost.
-  func livingLostServer(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+  func runningLostServer(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     guard !lost.addresses.isEmpty else { return nil }
     for member in members where facts.isReachable(member.host) {
-      let found = try facts.read(lostServed, on: member.host)
+      let found = try facts.read(lostServerProbes, on: member.host)
       guard let address = found.keys.sorted().first(where: { found[$0]?.isCluster == true }) else {
         continue
       }

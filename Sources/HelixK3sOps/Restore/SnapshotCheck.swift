@@ -2,11 +2,11 @@ package import HelixK3s
 package import HelixModel
 package import HelixPlan
 
-/// Proves on the first server that the current token opens a snapshot in S3, without starting k3s or touching its data.
+/// Verifies on the first server that the token decrypts a snapshot in S3, without starting k3s or touching its data.
 package struct SnapshotCheck: Resource {
   let cluster: K3sCluster
   let name: String
-  /// The snapshot's folder in the bucket.
+  /// The snapshot's key prefix in the bucket (`etcd-s3-folder`).
   let folder: String
   package let location: SourceLocation?
 

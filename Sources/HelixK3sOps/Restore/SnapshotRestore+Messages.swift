@@ -30,7 +30,7 @@ extension SnapshotRestore {
         + " cluster of that token, and restore there", at: server.place)
   }
 
-  /// k3s would refuse it too, but only after all servers are stopped (pkg/etcd/s3).
+  /// The refusal that k3s would also report, but only after all servers are stopped (pkg/etcd/s3).
   var settingsInCluster: Diagnostic {
     Diagnostic(
       "k3s cannot fetch \(name) from S3",

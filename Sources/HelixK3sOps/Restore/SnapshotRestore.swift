@@ -34,7 +34,7 @@ package struct SnapshotRestore: Resource {
   /// A failover runs them in two parts, and stops the former site in between.
   package enum Part: Sendable, Hashable {
     case whole
-    /// Restores a snapshot from this folder of the bucket, and starts nothing.
+    /// Restores a snapshot from this key prefix of the bucket, and starts nothing.
     case data(folder: String)
     /// Starts the server whose data is restored already.
     case start
@@ -89,7 +89,7 @@ package struct SnapshotRestore: Resource {
     if let host = clusterState.silent.keys.min() {
       return .refused(unreachable(host, clusterState.silent[host]))
     }
-    if let alive = try cluster.livingLostServer(&facts) { return .refused(alive) }
+    if let refusal = try cluster.runningLostServer(&facts) { return .refused(refusal) }
     let source: Source
     switch part {
     case .whole:

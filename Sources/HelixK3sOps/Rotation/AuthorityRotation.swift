@@ -5,13 +5,14 @@ import HelixSpec
 
 /// Replaces the cluster's certificate authorities; `RotateAuthorities` lists the phases.
 ///
-/// The old authorities sign the new ones, so nodes with either trust each other during a rolling restart. k3s first stores
-/// the new ones only in its datastore: a server loads them when it restarts, and so does an agent whose token names them.
+/// The old authorities sign the new ones, so nodes with either trust each other during a rolling restart. k3s first
+/// stores the new ones only in its datastore: a server loads them when it restarts, and so does an agent whose token
+/// names them.
 struct AuthorityRotation: Resource {
   static let address = ResourceAddress(.cluster, kind: "certificate-authorities")
   let cluster: K3sCluster
 
-  /// Where one server creates them: in the data directory of k3s, like the current keys.
+  /// The directory in which one server creates the authorities, next to the current keys in the k3s data directory.
   fileprivate static let directory = "\(K3sPaths.server)/rotate-ca"
   private static let recentlyReplaced = Fact.recentlyWritten(
     K3sPaths.serverCA, id: "k3s-ca-replaced")
@@ -28,14 +29,14 @@ struct AuthorityRotation: Resource {
   ) throws(Diagnostic) -> Bool {
     let clusterState = try ClusterState.read(cluster, &facts)
     guard clusterState.serversWithFormerCA.isEmpty else {
-      // If no server has it, it was created and perhaps not stored.
+      // If no server has the new CA, it was created but may not have been stored.
       return !clusterState.states.values.contains { $0.serverCA == clusterState.authorities.last }
     }
     return clusterState.agentsWithFormerCA(facts.observation).isEmpty
       && !wasJustReplaced(clusterState, facts)
   }
 
-  /// A user who repeats the command for an agent that was unreachable must not start another rotation.
+  /// Whether the CA was just replaced, so that repeating the command for an unreachable agent starts no new rotation.
   private static func wasJustReplaced(_ clusterState: ClusterState, _ facts: FactReader) -> Bool {
     let earlier = clusterState.authorities.dropLast()
     // A CA that the cluster had before was restored from a snapshot.
@@ -89,7 +90,7 @@ struct AuthorityRotation: Resource {
 }
 
 extension ClusterState {
-  /// Agents that can be reached and have yet to be restarted with the CA that replaces theirs.
+  /// Returns the reachable agents that have not yet restarted with the new CA.
   func agentsWithFormerCA(_ observation: Observation) -> [HostName] {
     cluster.agents.map(\.host).filter {
       isFormer(observation.value(of: K3sHostState.fact, on: $0)?.agentCA)
@@ -121,7 +122,7 @@ extension AuthorityRotation {
     ]
   }
 
-  /// Without both hashes, a later plan would report servers with different authorities as two clusters.
+  /// Records the old and new CA hashes, so that a later plan does not report servers that differ as two clusters.
   func recordBothHashes() -> [Step] {
     let record = StdinScript(
       "record the CA",

@@ -2,16 +2,16 @@ import HelixK3s
 import HelixModel
 import HelixPlan
 
-/// What has to be so before keys of the cluster change: a server that is away could not start any more.
+/// The preflight checks of a rotation, after which a server that missed it could no longer start.
 struct RotationChecks {
   let cluster: K3sCluster
-  /// `the token`.
+  /// The rotated item as messages name it, for example `the token`.
   let subject: String
   var place: Diagnostic.Place?
-  /// What an apply needs that comes before.
+  /// The text that a remedy appends to the `apply` command that must run first.
   var condition = ""
 
-  /// Why they are not changed now; nil when they may be.
+  /// Returns the refusal if a server is not running or `conflict` finds one; nil if the rotation may start.
   func obstacle(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clusterState = try ClusterState.read(cluster, &facts)
     let running = Set(clusterState.runningServers.map(\.host))
@@ -26,7 +26,9 @@ struct RotationChecks {
     return try conflict(&facts)
   }
 
-  /// The same for what a server that is away can catch up with: other changes under way, or no etcd to save.
+  /// Returns the refusal if another change is in progress, or if the cluster has no etcd to snapshot.
+  ///
+  /// This check is sufficient for a rotation that an unreachable server can complete later.
   func conflict(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clusterState = try ClusterState.read(cluster, &facts)
     if cluster.rotation?.subject != .secretsKey,
@@ -58,7 +60,7 @@ struct RotationChecks {
   func oldVersion(_ clusterState: ClusterState) -> Diagnostic? {
     let old = clusterState.versions(of: cluster.servers, before: [29: 15, 30: 11, 31: 7, 32: 3])
       .min()
-    // A single server takes its own keys, but may not start with another CA (k3s issue 11014).
+    // A single server loads its own keys, but may fail to start with another CA (k3s issue 11014).
     guard cluster.servers.count > 1 || cluster.rotation?.subject == .authorities, let old else {
       return nil
     }

@@ -6,7 +6,7 @@ package import HelixPlan
 
 // MARK: - Token
 
-/// `token rotate`: gives the cluster the current value of its token secret.
+/// `token rotate`: changes the cluster's token to the current value of its secret.
 package struct RotateToken: KeyRotation {
   package let subject = RotationSubject.token
   package var address: ResourceAddress { TokenRotation.address }

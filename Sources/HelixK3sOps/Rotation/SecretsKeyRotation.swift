@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Starts a rotation of the key that encrypts Secrets, or advances it by one stage; `RotateSecretsKey` lists the phases.
+/// Starts a rotation of the Secrets encryption key, or advances it by one stage; `RotateSecretsKey` lists the phases.
 ///
 /// A stage changes the keys of one server. The others load them when they restart, and only then may the next stage
 /// start. So a run performs one stage and its rolling restart, and reads the progress of the last run from the servers.
@@ -28,13 +28,13 @@ struct SecretsKeyRotation: Resource {
     guard cluster.serverSettings["secrets-encryption-provider"]?.texts != ["secretbox"] else {
       return .refused(secretbox)
     }
-    if let host = stage.holdsUnknownKey { return .refused(unknownKey(host)) }
+    if let host = stage.serverWithUnknownKey { return .refused(unknownKey(host)) }
     // k3s compares the keys of all servers, including those that are in no inventory.
     let declared = Set(cluster.servers.map(\.nodeName))
-    if let stranger = clusterState.nodes.filter({ $0.value.secretsKeys != nil }).keys.sorted()
+    if let node = clusterState.nodes.filter({ $0.value.secretsKeys != nil }).keys.sorted()
       .first(where: { !declared.contains($0) })
     {
-      return .refused(undeclared(stranger))
+      return .refused(undeclared(node))
     }
     // The first server of the rollout. If none is running, one must be repaired first.
     let server = clusterState.inRolloutOrder(clusterState.runningServers).first?.host

@@ -3,26 +3,27 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// How far a rotation has come, as the servers' nodes tell.
+/// The progress of an encryption key rotation, as the servers' Node objects report it.
 struct SecretsKeyStage: Sendable {
-  /// What a server says.
+  /// The state of the encryption keys on one server.
   struct Keys: Sendable, Hashable {
-    /// When its keys were changed, in seconds since 1970; k3s keeps the time of those that it takes over (k3s
-    /// pkg/bootstrap/bootstrap.go, `WriteToDiskFromStorage`).
+    /// The modification time of the keys, in seconds since 1970.
+    ///
+    /// k3s preserves the time of keys from the datastore (pkg/bootstrap/bootstrap.go, `WriteToDiskFromStorage`).
     var changed: Int?
-    /// Whether k3s does not start because of them.
+    /// Whether k3s fails to start because the keys are newer than those in the datastore.
     var isStuck: Bool
   }
 
   private(set) var isEncrypted = false
-  /// In k3s's words.
+  /// The name of the stage, as k3s reports it.
   private(set) var name = ""
-  /// Servers that have yet to be restarted with the latest keys.
+  /// Servers that have not yet restarted with the latest keys.
   private(set) var outdated: Set<HostName> = []
   /// Servers that cannot start.
   private(set) var stuck: [HostName] = []
-  /// One of those whose keys are not only a stage ahead.
-  private(set) var holdsUnknownKey: HostName?
+  /// A stuck server whose keys are not just one stage ahead, and may include a key that no other server has.
+  private(set) var serverWithUnknownKey: HostName?
 
   static func requiredFacts(_ cluster: K3sCluster) -> [FactQuery] {
     cluster.facts.clusterState + cluster.servers.map { FactQuery(fact, on: $0.host) }
@@ -59,7 +60,7 @@ struct SecretsKeyStage: Sendable {
       let keys = try facts.read(Self.fact, on: server.host)
       guard let changed = keys.changed else { continue }
       isEncrypted = true
-      // It gets those that the others have.
+      // The repair gives this server the keys of the others.
       guard !keys.isStuck else {
         stuck.append(server.host)
         continue
@@ -72,11 +73,11 @@ struct SecretsKeyStage: Sendable {
     }
     guard let latest = servers.max(by: { $0.changed < $1.changed }) else { return }
     name = Self.stage(latest.keys)
-    holdsUnknownKey = stuck.first { host in
+    serverWithUnknownKey = stuck.first { host in
       let own = clusterState.nodes[host.rawValue.lowercased()]?.secretsKeys ?? ""
       return own != latest.keys && Self.stage(own).hasPrefix("reencrypt") && name != "rotate"
     }
-    // Whoever was cut short there is back at the stage before when it restarts.
+    // A server that was interrupted during re-encryption returns to the previous stage when it restarts.
     let interrupted = servers.filter {
       ["reencrypt_request", "reencrypt_active"].contains(Self.stage($0.keys))
     }
@@ -84,7 +85,7 @@ struct SecretsKeyStage: Sendable {
       outdated = Set(interrupted.map(\.host))
       return
     }
-    // A cluster begins with keys that are younger than the first process.
+    // In a new cluster, the keys are newer than the first k3s process.
     outdated = Set(
       servers.filter { $0.keys != latest.keys || name != "start" && !$0.isRestarted }.map(\.host))
   }
@@ -93,7 +94,7 @@ struct SecretsKeyStage: Sendable {
     keys.split(separator: "-").first.map(String.init) ?? ""
   }
 
-  /// What k3s is told next; nil while servers have yet to be restarted, and where nothing is under way.
+  /// Returns the next subcommand; nil if servers still need a restart, or if no rotation is in progress or requested.
   func command(isNew: Bool) -> SecretsKeyRotation.Command? {
     switch name {
     case _ where !outdated.isEmpty: nil

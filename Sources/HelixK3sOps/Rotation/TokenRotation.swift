@@ -65,9 +65,9 @@ extension K3sCluster {
   }
 }
 
-/// The first snapshot that the new token opens; a failover needs one.
+/// Saves the first snapshot that the new token decrypts, which a failover needs.
 ///
-/// k3s can only save it when it runs with that token.
+/// k3s can save it only after it has restarted with that token.
 struct NewTokenSnapshot: Resource {
   let cluster: K3sCluster
 

@@ -20,7 +20,7 @@ used=$(size use_in_bytes)
 helix_etcd_api maintenance/defragment '{}' 600 >/dev/null ||
   fail 'etcd did not defragment its database; see: journalctl -u k3s'
 after=$(size bytes)
-# New writes can take up a small gain at once.
+# New writes can immediately consume a small gain.
 if [ $((before - used)) -gt $((before / 4 + 1048576)) ] && [ "$after" -ge "$before" ]; then
   fail "the database of etcd still has $after bytes, of which $used were in use; see: journalctl -u k3s"
 fi

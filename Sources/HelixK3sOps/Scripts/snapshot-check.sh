@@ -2,7 +2,7 @@
 #
 # The first line of stdin is the token. The rest is curl's config, with the URL and the keys for S3.
 
-# The name of the snapshot, without its folder.
+# The name of the snapshot, without its key prefix.
 name=${name?}
 # The s3:// URL and the name of the token's secret, for messages.
 url=${url?}

@@ -2,7 +2,7 @@ import HelixK3s
 import HelixModel
 import HelixPlan
 
-/// Deletes the oldest snapshots on a server's disk; k3s forgets them by itself, and copies in S3 stay.
+/// Deletes the oldest snapshots on a server's disk; k3s removes its records of them, and copies in S3 are kept.
 struct SnapshotPrune: Resource {
   let cluster: K3sCluster
   let host: HostName
@@ -15,7 +15,7 @@ struct SnapshotPrune: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let all = try facts.read(list, on: host).snapshots.filter {
-      !$0.isRemote && isMeant($0.name)
+      !$0.isRemote && matchesName($0.name)
     }
     let old = all.sorted { ($0.saved, $0.name) > ($1.saved, $1.name) }.dropFirst(keep)
     guard !old.isEmpty else {
@@ -33,8 +33,8 @@ struct SnapshotPrune: Resource {
         ]))
   }
 
-  /// k3s adds the node's name and the time; other words that begin alike are other snapshots.
-  private func isMeant(_ file: String) -> Bool {
+  /// Whether a file is named `NAME-NODE-TIME`, as k3s names it; other names with the same prefix do not match.
+  private func matchesName(_ file: String) -> Bool {
     let prefix = "\(name)-\(host.rawValue.lowercased())-"
     let time = file.dropFirst(prefix.count).prefix { $0 != "." }
     return file.hasPrefix(prefix) && !time.isEmpty && time.allSatisfy(\.isNumber)

@@ -2,12 +2,12 @@ import HelixK3s
 import HelixModel
 import HelixPlan
 
-/// A snapshot that somebody asks for, and a copy of it on this machine.
+/// Saves an on-demand snapshot, and optionally downloads a copy.
 struct SnapshotSave: Resource {
   let cluster: K3sCluster
   let name: String
-  var folder: String?
-  /// Whether k3s is uninstalled after it: where nothing is left, nothing has to be saved.
+  var copyDirectory: String?
+  /// Whether k3s is uninstalled afterwards, in which case a cluster without data needs no snapshot.
   var isLast = false
   /// Whether a failed upload to S3 is an error.
   ///
@@ -34,12 +34,12 @@ struct SnapshotSave: Resource {
             : "start the servers; earlier snapshots are shown by: helix-infra etcd list"))
     }
     var steps = [SnapshotList.save(StepID(address, "save"), as: name, of: cluster, on: host)]
-    if let folder {
+    if let copyDirectory {
       let newest = SnapshotList.newest(name, of: cluster, on: host)
       steps.append(
         step(
-          "copy", "copy it to \(folder)", on: host, after: steps.map(\.id),
-          [.download(FileDownload(script: newest, folder: folder))], timeout: 3600))
+          "copy", "copy it to \(copyDirectory)", on: host, after: steps.map(\.id),
+          [.download(FileDownload(script: newest, folder: copyDirectory))], timeout: 3600))
     }
     if requiresUpload, cluster.copiesSnapshotsToS3(on: host) {
       steps.append(

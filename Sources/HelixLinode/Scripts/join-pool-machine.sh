@@ -40,7 +40,7 @@ id=$(cloud-init query instance_id)
 hostname "$name" && echo "$name" >/etc/hostname
 put_config
 
-# After ten minutes, k3s takes over the waiting.
+# After ten minutes, continue and let k3s retry the connection.
 waited=0
 until answers "$server/cacerts" >/dev/null 2>&1; do
   [ $((waited % 60)) -ne 0 ] ||

@@ -3,10 +3,10 @@ import HelixPlan
 
 /// The state of the cluster beyond the list of its nodes, from a server's API.
 struct ClusterMessages: Sendable, Hashable {
-  /// By the node's name; nil when the API did not answer.
+  /// The conditions by node name; nil if the API did not respond.
   var conditions: [String: NodeSummary]?
   var plans: [UpgradePlanState]
-  /// Nil when the API did not answer.
+  /// Nil if the API did not respond.
   var pods: PodsNotReady?
   var components: [ComponentState]
   /// kubectl's error if discovery or the list of a resource type failed, so that objects may be missing.
@@ -15,7 +15,7 @@ struct ClusterMessages: Sendable, Hashable {
   /// Whether the nodes and the pods were read, on which the cluster's health depends.
   var hasNodesAndPods: Bool { conditions != nil && pods != nil }
 
-  /// For a server whose API is ready.
+  /// The fact, which requires a server whose API is ready.
   static let fact = Fact<ClusterMessages>(
     "k3s-api", command: command, parse: parse,
     summary: { $0.conditions == nil ? "no answer" : "answers" })

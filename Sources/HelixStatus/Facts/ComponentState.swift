@@ -9,16 +9,16 @@ struct ComponentState: Sendable, Hashable {
   var name: String
   /// Whether its reconciliation is suspended.
   var isSuspended: Bool
-  /// Of the condition `Ready`, where that is about the object as it is now.
+  /// The status of the `Ready` condition; nil if it is missing or describes an earlier generation.
   var isReady: Bool?
   var isStalled: Bool
   var reason: String
   var message: String
-  /// Keys of what has to be ready before.
+  /// The keys of the components that must be ready first.
   var needs: [String]
-  /// What is applied, and what a source offers.
+  /// The applied revision, or the available revision for a source.
   var revision: String?
-  /// How often its installer has been restarted.
+  /// The number of restarts of its installer.
   var restarts = 0
 
   var key: String { Self.key(isK3sChart ? Self.k3sGroup : kind, namespace, name) }
@@ -26,10 +26,10 @@ struct ComponentState: Sendable, Hashable {
   private static let k3sGroup = "helm.cattle.io"
 
   private static func key(
-    _ kind: some StringProtocol, _ place: some StringProtocol, _ name: some StringProtocol
+    _ kind: some StringProtocol, _ namespace: some StringProtocol, _ name: some StringProtocol
   )
     -> String
-  { "\(kind)/\(place)/\(name)" }
+  { "\(kind)/\(namespace)/\(name)" }
 
   private static let condition = ObjectRollout.condition(_:_:)
   private static let columns: [String] = [
@@ -46,13 +46,13 @@ struct ComponentState: Sendable, Hashable {
     condition("Ready", "message"),
   ]
 
-  /// A filter finds the annotation even if its value is empty.
+  /// The JSONPath template; it uses a filter, which finds the `unmanaged` annotation even if its value is empty.
   static let template =
     #"{range .items[?(@.kind!="Job")]}component"# + columns.map { #"{"\t"}\#($0)"# }.joined()
     + #"{"\n"}{end}{range .items[?(@.metadata.annotations.helmcharts\.helm\.cattle\.io/unmanaged)]}"#
     + #"unmanaged{"\t"}{.metadata.namespace}{"\t"}{.metadata.name}{"\n"}{end}"#
 
-  /// If the list is not complete, a chart without a Job is skipped: its state is unknown.
+  /// Parses the components; an incomplete list skips charts without a Job, because their state is unknown.
   static func read(_ rows: [[Substring]], isComplete: Bool = true) -> [ComponentState] {
     var installers: [String: (isComplete: Bool, hasFailed: Bool, restarts: Int)] = [:]
     for row in rows where row.first == "installer" && row.count == 5 {
@@ -83,7 +83,7 @@ struct ComponentState: Sendable, Hashable {
 
   private init(_ cells: [String]) {
     (kind, namespace, name) = (cells[0], cells[1], cells[2])
-    // The object's own counter stays behind until it is ready or stalled; a failure has one of its own.
+    // The object's `observedGeneration` lags until it is ready or stalled; a failed condition has its own.
     let isFailure = cells[6] == "False" && cells[15] == cells[3]
     let isCurrent = cells[4].isEmpty || cells[3] == cells[4] || isFailure
     isK3sChart = cells[16].hasPrefix("\(Self.k3sGroup)/")
@@ -106,11 +106,11 @@ struct ComponentState: Sendable, Hashable {
     }
     // The HelmChart that Flux creates for a HelmRelease, as `namespace/name`.
     if !cells[18].isEmpty { needs.append("HelmChart/\(cells[18])") }
-    // It waits for what it has applied only while it checks that: not when it cannot be built.
+    // An object depends on what it has applied only during health checks, not when its build fails.
     guard ["HealthCheckFailed", "Progressing", "ProgressingWithRetry", ""].contains(reason) else {
       return
     }
-    // Of Flux's inventory, `namespace_name_group_kind`, those count that have a state themselves.
+    // Entries of Flux's inventory are `namespace_name_group_kind`; only those that are components matter.
     needs += cells[14].split(separator: " ").compactMap { id in
       let parts = id.split(separator: "_", omittingEmptySubsequences: false)
       guard parts.count == 4 else { return nil }

@@ -8,13 +8,13 @@ struct NodeSummary: Sendable, Hashable {
   /// Whether it is a server, by its label.
   var isServer: Bool
   var isCordoned: Bool
-  /// What helix-infra cordoned it for: `upgrade`; nil if helix-infra did not cordon it.
+  /// The purpose for which helix-infra cordoned the node, such as `upgrade`; nil if helix-infra did not cordon it.
   var cordonNote: String?
-  /// The conditions that hold and should not: `DiskPressure`.
+  /// The abnormal conditions that are true, such as `DiskPressure`.
   var pressures: [String]
   /// The hash that each UpgradePlan has left on the node, by the plan's name.
   var planHashes: [String: String]
-  /// Why it is ready or not, in a word and in a sentence.
+  /// The reason of the `Ready` condition; `message` is its message.
   var reason: String
   var message: String
 
@@ -51,12 +51,12 @@ struct NodeSummary: Sendable, Hashable {
   }
 }
 
-/// How much room k3s has on a host, and how often its service had to be started again.
+/// The disk space that k3s has on a host, and the restart count of its service.
 struct HostVitals: Sendable, Hashable {
-  /// Bytes on the file system that holds /var/lib/rancher, or would hold it.
+  /// The size in bytes of the file system that holds /var/lib/rancher, or would hold it.
   var totalRoom: Int?
   var freeRoom: Int?
-  /// How often systemd restarted the service by itself since somebody started it.
+  /// The number of automatic restarts by systemd since the service was last started explicitly.
   var restarts: [K3sNodeRole: Int]
 
   static let fact = Fact<HostVitals>(
@@ -84,20 +84,20 @@ struct HostVitals: Sendable, Hashable {
   }
 }
 
-/// How far an UpgradePlan is, in a line.
+/// A one-line summary of an UpgradePlan's progress.
 package struct UpgradePlanState: Sendable, Hashable, Encodable {
   package var namespace: String
   package var name: String
-  /// The release it goes to, in the form of an image's tag; nil before it is known.
+  /// The target version, formatted as an image tag; nil until it is resolved.
   package var version: String?
-  /// The nodes whose upgrade is under way.
+  /// The nodes that are being upgraded.
   package var applying: [String]
-  /// How many nodes it has been through.
+  /// The number of nodes that the plan has upgraded.
   package var done: Int
-  /// Why it does not know where to go; nil when it does.
+  /// The reason that the target version cannot be resolved, if any.
   package var complaint: String?
 
-  /// What nodes carry that it has been through.
+  /// The hash with which the controller labels upgraded nodes.
   var hash: String?
 
   private enum CodingKeys: String, CodingKey {

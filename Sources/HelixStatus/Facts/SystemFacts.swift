@@ -4,34 +4,34 @@ import HelixPlan
 
 /// The facts of a running operating system.
 ///
-/// What other facts ask already (name, ids, memory, clock) is not asked here.
+/// It omits what other facts already read: the host name, IDs, total memory and clock.
 package struct SystemFacts: Sendable, Hashable {
-  /// os-release's words for the distribution and its release: `debian`, `12`.
+  /// The distribution ID from os-release, such as `debian`; `release` is its version, such as `12`.
   var distribution: String?
   var release: String?
   var kernel: String
-  /// systemd's word: `kvm`, `lxc`; `none` on bare metal, nil when nobody can tell.
+  /// The output of systemd-detect-virt, such as `kvm` or `lxc`; `none` on bare metal, nil if it is unknown.
   var virtualisation: String?
   var cpus: Int?
-  /// All of these in KiB.
+  /// The available memory; this size and the following ones are in KiB.
   var availableMemory: Int?
   var totalSwap: Int?
   var freeSwap: Int?
   var totalRoot: Int?
   var freeRoot: Int?
-  /// Seconds since the kernel began.
+  /// The seconds since boot.
   var uptime: Int?
-  /// Nil when the host keeps a copy of a zone that says no name.
+  /// Nil if /etc/localtime is a copy of a zone file and its name is unknown.
   var timezone: String?
-  /// Nil on a host that systemd does not run.
+  /// Nil on a host without systemd.
   var systemdVersion: String?
   var systemdState: String?
   var network: Network
   var login: HostFacts.Login
 
-  /// The addresses of each interface but the loopback, and where packages for elsewhere go.
+  /// The addresses of each interface except loopback, and the default routes.
   struct Network: Sendable, Hashable {
-    /// With their prefix lengths: `192.0.2.2/24`.
+    /// The addresses by interface, with their prefix lengths: `192.0.2.2/24`.
     var addresses: [String: [String]] = [:]
     package var defaultRoutes: [HostFacts.Network.Route] = []
   }
@@ -66,7 +66,7 @@ extension SystemFacts {
     (value?.trimmingBlanks).flatMap { $0.isEmpty ? nil : $0 }
   }
 
-  // Uptime, free bytes and the addresses of pods move by nature.
+  // The summary omits uptime, free space and pod addresses, which change constantly.
   private var summary: String {
     [
       "\(distribution ?? "unknown system") \(release ?? "")", kernel,
@@ -77,7 +77,7 @@ extension SystemFacts {
 }
 
 extension SystemFacts.Network {
-  /// From the lines that iproute2 prints with `-o`.
+  /// Parses the lines that iproute2 prints with `-o`.
   fileprivate init(_ lines: FactLines) {
     for line in lines.all("address") {
       let words = words(of: line)
