@@ -1,0 +1,65 @@
+internal import HelixModel
+
+// MARK: - Creating machines
+
+extension LinodePools {
+  /// Starts creating the missing machines of a pool, unless a task is already doing so.
+  func create(for pool: PoolConfiguration.Pool) {
+    let name = pool.template.pool
+    failures = failures.filter { ContinuousClock.now - $0.value.time < Self.retryDelay }
+    guard creating[name] == nil, next(of: pool) != nil else { return }
+    creating[name] = Task {
+      await createPending(of: pool)
+      creating[name] = nil
+    }
+  }
+
+  /// Returns the name of the next machine to create.
+  ///
+  /// Returns nil while Linode does not list the machine of some node: with another account's token, every machine would
+  /// be created and billed a second time.
+  private func next(of pool: PoolConfiguration.Pool) -> String? {
+    guard let known, known.lost.isEmpty else { return nil }
+    return known.pending(pool).first { failures[$0] == nil }
+  }
+
+  private func createPending(of pool: PoolConfiguration.Pool) async {
+    let name = pool.template.pool
+    do throws(NodeGroupError) {
+      let userData = try await userData(of: name)
+      // The desired size may change while machines are created.
+      while let machine = next(of: pool) { await create(machine, userData, in: pool) }
+    } catch {
+      log("could not create machines of \(name): \(error.message)")
+    }
+  }
+
+  private func userData(of pool: String) async throws(NodeGroupError) -> SecretValue {
+    let text = String(
+      decoding: try PoolConfiguration.bytes(of: "\(directory)/\(pool).user-data"), as: UTF8.self)
+    let token = try await cluster.joinToken()
+    return SecretValue(text.replacing(PoolSizes.joinTokenMark, with: token))
+  }
+
+  private func create(
+    _ machine: String, _ userData: SecretValue, in pool: PoolConfiguration.Pool
+  ) async {
+    let name = pool.template.pool
+    do {
+      let id = try await client.create(
+        machine, from: pool.template, cluster: caHash, userData: userData)
+      known?.add(
+        LinodeMachine(
+          id: id, name: machine, pool: name, cluster: LinodeMachine.clusterMark(caHash),
+          template: pool.template.digest, status: "provisioning", created: 0))
+      counts.created[name, default: 0] += 1
+      log("created \(machine)")
+    } catch {
+      let why = unavailable(error).message
+      counts.failed[name, default: 0] += 1
+      failures[machine] = Failure(
+        instance: .init(code: "linode", message: why), time: ContinuousClock.now)
+      log("could not create \(machine): \(why)")
+    }
+  }
+}

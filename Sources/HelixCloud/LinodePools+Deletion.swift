@@ -1,0 +1,161 @@
+internal import HelixSystem
+
+// MARK: - Requested deletions
+
+extension LinodePools {
+  /// Deletes machines and their nodes.
+  public func delete(_ nodes: [NodeReference], from group: String) async throws(NodeGroupError) {
+    let pool = try pool(group)
+    try await waitForFirstRead()
+    let leaving = try await serialized { (pools) throws(NodeGroupError) in
+      try await pools.markForDeletion(nodes, pool)
+    }
+    var failure: NodeGroupError?
+    for member in leaving {
+      do throws(NodeGroupError) {
+        try await delete(member)
+      } catch {
+        // Continue: the others have already left the pool, so their deletion would not be requested again.
+        failure = failure ?? error
+      }
+    }
+    if let failure { throw failure }
+  }
+
+  /// Lowers the pool's size before the deletion, so that no machine is recreated if the process exits in between.
+  ///
+  /// - Returns: The machines and nodes to delete.
+  /// - Throws: If a node is not in the pool, before anything is changed.
+  private func markForDeletion(
+    _ nodes: [NodeReference], _ pool: PoolConfiguration.Pool
+  ) async throws(NodeGroupError) -> [Member] {
+    let listed = try await cluster.nodes()
+    let known = try machines()
+    let pending = known.pending(pool)
+    var leaving: [Member] = []
+    var cancelled: [String] = []
+    for node in nodes {
+      if let machine = pending.first(where: { node.isUnregistered(Self.pendingID($0)) }) {
+        cancelled.append(machine)
+      } else {
+        leaving.append(try member(node, of: pool.template.pool, in: known, listed))
+      }
+    }
+    let machines = leaving.compactMap(\.machine)
+    let lost = leaving.compactMap(\.lost)
+    let counted = machines.count { !known.isLeaving($0) } + lost.count
+    let size = max(0, known.target(pool) - counted - cancelled.count)
+    // Save the size first: a machine that was already marked as leaving would count as missing, and be recreated.
+    try await saveSize(size, of: pool)
+    for machine in machines { setLeaving(machine, true) }
+    for id in lost { self.known?.remove(lost: id) }
+    // A later request for the machine may retry its creation.
+    for machine in cancelled { failures[machine] = nil }
+    return leaving
+  }
+
+  /// Looks up a node reference in the lists of Linode and of the cluster.
+  private func member(
+    _ reference: NodeReference, of pool: String, in known: KnownMachines,
+    _ nodes: [PoolCluster.Node]
+  ) throws(NodeGroupError) -> Member {
+    let machine = known.machines.first { $0.providerID == reference.providerID }
+    let node = nodes.first { $0.linodeID == reference.providerID && $0.pool == pool }
+    let isNamed =
+      reference.name == node?.name || reference.name == machine?.name
+      || machine.map { reference.isUnregistered($0.providerID) } ?? false
+    if machine == nil, let node, node.isReady, isNamed {
+      let lost = KnownMachines.PoolNode(name: node.name, id: reference.providerID, pool: pool)
+      throw Self.unlistedNode(lost)
+    }
+    guard isNamed, machine.map({ $0.pool == pool }) ?? true else {
+      throw NodeGroupError(
+        .refused, "\(reference.name) (\(reference.providerID)) is not in the pool \(pool)")
+    }
+    let isLost = machine == nil && known.lost.contains { $0.id == reference.providerID }
+    return Member(
+      machine: machine, node: node?.name, lost: isLost ? reference.providerID : nil)
+  }
+
+  private func delete(_ member: Member) async throws(NodeGroupError) {
+    if let machine = member.machine {
+      do {
+        try await client.deleteMachine(machine.id)
+      } catch {
+        setLeaving(machine, false)
+        throw unavailable(error)
+      }
+      deletedIDs.insert(machine.providerID)
+      counts.deleted[machine.pool, default: 0] += 1
+      log("deleted \(machine.name)")
+    }
+    if let node = member.node {
+      try await cluster.deleteNode(node)
+    } else if let machine = member.machine {
+      // k3s would refuse the next machine of this name.
+      try await cluster.deletePassword(of: machine.name)
+    }
+  }
+}
+
+// MARK: - Garbage collection
+
+extension LinodePools {
+  /// Whether this is the active site, as the server's site check last recorded; true if there is no readable record.
+  ///
+  /// After a failover, the machines join the cluster at another site.
+  private static var isActiveSite: Bool {
+    let answer = try? LocalFile.read("/var/lib/helix-infra/place")
+    return (answer ?? nil).map { String(decoding: $0, as: UTF8.self).hasPrefix("here") } ?? true
+  }
+
+  private func setLeaving(_ machine: LinodeMachine, _ isLeaving: Bool) {
+    if isLeaving { deleting.insert(machine.id) } else { deleting.remove(machine.id) }
+    known?.setLeaving(machine, isLeaving)
+  }
+
+  /// Deletes machines that have not become nodes in time, so that their pools create new ones.
+  func replaceUnjoinedMachines(_ nodes: Set<String>) async {
+    let unjoined = (known?.machines ?? []).filter { machine in
+      known?.isLeaving(machine) == false && !nodes.contains(machine.providerID)
+    }
+    let overdue = withoutNode.overdue(unjoined.map(\.id))
+    for machine in unjoined where overdue.contains(machine.id) {
+      guard Self.isActiveSite, let nodes = try? await cluster.nodes(),
+        !nodes.contains(where: { $0.linodeID == machine.providerID })
+      else { continue }
+      log("\(machine.name) has not become a node, and is replaced; its console says why")
+      setLeaving(machine, true)
+      do throws(NodeGroupError) {
+        try await delete(Member(machine: machine, node: nil))
+      } catch {
+        log("could not delete \(machine.name): \(error.message)")
+      }
+    }
+  }
+
+  /// Deletes nodes that are not ready and whose machines have been missing for the grace period.
+  func deleteNodes(_ nodes: [PoolCluster.Node], of machines: Set<String>) async {
+    let lost = nodes.filter { node in
+      guard node.pool != nil, !node.isReady, let id = node.linodeID else { return false }
+      return !machines.contains(id)
+    }
+    for name in withoutMachine.overdue(lost.map(\.name)) {
+      do throws(NodeGroupError) {
+        try await cluster.deleteNode(name)
+        log("deleted the node \(name), whose machine is gone")
+      } catch {
+        log("could not delete the node \(name): \(error.message)")
+      }
+    }
+  }
+}
+
+/// A machine, its node, or both, to remove from a pool.
+private struct Member: Sendable {
+  let machine: LinodeMachine?
+  /// The node's name.
+  let node: String?
+  /// The provider ID of a node whose machine Linode does not list.
+  var lost: String?
+}

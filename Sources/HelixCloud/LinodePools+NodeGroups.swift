@@ -1,0 +1,103 @@
+/// The requests of cluster-autoscaler, which calls pools node groups.
+///
+/// Its externalgrpc provider specifies each response (cloudprovider/externalgrpc in kubernetes/autoscaler).
+extension LinodePools {
+  /// Reads the pools' machines again; cluster-autoscaler calls it before every iteration.
+  public func refresh() async throws(NodeGroupError) {
+    try await serialized { (pools) throws(NodeGroupError) in try await pools.read() }
+    do throws(NodeGroupError) {
+      try await savePriorities()
+    } catch {
+      log("could not save the pools' prices for cluster-autoscaler: \(error.message)")
+    }
+    for pool in configuration.pools { create(for: pool) }
+  }
+
+  public func groups() -> [NodeGroup] { configuration.pools.map(\.group) }
+
+  /// Returns the group of a node; nil if it is in none.
+  public func group(of node: NodeReference) async -> NodeGroup? {
+    try? await waitForFirstRead()
+    let name =
+      known?.pool(of: node.providerID)
+      ?? configuration.pools.first { pool in
+        known?.pending(pool).contains { Self.pendingID($0) == node.providerID } ?? false
+      }?.template.pool
+    return configuration.pools.first { $0.template.pool == name }?.group
+  }
+
+  public func instances(of group: String) async throws(NodeGroupError) -> [GroupInstance] {
+    let pool = try pool(group)
+    try await waitForFirstRead()
+    let known = try machines()
+    let existing = known.machines.filter { $0.pool == group }.map { machine in
+      GroupInstance(
+        id: machine.providerID,
+        state: known.isLeaving(machine)
+          ? .deleting : machine.status == "running" ? .running : .creating)
+    }
+    return existing
+      + known.lost.filter { $0.pool == group }.map { GroupInstance(id: $0.id, state: .running) }
+      + known.pending(pool).map { name in
+        GroupInstance(
+          id: Self.pendingID(name), state: .creating, failure: failures[name]?.instance)
+      }
+  }
+
+  /// Returns the desired size of a group, including machines that are still being created.
+  public func targetSize(of group: String) async throws(NodeGroupError) -> Int {
+    let pool = try pool(group)
+    try await waitForFirstRead()
+    return try machines().target(pool)
+  }
+
+  /// Saves a larger size and returns; the machines are created afterwards.
+  public func increase(_ group: String, by count: Int) async throws(NodeGroupError) {
+    let pool = try pool(group)
+    try await waitForFirstRead()
+    try await serialized { (pools) throws(NodeGroupError) in
+      if let node = try pools.machines().lost.first { throw Self.unlistedNode(node) }
+      let size = try pools.machines().target(pool) + count
+      guard count > 0, size <= pool.maximum else {
+        throw NodeGroupError(
+          .refused, "\(group) would have \(size) machines, and may have \(pool.maximum)")
+      }
+      try await pools.saveSize(size, of: pool)
+    }
+    create(for: pool)
+  }
+
+  /// Cancels the creation of machines that do not exist yet.
+  public func decreaseTarget(of group: String, by count: Int) async throws(NodeGroupError) {
+    let pool = try pool(group)
+    try await waitForFirstRead()
+    try await serialized { (pools) throws(NodeGroupError) in
+      let known = try pools.machines()
+      let size = known.target(pool) - count
+      guard count > 0, size >= known.count(of: group) else {
+        throw NodeGroupError(.refused, "\(group) would lose machines that are there")
+      }
+      try await pools.saveSize(size, of: pool)
+    }
+  }
+
+  /// Returns the node that a new machine of the group would become.
+  public func template(of group: String) async throws(NodeGroupError) -> NodeTemplate {
+    let pool = try pool(group)
+    do {
+      return pool.node(try await types.type(of: pool.template))
+    } catch {
+      throw unavailable(error)
+    }
+  }
+
+  /// Saves the priorities that the expander needs at startup, before the certificate without which its pod cannot
+  /// start.
+  func savePriorities() async throws(NodeGroupError) {
+    try await cluster.savePriorities(
+      await types.priorities(of: configuration.pools.map(\.template)))
+  }
+
+  /// Returns the metrics, in output order.
+  public func metrics() -> [Metric] { counts.metrics(of: configuration.pools, known) }
+}
