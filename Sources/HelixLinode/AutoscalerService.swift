@@ -68,7 +68,9 @@ package struct AutoscalerService: Resource {
         steps: [
           step(
             "install", "install and start helix-autoscaler on \(host)", on: host,
-            (isBinaryOutdated ? upload : []) + writes.map { .write($0) } + [start, waitUntilHealthy], timeout: 600)
+            (isBinaryOutdated ? upload : []) + writes.map { .write($0) } + [
+              start, waitUntilHealthy,
+            ], timeout: 600)
         ]))
   }
 
@@ -125,7 +127,8 @@ extension AutoscalerService {
     }
     let ca = try ClusterState.read(pools[0].api.cluster, &facts).identity
     let location = pools[0].pool.name.location
-    let json = JSONText.write(ManifestValue.fields([("pools", .list(configured))]).node(at: location))
+    let json = JSONText.write(
+      ManifestValue.fields([("pools", .list(configured))]).node(at: location))
     return [
       secret("\(Self.directory)/pools.json", TemplateText(json + "\n")),
       secret(

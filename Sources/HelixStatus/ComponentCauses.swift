@@ -129,14 +129,16 @@ extension HealthChecks {
     let namespaceFlag = "-n \(cause.namespace)"
     switch cause.kind {
     case "HelmRelease":
-      return "mend what it says, then: flux reconcile helmrelease \(cause.name) \(namespaceFlag) --reset"
+      return
+        "mend what it says, then: flux reconcile helmrelease \(cause.name) \(namespaceFlag) --reset"
     case "HelmChart" where cause.isK3sChart:
       return "see what it says: kubectl \(namespaceFlag) logs job/helm-install-\(cause.name)"
     case "HelmChart":
       return "see its events: kubectl \(namespaceFlag) describe helmcharts.source.toolkit.fluxcd.io"
         + " \(cause.name)"
     default:
-      return "see what it says: kubectl \(namespaceFlag) describe \(cause.kind.lowercased()) \(cause.name)"
+      return
+        "see what it says: kubectl \(namespaceFlag) describe \(cause.kind.lowercased()) \(cause.name)"
     }
   }
 }

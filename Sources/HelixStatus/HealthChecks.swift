@@ -13,7 +13,9 @@ struct HealthChecks {
   /// All problems, with errors before warnings and causes before their effects.
   var problems: [Diagnostic] {
     var all = [status].compactMap(\.self) + report.nodes.flatMap(nodeProblems) + orphans
-    all += [votes].compactMap(\.self) + unfinished + clusterProblems + components + unlisted + parseErrors
+    all +=
+      [votes].compactMap(\.self) + unfinished + clusterProblems + components + unlisted
+      + parseErrors
     return all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
   }
 
@@ -41,7 +43,8 @@ extension HealthChecks {
           reason: "it is on their disks, and no API answers with a majority of etcd behind it",
           remedy: "start k3s where it does not run, as helix-infra apply does; else see its journal"
         )
-    case .unseen where reading.cluster.servers.allSatisfy { reading.unreachable[$0.host] != nil }: nil
+    case .unseen where reading.cluster.servers.allSatisfy { reading.unreachable[$0.host] != nil }:
+      nil
     case .unseen:
       Diagnostic(
         "no server that answers knows of a cluster",
@@ -331,7 +334,8 @@ extension HealthChecks {
   var unfinished: [Diagnostic] {
     guard report.lock?.state != .live, let clusterState = reading.clusterState else { return [] }
     return [
-      clusterState.unfinishedRotation ?? agentsWithFormerCA(clusterState), clusterState.unfinishedSecretsKey,
+      clusterState.unfinishedRotation ?? agentsWithFormerCA(clusterState),
+      clusterState.unfinishedSecretsKey,
       pendingAfterHooks, pendingAfterAllHook,
     ].compactMap { $0?.asWarning }
   }

@@ -103,7 +103,9 @@ struct StatusFacts: Sendable {
       } catch {
         guard case .host(let host, _) = error.place else { return nil }
         known.hosts[host] = .unreachable(error)
-        if !parseErrors.contains(where: { $0.summary == error.summary }) { parseErrors.append(error) }
+        if !parseErrors.contains(where: { $0.summary == error.summary }) {
+          parseErrors.append(error)
+        }
       }
     }
     return nil
@@ -146,7 +148,8 @@ package struct StatusQuery: Sendable {
     self.shown = Set(shown)
     pools = inventory.linode?.pools ?? []
     targets = (inventory.aws?.targets ?? []).filter { $0.platform == .ec2 }
-    readsActiveSite = !targets.isEmpty && inventory.aws?.version ?? 1 >= 2 && inventory.target == nil
+    readsActiveSite =
+      !targets.isEmpty && inventory.aws?.version ?? 1 >= 2 && inventory.target == nil
   }
 
   /// Whether servers are asked for their uploads to S3.

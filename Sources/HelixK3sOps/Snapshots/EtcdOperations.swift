@@ -18,7 +18,9 @@ package struct SaveSnapshot: ClusterOperation {
     -> [any Resource]
   {
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
-    return [SnapshotSave(cluster: cluster, name: name, copyDirectory: copyDirectory, requiresUpload: true)]
+    return [
+      SnapshotSave(cluster: cluster, name: name, copyDirectory: copyDirectory, requiresUpload: true)
+    ]
   }
 }
 
