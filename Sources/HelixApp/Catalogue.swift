@@ -7,7 +7,7 @@ package import HelixPlan
 package import HelixSpec
 import HelixUpgradeController
 
-/// The roles of helix-infra, and what modules above the application layer add to a run.
+/// The built-in roles, and the extensions that modules above the application layer register.
 package struct Catalogue: Sendable {
   /// Returns warnings, or throws if the inventory's hosts must not be changed now.
   ///
@@ -37,7 +37,7 @@ package struct Catalogue: Sendable {
   /// The types of provider instructions that a saved plan may contain.
   static let providerChanges: [any ProviderChange.Type] = [LinodeChange.self]
 
-  /// Resource types that come to differ although no user has changed a file or a host.
+  /// Resource types that can drift although no user has changed a file or a host.
   static let changingByThemselves: Set<String> = [
     AfterAllHook.address.kind, AfterHook.kind, AutoscalerService.kind, BeforeAllHook.address.kind,
     BeforeHook.kind, LinodePool.kind, OSUpdate.kind, PackageLists.kind,

@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// Ends a command with an exit status.
+/// An error that makes a command exit with a specific status.
 package struct Failure: Error {
   package var status: ExitStatus
   /// Empty if the cause has been reported already.

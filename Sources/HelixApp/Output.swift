@@ -3,10 +3,10 @@ package import HelixModel
 import HelixSystem
 
 extension Encodable {
-  /// A JSON document for people and programs; equal values give the same bytes.
+  /// Returns pretty-printed JSON; equal values produce identical bytes.
   package func jsonDocument() throws -> Data { try json([.prettyPrinted]) }
 
-  /// One line of JSON, with its end.
+  /// Returns one line of JSON, including the newline.
   package func jsonLine() throws -> Data { try json([]) }
 
   private func json(_ layout: JSONEncoder.OutputFormatting) throws -> Data {
@@ -18,11 +18,11 @@ extension Encodable {
 
 /// Files that only their owner may read.
 package enum OwnerOnlyFile {
-  /// Writes a whole file at once, or nothing.
+  /// Writes a file atomically.
   ///
   /// - Throws: a `Diagnostic` when it cannot be written.
   package static func write(_ data: Data, to path: String) throws(Diagnostic) {
-    // A rename would put the file in the place of a device or a link such as /dev/stdout.
+    // A rename would replace a device or a symbolic link such as /dev/stdout.
     let type = try? FileManager.default.attributesOfItem(atPath: path)[.type] as? FileAttributeType
     guard type == nil || type == .typeRegular else {
       throw Diagnostic(
@@ -39,7 +39,7 @@ package enum OwnerOnlyFile {
   }
 }
 
-/// So many seconds in the largest unit that says enough.
+/// Formats a duration in seconds, minutes or hours, depending on its length.
 package func span(_ seconds: Int) -> String {
   switch seconds {
   case ..<120: "\(seconds) s"

@@ -6,7 +6,7 @@ package protocol ClusterSites {
   func prepare(_ site: String) async throws
   /// Installs k3s on the server that restores a snapshot, without starting it.
   func install(at site: String) async throws
-  /// Throws unless the current token opens the snapshot.
+  /// Throws unless the current token can decrypt the snapshot.
   func verify(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws
   func saveLastSnapshot(at site: String) async throws -> ClusterRecord.Snapshot
   /// Copies a snapshot to a directory that k3s does not prune.
@@ -23,11 +23,11 @@ package protocol ClusterSites {
   func sendUsers(to site: String) async throws
   /// Terminates the machines of all failover targets but one.
   func endMachines(exceptOf site: String) async throws
-  /// Starts a copy of the cluster that does not act outside itself.
+  /// Starts an isolated copy of the cluster for a drill.
   func rehearse(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws
 }
 
-/// Moves a cluster to a site, or resumes an interrupted move; `bring` lists the phases in order.
+/// Moves a cluster to a site, or resumes an interrupted move; `run(to:from:)` lists the phases in order.
 package struct ClusterMove<Sites: ClusterSites> {
   private let sites: Sites
   private let held: HeldRecord
@@ -59,15 +59,15 @@ package struct ClusterMove<Sites: ClusterSites> {
     case .neverLeft: break
     case .ownData:
       if record.place != destination {
-        // What was restored there may be about to start.
+        // A server with restored data at the active site may be about to start.
         try await held.change { $0.stage = .moving }
         try await sites.stop(record.place, movedTo: destination)
       }
-      // It may never have started at its present site, either.
+      // The cluster may never have started at the active site either.
       let earlier = record.former == destination ? nil : record.former
-      try await arrive(at: destination, from: earlier)
+      try await recordActiveSite(destination, from: earlier)
     case .lastSnapshot:
-      // Before the snapshot, because later writes are lost.
+      // Install first, because writes after the snapshot are lost.
       try await sites.install(at: destination)
       try await transferData(to: destination, sites.saveLastSnapshot(at: record.place))
     case .snapshot(let snapshot):
@@ -92,8 +92,8 @@ package struct ClusterMove<Sites: ClusterSites> {
     }
   }
 
-  /// No k3s starts at a site before the record names it.
-  private func arrive(at destination: String, from former: String?) async throws {
+  /// Records the new active site, which must happen before k3s starts there.
+  private func recordActiveSite(_ destination: String, from former: String?) async throws {
     let record = await held.record
     guard record.place != destination || record.stage != .serving else { return }
     try await held.change {
@@ -108,7 +108,7 @@ package struct ClusterMove<Sites: ClusterSites> {
   ) async throws {
     let former = await held.record.place
     let kept = try await sites.keep(snapshot)
-    // The last check: servers that read the next change stop k3s.
+    // This is the last chance to abort: servers stop k3s when they read the next change.
     try await sites.verify(kept, at: destination)
     try await held.change {
       $0.stage = .moving
@@ -116,7 +116,7 @@ package struct ClusterMove<Sites: ClusterSites> {
     }
     if former != destination { try await sites.stop(former, movedTo: destination) }
     try await sites.restore(kept, at: destination)
-    try await arrive(at: destination, from: former == destination ? nil : former)
+    try await recordActiveSite(destination, from: former == destination ? nil : former)
   }
 
   /// Stops sites that run although the record names another one.

@@ -12,7 +12,7 @@ extension Failover {
     let home = try Site(settings.request.inventory, settings)
     let targets = try (name.map { [$0] } ?? (home.inventory.aws?.targets ?? []).map(\.name.value))
       .map { try FailoverTarget($0, in: home.inventory) }
-    // Without a target the message says what is missing.
+    // If there are no targets, this throws the error that explains what is missing.
     if targets.isEmpty { _ = try FailoverTarget("", in: home.inventory) }
     let now = Int(Date().timeIntervalSince1970)
     var problems: [Diagnostic] = []

@@ -2,7 +2,7 @@ import Foundation
 package import HelixApp
 import HelixModel
 
-/// Moves a cluster between its hosts at home and failover targets, and rehearses that.
+/// Runs failovers, failbacks and drills between the primary site and failover targets.
 package struct Failover {
   let home: Site
   let target: FailoverTarget
@@ -76,9 +76,9 @@ package struct Failover {
     guard plan.refusals.isEmpty else { throw Failure(.refused) }
   }
 
-  /// Moves the cluster, or goes on with a move.
+  /// Moves the cluster, or resumes an interrupted move.
   ///
-  /// A healthy site at home is given up only where that `isPlanned`.
+  /// Failing over from a healthy primary site requires `isPlanned`.
   package func move(to destination: String, isPlanned: Bool = false) async throws {
     let (situation, isRepaired) = try await repairedSituation()
     let isSettled = situation.record.place == destination && situation.record.destination == nil
@@ -103,7 +103,7 @@ package struct Failover {
         : .moved(cluster: cluster, to: name, hostsFile: home.hostsFile(of: name).path, phases))
   }
 
-  /// Brings up a copy of the cluster beside the running one, and takes it down again.
+  /// Starts a copy of the cluster next to the running one, then deletes it.
   package func drill() async throws {
     let situation = try await repairedSituation().situation
     guard situation.record.mayRehearse else {
@@ -116,7 +116,7 @@ package struct Failover {
     try snapshots.requireUsable(snapshot)
     // A drill deletes the machines of every target.
     if let unlisted = situation.survey.unlistedTargets.first { throw unlisted.reason }
-    // What would fail only at the end of a failover is told by its rehearsal.
+    // A drill also reports the problems that would only appear at the end of a failover.
     let status = try await TargetStatus.read(
       target, at: home, situation.record, now: Int(Date().timeIntervalSince1970))
     ui.report(status.problems)
@@ -155,8 +155,7 @@ package struct Failover {
 
   /// Asks for approval, and returns the store to write the record to.
   ///
-  /// `--auto-approve` does not count if there is a reason to confirm, or if the store cannot exclude a
-  /// second operator.
+  /// `--auto-approve` is ignored if there is a reason to confirm, or if the store cannot exclude a second operator.
   private func approve(
     _ question: String, confirming reason: Diagnostic?
   ) async throws -> ClusterRecordFile {
@@ -176,7 +175,7 @@ package struct Failover {
     return store
   }
 
-  /// Works with the record in hand, as the operator has seen and approved it.
+  /// Asks for approval, acquires the record in the version that the operator has seen, and runs `work`.
   private func holding(
     _ stored: StoredRecord, _ question: String, confirming reason: Diagnostic? = nil,
     _ edit: @Sendable (inout ClusterRecord) -> Void,

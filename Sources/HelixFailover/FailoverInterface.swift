@@ -8,7 +8,7 @@ package protocol FailoverInterface: ApplyInterface {
   func show(_ notice: FailoverNotice)
 }
 
-/// What a failover command reports, in addition to the plans of its phases.
+/// An event that a failover command reports in addition to the plans of its phases.
 package enum FailoverNotice {
   /// The title of each phase that has run, with its duration.
   package typealias Phases = [(title: String, seconds: Int)]
@@ -28,7 +28,7 @@ package enum FailoverNotice {
   case drilled(target: String, ClusterRecord.Snapshot, Phases)
 }
 
-/// What the user may decide in addition to the destination of a move.
+/// The options of a move other than its destination.
 package struct FailoverChoices: Sendable {
   /// The snapshot to restore instead of the newest.
   let snapshot: String?

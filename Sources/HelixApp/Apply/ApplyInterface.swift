@@ -9,7 +9,7 @@ package protocol ApplyInterface: Sendable {
   func makeProgress() -> any RunProgress
   func show(_ plan: Plan, hostCount: Int)
   func show(_ summary: RunSummary, recordPath: String)
-  /// Shows what a run without any step has deferred.
+  /// Shows the deferred changes of a run that has no steps.
   func show(deferred: [LeftOut])
   func note(_ text: String)
   func report(_ diagnostics: [Diagnostic])
@@ -21,7 +21,7 @@ package protocol ApplyInterface: Sendable {
 
 /// Displays the progress of one run.
 package protocol RunProgress: EventSink {
-  /// Takes the steps of the run before it begins.
+  /// Receives the steps of the run before it starts.
   func expect(_ graph: StepGraph) async
   func ask(_ question: Question) async -> SecretValue?
   /// Clears the display; call it before printing anything else.

@@ -17,7 +17,7 @@ extension ApplyRun {
     }
   }
 
-  /// Runs rounds until one returns true: three stages, perhaps a repair before each, and a final check.
+  /// Runs rounds until one returns true: at most three stages, a repair before each, and a final check.
   static func repeatUntilFinished(_ round: () async throws -> Bool) async throws {
     for _ in 1...7 {
       if try await round() { return }

@@ -7,13 +7,13 @@ package import HelixSpec
 
 /// One run that takes the lock, plans, asks for approval and applies.
 package struct ApplyRun: Sendable {
-  /// The command as the user gave it, for the lock and the run record.
+  /// The name of the command, for the lock and the run record.
   private let command: String
-  /// The work of the command; nil for the playbooks of the request.
+  /// The operation to apply; nil applies the playbooks of the request.
   package var operation: (any ClusterOperation)?
   package var settings: RunSettings
   private let ui: any ApplyInterface
-  /// The plan to apply exactly, whose request replaces that of the settings.
+  /// The saved plan to apply, whose request overrides the one in `settings`.
   package var saved: SavedPlan?
   /// Whether the cluster's name has to be typed to approve.
   package var asksForClusterName = false
@@ -21,15 +21,15 @@ package struct ApplyRun: Sendable {
   package var nextStep: (@Sendable (Inventory) -> String?)?
   /// The operation that this run is a phase of; nil if it is the whole command.
   package var parent: Parent?
-  /// The digest of the files with which an earlier round was approved.
+  /// The digest of the source files at the time an earlier round was approved.
   var approvedDigest: String?
 
-  /// What the runs of a longer operation, such as a failover, share.
+  /// The state shared by the runs of a longer operation, such as a failover.
   package struct Parent: Sendable {
     package var record: RunRecord
-    /// Is called before each step, and throws to stop the run.
+    /// A check that runs before each step and throws to stop the run.
     package var permit: @Sendable () async throws -> Void
-    /// Whether the run succeeds without unreachable hosts, and without a lock that they prevent.
+    /// Whether the run skips unreachable hosts, and continues without the lock if they prevent acquiring it.
     package var skipsUnreachableHosts = false
 
     package init(record: RunRecord, permit: @escaping @Sendable () async throws -> Void) {
@@ -106,7 +106,7 @@ package struct ApplyRun: Sendable {
     }
   }
 
-  /// Takes the lock of the cluster, if the project is about one.
+  /// Acquires the cluster lock, if the project involves a cluster.
   private func acquire(_ lock: ClusterLock?) async throws -> HeldLock? {
     do {
       let held = try await lock?.acquire()
@@ -124,7 +124,7 @@ package struct ApplyRun: Sendable {
     }
   }
 
-  /// The plan that is to be carried out, shown and approved.
+  /// Computes and shows the plan, and returns it once it is approved.
   private func approved(
     _ session: CommandContext
   ) async throws -> (Plan, AppliedState) {
@@ -169,7 +169,7 @@ package struct ApplyRun: Sendable {
     _ plan: Plan, isSaved: Bool
   ) throws {
     guard !plan.refusals.isEmpty else { return }
-    // Other commands do something as a whole, and a saved plan takes no limit.
+    // Other commands operate on the whole cluster, and a saved plan does not accept `--limit`.
     let canLimit = command == "apply" && !isSaved
     let limit = canLimit ? plan.limitWithoutRefusals(settings.request.limit) : nil
     let advice = limit.map { " The other hosts can go on with: --limit '\($0)'" }
@@ -243,7 +243,7 @@ package struct ApplyRun: Sendable {
 }
 
 extension Plan {
-  /// A limit that leaves out the hosts whose changes are refused; nil when that would not help.
+  /// Returns a `--limit` pattern that excludes the hosts with refused changes; nil if that would not help.
   func limitWithoutRefusals(_ limit: String?) -> String? {
     var refused: Set<HostName> = []
     for change in changes {

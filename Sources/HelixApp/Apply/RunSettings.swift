@@ -1,6 +1,6 @@
 package import HelixSecrets
 
-/// What the user chose for a run.
+/// The options of a run.
 package struct RunSettings: Sendable {
   package var request: PlanRequest
   package var catalogue: Catalogue

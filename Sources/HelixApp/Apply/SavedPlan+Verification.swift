@@ -2,9 +2,9 @@ import HelixModel
 import HelixPlan
 import HelixSecrets
 
-/// The checks with which a saved plan is applied exactly, or refused.
+/// The checks that refuse a saved plan unless it can be applied exactly as planned.
 extension SavedPlan {
-  /// Changes that no fact's summary shows: another value of a secret, a cloned host.
+  /// Detects differences that fact summaries do not show, such as a changed secret or a cloned host.
   func refuseDifferingChanges(
     now plan: Plan, key: KeyedFingerprinter
   ) throws {
@@ -51,10 +51,10 @@ extension SavedPlan {
   func refuseChangedFacts(
     now plan: Plan, key: KeyedFingerprinter
   ) throws {
-    let moved = changedFacts(now: plan)
-    guard moved.isEmpty else {
+    let changed = changedFacts(now: plan)
+    guard changed.isEmpty else {
       throw Failure(
-        .refused, [keyMismatch(now: key)].compactMap(\.self) + moved.map(\.diagnostic))
+        .refused, [keyMismatch(now: key)].compactMap(\.self) + changed.map(\.diagnostic))
     }
   }
 }

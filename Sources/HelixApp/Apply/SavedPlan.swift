@@ -3,15 +3,15 @@ package import HelixModel
 package import HelixPlan
 package import HelixSecrets
 
-/// A plan as `--json` prints it and `--out` keeps it: one document for both.
+/// The plan document that `--json` prints and `--out` writes.
 package struct SavedPlan: Codable, Sendable {
   static let formatName = "helix-infra/plan"
-  /// What the key of the plan's fingerprints is called among the sources; no file has the name.
+  /// The entry in `sources` that identifies the fingerprint key; no file has this name.
   private static let fingerprintKey = "fingerprint key"
 
   var format = SavedPlan.formatName
   var request: PlanRequest
-  /// Every file that was read, with its SHA-256, so that a change of mind is noticed.
+  /// The SHA-256 of every file that was read, to detect later edits.
   var sources: [String: String]
   package var hosts: [HostName]
   var summary: Summary
@@ -32,7 +32,7 @@ package struct SavedPlan: Codable, Sendable {
   ) {
     self.request = request
     self.sources = sources
-    self.sources[Self.fingerprintKey] = Self.mark(of: key)
+    self.sources[Self.fingerprintKey] = Self.identifier(of: key)
     self.hosts = hosts
     self.plan = plan
     let counts = plan.counts
@@ -47,7 +47,7 @@ package struct SavedPlan: Codable, Sendable {
 extension SavedPlan {
   /// Reads a saved plan.
   ///
-  /// - Throws: what is wrong when the file is not a plan, or not one that this version reads.
+  /// - Throws: `Diagnostics` if the file is not a plan, or has a format that this version does not support.
   package static func read(path: String) throws -> SavedPlan {
     guard let data = FileManager.default.contents(atPath: path) else {
       throw invalid(
@@ -89,15 +89,17 @@ extension SavedPlan {
     Diagnostics(Diagnostic(summary, reason: reason, remedy: remedy))
   }
 
-  /// Which files changed since the plan was made.
+  /// Returns the files that have changed since the plan was made.
   func changedSources(now: [String: String]) -> [String] {
     Set(sources.keys).union(now.keys)
       .filter { $0 != Self.fingerprintKey && sources[$0] != now[$0] }.sorted()
   }
 
-  /// Why nothing that rests on a secret can be compared; nil when it can, or the plan does not say.
+  /// Returns an error if the plan was made with another fingerprint key; nil if it matches or was not recorded.
   func keyMismatch(now key: KeyedFingerprinter) -> Diagnostic? {
-    guard let then = sources[Self.fingerprintKey], then != Self.mark(of: key) else { return nil }
+    guard let then = sources[Self.fingerprintKey], then != Self.identifier(of: key) else {
+      return nil
+    }
     return Diagnostic(
       "the plan was made with another fingerprint key",
       reason: "so it is unknown here whether the secrets have changed since",
@@ -105,12 +107,12 @@ extension SavedPlan {
         + " or plan and apply in one checkout")
   }
 
-  /// Tells one key from another, and nothing else about either.
-  private static func mark(of key: KeyedFingerprinter) -> String {
+  /// Returns an identifier of the key that reveals nothing about its value.
+  private static func identifier(of key: KeyedFingerprinter) -> String {
     key.fingerprint(ofValue: Array(fingerprintKey.utf8))
   }
 
-  /// The facts that its changes relied on and that are different now.
+  /// Returns the facts that pending changes relied on and that have changed since.
   func changedFacts(now: Plan) -> [ChangedFact] {
     let present = Dictionary(
       now.changes.flatMap(\.relied).map { (FactKey($0), $0.summary) },
@@ -127,10 +129,10 @@ extension SavedPlan {
     }
   }
 
-  /// Pending changes that would be made in another way now, or not at all.
+  /// Returns the pending changes that a new plan would make differently, or not at all.
   ///
-  /// Facts are compared by summary; this sees what a summary leaves out, and what is no fact, such
-  /// as the value of a secret.
+  /// Facts are compared by summary. This check covers what summaries omit, and inputs that are not facts, such as the
+  /// values of secrets.
   func differingChanges(now: Plan) -> [ResourceAddress] {
     let present = Dictionary(
       now.changes.map { ($0.address, $0) }, uniquingKeysWith: { first, _ in first })
@@ -154,7 +156,7 @@ extension SavedPlan {
   }
 }
 
-/// What a step does and where, whatever it waits for.
+/// The host and instructions of a step, without its dependencies.
 private struct StepWork: Equatable {
   var host: HostName?
   var instructions: [Instruction]
@@ -168,26 +170,26 @@ extension StepGraph {
   }
 }
 
-/// A fact that is not what a saved plan relied on.
+/// A fact that has changed since a saved plan relied on it.
 struct ChangedFact: Equatable {
   var host: HostName
   var fact: FactID
   /// The change that relied on it.
   var address: ResourceAddress
   var before: String
-  /// Nil when nothing asks for it any more.
+  /// The current summary; nil if no resource reads the fact any more.
   var now: String?
 
   var diagnostic: Diagnostic {
-    let (place, then, present) = difference
+    let (position, then, present) = difference
     return Diagnostic(
-      "\(fact)\(place) was \(then) when the plan was made and is \(present) now",
+      "\(fact)\(position) was \(then) when the plan was made and is \(present) now",
       reason: "\(address) was planned with the earlier value",
       remedy: "plan again, review the new plan, and apply it", at: .host(host, address: nil))
   }
 
-  /// The values or, of texts, the first line in which they differ.
-  private var difference: (place: String, then: String, now: String) {
+  /// The two values, or their first differing line if they have several lines.
+  private var difference: (position: String, then: String, now: String) {
     let quoted = { (line: Substring?) -> String? in line.map { "\"\($0)\"" } }
     guard let now else { return ("", "\"\(before)\"", "unknown") }
     let lines = [before, now].map {

@@ -4,25 +4,25 @@ import HelixModel
 package import HelixRun
 internal import Synchronization
 
-/// Turns Ctrl-C, a closed terminal and termination into a wish to stop, for as long as it lives.
+/// Converts SIGINT, SIGHUP and SIGTERM into a stop request until `end()` is called.
 package final class StopSignals {
   private let numbers: [Int32]
   private let sources: [any DispatchSourceSignal]
   private let target: Target
 
-  /// Who is told.
+  /// The stop request that currently receives signals.
   private final class Target: Sendable {
     private let stop: Mutex<StopRequest>
 
     init(_ stop: StopRequest) { self.stop = Mutex(stop) }
     func forward(to stop: StopRequest) { self.stop.withLock { $0 = stop } }
-    func ask() { stop.withLock { $0 }.request() }
+    func request() { stop.withLock { $0 }.request() }
   }
 
   package init(_ stop: StopRequest) {
-    // For good: whoever read our output may leave, and the run goes on to its last word.
+    // Never restored: the run must complete even if the reader of its output exits.
     signal(SIGPIPE, SIG_IGN)
-    // Under nohup a run is to outlive its terminal.
+    // Under nohup, the run must outlive its terminal.
     let ignoresHangUp =
       unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
     numbers = [SIGINT, SIGTERM] + (ignoresHangUp ? [] : [SIGHUP])
@@ -31,7 +31,7 @@ package final class StopSignals {
     sources = numbers.map { number in
       signal(number, SIG_IGN)
       let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
-      source.setEventHandler { target.ask() }
+      source.setEventHandler { target.request() }
       source.resume()
       return source
     }
@@ -40,14 +40,14 @@ package final class StopSignals {
   /// Sends later signals to another request.
   func forward(to stop: StopRequest) { target.forward(to: stop) }
 
-  /// Gives the signals back their usual meaning.
+  /// Restores the default signal handlers.
   package func end() {
     for source in sources { source.cancel() }
     for number in numbers { signal(number, SIG_DFL) }
   }
 }
 
-/// Does work, and cancels it when somebody asks to stop; what comes of it then is for the caller.
+/// Runs `work` and cancels it on a stop request; the caller must handle a result that arrives despite that.
 func unlessStopped<Value: Sendable>(
   _ stop: StopRequest, _ work: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {

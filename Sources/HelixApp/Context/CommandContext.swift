@@ -10,7 +10,7 @@ package import HelixSecrets
 import HelixSpec
 import HelixSystem
 
-/// The outside world of one command: hosts, secrets, artifacts.
+/// The external dependencies of one command: hosts, secrets and artifacts.
 package struct CommandContext {
   package let project: Project
   package let fingerprints: KeyedFingerprinter
@@ -18,12 +18,11 @@ package struct CommandContext {
   private let secretsContext: SecretsContext
   private let secrets: CombinedSecretStore
   private let artifacts: ReleaseArtifactStore
-  /// Nil where the project has nothing to do with Linode.
+  /// The Linode API client; nil if the project does not use Linode.
   private let linode: LinodeClient?
   private let events: any EventSink
 
-  /// - Throws: a `Diagnostic` when the fingerprint key cannot be read or made, or a password cannot
-  ///   be asked for.
+  /// - Throws: a `Diagnostic` if the fingerprint key cannot be read or created, or a password prompt fails.
   package init(
     _ project: Project, _ connection: ConnectionSettings, secretsDirectory: String,
     events: any EventSink
@@ -49,7 +48,7 @@ package struct CommandContext {
     }
   }
 
-  /// Asks every host, and the release lists for what the hosts' machines need.
+  /// Reads the facts of every host, and the checksums of the artifacts that the hosts need.
   func observe() async throws -> Observation {
     let observer = Observer(shells: connections.shells, key: fingerprints.key, events: events)
     var requests = project.desired.requiredFacts
@@ -87,8 +86,7 @@ package struct CommandContext {
     return warnings
   }
 
-  /// The plan of the project as things are now, and what hosts remember of earlier ones; the answers are
-  /// kept in a file if one is named.
+  /// Returns the current plan and the applied state stored on the hosts; `path` receives the raw observation.
   package func plan(
     keepingAnswersAt path: String? = nil, isUnattended: Bool = false
   ) async throws -> (plan: Plan, applied: AppliedState) {
@@ -105,23 +103,23 @@ package struct CommandContext {
     let steps = Dictionary(
       plan.graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
     var changedInFiles: Set<ResourceAddress> = []
-    for place in plan.changes.indices
-    where plan.changes[place].action != .none
-      && !Catalogue.changingByThemselves.contains(plan.changes[place].address.kind)
+    for index in plan.changes.indices
+    where plan.changes[index].action != .none
+      && !Catalogue.changingByThemselves.contains(plan.changes[index].address.kind)
     {
-      let change = plan.changes[place]
+      let change = plan.changes[index]
       let origin = applied.origin(of: change, in: steps, sources: project.digest)
       if origin == .files { changedInFiles.insert(change.address) }
-      // What comes behind a change of the files, such as a restart, may be its consequence.
+      // A change that depends on an edit of the source files, such as a restart, may be caused by that edit.
       let isConsequence = change.steps.contains { id in
         steps[id]?.after.contains { changedInFiles.contains($0.address) } ?? false
       }
-      plan.changes[place].origin = origin == .host && isConsequence ? nil : origin
+      plan.changes[index].origin = origin == .host && isConsequence ? nil : origin
     }
     return (plan, applied)
   }
 
-  /// Lets the hosts remember what was applied, so that the next plan can tell who has changed what.
+  /// Stores the applied state on the hosts, so that the next plan can distinguish drift from source changes.
   func remember(
     _ plan: Plan, _ applied: AppliedState, _ summary: RunSummary?, fence: Fence?
   ) async {
@@ -137,7 +135,7 @@ package struct CommandContext {
       connections.shells, fence: fence)
   }
 
-  /// The lock of the cluster that the project is about; nil when it is about none.
+  /// Returns the cluster lock; nil if the project does not involve a cluster.
   func clusterLock(for run: RunIdentity) -> ClusterLock? {
     guard project.isAboutCluster, let cluster = project.inventory.cluster else { return nil }
     return ClusterLock(
@@ -145,7 +143,7 @@ package struct CommandContext {
       others: project.hosts, lost: project.request.lost ?? [], shells: connections.shells, run: run)
   }
 
-  /// Carries a plan out, behind the fence that came with the cluster's lock.
+  /// Executes a plan, guarded by the fence of the cluster lock.
   func apply(
     _ plan: Plan, as run: RunIdentity, fence: Fence?, parallelism: Int, stop: StopRequest,
     events: any EventSink, permit: (@Sendable () async throws -> Void)? = nil,
@@ -156,7 +154,7 @@ package struct CommandContext {
       providers: [.linode(linode)], kubeconfigs: KubeconfigMerger(),
       diagnoses: project.catalogue.diagnosesByName, home: HomeDirectory.path,
       run: run, fence: fence, permit: permit, ask: ask)
-    // A restart writes no secret, and what a host says when it fails may hold one all the same.
+    // A host's error output may contain a secret even if the step, such as a restart, writes none.
     let confidential = project.confidential
     return await Executor(
       context: context, parallelism: parallelism, confidential: confidential, events: events
@@ -167,7 +165,7 @@ package struct CommandContext {
 }
 
 extension ClusterSpec {
-  /// Where a release is written down.
+  /// Returns the source location that specifies a k3s version.
   func place(of release: String) -> Diagnostic.Place? {
     let written = [k3s.version] + (upgrade?.through ?? [])
     return written.first { $0.value.description == release }.map { .source($0.location) }

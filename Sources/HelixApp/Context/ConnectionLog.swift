@@ -2,7 +2,7 @@ import HelixModel
 import HelixSSH
 import Logging
 
-/// Logs what the connections do, for troubleshooting.
+/// Logs connection events for troubleshooting.
 struct ConnectionLog: Sendable {
   private let logger: Logger
   /// Hosts whose address is a secret.
@@ -15,7 +15,7 @@ struct ConnectionLog: Sendable {
     self.logger = logger
   }
 
-  /// Logs an event: usual ones at level `debug`, others at every level but `error`.
+  /// Logs routine events at level `debug`, and all others at level `warning`.
   func take(_ event: SSHEvent) {
     switch event {
     case .connected(let host, let address):

@@ -1,7 +1,7 @@
 import HelixModel
 import HelixSSH
 
-/// How a command connects to hosts.
+/// The options for connecting to hosts.
 package struct ConnectionSettings: Sendable {
   package var acceptNewHostKeys = false
   package var askPass = false
@@ -14,7 +14,7 @@ package struct ConnectionSettings: Sendable {
 }
 
 extension ConnectionSettings {
-  /// The hosts, with the passwords that the user was asked for where the inventory has none.
+  /// Prompts for passwords, and returns the hosts with those passwords set where the inventory has none.
   ///
   /// - Throws: a `Diagnostic` when there is no terminal.
   func givingPasswords(

@@ -4,15 +4,14 @@ package import HelixRun
 import HelixSSH
 package import HelixSpec
 
-/// The way to an inventory's hosts, for the length of one command.
+/// The connections to an inventory's hosts for the duration of one command.
 package struct HostConnections {
   package let shells: HostShells
   private let remote: any ShellProvider
-  /// `--keep-connections 0` ends what earlier runs kept, beside what this one does.
-  private let ending: Task<Void, Never>?
+  /// The background task that closes the persistent connections of earlier runs for `--keep-connections 0`.
+  private let closing: Task<Void, Never>?
 
-  /// Looks up what the inventory keeps secret of the way to them, and asks for other passwords if the
-  /// options say so.
+  /// Resolves the secrets in the hosts' connection settings, and prompts for passwords if the options require it.
   ///
   /// - Throws: a `Diagnostic` when a secret is missing, or a prompt has no terminal.
   package init(
@@ -21,14 +20,14 @@ package struct HostConnections {
     secrets: @autoclosure () throws -> any SecretStore
   ) async throws {
     var known = hosts
-    // Only for this: keys may be asked for, or a program be run to get them.
+    // Open the store only if needed, because loading keys may prompt the user or run a program.
     if hosts.contains(where: { !$0.connection.secrets.isEmpty }) {
       let store = try secrets()
       known = try hosts.map { try $0.lookingUpSecrets(in: store) }
-      let twice = ConnectionCheck.problems(of: known, changing: changed).filter {
+      let conflicts = ConnectionCheck.problems(of: known, changing: changed).filter {
         $0.severity == .error
       }
-      guard twice.isEmpty else { throw Diagnostics(twice) }
+      guard conflicts.isEmpty else { throw Diagnostics(conflicts) }
     }
     let hosts = try await options.givingPasswords(to: known)
     let hidden = hosts.filter { $0.connection.secrets[.address] != nil }.map(\.name)
@@ -38,7 +37,7 @@ package struct HostConnections {
     remote = SSHShellProvider(
       hostKeys: hostKeys, keepFor: keep == .zero ? nil : keep, report: { log.take($0) })
     // Persistent connections expire anyway, so an error here does not fail the run.
-    ending = keep == .zero ? Task { try? await PersistentConnections().closeAll() } : nil
+    closing = keep == .zero ? Task { try? await PersistentConnections().closeAll() } : nil
     let asked = zip(known, hosts).first { $0.0.connection.becomeMethod.password == nil }?.1
     var ansible = ansible
     ansible.files["ANSIBLE_BECOME_PASSWORD_FILE"] = asked?.connection.becomeMethod.password
@@ -47,8 +46,7 @@ package struct HostConnections {
       isPermanent: SSHShellProvider.isAboutHostKey)
   }
 
-  /// The way to hosts of an inventory, for commands without an option for the folder of secrets; to all
-  /// unless some are named.
+  /// Creates connections to the named hosts, or to all, for commands that have no option for the secrets directory.
   package init(
     _ inventory: Inventory, only names: Set<HostName>? = nil, _ options: ConnectionSettings
   ) async throws {
@@ -57,10 +55,10 @@ package struct HostConnections {
       secrets: SecretsContext(inventory).store(folder: "secrets"))
   }
 
-  /// What hosts answer to a command that only reads; then all sessions end.
+  /// Reads facts for a read-only command, then closes all sessions.
   ///
-  /// `followUp` returns further requests that depend on the answers so far, until there are none.
-  /// No fingerprint is shown or kept, so there is nothing that a lasting key would be for.
+  /// `followUp` returns further requests that depend on the answers so far, until there are none. The fingerprint key
+  /// is random, because no fingerprint is shown or stored.
   package func observe(
     _ requests: [HostName: [FactRequest]], _ progress: (any RunProgress)? = nil,
     events: (any EventSink)? = nil,
@@ -86,7 +84,7 @@ package struct HostConnections {
 
   package func close() async {
     await remote.closeAll()
-    await ending?.value
+    await closing?.value
   }
 }
 

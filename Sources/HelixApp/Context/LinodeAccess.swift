@@ -8,7 +8,7 @@ import HelixSecrets
 package import HelixSpec
 
 extension LinodeClient {
-  /// Linode's API with the token that linode.yaml names.
+  /// Creates a client with the token that linode.yaml names.
   package init(_ spec: LinodeSpec, secrets: any SecretStore) throws {
     do {
       try self.init(
@@ -20,7 +20,7 @@ extension LinodeClient {
     }
   }
 
-  /// Answers facts as a host does.
+  /// Answers fact requests in the same format as a host.
   package func observe(_ requests: [FactRequest]) async -> Observation.HostAnswers {
     do {
       var answers: [FactID: FactAnswer] = [:]
@@ -60,7 +60,7 @@ extension ProviderHandler {
   }
 }
 
-/// The `helix-autoscaler` that lies beside the running helix-infra; nil when there is none.
+/// Returns the `helix-autoscaler` binary next to the running executable; nil if there is none.
 func autoscalerProgram() throws(Diagnostics) -> LocalProgram? {
   let own = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
   let path = URL(filePath: own).deletingLastPathComponent().appending(path: "helix-autoscaler").path

@@ -8,9 +8,9 @@ package import HelixSecrets
 package import HelixSpec
 import HelixSystem
 
-/// What the commands about secrets work with: this machine's keys, the rules, and files.
+/// The local keys, SOPS rules and files that commands need to work with secrets.
 package struct SecretsContext {
-  /// What cluster.yaml says, if there is one.
+  /// The `secrets` section of cluster.yaml, if any.
   package let spec: SecretsSpec?
   let sources: IdentitySources
   package let findings: [IdentityFinding]
@@ -19,7 +19,7 @@ package struct SecretsContext {
   private let environment: [String: String]
   private let vaultedValues: (any SecretStore)?
 
-  /// - Throws: a `Diagnostic` when cluster.yaml is there and cannot be read.
+  /// - Throws: a `Diagnostic` when cluster.yaml exists but cannot be read.
   package init(inventory: String) throws {
     self.init(try InventoryReader.secrets(folder: inventory, reader: DiskSourceReader()))
   }
@@ -47,7 +47,7 @@ package struct SecretsContext {
       age: Self.keys, pgp: pgp, now: Timestamp(secondsSince1970: Int(Date().timeIntervalSince1970)))
   }
 
-  /// The keys of age, and of SSH through libcrypto; a passphrase is asked for on the terminal.
+  /// The support for age keys and, through libcrypto, SSH keys; it prompts for passphrases on the terminal.
   private static var keys: AgeKeys {
     let prompter = TerminalPrompter()
     return AgeKeys(ssh: EncryptionKeys(), passphrase: { prompter.askAndWait("\($0): ") })
@@ -70,30 +70,30 @@ package struct SecretsContext {
 }
 
 extension SecretsContext {
-  /// The rules that hold here: those of `SOPS_CONFIG`, or of the nearest `.sops.yaml`.
+  /// Loads the rules from `SOPS_CONFIG`, or from the nearest `.sops.yaml`.
   ///
-  /// - Throws: every mistake in them.
+  /// - Throws: all errors in the rules.
   package func config() throws(Diagnostics) -> SOPSConfig.Search {
     try SOPSConfig.find(
-      named: nil, environment: environment, from: workingFolder,
+      named: nil, environment: environment, from: workingDirectory,
       reader: DiskSourceReader())
   }
 
-  /// A look at some files, or at all that git would commit.
+  /// Scans the given files, or all files that git would commit.
   package func scan(_ files: [String] = [], config: SOPSConfig?, secretsFolder: String = "secrets")
     -> RepositoryScan
   {
     let git = GitWorkingTree()
     return RepositoryScan(
-      of: files.isEmpty ? git.files() : files, config: config, workingFolder: workingFolder,
+      of: files.isEmpty ? git.files() : files, config: config, workingFolder: workingDirectory,
       isRepository: git.isRepository,
       unencrypted: UnencryptedFiles(
         secretsFolder: secretsFolder, fingerprintKey: FingerprintKeyFile(environment: environment)))
   }
 
-  /// What the identities for the cluster were shown to open.
+  /// Verifies that the cluster's age identities can decrypt the repository's files.
   ///
-  /// - Throws: `Diagnostics` when the rules have mistakes, a `Diagnostic` when there is no identity.
+  /// - Throws: `Diagnostics` when the rules are invalid, a `Diagnostic` when there is no identity.
   func identityCheck(_ fingerprints: KeyedFingerprinter) throws -> IdentityCheck {
     let config = try config().config
     let text = ClusterAgeIdentities(findings)
@@ -105,12 +105,12 @@ extension SecretsContext {
     return proof
   }
 
-  /// The file of identities that cluster.yaml names, and whether git would commit it.
+  /// The identity file that cluster.yaml names, and whether git would commit it.
   package var configuredIdentity: (path: String, isTaken: Bool)? {
     (spec?.identity?.value).map { ($0, GitWorkingTree().wouldCommit($0)) }
   }
 
-  /// Where the values of a plan's secrets are.
+  /// Returns the store that resolves the secrets of a plan.
   package func store(folder: String) -> CombinedSecretStore {
     CombinedSecretStore(
       folder: FolderSecretStore(folder: folder), files: spec?.files.map(\.value) ?? [],
@@ -118,19 +118,19 @@ extension SecretsContext {
       identities: ClusterAgeIdentities(findings))
   }
 
-  private var workingFolder: String { FileManager.default.currentDirectoryPath }
+  private var workingDirectory: String { FileManager.default.currentDirectoryPath }
 
-  /// How a new file is to be encrypted: by its rule, or for recipients that are named.
+  /// Returns the encryption options for a new file, from its creation rule or from explicit recipients.
   ///
-  /// - Throws: a `Diagnostic` when neither says for whom.
+  /// - Throws: a `Diagnostic` when neither provides a recipient.
   package func options(for path: String, recipients: [String]) throws -> EncryptionOptions {
     let named = recipients.isEmpty ? environmentRecipients : recipients
     let own = named.isEmpty ? nil : [KeyGroup(try named.map(ageKey))]
     let found = try config().config
     guard let config = found,
-      let decision = config.decision(for: path, workingFolder: workingFolder)
+      let decision = config.decision(for: path, workingFolder: workingDirectory)
     else {
-      guard let own else { throw nobody(path, found) }
+      guard let own else { throw noRecipients(path, found) }
       return EncryptionOptions(groups: own)
     }
     guard let rule = decision.rule else { throw noRule(path, config) }
@@ -139,14 +139,14 @@ extension SecretsContext {
       rule: rule.selection, macOnlyEncrypted: rule.macOnlyEncrypted)
   }
 
-  /// The rule of a file that is encrypted already.
+  /// Returns the creation rule for a file that is already encrypted.
   ///
   /// - Throws: a `Diagnostic` when there is none.
   package func rule(for path: String) throws -> CreationRule {
     let found = try config().config
     guard let config = found,
-      let decision = config.decision(for: path, workingFolder: workingFolder)
-    else { throw nobody(path, found) }
+      let decision = config.decision(for: path, workingFolder: workingDirectory)
+    else { throw noRecipients(path, found) }
     guard let rule = decision.rule else { throw noRule(path, config) }
     return rule
   }
@@ -155,7 +155,7 @@ extension SecretsContext {
     HelixApp.recipients(in: [environment["SOPS_AGE_RECIPIENTS"] ?? ""])
   }
 
-  /// - Throws: a `Diagnostic` when the text is no recipient.
+  /// - Throws: a `Diagnostic` when the text is not a valid recipient.
   package func ageKey(_ text: String) throws(Diagnostic) -> MasterKey {
     do throws(AgeProblem) {
       _ = try Self.keys.recipient(text)
@@ -167,7 +167,7 @@ extension SecretsContext {
     }
   }
 
-  private func nobody(_ path: String, _ config: SOPSConfig?) -> Diagnostic {
+  private func noRecipients(_ path: String, _ config: SOPSConfig?) -> Diagnostic {
     Diagnostic(
       "no recipients are configured for \(path)",
       reason: (config.map { "\($0.file) has no creation_rules" }
@@ -183,7 +183,7 @@ extension SecretsContext {
   }
 }
 
-/// The recipients in one or more options, separated by commas.
+/// Splits comma-separated option values into recipients.
 package func recipients(in options: [String]) -> [String] {
   options.flatMap { $0.split(separator: ",") }.map { String($0.drop { $0 == " " }) }
 }

@@ -5,22 +5,22 @@ import HelixSecrets
 import HelixSystem
 
 extension SnapshotBucket {
-  /// The snapshots in it, by the `aws` program of this machine: for when no server can tell.
+  /// Lists the snapshots with the local aws CLI, which works when no server is reachable.
   package func list(_ secrets: any SecretStore) throws -> [EtcdSnapshot] {
     let text = try answer(["list-objects-v2", "--prefix", folder], secrets)
-    // Older releases of the CLI print nothing of an empty folder.
+    // Older versions of the CLI print nothing for an empty prefix.
     guard text.contains("{") else { return [] }
     let contents = try JSONReader.read(text).mapping?["Contents"]?.list ?? []
     return contents.compactMap(\.mapping).compactMap(snapshot)
   }
 
-  /// The newest snapshot that a token opens.
+  /// Returns the newest snapshot that is not known to need a different token.
   ///
-  /// Of one without k3s's note on its token that is seen when it is downloaded.
+  /// A snapshot without a token hash in its metadata can only be verified after it is downloaded.
   package func newest(
     openedBy token: SecretName, _ secrets: any SecretStore
   ) throws -> EtcdSnapshot? {
-    // A missing token is an error, also where there is no snapshot.
+    // A missing token is an error even if there is no snapshot.
     _ = try secrets.value(of: token)
     for var snapshot in try list(secrets).sorted(by: { $0.saved > $1.saved }) {
       snapshot.token = try match(of: token, with: snapshot.name, secrets)
@@ -48,7 +48,7 @@ extension SnapshotBucket {
     return try hash.value.scalarText == Self.digest(secrets.value(of: token)) ? .matches : .other
   }
 
-  /// Copies a snapshot to another folder, within S3 and with k3s's notes.
+  /// Copies a snapshot and its k3s metadata to another directory of the bucket.
   package func copy(_ snapshot: EtcdSnapshot, to folder: String, _ secrets: any SecretStore) throws
   {
     let source = snapshot.location.dropFirst("s3://".count)
@@ -56,7 +56,7 @@ extension SnapshotBucket {
     _ = try answer(["copy-object", "--copy-source", "\(source)", "--key", key], secrets)
   }
 
-  /// What k3s notes of a token: see `EtcdSnapshot.Token`.
+  /// Returns the token hash that k3s stores with a snapshot; see `EtcdSnapshot.Token`.
   private static func digest(_ token: SecretValue) -> String {
     var password = String(decoding: token.reveal(), as: UTF8.self)
       .trimmingCharacters(in: .whitespacesAndNewlines)
@@ -69,11 +69,11 @@ extension SnapshotBucket {
   private func snapshot(_ object: Mapping) -> EtcdSnapshot? {
     let time = ISO8601DateFormatter()
     let prefix = folder.isEmpty ? "" : "\(folder)/"
-    // What lies deeper is no snapshot of this folder, as is that of one whose name begins alike.
+    // Skip objects in subdirectories, and in other directories whose names have the same prefix.
     guard let key = object["Key"]?.text, key.hasPrefix(prefix),
       !key.dropFirst(prefix.count).contains("/"),
       let size = object["Size"]?.scalarText.flatMap({ Int($0) }), size > 0,
-      // AWS writes +00:00, others write Z and parts of seconds.
+      // AWS writes +00:00; other stores write Z and fractional seconds.
       let changed = object["LastModified"]?.text?.prefix(19),
       let saved = time.date(from: "\(changed)Z")
     else { return nil }
@@ -84,13 +84,13 @@ extension SnapshotBucket {
 
   private func answer(_ arguments: [String], _ secrets: any SecretStore) throws -> String {
     let ran = try ask(arguments, secrets)
-    guard ran.status == 0 else { throw unlisted(ran.errors) }
+    guard ran.status == 0 else { throw listingFailure(ran.errors) }
     return ran.output
   }
 
-  /// What `aws s3api` answers about the bucket, and with which status.
+  /// Runs `aws s3api` on the bucket, and returns its exit status and output.
   ///
-  /// - Throws: a `Diagnostic` when it cannot be run, or does not answer.
+  /// - Throws: a `Diagnostic` when the CLI cannot be started or times out.
   package func ask(
     _ arguments: [String], _ secrets: any SecretStore
   ) throws -> (status: Int, output: String, errors: String) {
@@ -102,7 +102,7 @@ extension SnapshotBucket {
         ["aws", "s3api"] + arguments + options, environment: environment(keys)
       ).run(until: .now + .seconds(60))
     } catch {
-      throw unlisted(Self.reason(error))
+      throw listingFailure(Self.reason(error))
     }
     let errors = String(decoding: ran.errors, as: UTF8.self)
     return (
@@ -119,27 +119,27 @@ extension SnapshotBucket {
 
   private static let profile = "helix-infra"
 
-  /// The keys that k3s has, as a file for the CLI; nil where cluster.yaml names none.
+  /// Returns a credentials file with the S3 keys of k3s; nil if cluster.yaml names none.
   private func credentials(_ secrets: any SecretStore) throws -> SecretFile? {
     guard hasKeys else { return nil }
     var text = "[\(Self.profile)]\n"
     for (name, key) in [("aws_access_key_id", accessKey), ("aws_secret_access_key", secretKey)] {
       let value = String(decoding: try secrets.fill(key).value.reveal(), as: UTF8.self)
         .trimmingCharacters(in: .whitespacesAndNewlines)
-      // A second line would be a setting of its own.
+      // A second line would be parsed as a separate setting.
       guard !value.contains(where: \.isNewline) else {
-        throw unlisted("\(key.shown) has several lines")
+        throw listingFailure("\(key.shown) has several lines")
       }
       text += "\(name) = \(value)\n"
     }
     do throws(SystemError) {
       return try SecretFile(Array(text.utf8))
     } catch {
-      throw unlisted("its keys cannot be handed to aws: \(error.reason)")
+      throw listingFailure("its keys cannot be handed to aws: \(error.reason)")
     }
   }
 
-  /// With these keys, or with the user's own.
+  /// Returns the CLI's environment, which selects the credentials file if there is one, or else the user's settings.
   private func environment(_ keys: SecretFile?) -> [String] {
     var environment = ProcessInfo.processInfo.environment
     if let keys {
@@ -160,7 +160,7 @@ extension SnapshotBucket {
     }
   }
 
-  private func unlisted(_ reason: String) -> Diagnostic {
+  private func listingFailure(_ reason: String) -> Diagnostic {
     Diagnostic(
       "the snapshots in s3://\(name)/\(folder) cannot be listed", reason: reason,
       remedy: "the aws CLI must be installed here and have access to the bucket",

@@ -8,9 +8,9 @@ extension AnsibleVault {
   /// Vaults are shared within the process, so that each password is prompted for once.
   private static let known = Mutex<[VaultSettings: AnsibleVault]>([:])
 
-  /// What decrypts with the passwords that Ansible's settings name, and others.
+  /// Returns the vault for the passwords in Ansible's configuration, plus those that `add` sets.
   ///
-  /// - Throws: mistakes in ansible.cfg.
+  /// - Throws: the errors in ansible.cfg.
   package static func configured(
     _ add: (inout VaultSettings) -> Void = { _ in }
   ) throws(Diagnostics) -> AnsibleVault {

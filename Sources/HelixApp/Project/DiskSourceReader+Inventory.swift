@@ -4,19 +4,19 @@ import HelixSystem
 import Synchronization
 
 extension DiskSourceReader {
-  /// A cloud with many regions can take minutes.
-  private static let minutes = 15
+  /// The timeout of `ansible-inventory`; listing a cloud with many regions can take minutes.
+  private static let timeoutMinutes = 15
 
-  /// How the user's own `ansible-inventory` is called.
+  /// The environment for the user's `ansible-inventory`.
   ///
-  /// What the vars plugins of Ansible read is read here, too, and kept secret; without them no password is
-  /// needed for it.
+  /// Vars plugins are disabled: helix-infra reads the same files itself and keeps their secrets hidden, and without the
+  /// plugins Ansible needs no vault password.
   private static let settings = [
     "ANSIBLE_FORCE_COLOR": "false", "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED": "true",
     "ANSIBLE_NOCOLOR": "true", "ANSIBLE_VARS_ENABLED": "", "LC_ALL": "C.UTF-8",
   ]
 
-  /// By their command lines; a command asks once, however often it reads the inventory.
+  /// The cached results by command line, so that each runs once however often the inventory is read.
   private static let answers = Mutex<[String: InventoryAnswer]>([:])
 
   static func answer(from call: String) -> InventoryAnswer? { answers.withLock { $0[call] } }
@@ -52,13 +52,12 @@ extension DiskSourceReader {
       warnings: warnings.filter { !$0.hasPrefix("Deprecation warnings can be disabled") })
   }
 
-  /// The first plugin that fails is the one that is meant; Ansible goes on with others, and says last that
-  /// none could read the file.
+  /// Returns the error of the first plugin that failed; Ansible then tries others, and ends with a generic error.
   private static func cause(in lines: [String]) -> String? {
     guard let first = lines.firstIndex(where: { $0.contains("Failed to parse") }) else {
       return lines.first { $0.contains("ERROR") } ?? lines.last
     }
-    // Earlier releases break long lines.
+    // Older Ansible versions wrap long lines.
     let rest = lines[(first + 1)...].prefix { !$0.isEmpty && !$0.hasPrefix("[") }
     return ([lines[first]] + rest).joined(separator: " ").replacing("[WARNING]: ", with: "")
   }
@@ -69,10 +68,10 @@ extension DiskSourceReader {
       let environment = try ProgramEnvironment(adding: own, Self.settings)
       defer { withExtendedLifetime(environment) {} }
       return try Program(words, environment: environment.variables)
-        .run(until: .now + .seconds(Self.minutes * 60))
+        .run(until: .now + .seconds(Self.timeoutMinutes * 60))
     } catch Program.Failure.timedOut {
       throw Diagnostic(
-        "ansible-inventory has not ended within \(Self.minutes) minutes",
+        "ansible-inventory has not ended within \(Self.timeoutMinutes) minutes",
         reason: "so it is unknown which hosts there are",
         remedy: "see what it waits for: \(call)")
     } catch {

@@ -5,15 +5,15 @@ package import HelixSecrets
 import HelixSystem
 internal import Synchronization
 
-/// Reads the user's files from disk and remembers what each one was.
+/// Reads the user's files from disk and records their checksums.
 package final class DiskSourceReader: SourceReader {
   private let read = Mutex<[String: String]>([:])
   let vault: AnsibleVault?
   private let unsaved: [String: String]
 
   /// - Parameters:
-  ///   - vault: What decrypts; nil where nothing can be encrypted.
-  ///   - unsaved: Texts by path, which are read instead of those files.
+  ///   - vault: The vault that decrypts values; nil if no input can be encrypted.
+  ///   - unsaved: File contents by path, which override the files on disk.
   package init(vault: AnsibleVault? = nil, unsaved: [String: String] = [:]) {
     self.vault = vault
     self.unsaved = unsaved
@@ -22,11 +22,11 @@ package final class DiskSourceReader: SourceReader {
   /// Every file read so far, with its SHA-256.
   var sources: [String: String] { read.withLock { $0 } }
 
-  /// See https://docs.ansible.com/ansible/latest/reference_appendices/config.html for their order.
+  /// The search order, as in https://docs.ansible.com/ansible/latest/reference_appendices/config.html.
   package var ansibleConfigurations: [String] {
     let environment = ProcessInfo.processInfo.environment
     let named = environment["ANSIBLE_CONFIG"].map { path in
-      (try? isFolder(path)) == true ? "\(path)/ansible.cfg" : path
+      (try? isDirectory(path)) == true ? "\(path)/ansible.cfg" : path
     }
     return [named, "ansible.cfg"].compactMap(\.self)
       + (environment["HOME"].map { ["\($0)/.ansible.cfg"] } ?? []) + ["/etc/ansible/ansible.cfg"]
@@ -36,7 +36,7 @@ package final class DiskSourceReader: SourceReader {
     ProcessInfo.processInfo.environment[variable]
   }
 
-  /// Notes an answer among the sources, so that a saved plan notices when it is another.
+  /// Records the output of `ansible-inventory` as a source, so that a saved plan detects when it changes.
   func note(_ answer: InventoryAnswer) {
     let sum = sha256(of: Array(answer.text.utf8))
     read.withLock { $0[answer.source] = sum }
@@ -60,9 +60,9 @@ package final class DiskSourceReader: SourceReader {
         "\(call) cannot be run", reason: "folders with a kustomization.yaml are built by kubectl",
         remedy: "install kubectl on this machine, or list the files of the folder")
     }
-    let complaint = String(decoding: ran.errors, as: UTF8.self)
+    let errors = String(decoding: ran.errors, as: UTF8.self)
       .trimmingCharacters(in: .whitespacesAndNewlines)
-    guard ran.status == 0 else { throw Diagnostic("\(call) fails", reason: complaint) }
+    guard ran.status == 0 else { throw Diagnostic("\(call) fails", reason: errors) }
     let text = String(decoding: ran.output, as: UTF8.self)
     guard text.contains(where: { !$0.isWhitespace }) else {
       throw Diagnostic(
@@ -70,7 +70,7 @@ package final class DiskSourceReader: SourceReader {
         reason: "generators that are programs of their own do not run there",
         remedy: "write what it should print into a file, and list that")
     }
-    // A base may come from elsewhere, and differ though no file here does.
+    // A remote base can change although no local file does.
     let sum = sha256(of: ran.output)
     read.withLock { $0[call] = sum }
     return text
@@ -91,15 +91,15 @@ package final class DiskSourceReader: SourceReader {
   }
 
   package func bytes(of path: String) throws(Diagnostic) -> [UInt8]? {
-    guard let isFolder = try isFolder(path) else { return nil }
-    guard !isFolder else {
+    guard let isDirectory = try isDirectory(path) else { return nil }
+    guard !isDirectory else {
       throw Diagnostic("\"\(path)\" is a folder", remedy: "name a file, or move the folder away")
     }
     guard let data = FileManager.default.contents(atPath: path) else {
       throw Self.unreadable(path, code: access(path, R_OK) == 0 ? EIO : errno)
     }
     let bytes = Array(data)
-    // A machine's own settings are no part of the project: another machine may apply its plan.
+    // Machine-specific settings are not recorded, because another machine may apply the plan.
     guard path == "ansible.cfg" || !ansibleConfigurations.contains(path) else { return bytes }
     let sum = sha256(of: bytes)
     read.withLock { $0[path] = sum }
@@ -107,7 +107,7 @@ package final class DiskSourceReader: SourceReader {
   }
 
   package func names(in folder: String) throws(Diagnostic) -> [String]? {
-    guard try isFolder(folder) == true else { return nil }
+    guard try isDirectory(folder) == true else { return nil }
     guard let stream = opendir(folder) else { throw Self.unreadable(folder, code: errno) }
     defer { closedir(stream) }
     var names: [String] = []
@@ -127,13 +127,13 @@ package final class DiskSourceReader: SourceReader {
     return names.sorted()
   }
 
-  /// Whether a folder has that name rather than a file; nil when nothing has.
-  private func isFolder(_ path: String) throws(Diagnostic) -> Bool? {
+  /// Returns whether the path is a directory; nil if it does not exist.
+  private func isDirectory(_ path: String) throws(Diagnostic) -> Bool? {
     var status = stat()
     if stat(path, &status) == 0 { return status.st_mode & S_IFMT == S_IFDIR }
     let code = errno
     guard code == ENOENT || code == ENOTDIR else { throw Self.unreadable(path, code: code) }
-    // A link that leads to nothing is there.
+    // A dangling symbolic link is an error, not an absent file.
     guard lstat(path, &status) == 0 else { return nil }
     let target = try? FileManager.default.destinationOfSymbolicLink(atPath: path)
     throw Diagnostic(

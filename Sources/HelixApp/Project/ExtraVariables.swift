@@ -3,9 +3,9 @@ import HelixModel
 import HelixPlaybooks
 import HelixYAML
 
-/// Reads what `-e` was given, as Ansible does: `key=value …`, a YAML or JSON mapping, or `@file`.
+/// Parses `-e` arguments as Ansible does: `key=value …`, a YAML or JSON mapping, or `@file`.
 enum ExtraVariables {
-  /// All of them, later ones winning.
+  /// Merges all arguments; later ones take precedence.
   static func read(
     _ arguments: [String], reader: any SourceReader
   ) throws(Diagnostics) -> Mapping {
@@ -57,7 +57,7 @@ enum ExtraVariables {
     return mapping
   }
 
-  /// `key=value` pairs; values are text, as in Ansible.
+  /// Parses `key=value` pairs; values are strings, as in Ansible.
   private static func pairs(
     _ argument: String, reader: any SourceReader
   ) throws(Diagnostics) -> Mapping {

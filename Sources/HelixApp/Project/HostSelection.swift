@@ -2,15 +2,15 @@ import HelixInventory
 package import HelixModel
 package import HelixSpec
 
-/// An inventory, and which of its hosts a command is about.
+/// An inventory and the hosts that a command selects from it.
 package struct HostSelection {
   package let inventory: Inventory
-  /// In Ansible's order, never none.
+  /// The selected hosts in Ansible's order; never empty.
   package let names: [HostName]
 
-  /// Finds the hosts that a pattern names.
+  /// Selects the hosts that match a pattern.
   ///
-  /// - Throws: what is wrong with the pattern, or with how to reach them.
+  /// - Throws: the errors in the pattern or in the hosts' connection settings.
   package static func read(
     _ pattern: String, in inventory: Inventory
   ) throws(Diagnostics) -> HostSelection {
@@ -18,12 +18,12 @@ package struct HostSelection {
     let selected: [HostName]
     do {
       // The pattern is a command-line argument, so its errors have no source location.
-      let place = SourceLocation(file: "", line: 1, column: 1)
-      selected = try HostPattern(Located(pattern, at: place)).select(from: inventory)
+      let location = SourceLocation(file: "", line: 1, column: 1)
+      selected = try HostPattern(Located(pattern, at: location)).select(from: inventory)
     } catch {
-      var placeless = error
-      placeless.place = nil
-      throw Diagnostics(placeless)
+      var unlocated = error
+      unlocated.place = nil
+      throw Diagnostics(unlocated)
     }
     inventory.warnings += try Project.checkConnections(of: inventory, about: selected)
     guard selected.isEmpty else { return HostSelection(inventory: inventory, names: selected) }

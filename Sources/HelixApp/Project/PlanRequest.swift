@@ -1,7 +1,7 @@
 import HelixModel
 import HelixPlaybooks
 
-/// What to plan; stored in a saved plan, so that it can be planned again.
+/// The inputs of a plan, stored in a saved plan so that it can be computed again.
 package struct PlanRequest: Codable, Sendable, Equatable {
   package var inventory: String
   package var playbooks: [String]
@@ -10,12 +10,12 @@ package struct PlanRequest: Codable, Sendable, Equatable {
   var targets: [String]
   var tags: [String]
   var skipTags: [String]
-  /// `key=value`, as given.
+  /// The unparsed `-e` arguments.
   var extraVariables: [String]
-  /// Nodes whose machines never come back; nil for none.
+  /// The nodes that are permanently lost; nil if there are none.
   var lost: [String]?
 
-  /// Whether it leaves out no part of what playbooks say.
+  /// Whether the request covers the playbooks completely, without a limit, targets or tags.
   var isWhole: Bool {
     limit == nil && targets.isEmpty && tags.isEmpty && skipTags.isEmpty
   }

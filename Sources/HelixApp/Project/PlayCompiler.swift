@@ -35,8 +35,7 @@ struct PlayCompiler {
     return result
   }
 
-  /// The desired state, and the plays as they turned out: one with tasks that no native module can do, or that
-  /// contradict others, is left to Ansible, too.
+  /// Returns the desired state and the final plays; a play with unsupported or conflicting tasks is delegated.
   private func desiredState(
     of plays: [PlayCall]
   ) throws(Diagnostics) -> (plays: [PlayCall], desired: DesiredState) {
@@ -52,7 +51,7 @@ struct PlayCompiler {
       declared.beginPlay()
       var found: [Diagnostic] = []
       var own: [Stage.Item] = []
-      for var item in plays[number].items.flatMap(oneByOne) {
+      for var item in plays[number].items.flatMap(splitLoop) {
         if case .role(var call) = item {
           call.earlier = given
           call.given = all
@@ -83,7 +82,7 @@ struct PlayCompiler {
         let delegated = plays[number].delegated(because: reason)
       else { continue }
       plays[number] = delegated
-      // Only all plays together show a contradiction, and without this one's tasks others may be free of them.
+      // Conflicts involve all plays, so delegating this one may resolve others.
       return try desiredState(of: plays)
     }
     problems += contradictions
@@ -92,7 +91,7 @@ struct PlayCompiler {
     return (plays, DesiredState(stages: try declared.joining(stages)))
   }
 
-  /// One process of Ansible has consecutive plays, so that what they register lives on.
+  /// Returns the stages; consecutive delegated plays share one Ansible process to keep registered variables.
   private func stages(
     of plays: [PlayCall], _ items: [[Stage.Item]]
   ) throws(Diagnostics) -> [Stage] {
@@ -111,9 +110,8 @@ struct PlayCompiler {
     return stages
   }
 
-  /// A loop's elements as lines of their own: on one host they are done one after the other, since
-  /// they may work on the same file.
-  private func oneByOne(_ item: PlayItem) -> [PlayItem] {
+  /// Splits a loop into items that run sequentially on each host, because they may modify the same file.
+  private func splitLoop(_ item: PlayItem) -> [PlayItem] {
     guard case .tasks(let calls) = item else { return [item] }
     var lines: [[TaskCall]] = []
     var counts: [HostName: Int] = [:]
@@ -138,12 +136,12 @@ struct PlayCompiler {
       for call in calls.compactMap({ declared.withEarlierTasks($0) }) {
         do throws(Diagnostics) {
           let resource = try NativeModules.resource(for: call)
-          // A list of packages that turned out empty.
+          // Skip a task whose package list is empty.
           guard !resource.requiredFacts.isEmpty else { continue }
           declared.add(call, resource.address)
           resources.append(resource)
         } catch {
-          // One task on many hosts is wrong once.
+          // Report an error once per task, not once per host.
           problems += error.all.filter { !problems.contains($0) }
         }
       }
@@ -154,10 +152,10 @@ struct PlayCompiler {
 }
 
 extension PlayCall {
-  /// The built-in roles that it applies.
+  /// The built-in roles that the play applies.
   var roles: [String] { items.compactMap(\.role) }
 
-  /// Itself, where Ansible runs it.
+  /// The delegated play; nil if the play runs natively.
   fileprivate var ansible: AnsiblePlay? {
     if case .ansible(let play) = items.first { play } else { nil }
   }

@@ -4,7 +4,7 @@ import HelixSSH
 import HelixSpec
 
 extension Project {
-  /// What `ansible-playbook` is told: the passwords of ansible-vault, and what plays ask for.
+  /// Returns the environment for `ansible-playbook`, with the vault passwords and the answers to prompts.
   func ansibleEnvironment() async throws(Diagnostic) -> ExtraEnvironment {
     guard desired.requiredFacts[.ansible] != nil else { return ExtraEnvironment() }
     var environment = try vault?.environment() ?? ExtraEnvironment()
@@ -12,10 +12,10 @@ extension Project {
     return environment
   }
 
-  /// Asks once for the variables that plays want to be asked for and `-e` does not set, before anything is
-  /// planned; for Ansible, which reads the answers in the file of `HELIX_ANSWERS`.
+  /// Prompts once, before planning, for each `vars_prompt` variable that `-e` does not set; Ansible reads the
+  /// answers from the file that `HELIX_ANSWERS` names.
   ///
-  /// - Throws: a `Diagnostic` when nobody can be asked for one that has no default.
+  /// - Throws: a `Diagnostic` when a variable has no default and there is no terminal.
   private func answers() async throws(Diagnostic) -> [String: SecretValue] {
     let prompts = plays.flatMap(\.items).flatMap { item -> [VariablePrompt] in
       if case .ansible(let play) = item { play.prompts } else { [] }
@@ -32,7 +32,7 @@ extension Project {
 }
 
 extension VariablePrompt {
-  /// What was typed, or the default for nothing.
+  /// Prompts for the value; empty input selects the default.
   fileprivate func answer(from prompter: TerminalPrompter) async throws(Diagnostic) -> String {
     let question = question + (defaultValue.map { " [\($0)]" } ?? "")
     do throws(PromptFailure) {

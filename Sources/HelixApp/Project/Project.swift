@@ -10,15 +10,15 @@ import HelixSSH
 package import HelixSecrets
 package import HelixSpec
 
-/// The inventory and playbooks, read and checked: the desired state.
+/// The validated inventory and playbooks, and the desired state that they describe.
 package struct Project {
   package let request: PlanRequest
-  /// The work of a command; nil for playbooks.
+  /// The operation of the command; nil for playbooks.
   let operation: (any ClusterOperation)?
   let catalogue: Catalogue
   package let inventory: Inventory
   package let plays: [PlayCall]
-  /// The hosts that the plays or the operation are about, each once, in order.
+  /// The hosts that the plays or the operation select, in order and without duplicates.
   package let hosts: [HostName]
   /// The names of the variables that `-e` sets.
   let given: Set<String>
@@ -26,34 +26,33 @@ package struct Project {
   /// Every file that was read, with its SHA-256.
   package private(set) var sources: [String: String]
   package private(set) var warnings: [Diagnostic]
-  /// Nil where it was not read from files.
+  /// The vault that decrypted the files; nil if the project was loaded through a custom reader.
   private(set) var vault: AnsibleVault?
 
-  /// Of all files that were read and what was asked of them.
+  /// A digest of all source files, playbook names and extra variables.
   var digest: String {
     let files = sources.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     return shortDigest((files + request.playbooks + request.extraVariables).joined(separator: "\n"))
   }
 
-  /// Reads an inventory alone.
+  /// Reads an inventory without playbooks.
   package static func inventory(
-    _ folder: String, extraVariables: [String] = [], vault: AnsibleVault
+    _ directory: String, extraVariables: [String] = [], vault: AnsibleVault
   ) throws(Diagnostics) -> Inventory {
-    try inventory(folder, extraVariables: extraVariables, reader: DiskSourceReader(vault: vault))
+    try inventory(directory, extraVariables: extraVariables, reader: DiskSourceReader(vault: vault))
   }
 
   package static func inventory(
-    _ folder: String, extraVariables: [String] = [], reader: DiskSourceReader
+    _ directory: String, extraVariables: [String] = [], reader: DiskSourceReader
   ) throws(Diagnostics) -> Inventory {
     let extraVariables = try ExtraVariables.read(extraVariables, reader: reader)
     let inventory = try InventoryReader.read(
-      folder: folder, reader: reader, extraVariables: extraVariables)
-    return try reachedWithoutPlaybook(inventory, reader: reader, extraVariables: extraVariables)
+      folder: directory, reader: reader, extraVariables: extraVariables)
+    return try applyingAdHocVariables(inventory, reader: reader, extraVariables: extraVariables)
   }
 
-  /// Hosts are then reached as Ansible's own `ansible` would reach them, by the variables in the working
-  /// folder, too.
-  private static func reachedWithoutPlaybook(
+  /// Applies the connection variables in the working directory, as the ad hoc `ansible` command does.
+  private static func applyingAdHocVariables(
     _ inventory: Inventory, reader: any SourceReader, extraVariables: Mapping
   ) throws(Diagnostics) -> Inventory {
     let seen = try InventoryReader.inventory(
@@ -63,7 +62,7 @@ package struct Project {
 
   /// Reads the inventory and, unless there is an operation, the playbooks.
   ///
-  /// - Throws: every mistake in them.
+  /// - Throws: all errors in those files.
   package static func load(
     _ request: PlanRequest, operation: (any ClusterOperation)? = nil, catalogue: Catalogue,
     vault: AnsibleVault
@@ -79,7 +78,7 @@ package struct Project {
     return project
   }
 
-  /// Does the same through any reader.
+  /// Loads a project through the given reader.
   package static func load(
     _ request: PlanRequest, operation: (any ClusterOperation)? = nil, catalogue: Catalogue,
     reader: any SourceReader
@@ -96,9 +95,9 @@ package struct Project {
         options: request.playbookOptions(extraVariables)
       ).read(request.playbooks)
     } else {
-      inventory = try reachedWithoutPlaybook(
+      inventory = try applyingAdHocVariables(
         inventory, reader: reader, extraVariables: extraVariables)
-      if operation == nil { plays = request.playbooks.map { play(giving: $0, to: inventory) } }
+      if operation == nil { plays = request.playbooks.map { play(applying: $0, to: inventory) } }
     }
     let everyHost = inventory.hosts.map(\.name)
     let desired: DesiredState
@@ -107,7 +106,7 @@ package struct Project {
       desired = DesiredState(stages: [try catalogue.stage("operation", of: operation, inventory)])
       hosts = operation.involvesHosts ? everyHost : []
     } else {
-      try refuseNobody(plays, request)
+      try refuseEmptySelection(plays, request)
       if plays.contains(where: { $0.roles.contains(LinodePoolRole.role.name) }) {
         inventory.autoscaler = try autoscalerProgram()
       }
@@ -125,7 +124,7 @@ package struct Project {
   }
 
   /// Returns the play of a playbook that applies one built-in role to every host.
-  private static func play(giving role: String, to inventory: Inventory) -> PlayCall {
+  private static func play(applying role: String, to inventory: Inventory) -> PlayCall {
     let hosts = inventory.hosts.map(\.name)
     let here = SourceLocation(file: role, line: 1, column: 1)
     return PlayCall(
@@ -133,8 +132,8 @@ package struct Project {
       location: here)
   }
 
-  /// A limit or tag that leaves nothing of any play would look like a plan without changes.
-  private static func refuseNobody(
+  /// Rejects a limit or tags that match nothing, which would otherwise look like a plan without changes.
+  private static func refuseEmptySelection(
     _ plays: [PlayCall], _ request: PlanRequest
   ) throws(Diagnostics) {
     if let limit = request.limit, plays.allSatisfy(\.hosts.isEmpty) {
@@ -154,13 +153,13 @@ package struct Project {
   /// The hosts that a run may change.
   var changed: Set<HostName> { Set(hosts + reached) }
 
-  /// The hosts that a run connects to itself; Ansible sees to the others.
+  /// The hosts that a run connects to directly; Ansible connects to the others.
   private var reached: [HostName] {
     let cluster = isAboutCluster ? inventory.clusterMembers : []
     return desired.requiredFacts.keys + cluster
   }
 
-  /// Whether a run looks at a host of the cluster or changes one.
+  /// Whether a run reads or changes a host of the cluster.
   ///
   /// A role that calls the cluster's API runs on servers, whichever hosts its play selects.
   var isAboutCluster: Bool {
@@ -209,7 +208,7 @@ extension Inventory {
 }
 
 extension Project {
-  /// A warning when cluster.yaml has manifests, and no playbook of the folder applies them.
+  /// Returns a warning if cluster.yaml has manifests and no playbook in the playbooks' directories applies them.
   func unappliedManifests(_ reader: some SourceReader) throws(Diagnostics) -> Diagnostic? {
     let roles = plays.flatMap(\.roles)
     guard let manifests = inventory.cluster?.manifests, request.tags.isEmpty,
@@ -217,11 +216,11 @@ extension Project {
       !roles.contains(ManifestsRole.role.name)
     else { return nil }
     do throws(Diagnostic) {
-      for folder in Set(request.playbooks.map { ($0 as NSString).deletingLastPathComponent }) {
-        let folder = folder.isEmpty ? "." : folder
-        for name in try reader.names(in: folder) ?? [] {
+      for parent in Set(request.playbooks.map { ($0 as NSString).deletingLastPathComponent }) {
+        let directory = parent.isEmpty ? "." : parent
+        for name in try reader.names(in: directory) ?? [] {
           guard name.hasSuffix(".yaml") || name.hasSuffix(".yml") else { continue }
-          let text = try? reader.text(of: "\(folder)/\(name)")
+          let text = try? reader.text(of: "\(directory)/\(name)")
           if text?.contains(ManifestsRole.role.name) == true { return nil }
         }
       }

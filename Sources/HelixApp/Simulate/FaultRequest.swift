@@ -2,22 +2,22 @@ package import HelixModel
 import HelixPlan
 package import HelixRun
 
-/// A fault as the command line has it: `kind=lost,host=master-2,step=*#restart`.
+/// A parsed `--fault` argument, such as `kind=lost,host=master-2,step=*#restart`.
 package struct FaultRequest {
   let text: String
   var kind: SimulatedFault.Kind
   var host: String?
   var step: String?
 
-  /// - Throws: every fault that cannot be read.
+  /// - Throws: an error for each fault that cannot be parsed.
   package static func read(_ texts: [String]) throws(Diagnostics) -> [FaultRequest] {
-    try every(texts) { (text) throws(Diagnostic) in [try FaultRequest(text)] }
+    try collect(texts) { (text) throws(Diagnostic) in [try FaultRequest(text)] }
   }
 
-  /// What comes of all elements together.
+  /// Transforms every element and concatenates the results.
   ///
-  /// - Throws: every problem.
-  private static func every<Element, Value>(
+  /// - Throws: the errors of all elements.
+  private static func collect<Element, Value>(
     _ elements: [Element], _ read: (Element) throws(Diagnostic) -> [Value]
   ) throws(Diagnostics) -> [Value] {
     var problems: [Diagnostic] = []
@@ -69,25 +69,25 @@ package struct FaultRequest {
 }
 
 extension FaultRequest {
-  /// The faults as they strike in one plan.
+  /// Resolves the requests against the hosts and steps of a plan.
   ///
-  /// - Throws: every host and step that the plan does not have, with the nearest name.
+  /// - Throws: an error for each unknown host or step, with the closest name as a suggestion.
   package static func place(
     _ requests: [FaultRequest], in setup: SimulationSetup
   ) throws(Diagnostics) -> [SimulatedFault] {
-    try every(requests) { (request) throws(Diagnostic) in try request.placed(in: setup) }
+    try collect(requests) { (request) throws(Diagnostic) in try request.resolved(in: setup) }
   }
 
-  private func placed(in setup: SimulationSetup) throws(Diagnostic) -> [SimulatedFault] {
+  private func resolved(in setup: SimulationSetup) throws(Diagnostic) -> [SimulatedFault] {
     let host = try host.map { (name) throws(Diagnostic) in try Self.host(name, in: setup) }
     let steps = try steps(on: host, in: setup)
     switch kind {
     case .fail, .badChange, .broken, .disconnect:
-      let struck = step == nil ? Array(steps.prefix(1)) : steps
-      guard !struck.isEmpty else { throw noStep(on: host) }
-      return struck.map { SimulatedFault(kind, step: $0.id) }
+      let affected = step == nil ? Array(steps.prefix(1)) : steps
+      guard !affected.isEmpty else { throw noStep(on: host) }
+      return affected.map { SimulatedFault(kind, step: $0.id) }
     case .lost, .reboot, .voterDies:
-      guard host != nil || step != nil else { throw noPlace }
+      guard host != nil || step != nil else { throw missingHost }
       let moment = step == nil ? nil : steps.first
       return [SimulatedFault(kind, host: host ?? moment?.host, step: moment?.id)]
     case .ctrlC:
@@ -106,8 +106,7 @@ extension FaultRequest {
     return HostName(name)
   }
 
-  /// The steps that the glob names: anywhere, where a voter is to die or a host to be lost beside
-  /// them; else only those on the host.
+  /// Returns the steps on the host that match the glob; for faults that take a host down, the glob matches on any host.
   private func steps(
     on host: HostName?, in setup: SimulationSetup
   ) throws(Diagnostic) -> [Step] {
@@ -131,7 +130,7 @@ extension FaultRequest {
       remedy: "name a host or a step of the plan; see them with: helix-infra graph")
   }
 
-  private var noPlace: Diagnostic {
+  private var missingHost: Diagnostic {
     Diagnostic(
       "--fault \"\(text)\" does not say where", reason: "a \(kind.rawValue) needs a host",
       remedy: "add host=NAME, or step=GLOB for the host of a step")

@@ -2,10 +2,10 @@ import Foundation
 package import HelixPlan
 package import HelixRun
 
-/// Many simulated runs of one plan, and what they come to.
+/// A series of simulated runs of one plan.
 package struct SimulationBatch {
   let setup: SimulationSetup
-  /// Nil when every run draws its own.
+  /// The faults to inject; nil if each run picks random ones.
   let faults: [SimulatedFault]?
   let parallelism: Int
   let seed: UInt64
@@ -21,8 +21,8 @@ package struct SimulationBatch {
     self.runs = runs
   }
 
-  /// The whole of it; the story is the first run's that went wrong, or the one where the fewest
-  /// voters were up.
+  /// The report of all runs, which traces the first with a violation, or else the one with the most voting members
+  /// down.
   package var report: SimulationReport {
     var report = SimulationReport(runs: runs, seed: seed, steps: setup.graph.steps.count)
     var storySeed = seed
@@ -41,7 +41,7 @@ package struct SimulationBatch {
       if report.violations.isEmpty { storySeed = seed }
       report.violations += result.violations.prefix(1).map { .init(seed: seed, text: $0) }
     }
-    report.tell(play(storySeed, isTracing: true), seed: storySeed)
+    report.setStory(play(storySeed, isTracing: true), seed: storySeed)
     return report
   }
 
@@ -52,7 +52,7 @@ package struct SimulationBatch {
   }
 }
 
-/// What `simulate --json` prints.
+/// The document that `simulate --json` prints.
 package struct SimulationReport: Codable {
   package struct Voters: Codable {
     package var up: Int
@@ -76,7 +76,7 @@ package struct SimulationReport: Codable {
     package var reason: String?
   }
 
-  /// One run described from beginning to end.
+  /// The complete trace of one run.
   package struct Story: Codable {
     package var seed: UInt64
     package var moments: [Moment] = []
@@ -87,7 +87,7 @@ package struct SimulationReport: Codable {
   package var runs: Int
   var seed: UInt64
   package var steps: Int
-  /// How many runs ended in each way.
+  /// The number of runs with each verdict.
   package var outcomes: [String: Int] = [:]
   package var fewestVoters: Voters?
   package var violations: [Violation] = []
@@ -100,7 +100,7 @@ package struct SimulationReport: Codable {
     story = Story(seed: seed)
   }
 
-  mutating func tell(_ result: Simulation.Result, seed: UInt64) {
+  mutating func setStory(_ result: Simulation.Result, seed: UInt64) {
     story = Story(
       seed: seed,
       moments: result.story.map {
@@ -108,13 +108,13 @@ package struct SimulationReport: Codable {
       },
       ends: result.ends.map { step, outcome in
         End(
-          step: step.id, title: step.title, outcome: outcome.name, reason: outcome.whyLeftUndone)
+          step: step.id, title: step.title, outcome: outcome.name, reason: outcome.failureReason)
       })
   }
 }
 
 extension StepOutcome {
-  fileprivate var whyLeftUndone: String? {
+  fileprivate var failureReason: String? {
     switch self {
     case .failed(let why): why.reason ?? why.summary
     case .skipped(let blame): "\(blame) failed"

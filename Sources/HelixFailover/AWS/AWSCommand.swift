@@ -15,9 +15,9 @@ extension ScriptLibrary {
 
 /// Parses the output and errors of `helix_aws`.
 enum AWSCommand {
-  /// What a script of `helix_aws` has printed, a value for each answer.
+  /// Parses the output of a script that calls `helix_aws` into one JSON value per call.
   ///
-  /// - Throws: why one of its calls has failed, or that it was cut short.
+  /// - Throws: a `Diagnostic` if a call failed or the output is incomplete.
   static func answers(_ answer: FactAnswer, count: Int) throws(Diagnostic) -> [YAMLNode] {
     let answers = try JSONReader.readAll(answer.output)
     for mapping in answers.compactMap(\.mapping) {
@@ -31,37 +31,37 @@ enum AWSCommand {
     return answers
   }
 
-  /// The texts are those of botocore's exceptions.py and of AWS's common errors.
+  /// Classifies an error by the messages in botocore's exceptions.py and AWS's common errors.
   private static func diagnosis(_ message: String, profile: String) -> Diagnostic {
-    let says = { (texts: String...) in texts.contains { message.contains($0) } }
+    let mentions = { (texts: String...) in texts.contains { message.contains($0) } }
     let call =
       message.firstRange(of: "when calling the ").map { range in
         String(message[range.upperBound...].prefix { $0 != " " })
       } ?? "the call"
-    if says("aws: not found", "aws: command not found") {
+    if mentions("aws: not found", "aws: command not found") {
       return Diagnostic(
         "the aws CLI is not installed", reason: "AWS is reached through it",
         remedy:
           "install it: https://docs.aws.amazon.com/cli/latest/userguide/getting-started-install.html"
       )
     }
-    if says("Unable to locate credentials", "could not be found") {
+    if mentions("Unable to locate credentials", "could not be found") {
       return Diagnostic(
         "there are no credentials for AWS", reason: message,
         remedy: "run: aws configure --profile \(profile); or set AWS_PROFILE to another profile")
     }
-    // aws/aws-cli#6676: also a wrong clock is told as something that has expired.
-    if says("Signature expired", "Signature not yet current", "RequestTimeTooSkewed") {
+    // Clock skew is also reported as an expiry (aws/aws-cli#6676).
+    if mentions("Signature expired", "Signature not yet current", "RequestTimeTooSkewed") {
       return Diagnostic(
         "AWS and the clock of this machine do not agree", reason: message,
         remedy: "set the clock: timedatectl set-ntp true")
     }
-    if says("Expired", "expired") {
+    if mentions("Expired", "expired") {
       return Diagnostic(
         "the credentials of the profile \(profile) have expired", reason: message,
         remedy: "run: aws sso login --profile \(profile); or get new ones as you got these")
     }
-    if says("AccessDenied", "not authorized", "UnauthorizedOperation") {
+    if mentions("AccessDenied", "not authorized", "UnauthorizedOperation") {
       return Diagnostic(
         "AWS denies \(call) to the profile \(profile)", reason: message,
         remedy: "allow it in IAM, or set AWS_PROFILE to another profile")
@@ -72,7 +72,7 @@ enum AWSCommand {
   }
 }
 
-/// The `tags` of something that AWS lists.
+/// The `tags` of an AWS resource.
 struct AWSTags {
   private let all: [Mapping]
 
@@ -95,7 +95,7 @@ enum AWSAccount {
       }, summary: \.self)
   }
 
-  /// Why nothing may be changed with these credentials.
+  /// Returns an error if the credentials belong to an account other than the configured one.
   static func refusal(_ account: String, wanted: Located<String>?) -> Diagnostic? {
     guard let wanted, wanted.value != account else { return nil }
     return Diagnostic(

@@ -3,7 +3,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The native role that keeps the stacks of failover targets ready, at size 0.
+/// The built-in role that keeps the stacks of failover targets deployed and scaled to zero.
 package enum AWSFailoverRole: BuiltInRole {
   package static let role = RoleSpec(name: "helix.infra.aws_failover")
 
@@ -48,7 +48,7 @@ package enum AWSFailoverRole: BuiltInRole {
     ]
   }
 
-  /// Machines that nobody can log in to would cost money for nothing.
+  /// Rejects a target without SSH access, whose machines would be billed but unusable.
   private static func refuseUnreachable(
     _ target: AWSSpec.Target, _ spec: AWSSpec
   ) throws(Diagnostics) {

@@ -1,16 +1,16 @@
 import HelixModel
 import HelixPlan
 
-/// A stack of CloudFormation as its template says.
+/// A CloudFormation stack that is kept in sync with its template.
 struct CloudStack: Resource {
   static let kind = "stack"
 
   let template: StackTemplate
-  /// The target whose machines are part of it; nil where there are none.
+  /// The target whose machines the stack contains; nil if it has none.
   let machines: TargetTemplate?
   let region: String
   let account: Located<String>?
-  /// The cluster that it belongs to, as its tag says.
+  /// The cluster that owns the stack, as recorded in its tag.
   let cluster: String
   let location: SourceLocation?
 
@@ -78,7 +78,7 @@ struct CloudStack: Resource {
     }
   }
 
-  /// `AWS::EC2::VPC` as people say it: `EC2 VPC`.
+  /// Shortens a type name for display: `AWS::EC2::VPC` becomes `EC2 VPC`.
   private func plain(_ type: String) -> String {
     type.replacing("AWS::", with: "").replacing("::", with: " ")
   }
@@ -106,12 +106,12 @@ struct CloudStack: Resource {
   }
 }
 
-/// Stacks of targets that aws.yaml names no more.
+/// The stacks of targets that were removed from aws.yaml.
 struct FormerStacks: Resource {
   let region: String
   let account: Located<String>?
   let cluster: String
-  /// The stacks that stay.
+  /// The names of the stacks to keep.
   let declared: [String]
 
   var address: ResourceAddress {
@@ -122,7 +122,7 @@ struct FormerStacks: Resource {
 
   private struct Former: Sendable, Hashable {
     var name: String
-    /// Machines that its groups want, and tasks that it runs.
+    /// The desired capacity of the stack's groups plus its running ECS tasks.
     var machines: Int
   }
 
@@ -137,7 +137,7 @@ struct FormerStacks: Resource {
         let stacks = answers[0].filter { AWSTags($0)["helix-cluster"] == self.cluster }
           .compactMap { $0.mapping?["name"]?.text }
         return stacks.filter { !self.declared.contains($0) }.map { stack in
-          // Nodes of EKS are in groups with this tag; an ECS cluster has the name of its stack.
+          // EKS nodes are in groups with this tag; an ECS cluster has the name of its stack.
           let parts =
             answers[1].filter { group in
               ["\(stack)-servers", "\(stack)-agents"].contains(group.mapping?["name"]?.text)

@@ -3,12 +3,12 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// A target that can take the cluster over, by its name.
+/// A target in aws.yaml that the cluster can fail over to.
 package struct FailoverTarget: Sendable {
   package let target: AWSSpec.Target
   let template: TargetTemplate
 
-  /// - Throws: a `Diagnostic` when there is none that runs k3s.
+  /// - Throws: `Diagnostics` when the inventory has no target with this name.
   package init(_ name: String, in inventory: Inventory) throws(Diagnostics) {
     guard let spec = inventory.aws, let cluster = inventory.cluster else {
       throw Diagnostics(
@@ -28,15 +28,15 @@ package struct FailoverTarget: Sendable {
     template = TargetTemplate(target: target, spec: spec, cluster: cluster.name.value)
   }
 
-  /// CloudFormation's template in YAML.
+  /// The CloudFormation template in YAML.
   package var templateText: String { template.template.text }
 
   /// The architecture of its machines, as `uname -m` prints it.
   package var architecture: String { template.isARM ? "aarch64" : "x86_64" }
 
-  /// A server as the target would start it, with a documentation address (RFC 5737).
+  /// An example of the target's servers, with a documentation address (RFC 5737).
   package var exampleServer: TargetMachine {
-    // EC2's public DNS names have another form in its first region.
+    // EC2's public DNS names have a different format in us-east-1.
     let region = target.region.value
     let domain = region == "us-east-1" ? "compute-1" : "\(region).compute"
     return TargetMachine(
@@ -45,7 +45,7 @@ package struct FailoverTarget: Sendable {
       hostKey: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA")
   }
 
-  /// - Throws: a `Diagnostic` when its platform cannot take over the state of the cluster.
+  /// - Throws: `Diagnostics` when the target's platform cannot restore an etcd snapshot.
   package func refuseOthersThanEC2() throws(Diagnostics) {
     guard target.platform != .ec2 else { return }
     throw Diagnostics(
@@ -56,7 +56,7 @@ package struct FailoverTarget: Sendable {
         at: target.name.location))
   }
 
-  /// What is asked for its state.
+  /// The fact requests for the target's stack, machines and DNS record.
   package var stateRequests: [FactRequest] {
     let stack = StackState.fact(template.template, region: target.region.value).request
     guard target.platform == .ec2 else { return [stack] }
@@ -70,8 +70,7 @@ package struct FailoverTarget: Sendable {
       location: target.name.location)
   }
 
-  /// What would stop a failover at its last steps: the DNS record, and settings of home that k3s cannot
-  /// have at AWS.
+  /// Returns problems that would fail a failover late: in the DNS record, or in k3s settings that do not work on AWS.
   package func obstacles(
     _ inventory: Inventory, _ observation: Observation
   ) throws(Diagnostic) -> [Diagnostic] {
@@ -84,29 +83,31 @@ package struct FailoverTarget: Sendable {
     guard let spec = inventory.cluster,
       let settings = try? K3sCluster(spec, inventory: inventory, managed: []).serverSettings
     else { return problems }
-    // k3s ends where the interface is missing, and host-gw needs all nodes in one subnet: the stack has two.
+    // k3s exits if the interface is missing. host-gw needs all nodes in one subnet, and the stack has two.
     if settings["flannel-iface"] != nil {
-      problems.append(unfit("flannel-iface", "machines at AWS have other interfaces"))
+      problems.append(unsupportedSetting("flannel-iface", "machines at AWS have other interfaces"))
     }
     if settings["flannel-backend"]?.texts == ["host-gw"] {
-      problems.append(unfit("flannel-backend: host-gw", "machines at AWS are in several subnets"))
+      problems.append(
+        unsupportedSetting("flannel-backend: host-gw", "machines at AWS are in several subnets"))
     }
     if !target.ports.isEmpty, settings["disable"]?.texts.contains("servicelb") == true {
-      var problem = unfit("disable: servicelb", "nothing may answer on the machines' ports there")
+      var problem = unsupportedSetting(
+        "disable: servicelb", "nothing may answer on the machines' ports there")
       problem.severity = .warning
       problems.append(problem)
     }
     return problems
   }
 
-  private func unfit(_ setting: String, _ reason: String) -> Diagnostic {
+  private func unsupportedSetting(_ setting: String, _ reason: String) -> Diagnostic {
     Diagnostic(
       "\(target.name.value) would get \(setting) from cluster.yaml", reason: reason,
       remedy: "move it to k3s_config in the variables of the hosts at home",
       at: .source(target.name.location))
   }
 
-  /// The stack in words, and why the target is not ready.
+  /// Returns a description of the stack, and an error if it is not up to date.
   package func state(
     _ observation: Observation
   ) throws(Diagnostic) -> (description: String, problem: Diagnostic?) {
@@ -123,7 +124,7 @@ package struct FailoverTarget: Sendable {
     )
   }
 
-  /// What is asked for its running machines.
+  /// The fact requests for the target's machines.
   package var machinesRequests: [FactRequest] {
     [account.request, machinesFact.request]
   }
@@ -133,7 +134,7 @@ package struct FailoverTarget: Sendable {
   var machinesFact: Fact<TargetMachines> { TargetMachines.fact(template) }
 
   package func machines(_ observation: Observation) throws(Diagnostic) -> TargetMachines {
-    // Another account has no machines, which would pass for a cluster that is not there.
+    // The wrong account would list no machines, which would look like an absent cluster.
     let account = try account.value(in: observation, of: .aws)
     if let why = AWSAccount.refusal(account, wanted: template.spec.account) { throw why }
     return try machinesFact.value(in: observation, of: .aws)

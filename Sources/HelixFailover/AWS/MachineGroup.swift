@@ -1,13 +1,13 @@
 import HelixModel
 import HelixPlan
 
-/// The number of running machines in an autoscaling group of a target.
+/// The number of running machines in one of a target's Auto Scaling groups.
 struct MachineGroup: Resource {
-  /// What its machines are to do.
+  /// The desired state of the group's machines.
   enum Purpose: Sendable, Hashable {
-    /// So many run.
+    /// The given number of machines are running.
     case run(Int)
-    /// They stand still and keep their disks, as the cluster goes on elsewhere.
+    /// The machines are stopped and keep their disks while another site is active.
     case pause
     case end
   }
@@ -16,7 +16,7 @@ struct MachineGroup: Resource {
   let region: String
   let account: Located<String>?
   let purpose: Purpose
-  /// The stack that has the group.
+  /// The stack that contains the group.
   let after: [ResourceAddress]
   let location: SourceLocation?
 
@@ -25,13 +25,13 @@ struct MachineGroup: Resource {
   var dependencies: [Dependency] { Dependency.on(after) }
   var requiredFacts: [FactQuery] { [FactQuery(owner, on: .aws), FactQuery(current, on: .aws)] }
 
-  /// `describe-instances` of the group's machines in some states, separated by commas.
+  /// Returns the `describe-instances` arguments for the group's machines in the comma-separated states.
   private func machines(_ states: String, _ query: String) -> String {
     "ec2 describe-instances --filters Name=tag:aws:autoscaling:groupName,Values=\(name)"
       + " Name=instance-state-name,Values=\(states) --query '\(query)'"
   }
 
-  /// How many machines the group wants, and the states of those that it has; nil where there is no group.
+  /// The group's desired capacity and the states of its machines; nil if the group does not exist.
   private var current: Fact<Machines?> {
     Fact<Machines?>(
       "aws-group:\(name)",
@@ -58,7 +58,7 @@ struct MachineGroup: Resource {
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    // A group that another account does not have would pass for one without machines.
+    // In the wrong account, the missing group would look like an empty one.
     if let why = AWSAccount.refusal(try facts.read(owner, on: .aws), wanted: account) {
       return .refused(why)
     }
@@ -78,14 +78,15 @@ struct MachineGroup: Resource {
         return .unchanged(reason: "no machine runs")
       }
       return .change(
-        change(running, 0, "the cluster goes on elsewhere", [pause, waitUntilStopped]))
+        change(running, 0, "the cluster goes on elsewhere", [stop, waitUntilStopped]))
     case .end:
       guard let now, now.wanted > 0 || !now.states.isEmpty else {
         return .unchanged(reason: "it has no machines")
       }
       return .change(
         change(
-          now.states.count, 0, "its machines are no longer needed", [end, waitUntilTerminated]))
+          now.states.count, 0, "its machines are no longer needed",
+          [terminate, waitUntilTerminated]))
     }
   }
 
@@ -109,14 +110,14 @@ struct MachineGroup: Resource {
         using: [.awsCLI(region: region)]))
   }
 
-  private var pause: Instruction {
+  private var stop: Instruction {
     .run(
       titled: "stop the machines of \(name)",
       renderScript(
         PackageResources.aws_stop_machines_sh, ["group": name], using: [.awsCLI(region: region)]))
   }
 
-  private var end: Instruction {
+  private var terminate: Instruction {
     .run(
       titled: "terminate the machines of \(name)",
       """
@@ -150,10 +151,10 @@ struct MachineGroup: Resource {
         timeout: 900, interval: 5, diagnosis: diagnosis, of: [name, region]))
   }
 
-  /// Why AWS starts no machine: the group's own activities have the reason, in the words of
-  /// docs.aws.amazon.com/autoscaling/ec2/userguide/ts-as-capacity.html and ts-as-launch.html.
+  /// The diagnosis that finds out from the group's scaling activities why AWS launches no machine.
   ///
-  /// One failure is none yet: the group tries its other zones by itself.
+  /// A single failure is ignored, because the group retries in its other zones. The messages are from
+  /// docs.aws.amazon.com/autoscaling/ec2/userguide/ts-as-capacity.html and ts-as-launch.html.
   static let diagnosis = TimeoutDiagnosis(
     name: "aws-scaling",
     script: """

@@ -1,7 +1,7 @@
 import HelixModel
 import HelixPlan
 
-/// The SSH host keys of a target's new machines, on their consoles.
+/// Waits until a target's new machines have printed their SSH host keys on their consoles.
 ///
 /// EC2 reports a machine as running before it has booted, and cloud-init prints the keys in its final stage
 /// (cloudinit/config/cc_keys_to_console.py). This wait is a plan of its own, because the next plan needs the keys.
@@ -26,7 +26,7 @@ struct ConsoleHostKeys: Resource {
   }
 }
 
-/// Names for the nodes of a target's machines, kept in tags together with their SSH host keys.
+/// The node names of a target's machines, stored in tags together with their SSH host keys.
 struct MachineNames: Resource {
   let target: FailoverTarget
 

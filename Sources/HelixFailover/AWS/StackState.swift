@@ -1,16 +1,16 @@
 import HelixModel
 import HelixPlan
 
-/// What CloudFormation has of a stack, and what a template would change in it.
+/// The state of a CloudFormation stack relative to a template.
 enum StackState: Sendable, Hashable {
   case absent
-  /// Its creation has failed, and nothing is left in it.
+  /// Creation failed, and the stack is empty.
   case failed
   case current
   case changed([PlannedChange])
-  /// CloudFormation would refuse the change: its reason.
+  /// CloudFormation would reject the change, for the given reason.
   case impossible(String)
-  /// It is being changed, or needs a person: CloudFormation's own word.
+  /// An operation is in progress, or the stack needs manual repair; the value is its CloudFormation status.
   case unavailable(String)
 
   struct PlannedChange: Sendable, Hashable {
@@ -34,8 +34,8 @@ enum StackState: Sendable, Hashable {
     }
   }
 
-  /// Reads the stack; where the template differs from its own, a change set tells what would happen,
-  /// and is deleted again.
+  /// Returns the fact that reads the stack and, if its template differs, previews the update with a temporary change
+  /// set.
   static func fact(_ template: StackTemplate, region: String) -> Fact<StackState> {
     Fact<StackState>(
       "aws-stack:\(template.name)",
@@ -57,7 +57,7 @@ enum StackState: Sendable, Hashable {
     }
     let changes = (answers.last?.list ?? []).compactMap(\.mapping).compactMap(PlannedChange.init)
     if let why = answers.last?.mapping?["impossible"]?.text { return .impossible(why) }
-    // Its own template is the same; or a comment or a description differs, which changes nothing.
+    // The template is identical, or differs only in a comment or description.
     return changes.isEmpty ? .current : .changed(changes)
   }
 }

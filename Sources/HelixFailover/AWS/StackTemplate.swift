@@ -1,13 +1,13 @@
 import HelixModel
 
-/// A CloudFormation template that a person can read, change and use without helix-infra.
+/// A readable CloudFormation template that can be edited and deployed without helix-infra.
 struct StackTemplate: Sendable, Hashable {
   package struct Resource: Sendable, Hashable {
-    /// Letters and digits.
+    /// The logical ID, which is alphanumeric.
     var name: String
-    /// `AWS::EC2::VPC`.
+    /// The resource type, such as `AWS::EC2::VPC`.
     var type: String
-    /// Lines beside the type, such as `DeletionPolicy: Retain`.
+    /// The resource attributes, such as `DeletionPolicy: Retain`.
     var attributes: [String]
     /// The YAML below `Properties`, not indented; empty for none.
     var properties: String
@@ -24,13 +24,13 @@ struct StackTemplate: Sendable, Hashable {
   var description: String
   var resources: [Resource]
 
-  /// A stack's name has letters, digits and dashes, and begins with a letter.
+  /// Returns a valid stack name: letters, digits and dashes, starting with a letter.
   static func name(_ cluster: String, _ part: String) -> String {
     let text = "helix-\(cluster)-\(part)"
     return String(text.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" }.prefix(128))
   }
 
-  /// A name as a resource's may be: letters and digits, each word with a capital.
+  /// Converts a name to a logical ID: letters and digits, with each word capitalized.
   static func letters(of name: String) -> String {
     name.split { !$0.isASCII || !($0.isLetter || $0.isNumber) }
       .map { $0.prefix(1).uppercased() + $0.dropFirst() }.joined()
@@ -59,15 +59,15 @@ struct StackTemplate: Sendable, Hashable {
   }
 }
 
-/// A text in quotation marks that YAML and JSON both read as that text.
+/// Returns a quoted string that is valid in both YAML and JSON.
 func quoted(_ text: String) -> String {
   SecretName.Coding.quotedForYAML.applied(to: text) ?? "\"\""
 }
 
-/// A list of texts on one line of YAML.
+/// Returns a YAML flow sequence of strings.
 func flowList(_ texts: [String]) -> String { "[\(texts.map(quoted).joined(separator: ", "))]" }
 
-/// Writes the stack of the buckets that helix-infra creates; they outlive it.
+/// Generates the stack of the buckets that helix-infra creates, which are retained when the stack is deleted.
 struct BucketTemplate {
   let buckets: [String]
   let cluster: String
@@ -117,7 +117,7 @@ struct BucketTemplate {
 
   private var writerName: String { StackTemplate.name(cluster, "backup") }
 
-  /// What k3s and Velero do in their buckets.
+  /// Returns the IAM policy that k3s and Velero need for their buckets.
   static func policy(on buckets: [String]) -> String {
     let names = { (suffix: String) in
       buckets.map { "        - !Sub \(quoted("arn:${AWS::Partition}:s3:::\($0)\(suffix)"))" }

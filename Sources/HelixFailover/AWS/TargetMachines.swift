@@ -2,15 +2,15 @@ import HelixK3s
 package import HelixModel
 import HelixPlan
 
-/// What releases before the cluster's record knew of a failover: a tag of the group of a target's servers.
+/// The failover state that versions without a cluster record stored in a tag of the target's server group.
 package enum TargetStage: Sendable, Hashable {
-  /// A failover was on its way, and the site at home still had the truth.
+  /// A failover was in progress, and the primary site still had the current data.
   case starting
   case drill
   /// The cluster was stopped everywhere, and this snapshot was its state.
   case moving(snapshot: String)
   case serving
-  /// The cluster was restored at home, and users were not yet sent there.
+  /// The cluster was restored at the primary site, and traffic had not been switched back yet.
   case returned
   case idle
 
@@ -35,10 +35,10 @@ package struct TargetMachine: Sendable, Hashable {
 
   package var role: Role
   package var id: String
-  /// Leads to the private address within AWS, and to the public one from elsewhere.
+  /// The DNS name, which resolves to the private address inside AWS and to the public address elsewhere.
   package var publicName: String
   package var publicAddress: String
-  /// Its node's name; nil before it is set up.
+  /// The node name; nil until the machine is set up.
   package var node: String?
   /// `ssh-ed25519 AAAA…`; nil until the machine has printed it on its console.
   package var hostKey: String?
@@ -46,11 +46,11 @@ package struct TargetMachine: Sendable, Hashable {
   package var isSetUp = false
 }
 
-/// The running machines of a target, in the order in which they were started.
+/// The running machines of a target: servers first, then agents, each in launch order.
 package struct TargetMachines: Sendable, Hashable {
   package var stage: TargetStage?
   package var all: [TargetMachine]
-  /// Machines that were set up and do not run: they are stopping, stopped or starting again.
+  /// The number of machines that were set up but are stopping, stopped or restarting.
   package var stopped = 0
   /// The number of machines of each role, whether or not they run.
   var sizes: [TargetMachine.Role: Int] = [:]
@@ -71,13 +71,13 @@ package struct TargetMachines: Sendable, Hashable {
       summary: { "\($0.all.map(\.id).joined(separator: " "))" })
   }
 
-  /// Succeeds when every new machine has printed its host keys.
+  /// Returns a script that succeeds when every new machine has printed its host keys.
   static func haveKeys(_ template: TargetTemplate) -> String {
     renderScript(PackageResources.aws_host_keys_printed_sh, using: [library(template)])
   }
 
-  /// Succeeds when every machine is listed with its host key tag: EC2's API is eventually consistent
-  /// (botocore's description of DescribeInstances).
+  /// Returns a script that succeeds when every machine is listed with its host key tag; EC2's API is eventually
+  /// consistent (botocore's description of DescribeInstances).
   static func haveTags(_ template: TargetTemplate) -> String {
     """
     \(library(template))
@@ -118,7 +118,7 @@ package struct TargetMachines: Sendable, Hashable {
         if tags[nodeTag] != nil { found.stopped += 1 }
         continue
       }
-      guard !text("name").isEmpty else { throw nameless(id) }
+      guard !text("name").isEmpty else { throw missingPublicName(id) }
       let printed = consoles.last { $0["id"]?.text == id && hostKey(on: $0) != nil }
       let node = try checked(tags, nodeTag, of: id, isNodeName)
       let key = try checked(tags, keyTag, of: id, isHostKey)
@@ -134,19 +134,19 @@ package struct TargetMachines: Sendable, Hashable {
     return found
   }
 
-  private static func nameless(_ id: String) -> Diagnostic {
+  private static func missingPublicName(_ id: String) -> Diagnostic {
     Diagnostic(
       "the machine \(id) has no public name",
       reason: "its VPC gives none, and nodes find each other by them",
       remedy: "turn on DNS hostnames for the VPC, and public addresses for its subnets")
   }
 
-  /// The value of one of our tags, which anybody with rights in the account may have changed.
+  /// Returns the validated value of a helix-infra tag, which any authorized user of the account can edit.
   private static func checked(
-    _ tags: AWSTags, _ key: String, of id: String, _ isGood: (String) -> Bool
+    _ tags: AWSTags, _ key: String, of id: String, _ isValid: (String) -> Bool
   ) throws(Diagnostic) -> String? {
     guard let value = tags[key], !value.isEmpty else { return nil }
-    guard !isGood(value) else { return value }
+    guard !isValid(value) else { return value }
     throw Diagnostic(
       "the tag \(key) of the machine \(id) has a value that helix-infra does not write",
       reason: "\(quoted(value))",
@@ -155,7 +155,7 @@ package struct TargetMachines: Sendable, Hashable {
 
   private static func isHostKey(_ text: String) -> Bool { hostKey(in: text) == text }
 
-  /// A key of the form `ssh-ed25519 AAAA…` in a line.
+  /// Extracts a key of the form `ssh-ed25519 AAAA…` from a line.
   private static func hostKey(in line: some StringProtocol) -> String? {
     let type = "ssh-ed25519 "
     guard let start = line.firstRange(of: type) else { return nil }
@@ -163,7 +163,7 @@ package struct TargetMachines: Sendable, Hashable {
     return key.isEmpty || Base64.decode(key) == nil ? nil : type + key
   }
 
-  /// cloud-init prints the host keys between two lines (cloudinit/config/cc_keys_to_console.py).
+  /// Extracts the host key that cloud-init prints between two markers (cloudinit/config/cc_keys_to_console.py).
   private static func hostKey(on console: Mapping) -> String? {
     let lines = (console["console"]?.text ?? "").split(whereSeparator: \.isNewline)
     let start = lines.lastIndex { $0.contains("BEGIN SSH HOST KEY KEYS") } ?? lines.endIndex
@@ -171,10 +171,10 @@ package struct TargetMachines: Sendable, Hashable {
       .compactMap { hostKey(in: $0) }.last
   }
 
-  /// Names the nodes of new machines, and keeps their names and host keys where everybody finds them;
-  /// nil when there are none.
+  /// Assigns node names to new machines, and returns a script that stores the names and host keys in tags; nil if no
+  /// machine is new.
   ///
-  /// - Throws: a `Diagnostic` when the host key of one is not known.
+  /// - Throws: a `Diagnostic` when the host key of a new machine is unknown.
   mutating func naming(_ target: String, region: String) throws(Diagnostic) -> String? {
     var calls: [String] = []
     for index in all.indices where !all[index].isSetUp {

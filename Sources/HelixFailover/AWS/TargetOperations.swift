@@ -89,7 +89,7 @@ struct SwitchTraffic: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.checks(of: addresses) + target.users(to: addresses, isHome: isHome)
+    target.checks(of: addresses) + target.trafficSwitch(to: addresses, isHome: isHome)
   }
 }
 

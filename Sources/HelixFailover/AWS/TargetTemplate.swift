@@ -1,15 +1,15 @@
 import HelixSpec
 
-/// Writes the stack of a failover target: everything that it needs, at size 0.
+/// Generates the complete stack of a failover target, scaled to zero.
 struct TargetTemplate {
   let target: AWSSpec.Target
   let spec: AWSSpec
   let cluster: String
 
-  /// The stack's name, and the beginning of the names of all that is in it.
+  /// The stack's name, which is also the prefix of its resources' names.
   var name: String { StackTemplate.name(cluster, target.name.value) }
 
-  /// The autoscaling group of servers or agents.
+  /// Returns the name of the Auto Scaling group for servers or agents.
   func group(_ role: String) -> String { "\(name)-\(role)" }
 
   var template: StackTemplate {
@@ -90,7 +90,7 @@ extension TargetTemplate {
   }
 
   private var firewall: [StackTemplate.Resource] {
-    // AWS refuses a rule that is there already.
+    // AWS rejects duplicate rules.
     let toEverybody = Set(target.ports).sorted().map { rule("CidrIp: 0.0.0.0/0", port: $0) }
     let toOperators = Set(spec.allowedNetworks).sorted().flatMap { network in
       let source =
@@ -125,7 +125,7 @@ extension TargetTemplate {
 // MARK: - EC2
 
 extension TargetTemplate {
-  /// Of AWS's instance families, those with a g after the number have ARM processors.
+  /// Whether the instance family has ARM processors: a1, or any with a "g" after the generation number.
   var isARM: Bool {
     let family = target.instanceType.value.prefix { $0 != "." }
     return family == "a1" || family.drop { !$0.isNumber }.contains("g")
@@ -180,7 +180,7 @@ extension TargetTemplate {
         """)
   }
 
-  /// What k3s does with snapshots, for clusters whose settings name no keys.
+  /// The IAM policy that gives k3s access to snapshots if its configuration has no S3 keys.
   private var snapshotPolicy: String {
     target.snapshotBucket.map { bucket in
       """

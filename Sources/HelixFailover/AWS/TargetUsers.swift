@@ -3,15 +3,15 @@ import HelixPlan
 import HelixSpec
 
 extension FailoverTarget {
-  /// What must succeed before anybody is sent to the addresses.
+  /// Returns the checks that must pass before traffic is switched to the addresses.
   func checks(of addresses: [String]) -> [any Resource] {
     target.checks.enumerated().map { number, check in
       ServiceCheck(target: target, number: number + 1, command: check, addresses: addresses)
     }
   }
 
-  /// What sends users to the addresses.
-  func users(to addresses: [String], isHome: Bool) -> [any Resource] {
+  /// Returns the resources that switch traffic to the addresses.
+  func trafficSwitch(to addresses: [String], isHome: Bool) -> [any Resource] {
     let checks = checks(of: addresses).map(\.address)
     return switch target.dns {
     case nil: []
@@ -23,7 +23,7 @@ extension FailoverTarget {
       ]
     case .command(let command):
       [
-        UsersCommand(
+        TrafficCommand(
           target: target, command: command, addresses: addresses,
           site: isHome ? "home" : target.name.value, after: checks)
       ]
@@ -31,13 +31,13 @@ extension FailoverTarget {
   }
 }
 
-/// Commands of aws.yaml find the addresses that serve in `HELIX_ADDRESSES`, the first in `HELIX_ADDRESS`.
+/// Returns the exports for commands in aws.yaml: all addresses in `HELIX_ADDRESSES`, the first in `HELIX_ADDRESS`.
 private func environment(_ addresses: [String]) -> String {
   "export HELIX_ADDRESS=\(shellQuoted(addresses.first ?? ""))"
     + " HELIX_ADDRESSES=\(shellQuoted(addresses.joined(separator: " ")))\n"
 }
 
-/// A command that must succeed before users are sent to a site.
+/// A command that must succeed before traffic is switched to a site.
 private struct ServiceCheck: Resource {
   let target: AWSSpec.Target
   let number: Int
@@ -68,8 +68,8 @@ private struct ServiceCheck: Resource {
   }
 }
 
-/// A command that sends users to a site.
-private struct UsersCommand: Resource {
+/// A command that switches traffic to a site.
+private struct TrafficCommand: Resource {
   let target: AWSSpec.Target
   let command: String
   let addresses: [String]
@@ -95,7 +95,7 @@ private struct UsersCommand: Resource {
   }
 }
 
-/// An A record of Route 53.
+/// An A record in Route 53.
 struct DNSRecord: Resource {
   let zone: String
   let name: String
@@ -108,18 +108,18 @@ struct DNSRecord: Resource {
   var dependencies: [Dependency] { Dependency.on(after) }
   var requiredFacts: [FactQuery] { [FactQuery(current, on: .aws)] }
 
-  /// What Route 53 answers with for the name.
+  /// The current state of the record in Route 53.
   struct Current: Sendable, Hashable {
     var addresses: [String] = []
     var seconds = 0
-    /// Why it cannot be pointed elsewhere; nil when it can.
+    /// The reason why the record cannot be updated; nil if it can.
     var obstacle: String?
   }
 
   /// The name as Route 53 lists it: a wildcard is an octal escape (aws/aws-cli#2701).
   private var listedName: String { name.replacing("*", with: "\\052") }
 
-  /// Names in Route 53 end with a dot, and the list begins with the name that was asked for, or the next.
+  /// The fact that reads the record; listed names end with a dot, and start at the requested name or the next one.
   var current: Fact<Current> {
     Fact<Current>(
       "aws-record:\(name)",
@@ -150,7 +150,7 @@ struct DNSRecord: Resource {
       }, summary: { $0.obstacle ?? $0.addresses.joined(separator: " ") })
   }
 
-  /// Why Route 53 would refuse the change, or users would not follow it soon.
+  /// Returns an error if Route 53 would reject the change, or a warning if a long TTL would delay it.
   func problem(_ current: Current) -> Diagnostic? {
     if let obstacle = current.obstacle {
       return Diagnostic(
@@ -187,7 +187,7 @@ struct DNSRecord: Resource {
         ]))
   }
 
-  /// Returns when all of AWS's name servers know.
+  /// The script that updates the record and waits until it has propagated to all Route 53 name servers.
   var change: String {
     let records = addresses.map { "{\"Value\":\(quoted($0))}" }.joined(separator: ",")
     let batch =

@@ -4,17 +4,17 @@ import HelixK3sOps
 import HelixModel
 import HelixRun
 
-/// Carries out each phase of a move as a run of one operation; the user has approved the whole move.
+/// Runs each phase of a move as one apply, without prompting: the user has approved the whole move.
 final class FailoverSites: ClusterSites {
   private let home: Site
-  /// The target that the command names: its checks and its DNS record are meant.
+  /// The target named on the command line, whose checks and DNS record are used.
   private let target: FailoverTarget
   private let snapshots: SiteSnapshots
   private let held: HeldRecord
   private let settings: RunSettings
   private let ui: any ApplyInterface
   private let parent: ApplyRun.Parent
-  /// What was done, and how many seconds it took.
+  /// The completed phases and their durations.
   private(set) var phases: FailoverNotice.Phases = []
 
   init(
@@ -82,11 +82,11 @@ final class FailoverSites: ClusterSites {
       machines = try await home.machines(of: site).all
     }
     try home.hostsFile(of: site).write(machines, for: purpose)
-    // A new machine has started sshd when it prints its keys. One that was stopped is still booting.
+    // sshd is running by the time a new machine prints its keys, but a restarted machine is still booting.
     try await logIn(to: site, within: wereStopped ? .seconds(300) : .zero)
   }
 
-  /// Proves that this machine can log in to every server of a site.
+  /// Verifies that this machine can log in to every server of a site.
   private func logIn(to site: String, within limit: Duration = .zero) async throws {
     let deadline = ContinuousClock.now + limit
     var failures = try await loadSite(site).survey().status.unreachableServers
@@ -112,7 +112,7 @@ final class FailoverSites: ClusterSites {
     }
     try await logIn(to: site)
     let present = await held.record.place
-    // Servers that could not read the record may run what they had.
+    // Servers that could not read the record may still be running with stale data.
     if present != ClusterRecord.home { try await stop(ClusterRecord.home, movedTo: present) }
   }
 
@@ -195,7 +195,7 @@ final class FailoverSites: ClusterSites {
   }
 
   func rehearse(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws {
-    // What an earlier drill has left.
+    // Clean up after an earlier drill.
     try await endMachines(exceptOf: ClusterRecord.home)
     phases = []
     try await startMachines(of: site, for: .quietDrill)
@@ -214,7 +214,7 @@ final class FailoverSites: ClusterSites {
 
   // MARK: - Addresses
 
-  /// Where pods serve: on the agents, or on the servers where there are none.
+  /// Returns the addresses that receive traffic: those of the agents, or of the servers if there are no agents.
   private func addresses(of site: String) async throws -> [String] {
     let machines = try await home.machines(of: site).all
     let agents = machines.filter { $0.role == .agent }

@@ -3,19 +3,19 @@ import HelixApp
 import HelixModel
 import HelixPlan
 
-/// What is known before anything is changed.
+/// The observed state from which a failover command decides what to do.
 package struct FailoverSituation {
   var stored: StoredRecord
-  /// Of the site that has the cluster.
+  /// The state of the active site.
   var state: ClusterRecord.SiteState
-  /// Whether servers of that site do not even answer SSH.
-  var isCutOff: Bool
+  /// Whether any server of the active site is unreachable over SSH.
+  var hasUnreachableServers: Bool
   package var survey: SiteSurvey
-  /// Whether the site that had it before still has its data.
+  /// Whether the previous active site still has its data.
   var formerHasData: Bool
-  /// The newest snapshot that the site has saved.
+  /// The newest snapshot of the active site.
   package var newest: ClusterRecord.Snapshot?
-  /// The newest that each site has saved, whichever token opens it.
+  /// The newest snapshot of each site, regardless of its token.
   package var others: [ClusterRecord.Snapshot]
 
   package var record: ClusterRecord { stored.record }
@@ -43,7 +43,7 @@ extension Failover {
     if site != ClusterRecord.home { try writeHostsFile(of: site, survey) }
     return FailoverSituation(
       stored: stored, state: try survey.state(of: site),
-      isCutOff: survey.report(of: site)?.unreachableServers.isEmpty == false,
+      hasUnreachableServers: survey.report(of: site)?.unreachableServers.isEmpty == false,
       survey: survey, formerHasData: try hasData(stored.record.former, survey),
       newest: try snapshots.newest(of: site),
       others: try snapshots.newestOfEach([ClusterRecord.home] + file.targets))
@@ -72,9 +72,9 @@ extension Failover {
     return try RecordRepair(request, survey)
   }
 
-  /// What the cluster goes on with at its destination.
+  /// Returns the source of the data that the cluster starts from at the destination.
   ///
-  /// - Throws: why it cannot, or need not, go there.
+  /// - Throws: a `Failure` or `Diagnostic` if the move is impossible or unnecessary.
   func origin(
     for destination: String, _ situation: FailoverSituation, isPlanned: Bool
   ) throws -> ClusterRecord.Origin {
@@ -88,7 +88,7 @@ extension Failover {
       guard name == away else { throw Failure(.refused, elsewhereRefusal(away)) }
     } else if isHome {
       if situation.state == .running, !isPlanned { throw Failure(.refused, healthyRefusal(record)) }
-      // A move that stopped it before is gone on with as it was typed.
+      // A planned move that has already stopped the cluster resumes with the same command line.
       if situation.state != .running, isPlanned, record.stage == .serving {
         throw Failure(.refused, cannotBePlanned)
       }
@@ -97,7 +97,7 @@ extension Failover {
       guard name == record.snapshot?.name, let chosen = record.snapshot else {
         return .snapshot(try snapshots.named(name, of: [ClusterRecord.home] + file.targets))
       }
-      // An earlier run has restored it there already.
+      // An earlier run may have restored the snapshot there already.
       return destination == record.place && situation.state != .gone ? .ownData : .snapshot(chosen)
     }
     guard
@@ -105,17 +105,17 @@ extension Failover {
         for: destination, situation.state, newest: situation.newest,
         formerHasData: situation.formerHasData)
     else { throw noSnapshot(record.place) }
-    // Whether it has served there cannot be told.
-    if origin == .ownData, destination == record.former, situation.isCutOff,
+    // It is unknown whether the unreachable active site has served traffic.
+    if origin == .ownData, destination == record.former, situation.hasUnreachableServers,
       let snapshot = situation.newest ?? record.snapshot
     {
-      throw Failure(.refused, doesNotAnswer(record.place, situation, snapshot))
+      throw Failure(.refused, unreachableRefusal(record.place, situation, snapshot))
     }
-    // Its machines run, and users may be served there.
+    // The target's machines are running and may be serving traffic.
     if case .snapshot(let snapshot) = origin, !isHome, record.stage == .serving,
       situation.state == .silent
     {
-      throw Failure(.refused, doesNotAnswer(record.place, situation, snapshot))
+      throw Failure(.refused, unreachableRefusal(record.place, situation, snapshot))
     }
     return origin
   }
@@ -151,15 +151,15 @@ extension Failover {
       remedy: "helix-infra failover back \(site)")
   }
 
-  private func doesNotAnswer(
+  private func unreachableRefusal(
     _ site: String, _ situation: FailoverSituation, _ newest: ClusterRecord.Snapshot
   ) -> Diagnostic {
     let remedy =
-      situation.isCutOff
+      situation.hasUnreachableServers
       ? "see that aws.yaml allows your network, and apply playbooks/failover.yaml"
       : "see why: helix-infra status -i \(home.hostsFile(of: site).path)"
     return Diagnostic(
-      situation.isCutOff
+      situation.hasUnreachableServers
         ? "\(cluster) lives at \(site), whose servers run and do not answer SSH"
         : "\(cluster) lives at \(site), where k3s does not answer",
       reason: "so no last snapshot can be saved",

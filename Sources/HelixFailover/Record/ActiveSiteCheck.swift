@@ -40,12 +40,12 @@ extension ClusterRecordFile {
 }
 
 extension Inventory {
-  /// The site that its hosts belong to.
+  /// The site that the inventory's hosts belong to.
   var site: String { target ?? ClusterRecord.home }
 }
 
 extension ClusterRecord {
-  /// The error for a site that runs k3s although the record names another one.
+  /// Returns the error for a site that runs k3s although the record names another one.
   func stray(_ site: String) -> Diagnostic {
     let command =
       place == Self.home
@@ -56,9 +56,9 @@ extension ClusterRecord {
       remedy: "stop it with: \(nextCommand ?? command)")
   }
 
-  /// What to know before something is applied at a site.
+  /// Returns the warnings for an apply at a site.
   ///
-  /// - Throws: a `Failure` when the cluster is not there.
+  /// - Throws: a `Failure` when the site is not active, or another run is moving the cluster.
   fileprivate func warnings(at here: String, of cluster: String) throws -> [Diagnostic] {
     guard place == here, stage == .serving else {
       let way = stage == .moving ? "is on its way from \(place)" : "lives at \(place)"

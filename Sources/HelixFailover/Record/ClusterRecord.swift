@@ -4,23 +4,23 @@ package import HelixPlan
 package struct ClusterRecord: Hashable, Sendable, Codable {
   /// The name of the primary site.
   package static let home = "home"
-  /// Rises when older readers would misread it.
+  /// The format version, which increases when older readers would misread the record.
   package static let currentVersion = 1
 
   package enum Stage: String, Hashable, Sendable, Codable {
     /// The cluster runs at its site, or may be started there.
     case serving
-    /// It must not run anywhere: a snapshot is its state, on the way to another site.
+    /// The cluster must not run anywhere: its state is a snapshot in transit to another site.
     case moving
   }
 
-  /// A snapshot of etcd in the record's bucket.
+  /// An etcd snapshot in the record's bucket.
   package struct Snapshot: Hashable, Sendable, Codable {
     package var name: String
     package var folder: String
-    /// In seconds since 1970.
+    /// The creation time, in seconds since 1970.
     package var saved: Int
-    /// The site whose state it is.
+    /// The site that saved the snapshot.
     package var from: String
 
     package init(name: String, folder: String, saved: Int, from: String) {
@@ -38,27 +38,27 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   /// The active site; the name is a stored key.
   package var place = Self.home
   package var stage = Stage.serving
-  /// Where a run brings the cluster; nil when none is on its way.
+  /// The destination of the move in progress; nil if there is none.
   package var destination: String?
-  /// The failover target that the present move leads to or from.
+  /// The failover target that the current move leads to or from.
   package var target: String?
-  /// Whether it began with a cluster that was healthy at home.
+  /// Whether the move started from a healthy primary site.
   package var isPlanned: Bool?
-  /// The site that had the cluster before, until it has started at the new one.
+  /// The previous active site, until the cluster has started at the new one.
   package var former: String?
-  /// The last one that was chosen to go on with.
+  /// The snapshot that was last selected for a restore.
   package var snapshot: Snapshot?
   /// The target whose machines run a copy of the cluster.
   package var drill: String?
-  /// Who may change the record, and anything at the sites.
+  /// The run that holds the record, which alone may change it or the sites.
   package var run: RunIdentity?
 
   package init(cluster: String) { self.cluster = cluster }
 
-  /// Whether a copy may be tried: none of the failover targets has anything of the cluster.
+  /// Whether a drill is allowed, which requires that no failover target has the cluster's data.
   package var mayRehearse: Bool { stage == .serving && destination == nil && place == Self.home }
 
-  /// The command that goes on with a move; nil when none is on its way.
+  /// The command that resumes the move in progress; nil if there is none.
   package var nextCommand: String? {
     destination.map { destination in
       let isHome = destination == Self.home
@@ -67,36 +67,36 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     }
   }
 
-  /// The command that ends a move where the cluster is.
+  /// The command that aborts a move and keeps the cluster at the active site.
   package var endCommand: String {
     place == Self.home
       ? "helix-infra failover back \(target ?? destination ?? "")"
       : "helix-infra failover apply \(place)"
   }
 
-  /// What a move begins with at its destination.
+  /// The source of the data at the destination of a move.
   package enum Origin: Hashable, Sendable {
-    /// Nothing: it runs there, and no other site has had it.
+    /// No transfer: the cluster runs at the destination, and no other site has been active.
     case neverLeft
-    /// The data that is there already.
+    /// The data that the destination already has.
     case ownData
-    /// A last snapshot, which the run saves where the cluster runs now.
+    /// A final snapshot, which the run saves at the active site.
     case lastSnapshot
     case snapshot(Snapshot)
   }
 
-  /// What is known of the site that has the cluster.
+  /// The observed state of a site.
   package enum SiteState: Sendable {
     case running
     case silent
-    /// It has no data of a cluster: its machines were deleted, or are new.
+    /// The site has no cluster data: its machines were deleted, or are new.
     case gone
   }
 
-  /// What a move begins with; nil when no snapshot is left of a site that does not answer.
+  /// Returns the source of the data for a move; nil if the active site is down and has no snapshot.
   ///
-  /// `newest` is the newest snapshot that the site itself has saved, and `formerHasData` whether the site
-  /// before still has what it had.
+  /// `newest` is the newest snapshot that the active site has saved, and `formerHasData` is whether the previous active
+  /// site still has its data.
   package func origin(
     for destination: String, _ state: SiteState, newest: Snapshot?, formerHasData: Bool
   ) -> Origin? {
@@ -105,7 +105,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
       return isMeantElsewhere && stage == .serving && state == .running ? .neverLeft : .ownData
     }
     if state == .running { return .lastSnapshot }
-    // What has saved a snapshot there has served there.
+    // A site that has saved a snapshot since the restore has served traffic.
     let hasServed = newest.map { $0.saved > snapshot?.saved ?? 0 } ?? false
     if destination == former, formerHasData, !hasServed { return .ownData }
     if stage == .moving, let snapshot { return .snapshot(snapshot) }

@@ -5,9 +5,9 @@ import HelixRun
 import HelixSpec
 import HelixSystem
 
-/// The record of where a cluster lives, in the bucket of its snapshots.
+/// The store of the cluster record in the snapshot bucket.
 ///
-/// It lies outside their folder, whose objects k3s takes for snapshots (pkg/etcd/s3/s3.go).
+/// The record is outside the snapshot directory, where k3s treats every object as a snapshot (pkg/etcd/s3/s3.go).
 struct ClusterRecordFile: ClusterRecordStore {
   let bucket: SnapshotBucket
   let secrets: any SecretStore
@@ -17,7 +17,7 @@ struct ClusterRecordFile: ClusterRecordStore {
   /// False for a store that rejects every conditional write.
   var sendsConditions = true
 
-  /// What the bucket holds under the record's key.
+  /// The content of the object at the record's key.
   enum Content {
     case missing
     case record(StoredRecord)
@@ -36,7 +36,7 @@ struct ClusterRecordFile: ClusterRecordStore {
 
   var key: String { ClusterRecordPath.key(cluster) }
 
-  /// - Throws: a `Diagnostic` when this `aws` cannot write on a condition; S3 is not asked.
+  /// - Throws: a `Diagnostic` when the installed aws CLI lacks conditional writes; the check sends no request to S3.
   func refuseOlderCLI() throws {
     let skeleton = try bucket.ask(["put-object", "--generate-cli-skeleton"], secrets)
     guard skeleton.status == 0, !skeleton.output.contains("IfMatch") else { return }
@@ -91,7 +91,7 @@ struct ClusterRecordFile: ClusterRecordStore {
 
   func write(_ record: ClusterRecord, over version: String?) async throws -> String? {
     let encoder = JSONEncoder()
-    // Servers read it by its lines.
+    // Servers parse the record line by line.
     encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
     let file = try SecretFile(Array(try encoder.encode(record)))
     defer { withExtendedLifetime(file) {} }
@@ -108,15 +108,17 @@ struct ClusterRecordFile: ClusterRecordStore {
     return nil
   }
 
-  /// Each generation leaves an empty object here, which outlasts the deletion or rollback of the record.
+  /// The prefix of one empty marker object per generation, which survives a deletion or rollback of the record.
   private var generationPrefix: String { "\(ClusterRecordPath.directory(cluster))/generations/" }
 
   /// Returns the highest generation that the bucket has had; nil if it shows no trace of a record.
   ///
   /// Call it before `fetch()`, so that a concurrent write cannot make the record look outdated.
   func highestGeneration() async throws -> Int? {
-    let folder = "\(ClusterRecordPath.directory(cluster))/"
-    let answer = try await ask(["list-objects-v2", "--prefix", folder, "--query", "Contents[].Key"])
+    let directory = "\(ClusterRecordPath.directory(cluster))/"
+    let answer = try await ask([
+      "list-objects-v2", "--prefix", directory, "--query", "Contents[].Key",
+    ])
     // Credentials that may only read the record are enough for a plan.
     if answer.errors.contains("(AccessDenied)") { return nil }
     guard answer.status == 0 else { throw unreachable(answer.errors) }
@@ -124,11 +126,11 @@ struct ClusterRecordFile: ClusterRecordStore {
     return keys.compactMap { key in
       if key.hasPrefix(generationPrefix) { return Int(key.dropFirst(generationPrefix.count)) }
       // Snapshots are copied here only under a record, also by versions that write no markers.
-      return snapshotTime(in: key) == nil || key.dropFirst(folder.count).contains("/") ? nil : 0
+      return snapshotTime(in: key) == nil || key.dropFirst(directory.count).contains("/") ? nil : 0
     }.max()
   }
 
-  /// The CLI takes half a second, in which steps of a run go on.
+  /// Runs the CLI on a separate thread, so that steps continue during the half second that it takes.
   func ask(_ arguments: [String]) async throws -> (status: Int, output: String, errors: String) {
     do {
       return try await onOwnThread { try bucket.ask(arguments, secrets) }
@@ -184,7 +186,7 @@ struct ClusterRecordFile: ClusterRecordStore {
 }
 
 extension ClusterRecordFile {
-  /// Nil where no failover can have moved the cluster.
+  /// Returns nil if the inventory is not configured for failovers with a cluster record.
   init?(_ inventory: Inventory, _ secrets: any SecretStore) throws(Diagnostics) {
     let targets = (inventory.aws?.targets ?? []).filter { $0.platform == .ec2 }.map(\.name.value)
     guard let aws = inventory.aws, aws.version >= 2, let spec = inventory.cluster, !targets.isEmpty,

@@ -11,7 +11,7 @@ package enum ClusterRecordPath {
 
 /// The generations of the cluster record that servers have seen.
 package enum SeenGeneration {
-  /// The fact that a server reports it in.
+  /// The fact request with which a server reports its generation.
   package static var request: FactRequest { InstalledSiteCheck.fact.request }
 
   /// Returns the highest generation that any observed host reports.

@@ -1,6 +1,6 @@
 import HelixModel
 
-/// How a store treats the conditions by which S3 lets only one of two concurrent writers succeed.
+/// A store's support for conditional writes, which let only one of two concurrent writers succeed.
 enum ConditionalWrites {
   case enforced
   /// The store accepts the write although its condition is false.
@@ -31,7 +31,7 @@ extension ClusterRecordFile {
     return result
   }
 
-  /// The error codes of a conditional write that has lost; 409 answers the second of two concurrent writes.
+  /// The error codes of a failed conditional write; the second of two concurrent writes gets 409.
   static let failedConditions = ["(PreconditionFailed)", "(ConditionalRequestConflict)"]
 
   var unenforcedConditions: Diagnostic {

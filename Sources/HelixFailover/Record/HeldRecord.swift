@@ -2,20 +2,20 @@ import HelixModel
 package import HelixPlan
 package import HelixRun
 
-/// Where a cluster's record is kept: of two who change the same version of it, one is refused.
+/// A store for the cluster record that rejects the second of two writes over the same version.
 package protocol ClusterRecordStore: Sendable {
-  /// The record with a mark of its version; nil when there is none.
+  /// Returns the record with its ETag; nil if there is none.
   func read() async throws -> StoredRecord?
-  /// The mark of the stored version, even if its content cannot be decoded; nil when there is none.
+  /// Returns the ETag of the stored object, even if its content cannot be decoded; nil if there is none.
   func currentVersion() async throws -> String?
-  /// - Returns: the new version's mark; nil when the record is not of the version `over` any more.
+  /// - Returns: The new ETag; nil if the stored record no longer has the ETag `version`.
   func write(_ record: ClusterRecord, over version: String?) async throws -> String?
 }
 
-/// A record as it was read.
+/// A cluster record and the ETag that it was read with.
 package struct StoredRecord: Hashable, Sendable {
   package var record: ClusterRecord
-  /// The ETag; nil where there is no record yet.
+  /// The ETag; nil if there is no record yet.
   package var version: String?
 
   package init(_ record: ClusterRecord, version: String?) {
@@ -24,22 +24,22 @@ package struct StoredRecord: Hashable, Sendable {
   }
 }
 
-/// The record in the hands of the run that it names, which alone may change where the cluster lives.
+/// The cluster record while a run holds it; only that run may change the active site.
 ///
-/// It never expires. Whoever takes it over makes the run before find that out at its next step.
+/// The hold never expires. After a takeover, the previous holder detects the loss before its next step.
 package actor HeldRecord {
   package private(set) var record: ClusterRecord
   private var version: String?
   private let store: any ClusterRecordStore
-  /// What S3 is being asked, for all steps that want to begin meanwhile.
-  private var question: Task<StoredRecord?, any Error>?
+  /// The read in flight, shared by all steps that start while it is pending.
+  private var pendingRead: Task<StoredRecord?, any Error>?
 
   /// The wait after a takeover: earlier versions begin steps for up to 10 s after reading the record.
   private static let takeoverDelay: Duration = .seconds(20)
 
-  /// Takes the record as the operator has seen it.
+  /// Acquires the record in the version that the operator has seen.
   ///
-  /// - Throws: a `Diagnostic` when somebody has changed it since.
+  /// - Throws: a `Diagnostic` when the record has changed since it was read.
   package init(
     taking stored: StoredRecord, for run: RunIdentity, _ store: any ClusterRecordStore,
     clock: any RunClock = SystemClock(), _ edit: @Sendable (inout ClusterRecord) -> Void
@@ -59,7 +59,7 @@ package actor HeldRecord {
     if let former, !former.isGone { try await clock.sleep(for: Self.takeoverDelay) }
   }
 
-  /// - Throws: a `Diagnostic` when another run has the record by now.
+  /// - Throws: a `Diagnostic` when another run has taken over the record.
   package func change(_ edit: @Sendable (inout ClusterRecord) -> Void) async throws {
     var next = record
     edit(&next)
@@ -69,7 +69,7 @@ package actor HeldRecord {
     if isCurrent, let written = try await store.write(next, over: version) {
       version = written
     } else {
-      // The answer to a write that came through may have been lost, and the write been repeated.
+      // The write may have succeeded, and been retried because its response was lost.
       let found = try await store.read()
       guard let found, found.record == next else { throw Self.lost(to: found?.record) }
       version = found.version
@@ -77,19 +77,19 @@ package actor HeldRecord {
     record = next
   }
 
-  /// Reads the record again, and lets a step begin only if it is still this run's.
+  /// Reads the record again before a step, and throws unless this run still holds it.
   package func check() async throws {
-    let question = question ?? Task { [store] in try await store.read() }
-    self.question = question
-    defer { self.question = nil }
-    let found = try await question.value
+    let read = pendingRead ?? Task { [store] in try await store.read() }
+    pendingRead = read
+    defer { pendingRead = nil }
+    let found = try await read.value
     guard found?.record == record else { throw Self.lost(to: found?.record) }
   }
 
-  /// Gives the record back, whatever the run has come to; the next one goes on there.
+  /// Releases the record regardless of the run's outcome; the next run resumes from the recorded state.
   package func release() async {
     guard record.run != nil else { return }
-    // Who takes over from a run that could not even say this is asked to confirm it.
+    // If this write fails, the next run may have to confirm a takeover.
     try? await change { $0.run = nil }
   }
 

@@ -1,13 +1,13 @@
 extension ClusterRecord {
-  /// The first record of a cluster: where releases without one have left it, as the tags of its
-  /// failover targets and the hosts at home tell; nil when these contradict each other.
+  /// Derives the first record from the state that older versions left in the targets' tags and at the primary site; nil
+  /// if those contradict each other.
   init?(cluster: String, _ targets: [String: TargetMachines], homeServes: Bool, folder: String) {
     self.init(cluster: cluster)
     var found: Set<String> = homeServes ? [Self.home] : []
     for (target, machines) in targets.sorted(by: { $0.key < $1.key }) {
       switch machines.stage {
       case .moving(let name):
-        // At home it goes on from this snapshot only when it does not run there.
+        // The move resumes from this snapshot only if the primary site is not serving.
         guard !homeServes else { continue }
         let former = name.hasPrefix("back-") ? target : Self.home
         found.insert(former)
@@ -21,7 +21,7 @@ extension ClusterRecord {
         destination = target
         self.target = target
       case .serving: found.insert(target)
-      // Machines alone prove nothing: they may be those of a drill.
+      // Machines alone prove nothing, because they may belong to a drill.
       case .returned, .idle, nil: break
       }
     }

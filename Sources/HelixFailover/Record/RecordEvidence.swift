@@ -1,4 +1,4 @@
-/// What is known about a cluster apart from its record, to detect a record that was deleted or rolled back.
+/// Evidence from outside the cluster record, used to detect a record that was deleted or rolled back.
 package struct RecordEvidence: Hashable, Sendable {
   /// The highest generation that the bucket or a server has seen; nil if neither has seen a record.
   package let generation: Int?
@@ -29,7 +29,7 @@ package struct RecordEvidence: Hashable, Sendable {
     return targets.isEmpty ? .success(stored) : .failure(.unexplainedMachines(targets))
   }
 
-  /// A move deletes the machines of all other targets before it completes.
+  /// Returns the targets that should have no machines, because a completed move deletes those of all other targets.
   private func unexplainedTargets(by record: ClusterRecord) -> [String] {
     guard record.destination == nil else { return [] }
     return targetsWithMachines.filter { $0 != record.place && $0 != record.drill }

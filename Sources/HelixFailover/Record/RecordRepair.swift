@@ -11,7 +11,7 @@ package struct RecordRepair {
   /// The reason why the repair needs interactive approval.
   let confirmationReason: Diagnostic?
 
-  /// What the operator has named, and the snapshots in the bucket.
+  /// The operator's arguments, and the snapshots in the bucket.
   struct Request {
     var cluster: String
     /// The value of `--place`.
@@ -26,7 +26,7 @@ package struct RecordRepair {
 
   /// Returns nil if the record needs no repair.
   ///
-  /// - Throws: a `Failure` when `--place` contradicts a sound record, or names a site without the data.
+  /// - Throws: a `Failure` when `--place` contradicts a valid record, or names a site without the data.
   init?(_ request: Request, _ survey: SiteSurvey) throws {
     let site = request.site
     switch survey.record {
@@ -34,7 +34,7 @@ package struct RecordRepair {
     case .success(let record) where record.place == site: return nil
     case .success where survey.version == nil:
       problem = Diagnostic("\(request.cluster) has no cluster record")
-    case .success(let record): throw Failure(.refused, Self.soundRecordRefusal(record))
+    case .success(let record): throw Failure(.refused, Self.validRecordRefusal(record))
     }
     let state = try survey.state(of: site)
     var record = survey.evidence.repairedRecord(
@@ -69,7 +69,7 @@ package struct RecordRepair {
       ?? "it has saved no snapshot"
   }
 
-  private static func soundRecordRefusal(_ record: ClusterRecord) -> Diagnostic {
+  private static func validRecordRefusal(_ record: ClusterRecord) -> Diagnostic {
     Diagnostic(
       "\(record.cluster) lives at \(record.place)",
       reason: "--place only repairs a record that is missing, outdated or undecodable",

@@ -17,7 +17,7 @@ for kind in deployments statefulsets daemonsets; do
     *) printf '%s\n' "$used" | grep -qE "$actors" || continue ;;
     esac
     case $kind in
-    # A DaemonSet has no replica count, so it gets a label selector that matches no node.
+    # A DaemonSet has no replica count, so it gets a node selector that matches no node.
     daemonsets) patch='{"spec":{"template":{"spec":{"nodeSelector":{"helix.infra/drill":"none"}}}}}' ;;
     *) patch='{"spec":{"replicas":0}}' ;;
     esac

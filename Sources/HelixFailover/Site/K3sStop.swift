@@ -34,13 +34,13 @@ struct K3sStop: Resource {
   }
 
   func outcome(
-    whenUnreachable silence: Diagnostic, _ facts: inout FactReader
+    whenUnreachable cause: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
-    guard movedTo != nil else { return .deferred(silence) }
+    guard movedTo != nil else { return .deferred(cause) }
     return .deferred(
       Diagnostic(
         "\(host) cannot be reached, so k3s may still run there",
-        reason: silence.summary,
+        reason: cause.summary,
         remedy:
           "a server that reads where the cluster lives stops by itself; switch off any other",
         at: .host(host, address: nil)))
@@ -53,9 +53,9 @@ struct K3sStop: Resource {
   }
 }
 
-/// The generation of the record with which a move stops or starts a server, so that no older record reverses it.
+/// Stores the generation that stops or starts a server, so that an older record cannot reverse that decision.
 ///
-/// The server may be switched off before it reads that record itself.
+/// The server may be powered off before it reads that record itself.
 struct StoredGeneration: Resource {
   let host: HostName
   let generation: Int

@@ -3,10 +3,10 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// A copy of a cluster that does nothing outside itself; made while its scheduler is off.
+/// Stops a drill cluster's workloads that have external side effects; it is applied while the scheduler is disabled.
 struct QuietCopy: Resource {
   let host: HostName
-  /// `namespace/name` of deployments and stateful sets.
+  /// Further deployments, stateful sets and daemon sets to stop, as `namespace/name`.
   let others: [String]
 
   var address: ResourceAddress { ResourceAddress(.cluster, kind: "quiet") }
@@ -22,8 +22,8 @@ struct QuietCopy: Resource {
         ]))
   }
 
-  /// What acts on the world outside the cluster, by parts of its images' names: GitOps, DNS records,
-  /// certificates, tunnels, machines, volumes, backups, upgrades, alerts.
+  /// Substrings of the image names of workloads with external side effects: GitOps, DNS records, certificates, tunnels,
+  /// machines, volumes, backups, upgrades and alerts.
   private static let actors = [
     "fluxcd/", "argocd", "external-dns", "cert-manager", "cloudflared", "tailscale",
     "cluster-autoscaler", "karpenter", "cloud-controller-manager", "csi-provisioner",

@@ -5,18 +5,18 @@ import HelixPlan
 import HelixSpec
 import HelixStatus
 
-/// The hosts of one inventory, for what is asked before there is a plan: also where no cluster runs.
+/// The hosts of one inventory, for queries that precede a plan and must work without a running cluster.
 struct Site {
-  /// The inventory's folder or hosts file.
+  /// The inventory's directory or hosts file.
   let path: String
   let inventory: Inventory
   let settings: RunSettings
 
   /// - Parameters:
-  ///   - path: The inventory's folder or hosts file.
+  ///   - path: The inventory's directory or hosts file.
   ///   - settings: The command's settings.
   ///   - text: The content of that hosts file, which is then not read from disk.
-  /// - Throws: the mistakes in the inventory.
+  /// - Throws: the errors in the inventory.
   init(_ path: String, _ settings: RunSettings, text: String? = nil) throws(Diagnostics) {
     self.path = path
     self.settings = settings
@@ -43,7 +43,7 @@ struct Site {
 
   /// Returns the status of the cluster, and the highest generation of its record that a server has seen.
   ///
-  /// Hosts that do not answer count as down.
+  /// Unreachable hosts count as down.
   func survey() async throws -> (status: StatusReport, generation: Int?) {
     guard let cluster = inventory.cluster else { throw Diagnostics([]) }
     let query = try StatusQuery(cluster, inventory: inventory, shown: nodes)
@@ -58,12 +58,12 @@ struct Site {
     )
   }
 
-  /// What the aws CLI answers.
+  /// Reads facts with the aws CLI.
   func askAWS(_ requests: [FactRequest]) async throws -> Observation {
     try await observe([.aws: requests])
   }
 
-  /// The hosts file of a failover target, beside this inventory.
+  /// Returns the hosts file of a failover target, which is next to this inventory.
   func hostsFile(of target: String) -> TargetHostsFile {
     TargetHostsFile(target, beside: path, inventory)
   }
@@ -81,7 +81,7 @@ struct Site {
 }
 
 extension StatusReport {
-  /// A failover marks empty hosts too, which makes their status unclear rather than new.
+  /// The state of the site; a failover also marks empty hosts, which makes their status unclear rather than new.
   var siteState: ClusterRecord.SiteState { mayServe ? .running : hasNoData ? .gone : .silent }
 
   /// Whether k3s runs on a server, with or without quorum.
@@ -97,7 +97,7 @@ extension StatusReport {
     nodes.filter { $0.role == .server }.compactMap(\.unreachable)
   }
 
-  /// Whether the cluster serves: where servers contradict each other, one that is active may.
+  /// Whether the cluster may be serving: it is running, or its status is unclear and k3s is active on a server.
   var mayServe: Bool {
     status == .running
       || status == .unclear

@@ -8,7 +8,7 @@ import HelixSpec
 /// It reads the cluster record in S3 before k3s starts, and every minute.
 struct SiteCheck: Resource {
   let host: HostName
-  /// Where the record is.
+  /// The bucket that contains the cluster record.
   let bucket: SnapshotBucket
   let cluster: String
   /// The server's site: home, or a failover target.
@@ -110,7 +110,7 @@ extension SiteCheckFiles {
 }
 
 extension SiteCheck {
-  /// Returns the checks for the servers among some hosts, if the cluster can fail over.
+  /// Returns the checks for the servers among `hosts`, if the cluster can fail over.
   static func resources(
     on hosts: [HostName], in inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {

@@ -15,7 +15,7 @@ struct InstallFirstServer: ClusterOperation {
   }
 }
 
-/// Downloads a snapshot on that server, and checks that the token opens it.
+/// Downloads a snapshot on the first server, and checks that the token can decrypt it.
 struct VerifySnapshot: ClusterOperation {
   let snapshot: ClusterRecord.Snapshot
 
@@ -62,24 +62,24 @@ struct StartRestoredServer: ClusterOperation {
 
 /// Stops k3s on every reachable host of a site, or allows it to run again.
 struct FenceSite: ClusterOperation {
-  /// The site that takes over; nil removes the fence.
+  /// The new active site; nil removes the fence.
   let movedTo: String?
-  /// The generation of the cluster record that decided it, which servers store.
-  let generation: Int?
+  /// The generation of the cluster record with this decision, which servers store.
+  let generation: Int
   let leavesDrift = true
 
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
-    let generations = generation.map { generation in
-      cluster.servers.map { StoredGeneration(host: $0.host, generation: generation) }
+    let generations = cluster.servers.map {
+      StoredGeneration(host: $0.host, generation: generation)
     }
-    return (generations ?? []) + cluster.members.map { K3sStop(host: $0.host, movedTo: movedTo) }
+    return generations + cluster.members.map { K3sStop(host: $0.host, movedTo: movedTo) }
   }
 }
 
-/// Stops the workloads with which the copy of a drill would act on production.
+/// Stops the workloads of a drill's cluster that would affect production.
 struct IsolateCopy: ClusterOperation {
   /// Further workloads to stop, as `namespace/name`.
   let others: [String]

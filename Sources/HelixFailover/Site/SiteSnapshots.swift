@@ -3,13 +3,13 @@ import HelixK3s
 import HelixModel
 import HelixSpec
 
-/// The snapshots of a cluster by the sites that have saved them, each in a folder of its own.
+/// The snapshots of a cluster, in one directory for each site.
 struct SiteSnapshots {
   let bucket: SnapshotBucket
   let secrets: any SecretStore
   let cluster: ClusterSpec
 
-  /// - Throws: a `Diagnostic` when k3s does not copy them to where the targets look for them.
+  /// - Throws: a `Diagnostic` when k3s does not upload snapshots to the bucket that the targets read.
   init(_ home: Site) throws {
     guard let cluster = home.inventory.cluster else { throw Diagnostics([]) }
     let bucket = try SnapshotBucket(cluster, home.inventory)
@@ -40,14 +40,14 @@ struct SiteSnapshots {
       from: site)
   }
 
-  /// The newest of a site that the token in force opens.
+  /// Returns the newest snapshot of a site that is not known to need a different token.
   func newest(of site: String) throws -> ClusterRecord.Snapshot? {
     try bucket(of: site).newest(openedBy: cluster.k3s.token.value, secrets).map {
       snapshot($0, of: site)
     }
   }
 
-  /// Whether the current token opens a snapshot, according to its metadata.
+  /// Compares the current token with the hash in a snapshot's metadata.
   ///
   /// - Throws: a `Diagnostic` when the snapshot does not exist.
   func token(of snapshot: ClusterRecord.Snapshot) throws -> EtcdSnapshot.Token {
@@ -56,7 +56,7 @@ struct SiteSnapshots {
     return try own.match(of: cluster.k3s.token.value, with: snapshot.name, secrets)
   }
 
-  /// Returns the reason why no destination could prove that it can restore a snapshot.
+  /// Returns an error if the snapshot needs a different token, or if no destination could verify its token.
   func obstacle(to snapshot: ClusterRecord.Snapshot, _ token: EtcdSnapshot.Token) -> Diagnostic? {
     switch token {
     case .matches: nil
@@ -76,7 +76,7 @@ struct SiteSnapshots {
     }
   }
 
-  /// Refuses a snapshot that is gone or has an obstacle, and returns whether its token is known to match.
+  /// Throws if a snapshot is missing or unusable, and returns whether its token is known to match.
   @discardableResult
   func requireUsable(_ snapshot: ClusterRecord.Snapshot) throws -> Bool {
     let token = try token(of: snapshot)
@@ -84,7 +84,7 @@ struct SiteSnapshots {
     return token == .matches
   }
 
-  /// The copies of the snapshots that moves have chosen.
+  /// Returns the copies of the snapshots that earlier moves selected.
   func kept() throws -> [ClusterRecord.Snapshot] {
     var kept = bucket
     kept.folder = ClusterRecordPath.directory(cluster.name.value)
@@ -94,7 +94,7 @@ struct SiteSnapshots {
     }
   }
 
-  /// The newest of each site, whoever opens them.
+  /// Returns the newest snapshot of each site, regardless of its token.
   func newestOfEach(_ sites: [String]) throws -> [ClusterRecord.Snapshot] {
     try sites.compactMap { site in
       try bucket(of: site).list(secrets).max { $0.savedByName < $1.savedByName }.map {
@@ -103,7 +103,7 @@ struct SiteSnapshots {
     }
   }
 
-  /// - Throws: a `Diagnostic` when no site has saved one of this name.
+  /// - Throws: a `Diagnostic` when no site has saved a snapshot with this name.
   func named(_ name: String, of sites: [String]) throws -> ClusterRecord.Snapshot {
     if let found = try kept().first(where: { $0.name == name }) { return found }
     var all: [String] = []
@@ -118,7 +118,7 @@ struct SiteSnapshots {
         ?? "list them with: aws s3 ls --recursive s3://\(bucket.name)")
   }
 
-  /// Copies a snapshot to where no k3s deletes it.
+  /// Copies a snapshot to a directory that k3s does not prune.
   func keep(_ snapshot: ClusterRecord.Snapshot) throws -> ClusterRecord.Snapshot {
     var kept = snapshot
     kept.folder = ClusterRecordPath.directory(cluster.name.value)
@@ -133,11 +133,11 @@ struct SiteSnapshots {
 }
 
 extension EtcdSnapshot {
-  /// The time in its name, which a copy keeps; k3s writes it last (pkg/etcd/snapshot.go).
+  /// The timestamp that k3s appends to the name (pkg/etcd/snapshot.go), which copying preserves.
   fileprivate var savedByName: Int { snapshotTime(in: name) ?? saved }
 }
 
-/// When a snapshot was saved, by its name.
+/// Parses the timestamp at the end of a snapshot's name.
 func snapshotTime(in name: String) -> Int? {
   let time = name.split(separator: "-").last?.prefix { $0 != "." } ?? ""
   return time.count == 10 ? Int(time) : nil

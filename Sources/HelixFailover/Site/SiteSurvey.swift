@@ -6,7 +6,7 @@ package struct SiteSurvey {
   package let home: StatusReport
   /// The status of the targets whose servers run and have known host keys.
   let targets: [String: StatusReport]
-  /// An outage in one target's region must not prevent a failover to another, so errors are thrown on use.
+  /// The machines of each target; errors are thrown on use, so that one region's outage does not block other targets.
   let machines: [String: Result<TargetMachines, Diagnostic>]
   package let evidence: RecordEvidence
   /// The record, or the reason why it cannot be trusted.
@@ -33,11 +33,11 @@ package struct SiteSurvey {
     if let report = report(of: site) { return report.siteState }
     let machines = try machines(of: site)
     for server in machines.all where server.role == .server { _ = try server.requiredHostKey() }
-    // Stopped machines have their data.
+    // Stopped machines keep their data.
     return machines.stopped > 0 ? .silent : .gone
   }
 
-  /// Returns the sites where k3s runs although the record names another one, and no drill.
+  /// Returns the sites where k3s runs although the record names them neither as active nor for a drill.
   func straySites(by record: ClusterRecord) -> [String] {
     ([ClusterRecord.home] + targets.keys.sorted()).filter { site in
       site != record.place && site != record.drill && report(of: site)?.runsK3s == true
@@ -92,7 +92,7 @@ extension SiteSurvey {
       version: content.version)
   }
 
-  /// The first record needs the machines of every target.
+  /// Derives the first record, which requires the machines of every target.
   private static func initialRecord(
     _ file: ClusterRecordFile, _ machines: [String: Result<TargetMachines, Diagnostic>],
     _ home: StatusReport, _ evidence: RecordEvidence

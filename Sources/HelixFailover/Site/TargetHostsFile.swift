@@ -3,35 +3,33 @@ import HelixApp
 import HelixModel
 import HelixSpec
 
-/// The hosts file of a failover target, which stands beside the inventory's own: every command takes it
-/// with `-i`.
+/// The hosts file of a failover target, which is next to the inventory's own and which every command accepts with `-i`.
 struct TargetHostsFile {
   let path: String
-  /// The site at home, whose groups the machines join.
+  /// The inventory of the primary site, whose groups the machines join.
   private let inventory: Inventory
   private let target: String
 
   init(_ target: String, beside source: String, _ inventory: Inventory) {
-    var isFolder = ObjCBool(false)
-    let isThere = FileManager.default.fileExists(atPath: source, isDirectory: &isFolder)
-    let folder =
-      isThere && !isFolder.boolValue
+    var isDirectory = ObjCBool(false)
+    let exists = FileManager.default.fileExists(atPath: source, isDirectory: &isDirectory)
+    let directory =
+      exists && !isDirectory.boolValue
       ? URL(fileURLWithPath: source).deletingLastPathComponent().relativePath : source
-    path = "\(folder)/hosts-\(target).yaml"
+    path = "\(directory)/hosts-\(target).yaml"
     self.inventory = inventory
     self.target = target
   }
 
-  /// What the machines run differently than the site at home.
+  /// The use of the machines, which determines how their settings differ from the primary site's.
   enum Purpose {
     case failover
-    /// A copy that must not act yet: nothing is scheduled.
+    /// A drill whose workloads are not isolated yet, so the scheduler is disabled.
     case quietDrill
     case drill
   }
 
-  /// - Throws: a `Diagnostic` when it cannot be written, or cluster.yaml does not take the machines for
-  ///   its nodes.
+  /// - Throws: a `Diagnostic` when the file cannot be written, or cluster.yaml does not select the machines as nodes.
   func write(_ machines: [TargetMachine], for purpose: Purpose) throws {
     guard let cluster = inventory.cluster, !machines.isEmpty else { return }
     try OwnerOnlyFile.write(Data(text(machines, for: purpose).utf8), to: path)
@@ -56,7 +54,7 @@ struct TargetHostsFile {
     guard let cluster = inventory.cluster else { throw Diagnostics([]) }
     let named = machines.map { (name: $0.node ?? $0.id, machine: $0) }
     let hosts = try named.map { name, machine in
-      // The site's own way to its hosts leads elsewhere.
+      // Override the primary site's connection settings, which do not apply to these machines.
       """
           \(yamlText(name)):
             ansible_host: \(yamlText(machine.publicName))
@@ -102,18 +100,18 @@ struct TargetHostsFile {
       case .failover: ", server-config: { etcd-s3-folder: \(Self.folder(of: target)) }"
       case .quietDrill:
         ", server-config: { disable-scheduler: true, etcd-disable-snapshots: true }"
-      case .drill: ", server-config: { etcd-s3-folder: \(Self.drillFolder) }"
+      case .drill: ", server-config: { etcd-s3-folder: \(Self.drillDirectory) }"
       }
     return "k3s: { endpoint: \(yamlText(endpoint))\(settings) }\(kubeconfig)"
   }
 
-  /// Where the target's own snapshots go: those of a site at home that comes back meanwhile are the past.
+  /// Returns the target's own snapshot directory; a primary site that comes back would save stale snapshots.
   static func folder(of target: String) -> String { "helix-\(target)" }
 
-  /// Where snapshots of drills go, so that nobody takes them for those of production.
-  private static let drillFolder = "helix-drill"
+  /// The directory for the snapshots of drills, so that they are not mistaken for production snapshots.
+  private static let drillDirectory = "helix-drill"
 
-  /// The groups that all of some hosts are in.
+  /// Returns the groups that contain all of the hosts.
   private func common(_ hosts: [HostName]) -> [String] {
     let groups = hosts.compactMap { inventory.host($0).map { Set($0.groups) } }
     guard let first = groups.first else { return [] }

@@ -5,14 +5,14 @@ package import HelixModel
 import HelixSSH
 import HelixSpec
 
-/// Whether this machine could fail over to a target, as far as that is known without starting a machine.
+/// The readiness of a failover from this machine to a target, as far as it can be checked without starting machines.
 package struct TargetStatus {
   package let target: FailoverTarget
-  /// CloudFormation's stack in words.
+  /// A description of the CloudFormation stack.
   package var stack = "unknown"
-  /// Those that run.
+  /// The number of running machines.
   package var machines = 0
-  /// What a failover would begin with.
+  /// The snapshot that a failover would restore.
   package var snapshot: ClusterRecord.Snapshot?
   /// Whether that snapshot has no token hash.
   package var isTokenUnproven = false
@@ -49,7 +49,7 @@ package struct TargetStatus {
     }
   }
 
-  /// This also proves the AWS credentials.
+  /// Checks the stack, which also verifies the AWS credentials.
   private mutating func checkStack(_ home: Site) async throws {
     let observation = try await home.askAWS(target.stateRequests)
     let state = try target.state(observation)
@@ -94,7 +94,7 @@ package struct TargetStatus {
         + " a playbook with the role \(AWSFailoverRole.role.name)", at: location)
   }
 
-  /// Downloads k3s into the cache unless it is there: a cached checksum list does not prove the mirror.
+  /// Downloads k3s unless it is cached, because a cached checksum list does not prove that the mirror works.
   private func checkArtifact(_ cluster: ClusterSpec) async throws {
     guard let k3s = ArtifactReference.k3s(cluster.k3s.version.value, machine: target.architecture)
     else { return }
