@@ -75,7 +75,7 @@ struct K3sPhases {
 extension K3sPhases {
   private var servers: [K3sNode] { nodes.filter { $0.role == .server } }
 
-  /// Whether this play has the cluster-wide phases of an upgrade: it is the first one with servers.
+  /// Whether this play is the first with servers, which runs the cluster-wide phases of an upgrade.
   private var leadsUpgrade: Bool {
     let earlier = call.earlier[K3sRole.role.name] ?? []
     return cluster.upgradesOverSSH && !servers.isEmpty
@@ -88,7 +88,7 @@ extension K3sPhases {
     servers.compactMap { SnapshotDirectory(on: $0) }
   }
 
-  /// Precedes k3s, so that joining nodes can reach the address.
+  /// The virtual IP, which precedes k3s so that joining nodes can reach it.
   private var virtualIP: [any Resource] {
     guard spec.k3s.holdsEndpoint, let endpoint = spec.k3s.endpoint else { return [] }
     return servers.map {
@@ -101,7 +101,7 @@ extension K3sPhases {
     leadsUpgrade ? [ClusterSnapshot(cluster: cluster)] : []
   }
 
-  /// A rotation adds its own phases around the rolling restart.
+  /// The rolling restart, with the phases that a rotation adds around it.
   private var rollout: [any Resource] {
     let restart = nodes.flatMap(rollout(on:))
     return cluster.rotation?.phases(of: cluster, restart: restart) ?? restart
@@ -117,7 +117,7 @@ extension K3sPhases {
       ? [RemainingUpgrades(cluster: cluster)] : []
   }
 
-  /// The play with the last server writes the file, unless the run is limited to some servers.
+  /// The kubeconfig, written by the play with the last server unless the run is limited to some servers.
   private var kubeconfig: [any Resource] {
     guard !servers.isEmpty, let kubeconfig = spec.kubeconfig,
       cluster.servers.allSatisfy({ cluster.managed.contains($0.host) })

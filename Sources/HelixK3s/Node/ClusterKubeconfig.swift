@@ -2,10 +2,10 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The admin's kubeconfig on the machine that runs helix-infra.
+/// The admin kubeconfig on the machine that runs helix-infra.
 ///
-/// Every server has its own admin certificate, so the file is right when it holds what any living
-/// server would give. In a merged file only the four values that make the membership work are compared.
+/// Every server has its own admin certificate, so the file is current if it matches that of any running server. In a
+/// merged file, only the address, CA, certificate and key are compared.
 struct ClusterKubeconfig: Resource {
   let cluster: K3sCluster
   let spec: KubeconfigSpec
@@ -23,7 +23,7 @@ struct ClusterKubeconfig: Resource {
     }
   }
 
-  private var kept: Fact<KubeconfigContent?> {
+  private var localFact: Fact<KubeconfigContent?> {
     KubeconfigContent.kept(at: spec.path.value, name: cluster.name)
   }
 
@@ -31,19 +31,19 @@ struct ClusterKubeconfig: Resource {
     let served = rewrite.map { rewrite in
       cluster.servers.map { FactQuery(KubeconfigContent.served(rewrite), on: $0.host) }
     }
-    return cluster.facts.clusterState + (served ?? []) + [FactQuery(kept, on: .controller)]
+    return cluster.facts.clusterState + (served ?? []) + [FactQuery(localFact, on: .controller)]
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
-    let local = try facts.read(kept, on: .controller)
+    let local = try facts.read(localFact, on: .controller)
     guard let rewrite, let source = source(clusterState) else {
       return .deferred(
         Diagnostic("no server of \(cluster.name) has a kubeconfig yet", at: spec.path.location)
       )
     }
     if let local, !spec.merge, local.clusters > 1 || !local.namesOurs {
-      return .refused(holdsOthers)
+      return .refused(containsOtherClusters)
     }
     let renews = [.certificates, .authorities].contains(cluster.rotation?.subject)
     let isRenewed = renews && facts.changing(ClusterState.service(source)) != nil
@@ -60,7 +60,7 @@ struct ClusterKubeconfig: Resource {
     return .change(change)
   }
 
-  /// Where the file is taken from: a server that lives, or the one that begins the cluster.
+  /// Returns the server to fetch the file from: one that runs, has data, or initializes the cluster.
   private func source(_ clusterState: ClusterState) -> HostName? {
     switch clusterState.status {
     case .running: clusterState.runningServers.first?.host
@@ -154,7 +154,7 @@ struct ClusterKubeconfig: Resource {
       steps: [step("fetch", "fetch the kubeconfig from \(source)", on: source, [.fetch(fetch)])])
   }
 
-  private var holdsOthers: Diagnostic {
+  private var containsOtherClusters: Diagnostic {
     Diagnostic(
       "\(spec.path.value) holds other clusters",
       reason: "it would be replaced by a file with \(cluster.name) alone",
@@ -162,17 +162,16 @@ struct ClusterKubeconfig: Resource {
   }
 }
 
-/// How the admin's kubeconfig of a server becomes one for people elsewhere: with the address and the
-/// names it has outside.
+/// Rewrites a server's admin kubeconfig for remote use, with the cluster's external address and name.
 struct KubeconfigRewrite: Sendable, Hashable {
-  /// The API's address outside: `https://192.0.2.1:6443`.
+  /// The external address of the API, such as `https://192.0.2.1:6443`.
   var server: String
-  /// What cluster, context and user are called.
+  /// The name of the cluster, context and user entries.
   var name: String
 
-  /// Prints the rewritten file.
+  /// The script that prints the rewritten file.
   ///
-  /// Its entries are called `default`, or what `write-kubeconfig-name` sets (k3s 469d009fb,
+  /// The original entries are named `default`, or as `write-kubeconfig-name` sets (k3s 469d009fb,
   /// pkg/clientaccess/kubeconfig.go).
   var script: String {
     let quoted = Self.escaped(yamlText(name))
@@ -186,7 +185,7 @@ struct KubeconfigRewrite: Sendable, Hashable {
       + " \(K3sPaths.kubeconfig)"
   }
 
-  /// For the right side of sed's `s|…|…|`.
+  /// Escapes text for the replacement of sed's `s|…|…|`.
   private static func escaped(_ text: String) -> String {
     text.map { #"\|&"#.contains($0) ? "\\\($0)" : "\($0)" }.joined()
   }

@@ -11,7 +11,7 @@ package enum Corrections {
 
 /// A file of a node that may need corrections.
 package protocol CorrectableResource: ServicePart {
-  /// False if both kinds of comparison always have the same outcome.
+  /// False if written and postponed corrections always have the same outcome.
   var mayNeedCorrections: Bool { get }
   func outcome(
     _ corrections: Corrections, _ facts: inout FactReader

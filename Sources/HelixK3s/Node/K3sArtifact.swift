@@ -2,7 +2,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The k3s binary of the wanted release, verified against the release's checksum list.
+/// The k3s binary of the desired version, verified against the release's checksum list.
 struct K3sArtifact: ServicePart {
   static let kind = "k3s-artifact"
   let node: K3sNode
@@ -24,7 +24,7 @@ struct K3sArtifact: ServicePart {
   func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     if let outcome = try release.byController(&facts) { return PartOutcome(outcome) }
     guard let artifact = artifacts(&facts).first else {
-      // The host's own check names the machine.
+      // `K3sPreflight` reports the unsupported architecture.
       return PartOutcome(.deferred(Diagnostic("no k3s release runs on \(node.host)")))
     }
     let installed = try facts.read(InstalledBinary.fact, on: node.host)
@@ -83,7 +83,7 @@ struct K3sArtifact: ServicePart {
     }
   }
 
-  /// A disk without space for another version; on an agent, it does not stop the other nodes.
+  /// Returns the outcome if the disk cannot hold another version; an agent does not block the other nodes.
   private func obstacle(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
     let machine = try facts.read(MachineFacts.fact, on: node.host)
     return node.obstacle(to: .upgrade, on: machine).map {

@@ -2,7 +2,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// k3s's config file, compared by what it says rather than by how it is written.
+/// The k3s config file, compared by its settings rather than by its text.
 struct K3sConfig: CorrectableResource {
   static let kind = "k3s-config"
   let node: K3sNode
@@ -45,8 +45,8 @@ struct K3sConfig: CorrectableResource {
         try has.map { has throws(Diagnostic) in
           try comparison.agree(has, wanted)
         } ?? false
-      let mayBeginAgain = agrees && comparison.mayBeginAgain(has, wanted)
-      let fields = self.fields(installed, wanted, differs: !agrees || mayBeginAgain)
+      let mayReinitialize = agrees && comparison.mayReinitialize(has, wanted)
+      let fields = self.fields(installed, wanted, differs: !agrees || mayReinitialize)
       var postponed: Diagnostic?
       if corrections == .postponed {
         postponed =
@@ -66,7 +66,7 @@ struct K3sConfig: CorrectableResource {
       case .other:
         let file = Self.file(wanted)
         return self.replace([file], context) { change([file.instruction($0)]) }
-      case .joinConfig, .marks:
+      case .joinConfig, .readOnceKeys:
         return PartOutcome(.change(change(Self.quietly(wanted, on: self.node.role))))
       case .mode: return PartOutcome(.change(change([keepToRoot(K3sPaths.config)])))
       }
@@ -76,13 +76,13 @@ struct K3sConfig: CorrectableResource {
   private func need(
     _ has: K3sSettings?, _ wanted: K3sSettings, agrees: Bool, _ comparison: K3sConfigComparison
   ) throws(Diagnostic) -> Need {
-    if agrees { return comparison.mayBeginAgain(has, wanted) ? .joinConfig : .mode }
+    if agrees { return comparison.mayReinitialize(has, wanted) ? .joinConfig : .mode }
     let context = comparison.context
-    // A file that waits for its restart must go on looking as if it did.
+    // A file that awaits a restart must stay newer than the process.
     guard let has, context.membership.isMember, !context.state.newerFiles.contains(K3sPaths.config),
       try comparison.agree(has.without(readOnce), wanted.without(readOnce))
     else { return .other }
-    return .marks
+    return .readOnceKeys
   }
 
   private func fields(
@@ -95,7 +95,7 @@ struct K3sConfig: CorrectableResource {
     var fields: [FieldChange] = []
     if differs {
       fields.append(
-        FieldChange(K3sPaths.config, diff: unifiedDiff(from: Self.forPeople(text), to: shown)))
+        FieldChange(K3sPaths.config, diff: unifiedDiff(from: Self.displayText(text), to: shown)))
     }
     if installed.mode != "600 root" {
       fields.append(FieldChange("mode", before: installed.mode, after: "600 root"))
@@ -116,20 +116,20 @@ struct K3sConfig: CorrectableResource {
       steps: [step("write", "write k3s's config on \(node.host)", on: node.host, instructions)])
   }
 
-  /// What k3s reads only when a node registers, and `K3sLabelsAndTaints` tells a running one; and where an
-  /// agent joins: one that runs knows all servers.
+  /// The keys that k3s reads only when a node joins: labels and taints, which `K3sLabelsAndTaints` updates on a running
+  /// node, and an agent's join address, since a running agent knows all servers.
   private var readOnce: Set<String> {
-    let marks: Set<String> = ["node-label", "node-taint"]
-    return node.role == .agent ? marks.union(["server"]) : marks
+    let keys: Set<String> = ["node-label", "node-taint"]
+    return node.role == .agent ? keys.union(["server"]) : keys
   }
 
-  /// How much of the file is not as it should be.
+  /// The part of the file that differs.
   private enum Need {
     case other
-    /// Only the way into the cluster, which a running member does not look at.
+    /// Only `cluster-init` and `server`, which a running member ignores.
     case joinConfig
-    /// Only what a running member does not look at either.
-    case marks
+    /// Only the keys of `readOnce`, which a running member also ignores.
+    case readOnceKeys
     case mode
   }
 
@@ -137,7 +137,7 @@ struct K3sConfig: CorrectableResource {
     switch need {
     case .other: installed.text == nil ? "there is no config" : "the config differs"
     case .joinConfig: "with cluster-init it would start a second cluster if its data were lost"
-    case .marks: "only what k3s reads when it joins differs, so it is not restarted"
+    case .readOnceKeys: "only what k3s reads when it joins differs, so it is not restarted"
     case .mode: "its mode differs"
     }
   }
@@ -146,7 +146,7 @@ struct K3sConfig: CorrectableResource {
     .text(FileWrite(path: K3sPaths.config, content: settings.rendered, mode: "0600"))
   }
 
-  /// Writes the config with an old date, so that it does not look as if k3s had yet to take it up.
+  /// Writes the config with the unit's modification time, so that no restart appears to be pending.
   static func quietly(_ settings: K3sSettings, on role: K3sNodeRole) -> [Instruction] {
     [
       file(settings).instruction(.inPlace),
@@ -154,8 +154,8 @@ struct K3sConfig: CorrectableResource {
     ]
   }
 
-  /// The host's file with fingerprints made words.
-  private static func forPeople(_ text: String) -> String {
+  /// Returns the host's file with a placeholder in place of each fingerprint.
+  private static func displayText(_ text: String) -> String {
     text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
       guard let mark = line.firstRange(of: InstalledConfig.hiddenMark) else { return String(line) }
       return line[..<mark.lowerBound] + "‹a value that stays on the host›"
@@ -170,21 +170,21 @@ struct K3sConfig: CorrectableResource {
   }
 }
 
-/// Whether two settings mean the same for a node, secrets compared by fingerprint.
+/// Compares two sets of settings for a node; secrets are compared by fingerprint.
 struct K3sConfigComparison {
   let node: K3sNode
   let context: NodeContext
   let fingerprints: any Fingerprinter
 
-  /// With data on disk, k3s ignores `cluster-init` and `server` on servers; a difference there is
-  /// none until the file is written for another reason.
+  /// Returns whether the settings are equivalent; k3s ignores `cluster-init` and `server` on a server with data, so
+  /// they are not compared there until the file is written for another reason.
   func agree(_ has: K3sSettings, _ wanted: K3sSettings) throws(Diagnostic) -> Bool {
     var has = has
     var wanted = wanted
     if node.role == .server, context.membership.isMember {
       has = has.without(["cluster-init", "server"])
       wanted = wanted.without(["cluster-init", "server"])
-    } else if leadsToCluster(has["server"]), wanted["server"] != nil {
+    } else if isClusterAddress(has["server"]), wanted["server"] != nil {
       has["server"] = wanted["server"]
     }
     guard Set(has.values.keys) == Set(wanted.values.keys) else { return false }
@@ -194,18 +194,18 @@ struct K3sConfigComparison {
     return true
   }
 
-  /// Whether a member's file would let it begin a cluster of its own, though it has peers.
-  func mayBeginAgain(_ has: K3sSettings?, _ wanted: K3sSettings) -> Bool {
+  /// Returns whether a member's file would let it initialize a new cluster although it has peers.
+  func mayReinitialize(_ has: K3sSettings?, _ wanted: K3sSettings) -> Bool {
     guard node.role == .server, context.membership.isMember, wanted["server"] != nil else {
       return false
     }
     return has?["cluster-init"]?.texts == ["true"]
   }
 
-  /// Whether the address leads a member into the cluster, or a running server one that joins.
+  /// Returns whether the address belongs to the cluster; a joining node needs one that responds.
   ///
-  /// Rewriting every agent because one server is away for a while would restart them all for nothing.
-  private func leadsToCluster(_ value: K3sConfigValue?) -> Bool {
+  /// Rewriting every agent's config because one server is temporarily down would restart them all needlessly.
+  private func isClusterAddress(_ value: K3sConfigValue?) -> Bool {
     guard var url = value?.texts.first else { return false }
     if url.hasSuffix("/") { url.removeLast() }
     let cluster = node.cluster

@@ -2,7 +2,7 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// Cordons a node for its upgrade, and drains it if cluster.yaml says so.
+/// Cordons a node for its upgrade, and drains it if cluster.yaml configures a drain.
 struct K3sDrain: K3sResource {
   static let kind = "k3s-drain"
   let node: K3sNode
@@ -36,7 +36,7 @@ struct K3sDrain: K3sResource {
     }
   }
 
-  /// A node is not emptied for an upgrade that is deferred or refused.
+  /// Returns the outcome that defers or refuses the upgrade, in which case the node is not drained.
   private func obstacle(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
     let service = K3sService(node: node)
     for part in service.parts as [any K3sResource] + [service] {
@@ -114,7 +114,7 @@ struct K3sUncordon: K3sResource {
     }
   }
 
-  /// It also runs after a failed restart, since the node is healthy again after its rollback.
+  /// Returns the change, which also runs after a failed restart, since a rollback makes the node healthy again.
   private func change(_ kubectlHost: HostName, drains: Bool) -> ResourceChange {
     let service = [ClusterState.service(node.host)]
     let drain = NodeDrain(node: node, purpose: "upgrade", drain: nil)

@@ -2,10 +2,10 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Image archives of the release, for clusters without a registry.
+/// Image archives of the k3s version, for clusters without a registry.
 ///
-/// k3s imports them when it starts, and newer releases also while it runs (k3s
-/// pkg/agent/containerd/watcher.go), so nothing is restarted for them.
+/// k3s imports them when it starts, and newer versions also while it runs (k3s pkg/agent/containerd/watcher.go), so
+/// they cause no restart.
 struct K3sImages: ServicePart {
   static let kind = "k3s-images"
   let node: K3sNode
@@ -69,11 +69,11 @@ struct K3sImages: ServicePart {
   }
 }
 
-/// The image archives that a host has, by their names.
+/// The checksums of the image archives on a host, by file name.
 struct InstalledImages: Sendable, Hashable {
   var sums: [String: String]
 
-  /// Of those of k3s and of `more` alone: others may be large.
+  /// Returns the fact for the archives of k3s and those in `more`; others are skipped because they may be large.
   static func fact(more: [String]) -> Fact<InstalledImages> {
     let others = more.map { " " + shellQuoted("\(K3sPaths.images)/\($0)") }.joined()
     return Fact<InstalledImages>(

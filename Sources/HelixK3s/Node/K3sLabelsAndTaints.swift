@@ -2,20 +2,19 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// A node's labels and taints as `node-label` and `node-taint` say.
+/// The labels and taints of a node, as configured by `node-label` and `node-taint`.
 ///
-/// k3s sets them when a node registers and never again, so they are changed through the API.
-/// What helix-infra has set is remembered in an annotation of the node, and taken away when it is
-/// no longer said; labels and taints of others stay as they are.
+/// k3s sets them only when a node registers, so they are changed through the API. An annotation on the node records the
+/// ones that helix-infra manages, which are removed once they are no longer configured; all others are preserved.
 struct K3sLabelsAndTaints: Resource {
   static let kind = "k3s-node"
   let node: K3sNode
-  /// Of all nodes of the cluster.
+  /// The labels and taints of all nodes of the cluster.
   let fact: Fact<[String: LiveLabelsAndTaints]?>
 
   var address: ResourceAddress { node.address(Self.kind) }
   var location: SourceLocation? { node.location }
-  /// A server is told through its own API, so that no other has to be up for it.
+  /// A server is updated through its own API, so that it depends on no other server.
   var dependencies: [Dependency] {
     Dependency.on([node.address(K3sService.kind)])
       + Dependency.on(node.role == .server ? [] : api.waits, .selected)
@@ -28,7 +27,7 @@ struct K3sLabelsAndTaints: Resource {
     LabelsAndTaints(node.cluster.settings(of: node.host, node.role))
   }
 
-  /// The question that all nodes of a cluster share.
+  /// Returns the fact that all nodes of a cluster share.
   static func fact(of cluster: K3sCluster) -> Fact<[String: LiveLabelsAndTaints]?> {
     let wanted = cluster.nodes(at: cluster.version.location).map { ($0.name, Self.wanted($0)) }
     return LiveLabelsAndTaints.fact(Dictionary(wanted, uniquingKeysWith: { first, _ in first }))
@@ -39,7 +38,7 @@ struct K3sLabelsAndTaints: Resource {
       + node.cluster.servers.map { FactQuery(fact, on: $0.host) }
   }
 
-  /// What the cluster says of all its nodes' marks; read once for all of them.
+  /// The live labels and taints of all nodes, read once per plan.
   private struct View: Sendable {
     var nodes: [String: LiveLabelsAndTaints]
   }
@@ -72,17 +71,17 @@ struct K3sLabelsAndTaints: Resource {
     }
   }
 
-  /// Otherwise what has its name is left of an earlier machine, and goes before the node joins.
+  /// Returns whether the host is a member; if not, a Node of its name is stale and is deleted before it joins.
   private func isMember(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
     let state = try facts.read(K3sHostState.fact, on: node.host)
     return try ClusterState.read(node.cluster, &facts).isMember(node.role, state)
   }
 
-  /// It bears them from its registration on; only the memory of it is missing.
+  /// Returns the change for a new node, which registers with its labels and taints and lacks only the annotation.
   private func registered(_ wanted: LabelsAndTaints, on host: HostName) -> ResourceChange {
     let none = LiveLabelsAndTaints(marks: LabelsAndTaints(), remembered: [])
     return change(
-      .create, fields(from: none, to: wanted).filter { $0.name != Self.memory },
+      .create, fields(from: none, to: wanted).filter { $0.name != Self.annotationField },
       reason: "the node is not in the cluster yet", none, wanted, on: host)
   }
 }
@@ -97,7 +96,7 @@ extension K3sLabelsAndTaints {
       at: .resource(address))
   }
 
-  private static let memory = "remembered"
+  private static let annotationField = "remembered"
 
   private func fields(from live: LiveLabelsAndTaints, to wanted: LabelsAndTaints) -> [FieldChange] {
     var fields: [FieldChange] = []
@@ -113,12 +112,12 @@ extension K3sLabelsAndTaints {
     if fields.isEmpty, live.remembered != wanted.names {
       fields.append(
         FieldChange(
-          Self.memory, before: Self.words(live.remembered), after: Self.words(wanted.names)))
+          Self.annotationField, before: Self.commaSeparated(live.remembered), after: Self.commaSeparated(wanted.names)))
     }
     return fields
   }
 
-  private static func words(_ names: Set<String>) -> String? {
+  private static func commaSeparated(_ names: Set<String>) -> String? {
     names.isEmpty ? nil : names.sorted().joined(separator: ",")
   }
 
@@ -169,6 +168,6 @@ extension K3sLabelsAndTaints {
 
   /// Returns the argument of `kubectl annotate` that records the managed names.
   private func annotation(_ names: Set<String>) -> String {
-    LiveLabelsAndTaints.annotation + (Self.words(names).map { "=\($0)" } ?? "-")
+    LiveLabelsAndTaints.annotation + (Self.commaSeparated(names).map { "=\($0)" } ?? "-")
   }
 }

@@ -28,15 +28,15 @@ package struct K3sPreflight: K3sResource {
     if case .unclear(let diagnostic) = clusterState.status { return .refused(diagnostic) }
     let isMember = clusterState.isMember(node.role, state)
     let problems = [
-      belonging(state, clusterState), unfit(machine),
+      membershipConflict(state, clusterState), unsupportedMachine(machine),
       clones(machine, try ClusterPeers.read(node.cluster, &facts)), try skew(&facts),
-      isMember ? nil : node.obstacle(to: .install, on: machine), try taken(&facts),
+      isMember ? nil : node.obstacle(to: .install, on: machine), try portConflict(&facts),
     ]
     if let problem = problems.compactMap(\.self).first { return .refused(problem) }
     return .unchanged(reason: "\(machine.machine), \(machine.system), in time, ports free")
   }
 
-  /// Asked of the first server alone, since it is the same for all.
+  /// Returns the undeclared nodes; only the first server reports them, since they are the same for all.
   package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     let cluster = node.cluster
     guard node.host == cluster.servers.first?.host else { return [] }
@@ -53,7 +53,7 @@ package struct K3sPreflight: K3sResource {
 // MARK: - The machine
 
 extension K3sPreflight {
-  private func unfit(_ machine: MachineFacts) -> Diagnostic? {
+  private func unsupportedMachine(_ machine: MachineFacts) -> Diagnostic? {
     if ArtifactReference.k3s(node.cluster.version.value, machine: machine.machine) == nil {
       return refusal(
         "no k3s release runs on \(node.host)", "it is a \(machine.machine) machine",
@@ -83,9 +83,9 @@ extension K3sPreflight {
   }
 
   private func clones(_ machine: MachineFacts, _ peers: ClusterPeers) -> Diagnostic? {
-    let twins = (peers.byMachineID[machine.machineID] ?? []).filter { $0 != node.host }
-    guard !twins.isEmpty else { return nil }
-    let all = ([node.host] + twins).sorted().map(\.rawValue).joined(separator: ", ")
+    let duplicates = (peers.byMachineID[machine.machineID] ?? []).filter { $0 != node.host }
+    guard !duplicates.isEmpty else { return nil }
+    let all = ([node.host] + duplicates).sorted().map(\.rawValue).joined(separator: ", ")
     return Diagnostic(
       "\(all) have one machine-id", reason: "they are clones: nodes and leases would be mixed up",
       remedy: "on all but one: rm /etc/machine-id; systemd-machine-id-setup; reboot")
@@ -102,7 +102,7 @@ extension K3sPreflight {
       "synchronise it with the others, for example with systemd-timesyncd")
   }
 
-  private func taken(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+  private func portConflict(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     guard let ports, let port = try facts.read(ports, on: node.host).first else { return nil }
     return refusal(
       "port \(port.port) is taken on \(node.host)",
@@ -114,8 +114,8 @@ extension K3sPreflight {
 // MARK: - The cluster
 
 extension K3sPreflight {
-  /// Whether what the host holds already belongs to the cluster, in the role it is to have.
-  private func belonging(_ state: K3sHostState, _ clusterState: ClusterState) -> Diagnostic? {
+  /// Returns an error if the k3s installation on the host has another role or belongs to another cluster.
+  private func membershipConflict(_ state: K3sHostState, _ clusterState: ClusterState) -> Diagnostic? {
     let otherRole: K3sNodeRole = node.role == .server ? .agent : .server
     let other = state.unit(otherRole)
     if other.isActive || other.isStarting || other.isEnabled {
@@ -142,7 +142,7 @@ extension K3sPreflight {
   }
 }
 
-/// Nodes that are in the cluster and in no inventory; they are named, and never removed by a plan.
+/// Nodes that are in the cluster but in no inventory; a plan reports them and never removes them.
 struct UndeclaredNodes: Resource {
   let cluster: K3sCluster
 
@@ -157,22 +157,22 @@ struct UndeclaredNodes: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let names = try names(&facts)
-    let told = shortList(names)
+    let list = shortList(names)
     let are = names.count == 1 ? "is" : "are"
     return .unchanged(
-      reason: "plans leave \(told) alone",
+      reason: "plans leave \(list) alone",
       warning: Diagnostic(
-        "\(told) \(are) in \(cluster.name) and in no inventory",
+        "\(list) \(are) in \(cluster.name) and in no inventory",
         reason: "nothing of it is compared or changed",
         remedy: "add it to the inventory, or remove it: helix-infra node remove \(names[0])",
         severity: .warning))
   }
 }
 
-/// What tells the hosts of the cluster from each other.
+/// The machine IDs and the median clock offset of the cluster's hosts.
 ///
-/// It looks at the answers themselves: were every host's facts a reliance of every other's, a plan
-/// would grow with the square of the hosts.
+/// It reads the observation directly: if every host recorded a dependency on every other host's facts, a plan would
+/// grow quadratically with the number of hosts.
 struct ClusterPeers: Sendable {
   var byMachineID: [String: [HostName]] = [:]
   var medianClock: Int?
@@ -203,7 +203,7 @@ struct ClusterPeers: Sendable {
 }
 
 extension K3sNode {
-  /// Why its disks cannot take what k3s brings; looked at before anything is taken off the node.
+  /// Returns an error if the node's disks cannot hold k3s; callers check this before they drain the node.
   package func obstacle(to purpose: MachineFacts.Purpose, on machine: MachineFacts) -> Diagnostic? {
     machine.obstacle(to: purpose).map { obstacle in
       Diagnostic(

@@ -64,12 +64,11 @@ struct K3sRegistries: ServicePart {
   }
 }
 
-/// The file registries.yaml on a host: a keyed fingerprint of all of it, and of its lines what is
-/// surely no secret.
+/// The registries.yaml on a host: a keyed fingerprint of the whole file, and its lines without secrets.
 struct InstalledRegistries: Sendable, Hashable {
   var mode: String
   var fingerprint: String
-  /// The lines, comments left out and values hidden but for a few keys.
+  /// The lines without comments; values are redacted except for a few keys.
   var shown: String
 
   static let hidden = "‹a value that stays on the host›"

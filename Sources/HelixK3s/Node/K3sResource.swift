@@ -17,7 +17,7 @@ extension K3sResource {
   package var address: ResourceAddress { node.address(Self.kind) }
   package var location: SourceLocation? { node.location }
 
-  /// Decided once: the service depends on what the files before it need, and the drain on both.
+  /// Returns the cached outcome: the service depends on the outcomes of its parts, and the drain on both.
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     try facts.shared(ComparisonOutcome.self, for: address) { (facts) throws(Diagnostic) in
       try self.decide(&facts)

@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// k3s enabled and running with the files that are there, its node taking part in the cluster.
+/// The k3s service: enabled, running with its current files, and joined to the cluster.
 package struct K3sService: K3sResource {
   package static let kind = "k3s-service"
   package let node: K3sNode
@@ -34,7 +34,7 @@ package struct K3sService: K3sResource {
       + (node.cluster.rotation?.requiredFacts(of: node) ?? [])
   }
 
-  /// The server that begins the cluster, for the one that joins it first.
+  /// The server that initializes the cluster, if this node is the first to join it.
   private var firstServer: K3sNode? {
     let servers = node.cluster.managedServers
     guard servers.count > 1, servers[1].host == node.host else { return nil }
@@ -91,14 +91,14 @@ package struct K3sService: K3sResource {
     return changes
   }
 
-  /// Why k3s should be restarted although nothing of it changes: it renews certificates when it starts,
-  /// from 90 days before they end on (k3s pkg/daemons/control/deps; docs.k3s.io/cli/certificate).
+  /// Returns a reason to restart an unchanged k3s whose certificates expire within 30 days; at startup it renews those
+  /// that expire within 90 days (k3s pkg/daemons/control/deps; docs.k3s.io/cli/certificate).
   private func renewal(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
     let day = 86_400
     let certificates = try facts.read(CertificateExpiries.renewed, on: node.host)
     guard let first = certificates.first, let now = certificates.now, first.ends - now < 30 * day,
       let started = try facts.read(K3sHostState.fact, on: node.host).started,
-      // Otherwise it has had its chance, and another restart would change nothing.
+      // A k3s that started within those 90 days did not renew them, and another restart would not either.
       started < first.ends - 90 * day
     else { return [] }
     return ["its certificates end on \(first.day), and k3s renews them when it starts"]

@@ -8,7 +8,7 @@ struct K3sStaleNode: K3sResource {
   static let kind = "k3s-member"
   let node: K3sNode
 
-  /// Last before the join, so that nothing is taken out for a node that cannot be prepared.
+  /// Runs last before the join, so that nothing is deleted for a node that cannot be prepared.
   var dependencies: [Dependency] {
     let required =
       ([K3sArtifact.kind, K3sToken.kind, K3sConfig.kind, K3sUnit.kind]
@@ -44,9 +44,9 @@ struct K3sStaleNode: K3sResource {
     }
   }
 
-  /// A member is in its place, unless the cluster holds on to the password of a machine before it.
+  /// Compares a member, which is unchanged unless the cluster still has the node password of an earlier machine.
   private func asMember(_ context: NodeContext, _ machine: MachineFacts) -> ComparisonOutcome {
-    // What k3s said of it when it started may be mended by now.
+    // The rejection that k3s logged at startup may have been resolved since.
     let live = context.clusterState.nodes[node.name]
     let isKnown = live?.isReady == true && live?.machineID == machine.machineID
     guard context.state.passwordIsRejected, !isKnown,
@@ -100,7 +100,7 @@ struct K3sStaleNode: K3sResource {
       ])
   }
 
-  /// A server is refused as long as etcd has a member of its name.
+  /// Returns the removal of an orphaned etcd member, which blocks a server of the same name from joining.
   private func removalOfMember(
     _ apiServer: K3sCluster.Member, _ context: NodeContext
   ) -> ResourceChange {
@@ -139,7 +139,7 @@ struct K3sStaleNode: K3sResource {
   }
 }
 
-/// What the cluster keeps of a node, and how it is deleted on a server.
+/// The commands that delete a Node and its password; they run on a server.
 package struct NodeDeletion {
   let name: String
 
@@ -147,7 +147,7 @@ package struct NodeDeletion {
     self.name = name
   }
 
-  /// k3s takes the member out of etcd before the node goes (pkg/etcd/member_controller.go).
+  /// Returns the deletion; k3s first removes the node's etcd member (pkg/etcd/member_controller.go).
   package func deletion(machineID: String) -> [Instruction] {
     [
       .run(script: delete(machineID)),
@@ -160,8 +160,8 @@ package struct NodeDeletion {
       + #" -o jsonpath='{.status.nodeInfo.machineID}'"#
   }
 
-  /// Only the node that was seen is deleted: one that joined meanwhile has another machine-id, or
-  /// holds a password that is in use.
+  /// Returns a script that deletes only the observed Node: one that has joined since has another machine ID, or a
+  /// password that is in use.
   private func delete(_ machineID: String) -> String {
     """
     set -e

@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The token file: the short form where a cluster begins, the form that pins the cluster's CA for all who join.
+/// The token file: the short form on the server that initializes a cluster, and with the CA hash on joining nodes.
 package struct K3sToken: CorrectableResource {
   package static let kind = "k3s-token"
   package let node: K3sNode
@@ -112,7 +112,7 @@ package struct K3sToken: CorrectableResource {
     return fields
   }
 
-  /// A member needs no pin any more, for it holds the CA itself.
+  /// Returns whether the CA hash is acceptable; a member needs none, because it already has the CA.
   private func accepts(_ caHash: String?, _ context: NodeContext) -> Bool {
     switch context.membership {
     case .initialise: caHash == nil
@@ -174,7 +174,7 @@ package struct K3sToken: CorrectableResource {
 // MARK: - A cluster with another token
 
 extension K3sToken {
-  /// Where there is a cluster, its token is there as well, and a new one would be another.
+  /// Returns the error for a missing secret of an existing cluster, whose token a generated value would not match.
   private func missing(_ why: Diagnostic, user: String, _ holder: K3sCluster.Member?) -> Diagnostic
   {
     let exists =
@@ -216,7 +216,7 @@ extension K3sToken {
     }
   }
 
-  /// Only that command writes all files before it restarts any node.
+  /// The refusal during a token rotation; only `token rotate` writes all files before it restarts any node.
   private var unfinishedRotation: Diagnostic {
     Diagnostic(
       "the token of \(node.cluster.name) has changed, and \(node.host) does not have the new one yet",
@@ -236,19 +236,19 @@ extension K3sToken {
 }
 
 extension ClusterState {
-  /// A server that lives with another token than one with this fingerprint.
+  /// Returns a server with data whose token does not have the given fingerprint.
   ///
-  /// What etcd has proved counts more than the file of a server that has yet to be restarted with the new token.
+  /// A token verified against etcd takes precedence over the file of a server that has not restarted with it yet.
   package func holder(ofAnotherTokenThan password: String?) -> K3sCluster.Member? {
     guard let password else { return nil }
-    let told = serversWithData.filter { states[$0.host]?.tokenPassword != nil }
-    let proved = told.filter { states[$0.host]?.tokenIsProved == true }
-    return (proved.isEmpty ? told : proved).first { states[$0.host]?.tokenPassword != password }
+    let candidates = serversWithData.filter { states[$0.host]?.tokenPassword != nil }
+    let verified = candidates.filter { states[$0.host]?.tokenIsProved == true }
+    return (verified.isEmpty ? candidates : verified).first { states[$0.host]?.tokenPassword != password }
   }
 }
 
 extension Fingerprinter {
-  /// The name of a secret's value without surrounding whitespace, which k3s removes from a token file
+  /// Returns the name of a secret's value without surrounding whitespace, which k3s removes from a token file
   /// (pkg/util/file.go, `ReadFile`); the same name if the value has none.
   package func trimmed(_ name: SecretName) throws(Diagnostic) -> SecretName {
     let trimmed = name.coded(.trimmed)

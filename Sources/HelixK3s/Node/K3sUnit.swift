@@ -56,10 +56,10 @@ package struct K3sUnit: ServicePart {
   }
 }
 
-// MARK: - What belongs to a unit
+// MARK: - Files and links
 
 extension K3sUnit {
-  /// The files and scripts that make the unit on a host that has nothing of k3s.
+  /// The files and scripts that install the unit on a host without k3s.
   package var setupOfNewHost: (files: [FileWrite], scripts: [String]) {
     let links = Dictionary(InstalledUnit.commands.map { ($0, InstalledUnit.Link.none) }) { $1 }
     let nothing = InstalledUnit(variables: [], scripts: [:], links: links)
@@ -102,7 +102,7 @@ extension K3sUnit {
       fix: .write(FileWrite(path: path, content: TemplateText(text))))
   }
 
-  /// The content of the environment file is the user's; only its mode is ours.
+  /// Returns the fix for the environment file; helix-infra manages its mode, and the user its content.
   private func environmentPiece(_ installed: InstalledUnit) -> Piece? {
     guard installed.environmentMode != "600 root" else { return nil }
     let path = K3sPaths.environment(node.role)
@@ -138,7 +138,7 @@ extension K3sUnit {
     }
   }
 
-  /// Flags of another tool's unit that the config does not say: taking over would drop them.
+  /// Returns an error if another tool's unit has flags that the config lacks, since adopting it would drop them.
   private func lostFlags(_ installed: InstalledUnit, _ wanted: K3sSettings) -> Diagnostic? {
     guard !installed.does(node.role) else { return nil }
     // These paths are the default ones, or the host would have been refused for its layout.
@@ -148,10 +148,10 @@ extension K3sUnit {
       return !owned.contains(key) && wanted[key]?.plain != value.plain
     }
     guard !lost.isEmpty else { return nil }
-    let told = lost.sorted { $0.key < $1.key }.map { key, value in "\(key): \(value.plain)" }
+    let settings = lost.sorted { $0.key < $1.key }.map { key, value in "\(key): \(value.plain)" }
     let unsupported = lost.keys.filter { K3sFlags.refused[$0] != nil }.sorted()
     return Diagnostic(
-      "the unit on \(node.host) sets \(told.joined(separator: ", ")), which cluster.yaml does not",
+      "the unit on \(node.host) sets \(settings.joined(separator: ", ")), which cluster.yaml does not",
       reason: "helix-infra keeps all settings in \(K3sPaths.config), so these would be lost",
       remedy: unsupported.isEmpty
         ? "put them into k3s.\(node.role.rawValue)-config, or take them out of the unit"
@@ -164,15 +164,15 @@ extension K3sUnit {
 extension InstalledUnit {
   var isOurs: Bool { text?.contains(GeneratedFile.mark) ?? false }
 
-  /// Whether the unit runs k3s as ours would: a unit of ours must match exactly, one of another
-  /// tool is compared by the command that it starts.
+  /// Returns whether the unit runs k3s in the given role: a generated unit must match exactly, and another tool's is
+  /// compared by the command that it starts.
   func does(_ role: K3sNodeRole) -> Bool {
     guard let text else { return false }
     if isOurs { return text == NodeScripts.unit(role) }
     return command == [K3sPaths.binary, role.rawValue]
   }
 
-  /// The words it starts, quotes taken off.
+  /// The words of `ExecStart`, without quotes.
   private var command: [String] {
     guard let line = text?.split(separator: "\n").first(where: { $0.hasPrefix("ExecStart=") })
     else { return [] }

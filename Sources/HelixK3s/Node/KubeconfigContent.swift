@@ -2,12 +2,12 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// What a kubeconfig holds, as fingerprints of the values that make it work.
+/// A summary of a kubeconfig, with fingerprints in place of its connection values.
 struct KubeconfigContent: Sendable, Hashable {
   /// Keyed fingerprints of addresses, CA, certificate and key.
   var values: Set<String>
   var mode: String
-  /// How many clusters the file names, and whether one bears the name of ours.
+  /// The number of clusters in the file, and whether an entry has this cluster's name.
   var clusters: Int
   var namesOurs: Bool
   /// The address and the CA's fingerprint in the cluster entry with our name; nil if unknown.
@@ -15,7 +15,7 @@ struct KubeconfigContent: Sendable, Hashable {
   var entryCA: String?
   var hasNamespace: Bool
 
-  /// What the rewritten kubeconfig of a server holds; nil when there is none yet.
+  /// Returns the fact for a server's rewritten kubeconfig, whose value is nil if there is none yet.
   static func served(_ rewrite: KubeconfigRewrite) -> Fact<KubeconfigContent?> {
     Fact<KubeconfigContent?>(
       "k3s-kubeconfig",
@@ -30,7 +30,7 @@ struct KubeconfigContent: Sendable, Hashable {
       parse: parse, summary: summary)
   }
 
-  /// What the local file holds; nil when there is none.
+  /// Returns the fact for the local file, whose value is nil if there is none.
   static func kept(at path: String, name: String) -> Fact<KubeconfigContent?> {
     Fact<KubeconfigContent?>(
       "kubeconfig:\(path)",
@@ -46,7 +46,7 @@ struct KubeconfigContent: Sendable, Hashable {
       parse: parse, summary: summary)
   }
 
-  /// Sets `$helix_path`; `~` is `$HOME`, as in the instruction that writes the file.
+  /// Returns a script that sets `$helix_path`; `~` is `$HOME`, as in the instruction that writes the file.
   static func locating(_ path: String) -> String {
     """
     helix_path=\(shellQuoted(path))

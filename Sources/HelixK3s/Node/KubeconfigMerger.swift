@@ -6,11 +6,10 @@ import HelixYAML
 package struct KubeconfigMerger: KubeconfigMerging {
   package init() {}
 
-  /// Entries of the incoming file replace those of the same name; all others stay, and so does the
-  /// namespace of a replaced context.
+  /// Replaces existing entries with incoming ones of the same name, and preserves all other entries and the namespace
+  /// of a replaced context.
   ///
-  /// - Throws: a `Diagnostic` when either text is no kubeconfig; neither is quoted, since both hold
-  ///   private keys.
+  /// - Throws: A `Diagnostic` if either text is not a kubeconfig. It quotes neither, since both contain private keys.
   package func merge(
     _ incoming: String, into existing: String?
   ) throws(Diagnostic) -> String {

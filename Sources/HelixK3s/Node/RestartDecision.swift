@@ -4,13 +4,13 @@ import HelixSpec
 /// Whether k3s on a node is started or restarted, and why.
 struct RestartDecision {
   enum Kind {
-    /// It has never run here.
+    /// k3s is not running, and the node is not a member yet.
     case start
-    /// A member that is stopped.
+    /// The node is a member, and k3s is stopped.
     case resume
-    /// It runs with files that are changed, or are about to be.
+    /// k3s is running, and its files have changed or are about to.
     case restart
-    /// It runs, and is not yet what it should be in the cluster.
+    /// k3s is running, but the node is not yet healthy or fully joined.
     case wait
   }
 
@@ -24,7 +24,7 @@ struct RestartDecision {
     self.field = field
   }
 
-  /// Nil when nothing is needed.
+  /// Creates the decision, or returns nil if no action is needed.
   init?(_ node: K3sNode, _ context: NodeContext, changing: [String]) {
     let unit = context.state.unit(node.role)
     if unit.isActive || unit.isStarting {
@@ -33,8 +33,8 @@ struct RestartDecision {
         self.init(
           .restart, reasons.joined(separator: "; "),
           FieldChange("process", before: "running", after: "restarted"))
-      } else if let lack = Self.lack(unit, node, context) {
-        self.init(.wait, lack, FieldChange("node", before: "not ready", after: "ready"))
+      } else if let pendingCondition = Self.pendingCondition(unit, node, context) {
+        self.init(.wait, pendingCondition, FieldChange("node", before: "not ready", after: "ready"))
       } else if context.state.hasUnverifiedFiles {
         self.init(
           .wait, "a run was interrupted before it was seen healthy with its new files",
@@ -45,7 +45,7 @@ struct RestartDecision {
     } else {
       let field = FieldChange("state", before: unit.activity, after: "active")
       self.init(
-        context.membership.isMember ? .resume : .start, Self.whyStart(unit, node, context), field)
+        context.membership.isMember ? .resume : .start, Self.startReason(unit, node, context), field)
     }
   }
 
@@ -53,7 +53,7 @@ struct RestartDecision {
   static func reasons(
     _ node: K3sNode, _ state: K3sHostState, _ clusterState: ClusterState, changing: [String]
   ) -> [String] {
-    // Without registries in cluster.yaml the file is somebody else's, and so is its restart.
+    // Without registries in cluster.yaml, the user manages the file and the restart that it needs.
     let newer = state.newerFiles
       .filter { $0 != K3sPaths.registries || node.cluster.registries != nil }
       .map { "\($0) is newer than the process" }
@@ -64,7 +64,7 @@ struct RestartDecision {
     return ["a run was interrupted that has changed it, and it is unhealthy"]
   }
 
-  private static func whyStart(
+  private static func startReason(
     _ unit: K3sHostState.Unit, _ node: K3sNode, _ context: NodeContext
   ) -> String {
     switch context.membership {
@@ -77,8 +77,8 @@ struct RestartDecision {
     }
   }
 
-  /// What a running node lacks.
-  private static func lack(
+  /// Returns why a running node is not yet healthy or fully joined; nil if it is.
+  private static func pendingCondition(
     _ unit: K3sHostState.Unit, _ node: K3sNode, _ context: NodeContext
   ) -> String? {
     if unit.isStarting { return "\(node.role.service) is still starting" }

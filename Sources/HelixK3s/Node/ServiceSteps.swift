@@ -9,7 +9,7 @@ package struct ServiceSteps {
   let context: NodeContext
   /// The files that the restart activates.
   let files: [StagedFile]
-  /// The config of the server that begins the cluster, once this one has joined as its first peer.
+  /// The new config of the server that initialized the cluster, if this node is its first peer.
   var firstConfig: K3sSettings?
   /// Whether the node could keep running with its old token file, which is only corrected.
   var oldTokenSuffices = false
@@ -37,11 +37,11 @@ package struct ServiceSteps {
     }
   }
 
-  /// Starts k3s and waits for it, for a server until it takes part.
+  /// The instructions that start k3s and wait until it runs, or on a server until it is healthy.
   private var start: [Instruction] {
     if need.isRestart { return [restart.instruction] }
-    // Never waiting, because a k3s that cannot join would block for ever. What an agent that joins lacks is seen
-    // better from a server, which knows it not yet or well.
+    // The start does not block, because a k3s that cannot join would block forever. A joining agent is checked from a
+    // server instead, which reports more reliably whether its node is registered and ready.
     let waits = role == .server || context.state.hasUnverifiedFiles ? gate.onNode : [gate.runs]
     return [.run(script: Self.startOrder(unit))] + waits.map { .wait($0) }
       + (context.state.hasUnverifiedFiles ? [K3sRestart.commit(on: node)] : [])
@@ -50,11 +50,11 @@ package struct ServiceSteps {
   private var restart: K3sRestart {
     K3sRestart(
       node: node, release: context.release?.to, files: files,
-      canRollBack: !context.isPointOfNoReturn(for: node) && !tokenIsUseless, watch: watch)
+      canRollBack: !context.isPointOfNoReturn(for: node) && !oldTokenIsInvalid, watch: watch)
   }
 
-  /// Whether an agent could not start with its old token any more: another CA or token is in force.
-  private var tokenIsUseless: Bool {
+  /// Whether an agent can no longer start with its old token, because the CA or the token has changed.
+  private var oldTokenIsInvalid: Bool {
     role == .agent && !oldTokenSuffices && files.contains { $0.path == K3sPaths.token }
   }
 
@@ -81,7 +81,7 @@ extension ServiceSteps {
         + [.wait(EtcdLeadership.settled), .wait(gate.others(context.clusterState))]
     }
     if context.membership == .initialise {
-      instructions += [.wait(tokenIsThere), .learn(JoinPoint.Identity.name, script: caHash)]
+      instructions += [.wait(tokenFileExists), .learn(JoinPoint.Identity.name, script: caHash)]
     }
     if need.kind == .start, !context.clusterState.authorities.isEmpty {
       let list = context.clusterState.authorities.map { "\($0)\n" }.joined()
@@ -103,8 +103,8 @@ extension ServiceSteps {
     }
   }
 
-  /// Once it has a peer, the server that began the cluster must never begin one again, were its
-  /// data lost.
+  /// The step that removes `cluster-init` from the first server once it has a peer, so that it never initializes a
+  /// second cluster after losing its data.
   private var joinConfigStep: Step? {
     guard let firstConfig, let server = node.cluster.managedServers.first else { return nil }
     return service.step(
@@ -120,7 +120,7 @@ extension ServiceSteps {
     }
   }
 
-  private var tokenIsThere: Wait {
+  private var tokenFileExists: Wait {
     Wait(
       "the cluster's token is written", script: "[ -s \(K3sPaths.serverToken) ]", timeout: 120,
       diagnosis: JoinDiagnosis.name)
@@ -144,7 +144,7 @@ extension ServiceSteps {
       on: node.host, start)
   }
 
-  /// An agent cannot ask about its own node, so a server does.
+  /// The readiness check of an agent, which runs on a server because an agent has no admin kubeconfig.
   private var nodeStep: Step? {
     guard let server = kubectlHost else { return nil }
     return Step(
@@ -165,8 +165,8 @@ extension ServiceSteps {
 // MARK: - The point of no return
 
 extension NodeContext {
-  /// Whether no server runs the old etcd any more once this one is upgraded: the data is converted then,
-  /// and an older etcd cannot open it (etcd's server/version/monitor.go).
+  /// Returns whether this is the last server with the old etcd version; its upgrade converts the data, which an older
+  /// etcd cannot open (etcd server/version/monitor.go).
   func isPointOfNoReturn(for node: K3sNode) -> Bool {
     guard node.role == .server, let release, !release.from.hasSameEtcd(as: release.to) else {
       return false

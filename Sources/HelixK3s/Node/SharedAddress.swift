@@ -25,7 +25,7 @@ struct SharedAddress: Resource {
 
   private var fact: Fact<AddressHolder> { AddressHolder.fact(value) }
 
-  /// All servers are asked: who holds the address, and what their own ones are.
+  /// Queries all servers, to find which one has the virtual IP and what their own addresses are.
   var requiredFacts: [FactQuery] { cluster.servers.map { FactQuery(fact, on: $0.host) } }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -54,7 +54,7 @@ struct SharedAddress: Resource {
       ],
       reason: own.isActive ? "its configuration differs" : "keepalived does not run",
       steps: [step(text)])
-    // The others have to know a new one before it speaks.
+    // Active peers must list a new server before it sends VRRP advertisements.
     change.dependencies = Dependency.on(
       own.isActive ? [] : holders.filter(\.value.isActive).keys.sorted().map(Self.address),
       .succeededIfChanged)
@@ -62,7 +62,7 @@ struct SharedAddress: Resource {
   }
 
   private func obstacle(_ own: AddressHolder, _ holders: [HostName: AddressHolder]) -> Diagnostic? {
-    if own.isElsewhere {
+    if own.isBehindRouter {
       return refusal(
         "\(value) is in another network than \(member.host)",
         "the servers can hold an address only in their own layer-2 network",
@@ -82,7 +82,7 @@ struct SharedAddress: Resource {
         "\(value) is held by \(other.key) already", "kube-vip or another program there holds it",
         "take it away there first: ip address show to \(value)")
     }
-    // A server that does not answer may be the one that holds it.
+    // An unreachable server may be the one that has the address.
     guard own.isAnswered, !holders.values.contains(where: \.holds),
       holders.count == cluster.servers.count
     else { return nil }
@@ -106,8 +106,8 @@ struct SharedAddress: Resource {
 }
 
 extension SharedAddress {
-  /// One number for all servers of a cluster; others in the network need another one.
-  private var router: Int {
+  /// The VRRP router ID, which the servers of a cluster share and which must be unique in the network.
+  private var routerID: Int {
     "\(cluster.name) \(value)".utf8.reduce(7) { ($0 * 31 + Int($1)) % 255 } + 1
   }
 
@@ -132,7 +132,7 @@ extension SharedAddress {
         state BACKUP
         nopreempt
         interface \(own.interface)
-        virtual_router_id \(router)
+        virtual_router_id \(routerID)
         priority \(200 - rank)
         advert_int 1
         unicast_src_ip \(own.source)
@@ -149,7 +149,7 @@ extension SharedAddress {
       """
   }
 
-  /// Any answer will do: without etcd's quorum the API still says why.
+  /// The health check; any response passes, because the API still returns errors without etcd's quorum.
   private static let checkText = """
     #!/bin/sh
     exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
@@ -175,17 +175,17 @@ extension SharedAddress {
   }
 }
 
-/// What a server says of an address that servers share.
+/// The state of the virtual IP as seen from one server.
 struct AddressHolder: Sendable, Hashable {
-  /// Its own address in that network, and the interface there.
+  /// The server's own address and interface in that network.
   var source = ""
   var interface = ""
-  /// Whether the way to it leads through a router.
-  var isElsewhere = false
+  /// Whether the virtual IP is behind a router.
+  var isBehindRouter = false
   var holds = false
-  /// Whether some other machine answers for it.
+  /// Whether another machine responds for the virtual IP.
   var isAnswered = false
-  /// Whether keepalived runs, with which configuration.
+  /// Whether keepalived is running, and its configuration.
   var isActive = false
   var config = ""
   var check = ""
@@ -202,11 +202,11 @@ struct AddressHolder: Sendable, Hashable {
         }
         return AddressHolder(
           source: lines["source"] ?? "", interface: lines["interface"] ?? "",
-          isElsewhere: lines.has("elsewhere"), holds: lines.has("holds"),
+          isBehindRouter: lines.has("elsewhere"), holds: lines.has("holds"),
           isAnswered: lines.has("answered"), isActive: lines.has("active"),
           config: text("config"), check: text("check"))
       },
-      // Who holds it now moves, and means nothing to a plan.
+      // The current holder is omitted, because it can change at any time and does not affect a plan.
       summary: {
         "\($0.source) \($0.interface) \($0.isActive) \(shortDigest($0.config + $0.check))"
       })

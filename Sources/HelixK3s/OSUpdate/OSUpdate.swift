@@ -3,7 +3,7 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The packages of a node up to date and its kernel the newest that is installed.
+/// Updates the packages of a node and reboots it into the newest installed kernel.
 ///
 /// The node is drained before and uncordoned after; etcd must keep its quorum without a server.
 package struct OSUpdate: K3sResource {
@@ -41,7 +41,7 @@ package struct OSUpdate: K3sResource {
     guard let packages = try facts.read(PendingPackages.fact, on: node.host) else {
       return .refused(withoutApt)
     }
-    if let trouble = packages.trouble { return .refused(told(trouble)) }
+    if let trouble = packages.trouble { return .refused(aptFailure(trouble)) }
     guard packages.listsAreFresh else { return .deferred(untilListsAreFresh) }
     return try node.compareInCluster(&facts, waitsForUpgrade: false) {
       (facts, context) throws(Diagnostic) in
@@ -66,7 +66,7 @@ package struct OSUpdate: K3sResource {
     }
   }
 
-  /// A node with nothing to do may still be cordoned by a run that was interrupted.
+  /// Returns the outcome for a node without updates, which an interrupted run may have left cordoned.
   private func leftover(
     _ context: NodeContext, _ kubectlHost: HostName?, _ packages: PendingPackages
   ) -> ComparisonOutcome {
@@ -130,7 +130,7 @@ extension OSUpdate {
   private func steps(
     _ need: PendingPackages.Need, _ kubectlHost: HostName, _ context: NodeContext, watch: Int = 0
   ) -> [Step] {
-    var row = [
+    var sequence = [
       step(
         "drain", "\(spec.drain == nil ? "cordon" : "drain") \(node.name), on \(kubectlHost)",
         on: kubectlHost, drain.away, undo: [drain.back])
@@ -145,9 +145,9 @@ extension OSUpdate {
     }
     func add(_ name: String, _ title: String, on host: HostName, _ instructions: [Instruction]) {
       let isServer = node.role == .server && host == node.host
-      row.append(
+      sequence.append(
         step(
-          name, title, on: host, after: row.suffix(1).map(\.id), instructions,
+          name, title, on: host, after: sequence.suffix(1).map(\.id), instructions,
           spends: isServer ? .voter(host) : nil, brings: isServer ? host : nil))
     }
     if need.updates {
@@ -165,21 +165,21 @@ extension OSUpdate {
         "ready", "check on \(kubectlHost) that \(node.name) is ready", on: kubectlHost,
         [.wait(health.nodeReady), .wait(health.others(context.clusterState))])
     }
-    return row + [uncordon(on: kubectlHost, after: row)]
+    return sequence + [uncordon(on: kubectlHost, after: sequence)]
   }
 
-  /// After an update that failed, too: the node is schedulable again as soon as it is healthy.
-  private func uncordon(on kubectlHost: HostName, after row: [Step]) -> Step {
+  /// Returns the step that uncordons the node as soon as it is healthy, even after a failed update.
+  private func uncordon(on kubectlHost: HostName, after sequence: [Step]) -> Step {
     var ready = HealthGate(node: node).nodeReady
     ready.timeout = 180
     var uncordon = step(
       "uncordon", "uncordon \(node.name), on \(kubectlHost)", on: kubectlHost,
-      after: row.prefix(1).map(\.id), [.wait(ready), drain.back])
-    uncordon.follows = row.dropFirst().suffix(1).map(\.id)
+      after: sequence.prefix(1).map(\.id), [.wait(ready), drain.back])
+    uncordon.follows = sequence.dropFirst().suffix(1).map(\.id)
     return uncordon
   }
 
-  // needrestart would restart k3s on its own; the configuration that is there stays.
+  // needrestart is suspended because it would restart k3s; existing configuration files are kept.
   private var update: BackgroundScript {
     BackgroundScript(
       "update the packages of \(node.host)",
@@ -194,7 +194,7 @@ extension OSUpdate {
   }
 }
 
-// MARK: - The words
+// MARK: - Diagnostics
 
 extension OSUpdate {
   private var place: Diagnostic.Place { .host(node.host, address: node.member.address) }
@@ -206,7 +206,7 @@ extension OSUpdate {
       remedy: "limit the play to hosts that have apt", at: place)
   }
 
-  private func told(_ trouble: String) -> Diagnostic {
+  private func aptFailure(_ trouble: String) -> Diagnostic {
     Diagnostic(
       "apt cannot work out an update of \(node.host)", reason: trouble,
       remedy: "fix it there: apt-get -f install", at: place)
@@ -219,7 +219,7 @@ extension OSUpdate {
       remedy: "apply this plan, then apply again", at: place)
   }
 
-  /// No server is stopped while another one is down, since this role starts none.
+  /// Returns a reason to defer a server while another one is down, since this role starts no server.
   private func missing(_ clusterState: ClusterState) -> Diagnostic? {
     let others = node.cluster.servers.filter { $0.host != node.host }
     let missing = others.first { clusterState.states[$0.host]?.unit(.server).isActive != true }

@@ -1,7 +1,7 @@
 package import HelixModel
 package import HelixPlan
 
-/// apt's package lists, not older than a day; refreshing them disrupts nothing.
+/// Refreshes apt's package lists when they are older than a day, which is not disruptive.
 package struct PackageLists: Resource {
   package static let kind = "package-lists"
   let node: K3sNode

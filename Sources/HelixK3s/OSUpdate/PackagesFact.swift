@@ -2,42 +2,41 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// What apt would update on a host, and whether the host asks for a reboot.
+/// The pending apt updates of a host, and whether it requires a reboot.
 struct PendingPackages: Sendable, Hashable {
   struct Package: Sendable, Hashable {
     var name: String
-    /// Nil for one that comes new.
+    /// The installed version; nil for a new package.
     var before: String?
     var after: String
   }
 
-  /// Whether the lists of packages are from the last day.
+  /// Whether the package lists are less than a day old.
   var listsAreFresh: Bool
   var updates: [Package]
-  /// What would be taken off, because it is in the way of an update.
+  /// The packages that would be removed because they conflict with an update.
   var removals: [String]
-  /// Whether an earlier update was interrupted in the middle.
+  /// Whether an earlier update was interrupted.
   var isHalfDone: Bool
-  /// Why apt cannot tell; nil when it can.
+  /// The error if apt cannot resolve the update.
   var trouble: String?
   var rebootIsRequired: Bool
   /// A kernel that was installed since the boot.
   var newerKernel: String?
 
-  /// Seconds after which lists of packages are too old to go by.
+  /// The age in seconds at which package lists are stale.
   private static let freshness = 86400
-  /// Written by apt's own timer where there is one, and by the refresh of these lists.
+  /// The file that apt's own timer, if there is one, and `PackageLists` touch after a refresh.
   static let stamp = "/var/lib/apt/periodic/update-success-stamp"
 
-  var isNothing: Bool { updates.isEmpty && removals.isEmpty && !isHalfDone }
+  var isUpToDate: Bool { updates.isEmpty && removals.isEmpty && !isHalfDone }
 
-  /// Whether the system asks for a reboot, or will once the updates are there.
+  /// Whether the system requires a reboot, now or after the updates.
   var asksForReboot: Bool {
     rebootIsRequired || newerKernel != nil || updates.contains { Self.asksForReboot($0.name) }
   }
 
-  // Those for which Debian's and Ubuntu's packages ask for a reboot themselves, and those that
-  // every process holds open.
+  // Matches the packages that request a reboot on Debian and Ubuntu, and libraries that every process has open.
   private static func asksForReboot(_ package: String) -> Bool {
     let prefixes = ["linux-image-", "linux-firmware", "libssl", "libc6"]
     let names = [
@@ -48,7 +47,7 @@ struct PendingPackages: Sendable, Hashable {
 }
 
 extension PendingPackages {
-  /// Nil for a host without apt.
+  /// The fact, whose value is nil on a host without apt.
   static let fact = Fact<PendingPackages?>(
     "os-packages",
     command: renderScript(PackageResources.pending_packages_sh),
@@ -86,21 +85,21 @@ extension PendingPackages {
 }
 
 extension PendingPackages {
-  /// What is to be done on a host, once its lists are fresh.
+  /// The actions that a host needs, once its lists are fresh.
   struct Need: Sendable, Hashable {
     var updates: Bool
     var reboots: Bool
   }
 
-  /// Nil when there is nothing to do, or it cannot be told yet.
+  /// Returns the actions; nil if there are none or they cannot be determined yet.
   func need(_ spec: OSUpdateSpec) -> Need? {
     guard listsAreFresh, trouble == nil else { return nil }
     let reboots =
       switch spec.reboot {
       case .whenRequired: asksForReboot
-      case .always: asksForReboot || !isNothing
+      case .always: asksForReboot || !isUpToDate
       case .never: false
       }
-    return isNothing && !reboots ? nil : Need(updates: !isNothing, reboots: reboots)
+    return isUpToDate && !reboots ? nil : Need(updates: !isUpToDate, reboots: reboots)
   }
 }

@@ -2,8 +2,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The native role that brings the packages of nodes up to date and reboots them, one server after
-/// the other and agents by concurrency.
+/// The built-in role that updates packages and reboots nodes: servers one at a time, then agents in batches.
 package enum RolloutUpdateRole: BuiltInRole {
   package static let role = RoleSpec(name: "helix.infra.rollout_update")
 

@@ -8,7 +8,7 @@ import HelixSpec
 /// Scripts/restart-k3s.sh repeats the checks of `onNode`, because it decides on a rollback on the host.
 package struct HealthGate: Sendable {
   let node: K3sNode
-  /// The release that the node must report; nil when any will do.
+  /// The version that the node must report; nil if any is accepted.
   var release: K3sVersion?
 
   package init(node: K3sNode, release: K3sVersion? = nil) {
@@ -66,8 +66,8 @@ extension ScriptLibrary {
 extension HealthGate {
   /// Returns the check that nodes that were ready before this run still are; otherwise the rollout stops.
   ///
-  /// A server checks only those that already have the change. One that fails before the rollout reaches
-  /// it is no evidence against the change, and the quorum is checked anyway.
+  /// A server checks only the nodes that already have the change. A failure of a node that the rollout has not reached
+  /// is no evidence against the change, and the quorum is checked separately.
   func others(_ clusterState: ClusterState) -> Wait {
     let earlier = Set(clusterState.servers(before: node).map { $0.rawValue.lowercased() })
     let watched = clusterState.nodes.filter { name, live in

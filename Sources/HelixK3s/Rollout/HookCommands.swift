@@ -10,7 +10,7 @@ package enum HookMark: String {
   /// On servers, between the before-all and after-all hooks.
   case all = "helix.infra/after-all"
 
-  /// The same in a jsonpath.
+  /// The annotation key, escaped for JSONPath.
   var path: String { rawValue.split(separator: ".").joined(separator: #"\."#) }
 
   func set(_ value: String, on nodes: [String]) -> Instruction {
@@ -19,7 +19,7 @@ package enum HookMark: String {
 
   func remove(from nodes: [String]) -> Instruction { annotate(nodes, "\(rawValue)-") }
 
-  /// A node may have left meanwhile.
+  /// Returns the instruction that annotates the nodes, skipping any that have left the cluster.
   private func annotate(_ nodes: [String], _ change: String) -> Instruction {
     .run(
       script: """
@@ -34,48 +34,48 @@ package enum HookMark: String {
 }
 
 extension HookCommand {
-  /// Whether it runs for a host.
+  /// Returns whether the command runs for a host.
   func isFor(_ host: HostName) -> Bool { hosts?.contains(host) ?? true }
 
-  /// Its first line.
+  /// The first line of the script.
   fileprivate var title: String {
     let lines = script.split(separator: "\n")
     return (lines.first.map(String.init) ?? "") + (lines.count > 1 ? " …" : "")
   }
 
-  /// A line that fails ends it.
+  /// The shell invocation, which exits at the first line that fails.
   fileprivate var call: String { "sh -ec \(shellQuoted(script))" }
 
-  /// For people: where it runs.
-  fileprivate func place(_ node: K3sNode?) -> String {
+  /// Describes where the command runs.
+  fileprivate func locationText(_ node: K3sNode?) -> String {
     place == .node ? node.map { "on \($0.host)" } ?? "on the node" : "on this machine"
   }
 }
 
 extension [HookCommand] {
   var fields: [FieldChange] {
-    map { FieldChange("run \($0.place(nil))", after: $0.title) }
+    map { FieldChange("run \($0.locationText(nil))", after: $0.title) }
   }
 
-  /// One after the other, each as its author would type it in the working directory or on the node.
+  /// Returns steps that run the commands in sequence, in the local working directory or on the node.
   func steps(
     of address: ResourceAddress, on node: K3sNode? = nil, in cluster: K3sCluster,
     after first: [StepID]
   ) -> [Step] {
     var after = first
     return enumerated().map { number, command in
-      let title = "run \(command.title) \(command.place(node))"
+      let title = "run \(command.title) \(command.locationText(node))"
       let id = StepID(address, "run-\(number + 1)")
       var lines = node.map { ["export HELIX_NODE=\(shellQuoted($0.name))"] } ?? []
       let step: Step
       if command.place == .node, let node {
-        // It ends on the node itself, whatever becomes of the connection.
+        // A background script completes even if the connection is lost.
         let script = (lines + [command.call]).joined(separator: "\n")
         step = Step(
           id, title: title, on: node.host, after: after,
           [.launch(BackgroundScript(title, script: script, timeout: command.timeout))])
       } else {
-        // So that messages come in the operator's language.
+        // Unsetting LC_ALL lets commands print messages in the operator's language.
         lines += ["unset LC_ALL"] + cluster.kubeconfigExport
         step = Step(
           id, title: title, host: .here, after: after,
@@ -89,9 +89,9 @@ extension [HookCommand] {
 }
 
 extension K3sCluster {
-  /// Lines of a script after which kubectl and its like work on this cluster.
+  /// The script lines that point kubectl and similar tools at this cluster.
   ///
-  /// The first file that names a context decides, whichever the operator has chosen in a merged one:
+  /// The first file that sets `current-context` wins, which overrides the operator's choice in a merged file:
   /// https://kubernetes.io/docs/concepts/configuration/organize-cluster-access-kubeconfig/.
   fileprivate var kubeconfigExport: [String] {
     guard let kubeconfig else { return [] }
@@ -100,7 +100,7 @@ extension K3sCluster {
       if written.hasPrefix("~/") {
         "\"$HOME\"/\(shellQuoted(String(written.dropFirst(2))))"
       } else {
-        // A command may go to another directory.
+        // The path must be absolute, because a command may change directory.
         (written.hasPrefix("/") ? "" : "\"$PWD\"/") + shellQuoted(written)
       }
     guard kubeconfig.merge else { return ["export KUBECONFIG=\(path)"] }
@@ -154,24 +154,24 @@ package struct AfterAllHook: Resource {
     let clusterState = try ClusterState.read(cluster, &facts)
     let commands = cluster.turns.afterAll
     let marked = clusterState.nodes.filter(\.value.owesAfterAll).keys
-    let isOwed = !marked.isEmpty
+    let isPending = !marked.isEmpty
     guard let server = clusterState.runningServers.first?.host,
-      isOwed || !commands.isEmpty || !cluster.turns.beforeAll.isEmpty
+      isPending || !commands.isEmpty || !cluster.turns.beforeAll.isEmpty
     else { return .unchanged(reason: "there is nothing to run") }
-    let back = Step(
+    let check = Step(
       StepID(address, "back"), title: "check on \(server) that no node is away", on: server,
-      after: isOwed ? [] : [BeforeAllHook.mark], [.wait(Self.allNodesInService)])
-    let steps = [back] + commands.steps(of: address, in: cluster, after: [back.id])
+      after: isPending ? [] : [BeforeAllHook.mark], [.wait(Self.allNodesInService)])
+    let steps = [check] + commands.steps(of: address, in: cluster, after: [check.id])
     let done = Step(
       StepID(address, "done"), title: "note on \(server) that after-all has run", on: server,
       after: steps.suffix(1).map(\.id),
       [HookMark.all.remove(from: Set(cluster.servers.map(\.nodeName)).union(marked).sorted())])
     var change = ResourceChange(
       .update, fields: commands.fields,
-      reason: isOwed
+      reason: isPending
         ? "a run that was interrupted has not run them" : "behind the last node's turn",
       dependencies: Dependency.on(follows, .finished), steps: steps + [done])
-    change.hook = isOwed ? nil : .around(resourceType: BeforeHook.kind)
+    change.hook = isPending ? nil : .around(resourceType: BeforeHook.kind)
     return .change(change)
   }
 

@@ -2,7 +2,7 @@ import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// Why k3s on a node does not come up or take part: what its journal says, and what that means.
+/// Diagnoses from the journal why k3s on a node fails to start or join.
 package enum JoinDiagnosis {
   static let name = "k3s-join"
 
@@ -22,12 +22,12 @@ package enum JoinDiagnosis {
 
   fileprivate static let crashLoop = "helix-infra: k3s has ended again and again"
 
-  // Narrow signs stand before wide ones: a line that names a cause often quotes a general one too.
-  // A sign is fatal only where k3s ends or asks in vain, in words that it says of itself alone.
+  // Specific patterns precede general ones, because a line with a specific cause often quotes a general one too. A
+  // pattern is fatal only if k3s exits or retries indefinitely, and logs that text only about its own node.
   private static let knownErrors: [TimeoutDiagnosis.KnownError] = Array(
     [identity, data, agreement, kubelet, machine, network].joined().joined())
 
-  /// One cause, and every line that tells of it.
+  /// Returns one known error per pattern, all with the same cause.
   private static func known(
     _ patterns: String..., cause: String, remedy: String, fatal: Bool = false
   ) -> [TimeoutDiagnosis.KnownError] {
@@ -48,8 +48,8 @@ package enum JoinDiagnosis {
       remedy: "give k3s.token the value that the cluster's other servers have", fatal: true),
     known(
       "must be in format K10<CA-HASH>", "invalid token format",
-      cause: "the token has an invalid format", remedy: oneWord, fatal: true),
-    // Said by the node that is turned away; the server says "unable to verify password for node".
+      cause: "the token has an invalid format", remedy: tokenFormatRemedy, fatal: true),
+    // The rejected node logs this; the server logs "unable to verify password for node".
     known(
       "Node password rejected",
       cause: "the cluster knows a node of this name with another password",
@@ -68,13 +68,13 @@ package enum JoinDiagnosis {
         + " agent-token, an agent needs that token instead"),
   ]
 
-  /// What `k3s token generate` prints is a token for joining, and no server begins with it.
-  private static let oneWord =
+  /// The fix for a malformed token; `k3s token generate` prints a join token, which cannot initialize a server.
+  private static let tokenFormatRemedy =
     "write the secret as one word without \"::\", such as openssl rand -hex 32 prints, and not k3s token"
     + " generate"
 
-  /// How a server whose own data is of no use joins again: what others hold is not touched.
-  private static let joinAnew =
+  /// The fix for a server with unusable data: it rejoins, and the other servers' data is not touched.
+  private static let rejoinRemedy =
     "stop k3s there, move \(K3sPaths.etcd) to another place and apply again; only where"
     + " other servers hold the majority, otherwise it is the cluster's only data"
 
@@ -94,16 +94,16 @@ package enum JoinDiagnosis {
         + " uninstall nothing. If that address is gone: k3s server --cluster-reset keeps the data of the"
         + " only server; never run it while other servers run: it splits this one from them",
       fatal: true),
-    // Up to v1.32 a restart is enough, and systemd makes it (k3s issue 13498).
+    // Up to v1.32 a restart is enough, and systemd performs it (k3s issue 13498).
     known(
       "his node has been removed from the cluster",
       "the member has been permanently removed from the cluster",
       cause: "this server was removed from etcd",
-      remedy: "it rejoins by itself when k3s restarts; if it does not, \(joinAnew)"),
+      remedy: "it rejoins by itself when k3s restarts; if it does not, \(rejoinRemedy)"),
     known(
       "walpb: crc mismatch", "panic: freepages",
       cause: "etcd's data on this server is damaged",
-      remedy: "\(joinAnew). A single server needs a snapshot, and loses what came after it",
+      remedy: "\(rejoinRemedy). A single server needs a snapshot, and loses what came after it",
       fatal: true),
     known(
       "invalid downgrade; server version is lower than determined cluster version",
@@ -114,7 +114,7 @@ package enum JoinDiagnosis {
       fatal: true),
   ]
 
-  // k3s pkg/cluster/bootstrap.go, pkg/configfilearg/parser.go: only an agent ends for an unknown key.
+  // k3s pkg/cluster/bootstrap.go, pkg/configfilearg/parser.go: only an agent exits on an unknown key.
   private static let agreement: [[TimeoutDiagnosis.KnownError]] = [
     known(
       "critical configuration value mismatch",
@@ -144,8 +144,8 @@ package enum JoinDiagnosis {
     "correct kube-apiserver-arg, kube-controller-manager-arg, kube-scheduler-arg or kube-proxy-arg; the line"
     + " names the part and the argument"
 
-  // What the kubelet says before k3s ends with it (kubernetes cmd/kubelet/app/server.go), and k3s of every
-  // part that ends (pkg/daemons/executor/embed.go).
+  // What the kubelet logs before k3s exits with it (kubernetes cmd/kubelet/app/server.go), and what k3s logs for any
+  // component that exits (pkg/daemons/executor/embed.go).
   private static let kubelet: [[TimeoutDiagnosis.KnownError]] = [
     known(
       "arse kubelet flag", cause: "the kubelet does not take an argument of kubelet-arg",
@@ -170,8 +170,8 @@ package enum JoinDiagnosis {
       remedy: "let it reach its registry, or bring k3s's images with it: k3s.artifacts.images"),
   ]
 
-  // k3s pkg/cgroups/cgroups_linux.go and cmd/k3s/main.go; systemd's words begin with a capital, those of
-  // a container that cannot be run do not.
+  // k3s pkg/cgroups/cgroups_linux.go and cmd/k3s/main.go. systemd capitalizes "Exec format error"; the error for a
+  // container that cannot run is lowercase.
   private static let machine: [[TimeoutDiagnosis.KnownError]] = [
     known(
       "certificate has expired or is not yet valid",
@@ -208,7 +208,7 @@ package enum JoinDiagnosis {
   ]
 
   private static let network: [[TimeoutDiagnosis.KnownError]] = [
-    // A member that hears no leader asks the others for their votes, with MsgPreVote.
+    // A member without a leader requests votes from the others with MsgPreVote.
     known(
       "etcdserver: no leader", "sent MsgPreVote request to", cause: "etcd has no majority",
       remedy: "start the other servers; if most are gone for good, recover etcd with helix-infra"

@@ -68,7 +68,7 @@ struct K3sRestart {
 // MARK: - Failures
 
 extension K3sRestart {
-  /// The exit statuses of the script; the executor knows the first as that of any rollback.
+  /// The exit statuses of the script; the executor recognizes the first as the status of any rollback.
   private enum Failure: Int {
     case rolledBack = 81
     case unhealthyAfterRollback = 82

@@ -9,9 +9,9 @@ package import HelixSpec
 /// the node, so a node that a user cordoned stays cordoned.
 package struct NodeDrain: Sendable {
   let node: K3sNode
-  /// What for, in a word: `upgrade`, `update`.
+  /// The reason for the cordon, in one word: `upgrade`, `update`.
   let purpose: String
-  /// Nil leaves the pods where they are.
+  /// The drain options; nil only cordons the node.
   let drain: UpgradeSpec.Drain?
 
   package init(node: K3sNode, purpose: String, drain: UpgradeSpec.Drain?) {
@@ -21,19 +21,19 @@ package struct NodeDrain: Sendable {
   }
 
   package static let annotation = "helix.infra/cordoned"
-  /// The same in a jsonpath.
+  /// The annotation key, escaped for JSONPath.
   package static let annotationPath = #"helix\.infra/cordoned"#
 
   private var name: String { shellQuoted(node.name) }
 
-  /// Cordons the node, and takes the pods off it if they are to go.
+  /// The instructions that cordon the node, and drain it if configured.
   package var away: [Instruction] {
     [cordon] + (drain.map { [.launch(launch($0))] } ?? [])
   }
 
-  /// Uncordons the node, unless a user has cordoned it.
+  /// The instruction that uncordons the node, unless a user has cordoned it.
   ///
-  /// What an upgrade by the controller noted of the node's cordon is out of date then.
+  /// It also removes the cordon state that a controller upgrade recorded, which is then stale.
   package var back: Instruction {
     .run(
       script: """
@@ -88,20 +88,20 @@ package struct NodeDrain: Sendable {
 }
 
 extension UpgradeSpec.Drain {
-  /// Whether disruption budgets can hold it up; which pods a selector leaves is not looked at.
+  /// Whether disruption budgets can block the drain; false with a pod selector, which is not evaluated.
   package var respectsBudgets: Bool { !disableEviction && podSelector == nil }
 }
 
 // MARK: - In a plan
 
 extension NodeDrain {
-  /// What stands in the way of a drain now; nil when nothing does.
+  /// Returns an error if a disruption budget currently blocks the drain.
   package func obstacle(_ evictions: DisruptionBudgets?) -> Diagnostic? {
     Self.obstacle(
       to: drain, of: node.name, evictions, at: node.place)
   }
 
-  /// The same for a node that somebody else drains.
+  /// Returns the same error for a node that another component drains.
   package static func obstacle(
     to drain: UpgradeSpec.Drain?, of node: String, _ evictions: DisruptionBudgets?,
     at place: Diagnostic.Place
@@ -109,9 +109,9 @@ extension NodeDrain {
     guard let drain, drain.respectsBudgets, let names = evictions?.obstacles(on: node),
       !names.isEmpty
     else { return nil }
-    let told = names.map { "\($0.budget) (\($0.pods.joined(separator: ", ")))" }
+    let budgets = names.map { "\($0.budget) (\($0.pods.joined(separator: ", ")))" }
     return Diagnostic(
-      "\(node) cannot be drained: \(told.joined(separator: "; ")) allows no eviction",
+      "\(node) cannot be drained: \(budgets.joined(separator: "; ")) allows no eviction",
       reason: "a PodDisruptionBudget that allows no disruption blocks a drain until its time is up",
       remedy:
         "let more of the pods run or relax the budget, and apply again; the last resort is"
@@ -119,7 +119,7 @@ extension NodeDrain {
       at: place)
   }
 
-  /// How the node stands now and what becomes of it.
+  /// Returns the node's current and planned scheduling state.
   func field(_ live: LiveNode?) -> FieldChange {
     let isOthers = live?.isCordonedByOthers == true
     let after = drain == nil ? "cordoned" : "cordoned and drained"

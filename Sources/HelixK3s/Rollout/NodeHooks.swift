@@ -42,7 +42,7 @@ struct NodeHooks: Sendable {
   }
 
   /// Whether an earlier run left the after hook pending, and no other role of this run handles it.
-  func isOwed(_ clusterState: ClusterState) -> Bool {
+  func isPending(_ clusterState: ClusterState) -> Bool {
     guard let mark = clusterState.nodes[resource.node.name]?.turn else { return false }
     let other = purpose == .restart ? RolloutUpdateRole.role.name : K3sRole.role.name
     return mark == purpose.rawValue || !resource.node.cluster.givenRoles.contains(other)
@@ -83,7 +83,7 @@ package struct BeforeHook: K3sResource {
 
   package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(node.cluster, &facts)
-    guard let away = try hooks.change(&facts), let server = kubectlHost(clusterState) else {
+    guard let nodeChange = try hooks.change(&facts), let server = kubectlHost(clusterState) else {
       guard case .change(let change) = try hooks.resource.compare(&facts),
         change.rollout?.isHealthy == false, clusterState.nodes[node.name] != nil
       else { return .unchanged(reason: "the node stays where it is") }
@@ -94,14 +94,14 @@ package struct BeforeHook: K3sResource {
       Self.mark(node.host, hooks.purpose), title: "note on \(server) that \(node.name) is away",
       on: server, [HookMark.node.set(hooks.purpose.rawValue, on: [node.name])])
     var change = ResourceChange(
-      .update, fields: commands.fields, reason: away.reason,
-      dependencies: away.dependencies.filter {
+      .update, fields: commands.fields, reason: nodeChange.reason,
+      dependencies: nodeChange.dependencies.filter {
         [.succeeded, .succeededIfChanged].contains($0.condition)
       }
         + Dependency.on([hooks.resource.address], .planned),
       steps: [mark] + commands.steps(of: address, on: node, in: node.cluster, after: [mark.id]))
-    change.rollout = away.rollout
-    change.confirmationReason = away.confirmationReason
+    change.rollout = nodeChange.rollout
+    change.confirmationReason = nodeChange.confirmationReason
     return .change(change)
   }
 
@@ -127,25 +127,25 @@ package struct AfterHook: K3sResource {
 
   package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(node.cluster, &facts)
-    let away = try hooks.change(&facts)
-    let isOwed = hooks.isOwed(clusterState)
-    guard away != nil || isOwed, let server = kubectlHost(clusterState) else {
+    let nodeChange = try hooks.change(&facts)
+    let isPending = hooks.isPending(clusterState)
+    guard nodeChange != nil || isPending, let server = kubectlHost(clusterState) else {
       return .unchanged(reason: "the node has not been away")
     }
     let commands = node.cluster.turns.after.filter { $0.isFor(node.host) }
     // If the before hook did not start, there is nothing to undo.
-    let begin = isOwed ? [] : [BeforeHook.mark(node.host, hooks.purpose)]
-    let back = step(
+    let begin = isPending ? [] : [BeforeHook.mark(node.host, hooks.purpose)]
+    let check = step(
       "back", "check on \(server) that \(node.name) is back", on: server, after: begin,
       [.wait(nodeInService)])
-    let steps = [back] + commands.steps(of: address, on: node, in: node.cluster, after: [back.id])
+    let steps = [check] + commands.steps(of: address, on: node, in: node.cluster, after: [check.id])
     let done = step(
       "done", "note on \(server) that \(node.name) is back", on: server,
       after: steps.suffix(1).map(\.id), [HookMark.node.remove(from: [node.name])])
     var change = ResourceChange(
       .update, fields: commands.fields,
-      reason: isOwed ? "a run that was interrupted has not run them" : "when the node is back",
-      dependencies: Dependency.on(isOwed ? [] : [hooks.resource.address], .planned)
+      reason: isPending ? "a run that was interrupted has not run them" : "when the node is back",
+      dependencies: Dependency.on(isPending ? [] : [hooks.resource.address], .planned)
         + Dependency.on([NodeHooks.before(node.host, hooks.purpose)] + hooks.ends, .finished),
       steps: steps + [done])
     if case .change(let own) = try hooks.resource.compare(&facts), own.rollout != nil {

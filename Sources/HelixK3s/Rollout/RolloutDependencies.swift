@@ -1,7 +1,7 @@
 package import HelixModel
 import HelixPlan
 
-/// What a change of a node waits for.
+/// The dependencies of a node's change, and its position in the rollout.
 struct RolloutDependencies {
   var dependencies: [Dependency] = []
   /// Its position among the nodes of its role.
@@ -15,30 +15,30 @@ extension ResourceChange {
   }
 }
 
-/// In which order nodes are changed, so that etcd keeps its majority and no agent runs ahead.
+/// The rollout order, which preserves etcd's quorum and changes no agent before the servers.
 extension ClusterState {
   /// Returns the position of a running node in the rollout: servers one at a time, then agents in batches.
   ///
   /// An unreachable server is refused anyway, and agents continue without it.
   func rolloutDependencies(of node: K3sNode, atOnce: Int? = nil) -> RolloutDependencies {
     guard node.role == .agent else {
-      let place = servers(before: node).count
+      let index = servers(before: node).count
       let isHealthy = [.begun, .fine, .leads].contains(health(node.member)) && isReady(node.member)
       return RolloutDependencies(
         position: RolloutPosition(
-          group: "servers", index: place, concurrency: atOnce ?? 1, isHealthy: isHealthy))
+          group: "servers", index: index, concurrency: atOnce ?? 1, isHealthy: isHealthy))
     }
     let agents = cluster.agents
     let isHealthy = isReady(node.member)
     // Nodes that an interrupted run left unfinished come first.
     let group = hasUnfinishedRollout(node.member) ? 0 : isHealthy ? 1 : 2
-    let place = agents.firstIndex { $0.host == node.host } ?? 0
+    let index = agents.firstIndex { $0.host == node.host } ?? 0
     return RolloutDependencies(
       dependencies: Dependency.on(
         cluster.managedServers.filter { silent[$0.host] == nil }
           .flatMap { cluster.rolloutEnd(of: $0.host, .server) }),
       position: RolloutPosition(
-        group: "agents", index: group * agents.count + place,
+        group: "agents", index: group * agents.count + index,
         concurrency: atOnce ?? cluster.agentsAtOnce,
         isHealthy: isHealthy))
   }
@@ -52,7 +52,7 @@ extension ClusterState {
     nodes[member.nodeName].map { $0.isReady || !cluster.bringsNetwork } ?? false
   }
 
-  /// What must be done before k3s is started or restarted on a node.
+  /// Returns the dependencies of starting or restarting k3s on a node.
   func waitsForService(of node: K3sNode, _ entry: NodeMembership) -> RolloutDependencies {
     switch (node.role, entry) {
     case (.server, .initialise): return RolloutDependencies()
@@ -63,21 +63,21 @@ extension ClusterState {
       )
     case (.agent, _): return rolloutDependencies(of: node)
     case (.server, .join):
-      // Members that are well may restart before or after.
+      // Healthy members may restart before or after the join.
       let waits = servers(before: node).filter { isNew || !isRunning($0) }
         .flatMap { cluster.rolloutEnd(of: $0, .server) }
-      // Where nobody answers yet, who joins needs those before it.
+      // While no server responds, a joining server requires the earlier ones to succeed.
       return RolloutDependencies(
         dependencies: Dependency.on(waits, isRunning ? .succeededIfChanged : .succeeded),
         position: rolloutDependencies(of: node, atOnce: .max).position)
     case (.server, .member):
-      // It only adds to the majority, without which nobody comes back.
+      // A stopped member waits for no other: starting it only adds a vote, and none recovers without quorum.
       return rolloutDependencies(of: node, atOnce: isStopped(node.host) ? .max : nil)
     }
   }
 
-  /// What a step for a node waits for that runs on a server: the restart of that server, where it comes
-  /// before the node's.
+  /// Returns the dependencies of a step that runs on a server for a node: that server's restart, if it precedes the
+  /// node in the rollout.
   func waitsForRestart(of server: K3sCluster.Member, before node: K3sNode) -> [ResourceAddress] {
     servers(before: node).contains(server.host) ? cluster.rolloutEnd(of: server.host, .server) : []
   }
@@ -88,10 +88,9 @@ extension ClusterState {
 
   /// Returns servers in the order of the rollout.
   ///
-  /// Unhealthy ones come first, since repairing them costs no vote and makes the others'
-  /// restarts possible: first those whose etcd does not vote, then those that only vote. What an
-  /// interrupted run has begun with is ended next, and etcd's leader comes last, so that the leadership moves
-  /// once. Servers of one sort go in the order of the inventory.
+  /// Unhealthy servers come first, since repairing them costs no vote and allows the others to restart: first those
+  /// whose etcd does not vote, then those that only vote. Servers that an interrupted run left unfinished are next, and
+  /// etcd's leader is last, so that leadership moves once. Ties are in inventory order.
   package func inRolloutOrder(_ servers: [K3sCluster.Member]) -> [K3sCluster.Member] {
     guard isRunning else { return servers }
     return Health.allCases.flatMap { health in servers.filter { self.health($0) == health } }
@@ -126,7 +125,7 @@ extension ClusterState {
     runningServers.contains { $0.host == server }
   }
 
-  /// A member of the cluster whose k3s does not run.
+  /// Returns whether a server has cluster data but k3s is not active on it.
   package func isStopped(_ server: HostName) -> Bool {
     guard let state = states[server] else { return false }
     return !state.unit(.server).isActive && state.datastore != nil
@@ -136,13 +135,13 @@ extension ClusterState {
 // MARK: - Votes
 
 extension ClusterState {
-  /// How many voters there are, and how many of them are healthy beside one server.
+  /// Returns the number of voting members, and how many of them other than this node are healthy.
   func votes(around node: K3sNode) -> (voters: Int, wellOthers: Int) {
     let votes = tracker.votes
     return (votes.voters.count, votes.well.subtracting([node.name]).count)
   }
 
-  /// What a restart means for the users of the cluster.
+  /// Describes the disruption that a restart causes.
   func restartDescription(_ node: K3sNode) -> String {
     let words = "restarts k3s on \(node.host)"
     guard node.role == .server else { return words }

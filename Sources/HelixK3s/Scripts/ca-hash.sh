@@ -1,8 +1,8 @@
 # The text of root-certificate.awk.
 helix_find_root=${helix_find_root?}
 
-# `helix_ca_hash` reads a CA bundle and prints the hash that k3s puts into its tokens: of the bytes when it is
-# one certificate, else of the self-signed root in DER that the first one leads to (k3s
+# `helix_ca_hash` reads a CA bundle and prints the hash that k3s puts into its tokens. For a single certificate it
+# hashes the bytes; for a chain, the DER form of the first certificate's self-signed root (k3s
 # pkg/clientaccess/token.go, `hashCA`).
 helix_certificate() {
   awk -v number="$1" '/-BEGIN CERT/ { found++; next } /-END CERT/ { next } found == number'

@@ -17,7 +17,7 @@ helix_units=$(systemctl show -p Id -p ActiveState -p UnitFileState -p MainPID -p
 for helix_unit in k3s k3s-agent; do
   helix_settings "$helix_unit"
   helix_activity='' helix_enabled='' helix_pid='' helix_run='' helix_id=''
-  # systemctl writes the properties in an order of its own, a blank line between two units.
+  # systemctl prints the properties in its own order, with a blank line between units.
   while IFS= read -r helix_line; do
     case $helix_line in
     Id=*) helix_id=${helix_line#*=} ;;

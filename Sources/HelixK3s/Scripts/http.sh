@@ -1,7 +1,7 @@
 . request.sh
 
-# `helix_http 127.0.0.1 PORT PATH` prints the body of a plain HTTP answer of this host.
+# `helix_http 127.0.0.1 PORT PATH` prints the body of a plain HTTP response from this host.
 #
-# Where a cluster has IPv6 alone, k3s's own listeners, etcd's on 2381 among them, are on [::1] (k3s
-# pkg/daemons/config, `Loopback`), so that is asked when nothing answers.
+# It falls back to [::1], where k3s and etcd (port 2381) listen in an IPv6-only cluster (k3s pkg/daemons/config,
+# `Loopback`).
 helix_http() { helix_request 5 "http://$1:$2$3" || helix_request 5 "http://[::1]:$2$3"; }

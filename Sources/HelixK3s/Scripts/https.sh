@@ -1,5 +1,5 @@
 . request.sh
 
-# `helix_https URL` prints the body of an HTTPS answer, whatever its certificate; it ends with 127 where no
-# program can ask.
+# `helix_https URL` prints the body of an HTTPS response without verifying the certificate. It exits with 127 if the
+# host has no program to send the request.
 helix_https() { helix_request 4 "$1"; }

@@ -15,8 +15,8 @@ helix_report_crash_loop() {
 
 # `helix_k3s_journal` prints the last log lines of the current invocation of k3s, newest last.
 #
-# The errors of earlier invocations may be fixed by now, and while the service stops, the current invocation is still
-# the old one. Errors from before the kubelet ran or the API responded are over, too. A line with "Sending HTTP" is a
+# Errors of earlier invocations may be fixed by now, and while the service stops, the current invocation is still the
+# old one. Errors from before the kubelet ran or the API responded are also obsolete. A line with "Sending HTTP" is a
 # response of this server to another node: a rejected agent retries every few seconds.
 helix_k3s_journal() {
   for helix_unit in k3s k3s-agent; do

@@ -1,6 +1,6 @@
 # Reads certificates in DER, a line of hexadecimal digits for each, and prints the number of the root.
 function byte(at) { return index(digits, substr($0, at, 1)) * 16 + index(digits, substr($0, at + 1, 1)) - 17 }
-# Finds where the content of the value at a place begins and ends.
+# Sets `from` and `to` to the bounds of the content of the DER value at an offset.
 function enter(at,  size, count) {
   size = byte(at + 2); from = at + 4
   if (size > 127) {

@@ -48,18 +48,17 @@ package struct ClusterSnapshot: Resource {
         warnings: [warning].compactMap(\.self), steps: [step]))
   }
 
-  /// The name of a snapshot on the way to a release, nil for a channel's; k3s adds the node and the time.
+  /// Returns the name of the snapshot for an upgrade to a version (nil for a channel); k3s appends the node and time.
   ///
-  /// Once a server has run the release, a snapshot cannot roll it back, and its name must not suggest so.
+  /// Once a server has run the version, a snapshot cannot roll it back, and its name must not suggest otherwise.
   package static func name(for release: K3sVersion?, hasBegun: Bool) -> String {
     "\(hasBegun ? "during" : "before")-\(release?.imageTag ?? "upgrade")"
   }
 }
 
-/// An upgrade of a cluster of which no server answers: it waits, and members are started with the
-/// release they have.
+/// Defers the upgrade of a cluster in which no server responds; members start with their installed version.
 ///
-/// A resource of its own, since whatever stood behind one that is deferred would not be started.
+/// It is a separate resource, because the dependents of a deferred resource would not be started.
 struct StoppedClusterRelease: Resource {
   let cluster: K3sCluster
 

@@ -1,9 +1,9 @@
 package import HelixModel
 
-/// What is known of k3s's releases without asking anybody.
+/// The built-in table of k3s versions, which needs no network access.
 ///
-/// To add releases, add them to the month in which they were built (docs.k3s.io/release-notes). The table
-/// below the months says which etcd a minor begins with, and where a later patch brings another one.
+/// Add a new version to the month in which it was built (docs.k3s.io/release-notes). The second table lists the etcd
+/// version of each minor version, and of each later patch that changes it.
 package enum KnownReleases {
   private static let months = """
     2024-05 v1.29.5+k3s1 v1.30.0+k3s1 v1.30.1+k3s1
@@ -32,7 +32,7 @@ package enum KnownReleases {
     2026-11 v1.34.13+k3s1 v1.35.10+k3s1 v1.36.6+k3s1 v1.37.2+k3s1
     """
 
-  /// Which patch of 1.33 was the first with etcd 3.6 is not known, so the earliest that could be counts.
+  /// The first 1.33 patch with etcd 3.6 is not known, so the earliest possible one is assumed.
   private static let etcds = """
     v1.0.0+k3s1 3.5.0
     v1.32.11+k3s3 3.5.26
@@ -43,7 +43,7 @@ package enum KnownReleases {
     v1.37.0+k3s1 3.7.1
     """
 
-  /// A release of etcd, as far as upgrades of it ask.
+  /// An etcd 3.x version.
   struct Etcd: Comparable, Sendable, CustomStringConvertible {
     var minor: Int
     var patch: Int
@@ -75,15 +75,15 @@ extension KnownReleases {
     built.map(\.release).filter { $0.major == major && $0.minor == minor }.max()
   }
 
-  /// The etcd that a release brings; of a minor that came later, the minor of etcd after the last one.
+  /// Returns the bundled etcd version; a k3s minor newer than the table is assumed to have the next etcd minor.
   static func etcd(of release: K3sVersion) -> Etcd {
     let last = firsts.last { $0.release <= release }?.etcd ?? Etcd(minor: 5, patch: 0)
     let isKnown = release.minor <= built.map(\.release.minor).max() ?? 0
     return isKnown ? last : Etcd(minor: last.minor + 1, patch: 0)
   }
 
-  /// What every member has to run before one starts a minor of etcd: members that were removed long ago
-  /// would vote again, and the quorum would be lost (etcd's blog, "zombie members"; its upgrade guides).
+  /// Returns the version that every member must run before one starts an etcd minor; otherwise long-removed members
+  /// would vote again and quorum would be lost (etcd blog, "zombie members"; etcd upgrade guides).
   static func etcd(neededBefore minor: Int) -> Etcd {
     switch minor {
     case 6: Etcd(minor: 5, patch: 26)
@@ -92,13 +92,13 @@ extension KnownReleases {
     }
   }
 
-  /// Whether servers of a release are ready for one of them to start the etcd of another.
+  /// Returns whether servers that run one version allow one of them to start the etcd of another.
   static func isReady(_ release: K3sVersion, for next: K3sVersion) -> Bool {
     let (running, etcd) = (etcd(of: release), etcd(of: next))
     return running.minor >= etcd.minor || running >= Self.etcd(neededBefore: etcd.minor)
   }
 
-  /// The releases to stop at on the way from one to another, as far as they are known.
+  /// Returns the known intermediate versions of an upgrade.
   static func stops(from start: K3sVersion, to end: K3sVersion) -> [K3sVersion] {
     var stops: [K3sVersion] = []
     var release = start
@@ -115,7 +115,7 @@ extension KnownReleases {
     return stops
   }
 
-  /// The newest release that makes servers ready for the etcd of another one.
+  /// Returns the newest intermediate version that prepares servers for the etcd of `next`.
   private static func stop(before next: K3sVersion, _ release: K3sVersion) -> K3sVersion? {
     let ready = built.map(\.release).filter {
       $0 > release && $0 < next && UpgradePath.isOneHop(from: release, to: $0)
@@ -124,10 +124,10 @@ extension KnownReleases {
     return ready.filter { $0.minor == release.minor }.max() ?? ready.max()
   }
 
-  /// Whether a release was built clearly before another, where both are known.
+  /// Returns whether a version was built at least two months before another; false if either is unknown.
   ///
-  /// Those of one month come out together over all minors; a release of the first days of a month was not
-  /// built in it.
+  /// The patches of all minors are released together each month, and one released early in a month was built in the
+  /// previous month.
   package static func isOlderInTime(_ release: K3sVersion, than running: K3sVersion) -> Bool {
     let month = { (one: K3sVersion) in built.first { $0.release == one }?.month }
     guard let own = month(release), let other = month(running) else { return false }

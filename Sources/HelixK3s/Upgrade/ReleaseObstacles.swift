@@ -2,11 +2,11 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Which k3s release a node gets in this run, and why it does not get another.
+/// The checks that refuse, defer or skip installing this run's k3s version on a node.
 struct ReleaseObstacles {
   let node: K3sNode
 
-  /// Why the release of this run must not come to the node.
+  /// Returns why this run's version must not be installed on the node.
   func refusal(_ installed: K3sVersion?, _ context: NodeContext) -> Diagnostic? {
     if let installed, context.membership.isMember, node.cluster.version.value < installed {
       return downgrade(from: installed)
@@ -26,7 +26,7 @@ struct ReleaseObstacles {
       at: node.cluster.version.location)
   }
 
-  /// Servers that this plan upgrades are waited for; those it leaves alone must be there already.
+  /// Refuses an agent that would be newer than a server outside this plan; servers in the plan are upgraded first.
   private func runAhead(_ context: NodeContext) -> Diagnostic? {
     let clusterState = context.clusterState
     let behind = node.cluster.servers.first { server in
@@ -44,11 +44,10 @@ struct ReleaseObstacles {
   }
 }
 
-// MARK: - Where this run does not bring the release
+// MARK: - Versions that this run does not install
 
 extension ReleaseObstacles {
-  /// What there is to say of a member's release where the cluster upgrades itself; nil where this
-  /// role sees to the binary as ever.
+  /// Returns the outcome for a member that system-upgrade-controller upgrades; nil if this role manages the binary.
   func byController(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
     let cluster = node.cluster
     guard let upgrade = cluster.upgrade, upgrade.strategy == .controller,
@@ -70,8 +69,8 @@ extension ReleaseObstacles {
       reason: "\(installed) runs; system-upgrade-controller upgrades it to \(wanted)")
   }
 
-  /// Why nothing of a member is changed before the cluster has been upgraded: a file would lie there
-  /// for a restart that is deferred, and a crash would take it up.
+  /// Returns why a member's changes wait for the controller's upgrade: a file would be written for a deferred restart,
+  /// and a crash would activate it.
   func waitsForUpgrade(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     guard case .deferred(let why) = try byController(&facts) else { return nil }
     return why
@@ -87,8 +86,8 @@ extension ReleaseObstacles {
         + " may go in one run. Or write strategy: ssh", at: node.cluster.version.location)
   }
 
-  /// What becomes of a node's release while nobody answers for its cluster; nil where a file must be
-  /// put there all the same, because there is none that runs.
+  /// Returns the outcome while no server responds; nil if the binary must be installed anyway, because the node has
+  /// none that works.
   func whileStopped(_ installed: InstalledBinary?, _ context: NodeContext) -> ComparisonOutcome? {
     guard context.clusterState.isStopped else { return nil }
     let target = context.round.target

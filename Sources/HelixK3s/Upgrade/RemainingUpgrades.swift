@@ -1,8 +1,7 @@
 import HelixModel
 import HelixPlan
 
-/// The releases of a ladder that follow the hop of this run, each in a run of its own, where nodes
-/// are upgraded over SSH.
+/// The remaining hops of a multi-version upgrade over SSH, each of which needs its own run.
 struct RemainingUpgrades: Resource {
   let cluster: K3sCluster
 
@@ -19,15 +18,15 @@ struct RemainingUpgrades: Resource {
     var why = hop.later(at: cluster.version.location)
     let left = left(behind: hop, round, clusterState)
     guard !left.isEmpty else { return .deferred(why) }
-    let told = left.map { "\($0.name) runs \($0.version) and stays there in this run" }
-    why.reason = told.joined(separator: "; ")
+    let reasons = left.map { "\($0.name) runs \($0.version) and stays there in this run" }
+    why.reason = reasons.joined(separator: "; ")
     why.remedy =
       "bring \(left.map(\.name).joined(separator: ", ")) back, or take it out of the"
       + " inventory and delete its node"
     return .deferred(why)
   }
 
-  /// Nodes that the ladder waits for and that this run does not bring on.
+  /// Returns the nodes that block the next hop and that this run does not upgrade.
   private func left(
     behind hop: UpgradePath.Hop, _ round: UpgradeRound, _ clusterState: ClusterState
   ) -> [(name: String, version: K3sVersion)] {

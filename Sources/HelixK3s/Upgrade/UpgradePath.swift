@@ -1,13 +1,13 @@
 package import HelixModel
 
-/// The upgrade path from the running releases to the wanted one: no downgrade, no skipped minor.
+/// The upgrade path from the running versions to the desired one: no downgrade, no skipped minor.
 ///
-/// One run makes one hop. The next hop begins when every node that counts has made this one.
+/// One run makes one hop. The next hop starts when every relevant node has completed this one.
 package enum UpgradePath {
-  /// What is left for a later run, whoever upgrades the cluster.
+  /// The address of the hops that remain for later runs, with either upgrade strategy.
   package static let address = ResourceAddress(.cluster, kind: "upgrade-ladder")
 
-  /// A node and what its kubelet reports.
+  /// A node and the version that its kubelet reports.
   package struct NodeRelease: Sendable, Hashable {
     var node: String
     var version: K3sVersion
@@ -18,18 +18,18 @@ package enum UpgradePath {
     }
   }
 
-  /// What this run brings nodes to.
+  /// The upgrade that this run performs.
   package struct Hop: Sendable, Hashable {
-    /// The lowest release that a node runs.
+    /// The lowest version that a node runs.
     var from: K3sVersion
     package var to: K3sVersion
-    /// The hops after this one, in order; the last is the wanted release.
+    /// The hops after this one, in order; the last is the desired version.
     var then: [K3sVersion]
 
     package var isLast: Bool { then.isEmpty }
     package var description: String { "hop 1 of \(then.count + 1)" }
 
-    /// What is left for a later run, and why this one does not do it.
+    /// Returns the diagnostic that defers the remaining hops to later runs.
     package func later(at location: SourceLocation) -> Diagnostic {
       let rest = then.map(\.description).joined(separator: ", then ")
       return Diagnostic(
@@ -41,18 +41,18 @@ package enum UpgradePath {
   }
 
   package enum Next: Sendable, Hashable {
-    /// Every node runs the wanted release.
+    /// Every node runs the desired version.
     case arrived
     case hop(Hop)
-    /// A downgrade, or a minor left out with no release to stop at.
+    /// A downgrade, or a path that lacks a required intermediate version.
     case refused(Diagnostic)
   }
 
-  /// Who names the release that is wanted.
+  /// The origin of the desired version.
   package enum Source: Sendable {
-    /// The inventory, with releases to stop at on the way.
+    /// The inventory, with its intermediate versions.
     case inventory(through: [Located<K3sVersion>])
-    /// A release channel, which knows no stops.
+    /// A release channel, which has no intermediate versions.
     case channel
 
     var stops: [K3sVersion] {
@@ -60,7 +60,7 @@ package enum UpgradePath {
     }
   }
 
-  /// The next hop of nodes that live; those that are off are the caller's to name.
+  /// Returns the next hop for the given live nodes; the caller reports the nodes that are down.
   package static func next(
     servers: [NodeRelease], agents: [NodeRelease], wanted: Located<K3sVersion>, by source: Source
   ) -> Next {
@@ -79,7 +79,7 @@ package enum UpgradePath {
     return .hop(Hop(from: lowest.version, to: next, then: Array(stops.dropFirst())))
   }
 
-  /// Whether a node of one release may be brought to another in one go.
+  /// Returns whether a node can be upgraded directly from one version to another.
   static func isOneHop(from: K3sVersion, to: K3sVersion) -> Bool {
     to >= from && to.major == from.major && to.minor <= from.minor + 1
   }
@@ -92,12 +92,12 @@ package enum UpgradePath {
 // MARK: - Refusals
 
 extension UpgradePath.Source {
-  /// What stands behind a release that nobody has written, at the end of a sentence.
+  /// The clause that attributes a version to the channel, for the end of a sentence.
   fileprivate var ending: String {
     if case .channel = self { ", to which the channel leads" } else { "" }
   }
 
-  /// The same in the middle of one.
+  /// The same clause for the middle of a sentence.
   fileprivate var description: String { ending.isEmpty ? "" : "\(ending)," }
 }
 
@@ -117,7 +117,7 @@ extension UpgradePath {
       at: wanted.location)
   }
 
-  /// The first place on the way where a minor release is left out.
+  /// Returns an error for the first hop that skips a minor version.
   private static func gap(
     from lowest: NodeRelease, over stops: [K3sVersion], servers: [NodeRelease],
     _ wanted: Located<K3sVersion>,
@@ -138,12 +138,12 @@ extension UpgradePath {
     return nil
   }
 
-  /// Whether the servers cannot stop any more where the node would have to.
+  /// Returns whether all servers are already past the node's next minor version.
   private static func isLeftBehind(_ node: NodeRelease, by servers: [NodeRelease]) -> Bool {
     !servers.isEmpty && servers.allSatisfy { !isOneHop(from: node.version, to: $0.version) }
   }
 
-  // What a server runs already need not be guessed.
+  // Suggests the version that a server already runs, if possible, instead of one from the table.
   private static func skip(
     _ node: NodeRelease, from version: K3sVersion, to stop: K3sVersion, running: K3sVersion?,
     _ wanted: Located<K3sVersion>, by source: Source
@@ -169,8 +169,8 @@ extension UpgradePath {
       at: wanted.location)
   }
 
-  /// The first place on the way where a server would start an etcd for which the others are too old; a
-  /// cluster in which one runs it already has nothing left to lose.
+  /// Returns an error for the first hop that starts an etcd version for which the other servers are too old, unless a
+  /// server already runs that version and the check can prevent nothing.
   private static func etcdUnready(
     _ servers: [NodeRelease], over stops: [K3sVersion], _ wanted: Located<K3sVersion>,
     by source: Source
@@ -185,8 +185,8 @@ extension UpgradePath {
           || KnownReleases.etcd(of: highest.version).minor >= KnownReleases.etcd(of: stop).minor
       else {
         let minor = KnownReleases.etcd(of: stop).minor
-        let way = stops[..<number] + KnownReleases.stops(from: version, to: wanted.value)
-        let releases = way.map(\.description).joined(separator: ", ")
+        let path = stops[..<number] + KnownReleases.stops(from: version, to: wanted.value)
+        let releases = path.map(\.description).joined(separator: ", ")
         let remedy =
           switch source {
           case .channel: "go there by \(releases) first"
@@ -203,7 +203,7 @@ extension UpgradePath {
     return nil
   }
 
-  /// An agent that missed a whole minor: the servers cannot go back to fetch it.
+  /// Returns the error for an agent that missed a whole minor version, to which the servers cannot downgrade.
   private static func straggler(
     _ node: NodeRelease, _ stop: K3sVersion, _ wanted: Located<K3sVersion>
   ) -> Diagnostic {

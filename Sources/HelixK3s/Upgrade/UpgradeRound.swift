@@ -4,20 +4,20 @@ import HelixSpec
 
 /// The version that one run installs over SSH, and the members that it upgrades; computed once.
 ///
-/// Where the cluster upgrades itself, it only tells what nodes that join install.
+/// With system-upgrade-controller, it only determines the version that joining nodes install.
 ///
-/// It looks at the answers of other hosts themselves: were every agent's facts a reliance of every
-/// other's, a plan would grow with the square of the agents.
+/// It reads the observation directly: if every agent recorded a dependency on every other agent's facts, a plan would
+/// grow quadratically with the number of agents.
 package struct UpgradeRound: Sendable {
-  /// What this run installs.
+  /// The version that this run installs.
   package let target: K3sVersion
-  /// The hop of a ladder that it is; nil when there is nothing to climb.
+  /// This run's hop on the upgrade path; nil if there is no upgrade.
   let hop: UpgradePath.Hop?
-  /// Why no member may go where it is wanted.
+  /// The reason why the upgrade is refused for all members.
   let refusal: Diagnostic?
-  /// Members whose running k3s comes to another release, and from which.
+  /// The members whose running k3s is upgraded, with their current versions.
   package let changes: [HostName: K3sVersion]
-  /// Members that would upgrade to another release if a server answered, servers first.
+  /// The members that would be upgraded if a server responded, servers first.
   let staying: [HostName]
   /// Whether a server has been started with the target, and so may have written to etcd.
   private(set) var hasBegun = false
@@ -38,10 +38,10 @@ package struct UpgradeRound: Sendable {
       (changes, staying) = ([:], [])
       return
     }
-    let way = UpgradePath.next(
+    let next = UpgradePath.next(
       servers: members.releases(.server), agents: members.releases(.agent), wanted: cluster.version,
       by: .inventory(through: cluster.upgrade?.through ?? []))
-    switch way {
+    switch next {
     case .arrived: (target, hop, refusal) = (cluster.version.value, nil, nil)
     case .hop(let hop): (target, self.hop, refusal) = (hop.to, hop, nil)
     case .refused(let why): (target, hop, refusal) = (cluster.version.value, nil, why)
@@ -56,21 +56,21 @@ package struct UpgradeRound: Sendable {
   }
 }
 
-/// The members of the cluster and what they run, as far as this run was told.
+/// The members of the cluster and their versions, as observed by this run.
 private struct Members {
   let clusterState: ClusterState
   let observation: Observation
 
   private var cluster: K3sCluster { clusterState.cluster }
 
-  /// The lowest release that a running server runs: whoever joins must not be newer.
+  /// The lowest version among the running servers; a joining node must not be newer.
   var releaseOfServers: K3sVersion? {
     clusterState.runningServers.compactMap {
       clusterState.nodes[$0.nodeName]?.version ?? installed($0)
     }.min()
   }
 
-  /// The file counts as well, since a node reports its release a while after it has started.
+  /// Returns whether a server runs or has installed a version; a node reports it only some time after startup.
   func hasServer(with release: K3sVersion) -> Bool {
     cluster.servers.contains { server in
       clusterState.nodes[server.nodeName]?.version == release
@@ -78,7 +78,7 @@ private struct Members {
     }
   }
 
-  /// What nodes run: by the cluster's word, unless an older file lies on the host.
+  /// Returns each node's version as the cluster reports it, or that of its installed binary if that is older.
   func releases(_ role: K3sNodeRole) -> [UpgradePath.NodeRelease] {
     cluster.members(role).compactMap { member in
       let running = clusterState.nodes[member.nodeName]?.version
@@ -89,7 +89,7 @@ private struct Members {
     }
   }
 
-  /// Members that run k3s and are to run another release of it.
+  /// Returns the running members that need an upgrade, with their current versions.
   func changes(to target: K3sVersion) -> [HostName: K3sVersion] {
     var changes: [HostName: K3sVersion] = [:]
     for role in K3sNodeRole.allCases {
@@ -100,8 +100,8 @@ private struct Members {
     return changes
   }
 
-  /// Members that have another release while nobody answers: no snapshot could be saved of such a
-  /// cluster, and no node of it drained.
+  /// Returns the members with another version while no server responds, when neither a snapshot nor a drain is
+  /// possible.
   func staying(without target: K3sVersion) -> [HostName] {
     guard clusterState.isStopped else { return [] }
     return K3sNodeRole.allCases.flatMap { role in
@@ -110,7 +110,7 @@ private struct Members {
     }
   }
 
-  /// What a member runs until it is restarted, unless that is the target already.
+  /// Returns the version that a member runs until it restarts; nil if that is already the target.
   private func release(
     of member: K3sCluster.Member, _ role: K3sNodeRole, unlike target: K3sVersion
   ) -> K3sVersion? {
@@ -120,7 +120,7 @@ private struct Members {
     else { return nil }
     let running = clusterState.nodes[member.nodeName]?.version ?? installed
     if installed != target { return clusterState.isStopped ? nil : min(installed, running) }
-    // The file was put there by a run that was interrupted before the node was healthy with it.
+    // A run installed the binary and was interrupted before the node was healthy with it.
     let isNew = state.hasUnverifiedFiles || state.newerFiles.contains(K3sPaths.binary)
     return running != target && isNew ? running : nil
   }
