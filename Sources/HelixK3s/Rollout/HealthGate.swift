@@ -5,7 +5,7 @@ import HelixSpec
 
 /// The health checks that a node must pass before the next one is changed.
 ///
-/// Scripts/restart-k3s.sh repeats the checks of `onNode`, because it decides on a rollback on the host.
+/// The checks are in Scripts/node-health.sh. Scripts/restart-k3s.sh also runs them, to decide on a rollback.
 package struct HealthGate: Sendable {
   let node: K3sNode
   /// The version that the node must report; nil if any is accepted.
@@ -19,18 +19,10 @@ package struct HealthGate: Sendable {
   static let timeout = 600
 
   private var role: K3sNodeRole { node.role }
-  private var diagnosis: String { JoinDiagnosis.name }
   private var unit: String { "\(role.service).service" }
 
-  /// Right after a restart was requested, the old process may still be active, so no job may be pending.
   var runs: Wait {
-    Wait(
-      "\(role.service) runs on \(node.host)",
-      script: """
-        job=$(systemctl show -p Job \(unit) | cut -d= -f2)
-        [ "${job:-0}" = 0 ] && systemctl is-active --quiet \(unit)
-        """,
-      timeout: Self.timeout, interval: 2, diagnosis: diagnosis)
+    wait("\(role.service) runs on \(node.host)", calling: ["helix_service_is_active", unit])
   }
 
   /// The checks that run on the node itself, in the order in which they pass.
@@ -39,6 +31,17 @@ package struct HealthGate: Sendable {
     case .server: [runs, answers, etcdIsHealthy, takesPart]
     case .agent: [runs, kubeletReady]
     }
+  }
+
+  /// Returns a wait whose script ends with a call to a function of node-health.sh.
+  private func wait(
+    _ condition: String, calling call: [String], using libraries: [ScriptLibrary] = []
+  ) -> Wait {
+    let definitions = (libraries + [.nodeHealth]).map(\.description)
+    let command = call.map(shellQuoted).joined(separator: " ")
+    return Wait(
+      condition, script: (definitions + [command]).joined(separator: "\n"), timeout: Self.timeout,
+      interval: 2, diagnosis: JoinDiagnosis.name)
   }
 }
 
@@ -57,6 +60,8 @@ extension HealthGate {
 }
 
 extension ScriptLibrary {
+  /// Defines the health checks of a node.
+  static let nodeHealth = ScriptLibrary("node-health.sh", PackageResources.node_health_sh)
   /// Defines `helix_watch_canary`.
   static let watchCanary = ScriptLibrary("watch-canary.sh", PackageResources.watch_canary_sh)
 }
@@ -89,32 +94,18 @@ extension HealthGate {
 
 extension HealthGate {
   package var answers: Wait {
-    Wait(
-      "the API on \(node.host) answers",
-      script: "timeout 15 \(K3sPaths.binary) kubectl get --raw /readyz >/dev/null",
-      timeout: Self.timeout, interval: 2, diagnosis: diagnosis)
+    wait("the API on \(node.host) answers", calling: ["helix_api_is_ready"])
   }
 
-  /// A server whose data is in SQLite has no etcd to ask.
+  /// The check that etcd is healthy, which a server with SQLite always passes.
   package var etcdIsHealthy: Wait {
-    Wait(
-      "etcd on \(node.host) is healthy",
-      script: """
-        \(ScriptLibrary.http)
-        [ ! -d \(K3sPaths.etcdMember) ] ||
-          helix_http 127.0.0.1 2381 /health | grep -q '"health": *"true"'
-        """,
-      timeout: Self.timeout, interval: 2, diagnosis: diagnosis)
+    wait("etcd on \(node.host) is healthy", calling: ["helix_datastore_is_healthy"], using: [.http])
   }
 
   var takesPart: Wait {
-    Wait(
-      "\(node.name) is \(readyWord) and votes\(releaseWord)",
-      script: """
-        \(ask())
-        \(readiness) && { [ "$2" = voter=True ] || [ ! -d \(K3sPaths.etcdMember) ]; }\(agrees)
-        """,
-      timeout: Self.timeout, interval: 2, diagnosis: diagnosis)
+    wait(
+      "\(node.name) is \(readyWord) and votes\(versionSuffix)",
+      calling: ["helix_server_is_ready"] + readinessArguments, using: [.kubectl])
   }
 }
 
@@ -123,52 +114,27 @@ extension HealthGate {
 extension HealthGate {
   var readyWord: String { node.cluster.bringsNetwork ? "ready" : "registered" }
 
-  private var releaseWord: String { release.map { ", with \($0)" } ?? "" }
+  private var versionSuffix: String { release.map { ", with \($0)" } ?? "" }
 
-  private static let conditions =
-    #"ready={.status.conditions[?(@.type=="Ready")].status} "#
-    + #"voter={.status.conditions[?(@.type=="EtcdIsVoter")].status}"#
-
-  private func ask(through flags: String = "") -> String {
-    let version = release == nil ? "" : " version={.status.nodeInfo.kubeletVersion}"
-    return """
-      \(ScriptLibrary.kubectl)
-      set -- $(helix_kubectl_within 15\(flags) get node \(shellQuoted(node.name)) \\
-        -o jsonpath=\(shellQuoted(Self.conditions + version)))
-      """
+  private var readinessArguments: [String] {
+    [node.name, node.cluster.bringsNetwork.scriptText, release?.description ?? ""]
   }
-
-  /// Where the user brings the network plugin, a node is not ready before it is installed, and the
-  /// plugin is not installed before there are nodes.
-  private var readiness: String {
-    node.cluster.bringsNetwork
-      ? #"[ "$1" = ready=True ]"#
-      : #"case $1 in ready=True | ready=False) true ;; *) false ;; esac"#
-  }
-
-  private var agrees: String { release.map { #" && [ "$3" = version=\#($0) ]"# } ?? "" }
 
   /// The check on a server that the node is ready; an agent has no admin kubeconfig.
   var nodeReady: Wait {
-    Wait(
-      "\(node.name) is \(readyWord)\(releaseWord)",
-      script: """
-        \(ask())
-        \(readiness)\(agrees)
-        """,
-      timeout: Self.timeout, interval: 2)
+    var ready = wait(
+      "\(node.name) is \(readyWord)\(versionSuffix)",
+      calling: ["helix_node_is_ready"] + readinessArguments, using: [.kubectl])
+    // The diagnosis would read the journal of the server, not that of the node.
+    ready.diagnosis = nil
+    return ready
   }
 
   /// The check on an agent that its node is ready, which its kubelet may read.
   private var kubeletReady: Wait {
-    Wait(
-      "\(node.name) is \(readyWord)\(releaseWord), according to its own kubelet",
-      script: """
-        [ ! -s \(K3sPaths.kubeletConfig) ] || {
-          \(ask(through: " --kubeconfig \(K3sPaths.kubeletConfig)"))
-          \(readiness)\(agrees)
-        }
-        """,
-      timeout: Self.timeout, interval: 2, diagnosis: diagnosis)
+    wait(
+      "\(node.name) is \(readyWord)\(versionSuffix), according to its own kubelet",
+      calling: ["helix_agent_is_ready"] + readinessArguments + [K3sPaths.kubeletConfig],
+      using: [.kubectl])
   }
 }

@@ -41,12 +41,12 @@ commit_only=${commit_only?}
 
 . http.sh
 . kubectl.sh
+. node-health.sh
 . k3s-journal.sh
 . watch-canary.sh
 
 unit=$service.service
 binary=/usr/local/bin/k3s
-etcd_member=/var/lib/rancher/k3s/server/db/etcd/member
 rollback_log=/var/lib/helix-infra/k3s-trial
 # The digest of the last change that was rolled back, and its known error. Later plans ask before they repeat it.
 rolled_back=/var/lib/helix-infra/k3s-taken-back
@@ -56,39 +56,7 @@ kubeconfig=
 [ "$role" = server ] || kubeconfig=/var/lib/rancher/k3s/agent/kubelet.kubeconfig
 since='' missing='' reported=''
 
-# ---- Health checks. `HealthGate` runs the same checks as waits, for steps that do not roll back.
-
-# Right after a restart was requested, the old process may still be active, so no job may be pending.
-service_runs() {
-  job=$(systemctl show -p Job "$unit" | cut -d= -f2)
-  [ "${job:-0}" = 0 ] && systemctl is-active --quiet "$unit"
-}
-
-api_is_ready() { timeout 15 "$binary" kubectl get --raw /readyz; }
-
-etcd_is_healthy() { helix_http 127.0.0.1 2381 /health | grep -q '"health": *"true"'; }
-
-# A server with SQLite has no etcd.
-datastore_is_healthy() { [ ! -d "$etcd_member" ] || etcd_is_healthy; }
-
-# node_is_ready VERSION
-node_is_ready() {
-  wanted=$1
-  [ "$role" = server ] || [ -s "$kubeconfig" ] || return 0
-  fields='ready={.status.conditions[?(@.type=="Ready")].status}'
-  fields=$fields' voter={.status.conditions[?(@.type=="EtcdIsVoter")].status}'
-  [ -z "$wanted" ] || fields=$fields' version={.status.nodeInfo.kubeletVersion}'
-  # shellcheck disable=SC2046  # Each field is one word.
-  set -- $(helix_kubectl_within 15 ${kubeconfig:+--kubeconfig "$kubeconfig"} get node "$node" -o jsonpath="$fields")
-  case ${1-} in
-  ready=True) ;;
-  # Without a network plugin a node is not ready, and the plugin is not installed before there are nodes.
-  ready=False) ! $has_network || return 1 ;;
-  *) return 1 ;;
-  esac
-  [ "$role" = agent ] || [ "${2-}" = voter=True ] || [ ! -d "$etcd_member" ] || return 1
-  [ -z "$wanted" ] || [ "${3-}" = "version=$wanted" ]
-}
+# ---- Health checks. `HealthGate.onNode` waits for the same ones, except the lease, in steps that do not roll back.
 
 # The API reports a dead kubelet as ready for 50 s, so the kubelet must have renewed its lease since k3s runs again.
 lease_is_renewed() {
@@ -100,18 +68,19 @@ lease_is_renewed() {
 is_healthy() {
   if $has_network; then ready=ready; else ready=registered; fi
   missing="$service runs on $host"
-  service_runs >/dev/null 2>&1 || return 1
+  helix_service_is_active "$unit" >/dev/null 2>&1 || return 1
   since=${since:-$(date +%s)}
   if [ "$role" = server ]; then
     missing="the API on $host answers"
-    api_is_ready >/dev/null 2>&1 || return 1
+    helix_api_is_ready >/dev/null 2>&1 || return 1
     missing="etcd on $host is healthy"
-    datastore_is_healthy >/dev/null 2>&1 || return 1
+    helix_datastore_is_healthy >/dev/null 2>&1 || return 1
     missing="$node is $ready and votes${1:+, with $1}"
+    helix_server_is_ready "$node" "$has_network" "$1" >/dev/null 2>&1 || return 1
   else
     missing="$node is $ready${1:+, with $1}, according to its own kubelet"
+    helix_agent_is_ready "$node" "$has_network" "$1" "$kubeconfig" >/dev/null 2>&1 || return 1
   fi
-  node_is_ready "$1" >/dev/null 2>&1 || return 1
   missing="$node sends heartbeats"
   lease_is_renewed >/dev/null 2>&1
 }
@@ -300,7 +269,7 @@ if ! grep -q . "$rollback_log"; then
 fi
 # A server that still votes and does not crash would cost etcd its vote once more.
 if [ "$role" = server ] && systemctl is-active --quiet "$unit" &&
-  [ "$(systemctl show -p NRestarts "$unit")" = NRestarts=0 ] && etcd_is_healthy
+  [ "$(systemctl show -p NRestarts "$unit")" = NRestarts=0 ] && helix_etcd_is_healthy
 then
   printf '%s\n' "$last_lines"
   exit 83

@@ -238,6 +238,21 @@ struct K3sRestartTests {
   }
 
   @Test(
+    "the readiness waits check the node and its version, and a server's also checks its vote",
+    arguments: [
+      ("ready=True voter=True version=v1.30.8+k3s1", true, true),
+      ("ready=True voter=False version=v1.30.8+k3s1", true, false),
+      ("ready=False voter=True version=v1.30.8+k3s1", false, false),
+      ("ready=True voter=True version=v1.29.15+k3s1", false, false),
+    ])
+  func readinessWaits(status: String, isReady: Bool, isVoting: Bool) throws {
+    try makeServer(status: status)
+    let gate = HealthGate(node: try node(.server), release: K3sVersion("v1.30.8+k3s1"))
+    #expect(try (host.run(.wait(gate.nodeReady)).status == 0) == isReady)
+    #expect(try (host.run(.wait(gate.takesPart)).status == 0) == isVoting)
+  }
+
+  @Test(
     "an unhealthy server keeps the change only while its etcd member is healthy",
     arguments: [
       "ready=False voter=True version=v1.30.8+k3s1", "ready=True voter=False version=v1.30.8+k3s1",

@@ -1,0 +1,48 @@
+# The health checks of a node, shared by restart-k3s.sh and the waits of `HealthGate`.
+#
+# The etcd checks require http.sh, and the readiness checks kubectl.sh. They are not included here, so that a wait
+# carries only the one that it needs.
+
+# `helix_service_is_active UNIT` succeeds if the unit is active and has no pending job. Right after a restart was
+# requested, the old process may still be active.
+helix_service_is_active() {
+  helix_job=$(systemctl show -p Job "$1" | cut -d= -f2)
+  [ "${helix_job:-0}" = 0 ] && systemctl is-active --quiet "$1"
+}
+
+helix_api_is_ready() { timeout 15 /usr/local/bin/k3s kubectl get --raw /readyz >/dev/null; }
+
+helix_has_etcd() { [ -d /var/lib/rancher/k3s/server/db/etcd/member ]; }
+
+helix_etcd_is_healthy() { helix_http 127.0.0.1 2381 /health | grep -q '"health": *"true"'; }
+
+# A server with SQLite has no etcd.
+helix_datastore_is_healthy() { ! helix_has_etcd || helix_etcd_is_healthy; }
+
+# `helix_node_is_ready NODE HAS_NETWORK VERSION [KUBECONFIG]` succeeds if the node is ready and reports the version.
+# An empty version accepts any. It sets `helix_voter` to `voter=` and the status of the EtcdIsVoter condition.
+#
+# HAS_NETWORK is false if the user installs the network plugin. The node then only has to be registered: it is not
+# ready without the plugin, and the plugin is not installed before there are nodes.
+helix_node_is_ready() {
+  helix_has_network=$2 helix_version=$3
+  helix_jsonpath='ready={.status.conditions[?(@.type=="Ready")].status}'
+  helix_jsonpath=$helix_jsonpath' voter={.status.conditions[?(@.type=="EtcdIsVoter")].status}'
+  [ -z "$helix_version" ] || helix_jsonpath=$helix_jsonpath' version={.status.nodeInfo.kubeletVersion}'
+  # shellcheck disable=SC2046  # Each field is one word.
+  set -- $(helix_kubectl_within 15 ${4:+--kubeconfig "$4"} get node "$1" -o jsonpath="$helix_jsonpath")
+  helix_voter=${2-}
+  case ${1-} in
+  ready=True) ;;
+  ready=False) ! $helix_has_network || return 1 ;;
+  *) return 1 ;;
+  esac
+  [ -z "$helix_version" ] || [ "${3-}" = "version=$helix_version" ]
+}
+
+# `helix_server_is_ready NODE HAS_NETWORK VERSION` also requires a server with etcd to be a voting member.
+helix_server_is_ready() { helix_node_is_ready "$@" && { [ "$helix_voter" = voter=True ] || ! helix_has_etcd; }; }
+
+# `helix_agent_is_ready NODE HAS_NETWORK VERSION KUBECONFIG` checks with the kubelet's kubeconfig, and succeeds if the
+# agent has none.
+helix_agent_is_ready() { [ ! -s "$4" ] || helix_node_is_ready "$@"; }
