@@ -4,35 +4,34 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The record of applied objects in a ConfigMap of the cluster, so that objects removed from the
-/// files can be deleted.
+/// The record of applied objects, stored in a ConfigMap so that objects removed from the files can be pruned.
 struct AppliedObjects: Sendable, Hashable {
   static let namespace = "kube-system"
   static let name = "helix-infra-manifests"
 
-  /// What became of an object that is remembered and no longer wanted.
+  /// The state of a recorded object that is no longer in the files.
   enum Ownership: String, Sendable {
     case ours
-    /// Somebody else manages all of it now.
+    /// Only other field managers own its fields now.
     case others
     case gone
   }
 
-  /// The names of objects by their keys.
+  /// The identity of each object, by key.
   var entries: [String: String]
-  /// Of those that are not wanted.
+  /// The ownership of the objects that are no longer in the files, by key.
   var stale: [String: Ownership]
 
-  /// The key of an object, made of what may stand in one; its version does not count.
+  /// Returns the object's ConfigMap key, which does not depend on its API version.
   static func key(of object: ManifestObject) -> String {
     let kind = object.kind.lowercased() + (object.group.isEmpty ? "" : ".\(object.group)")
     let words = [kind, object.namespace ?? "", object.name].map(escaped)
     let key = words.joined(separator: "__")
-    // Longer keys are refused; the digest keeps two of them apart.
+    // The API rejects longer keys. The digest keeps truncated keys distinct.
     return key.utf8.count <= 253 ? key : "\(key.prefix(230)).\(shortDigest(key))"
   }
 
-  /// An underscore stands in no name that Kubernetes checks, so it marks what does not fit.
+  /// Escapes invalid characters with an underscore, which no name that Kubernetes validates contains.
   private static func escaped(_ text: String) -> String {
     text.utf8.map { byte in
       let letter = Character(Unicode.Scalar(byte))
@@ -43,12 +42,12 @@ struct AppliedObjects: Sendable, Hashable {
     }.joined()
   }
 
-  /// What is remembered of an object, in words that hold neither commas nor quotes.
+  /// Returns the recorded value for an object, which contains neither commas nor quotes.
   static func value(of object: ManifestObject) -> String {
     [object.apiVersion, object.kind, object.namespace ?? "-", object.name].joined(separator: " ")
   }
 
-  /// An object as it is remembered; nil for a value that says too little.
+  /// Parses a recorded value; returns nil if it is malformed.
   static func object(_ value: String) -> ManifestObject? {
     let cells = words(of: value)
     guard cells.count == 4 else { return nil }
@@ -60,7 +59,7 @@ struct AppliedObjects: Sendable, Hashable {
 }
 
 extension AppliedObjects {
-  /// What is remembered, and of what is not `wanted` any more, what became of it.
+  /// Returns the fact that reads the record, and the ownership of each object that is not in `wanted`.
   static func fact(wanted: [String]) -> Fact<AppliedObjects> {
     Fact<AppliedObjects>(
       "applied-objects", command: command(wanted), parse: parse, summary: { $0.summary })
@@ -98,8 +97,7 @@ extension AppliedObjects {
   }
 }
 
-/// The ConfigMap that records the applied objects; an object is recorded before it is created, so
-/// that an interrupted run leaves no unknown object.
+/// The ConfigMap that records each object before it is created, so that an interrupted run leaves none untracked.
 struct AppliedObjectsConfigMap: Resource {
   static let kind = "manifests"
   static let address = ResourceAddress(.cluster, kind: kind)
@@ -131,7 +129,7 @@ struct AppliedObjectsConfigMap: Resource {
     }
   }
 
-  /// What is remembered, and where to ask; nil while no server answers.
+  /// Returns the record and the server that it was read from; nil if no server is available.
   func applied(
     _ facts: inout FactReader
   ) throws(Diagnostic) -> (objects: AppliedObjects, host: HostName)? {
@@ -139,7 +137,7 @@ struct AppliedObjectsConfigMap: Resource {
     return (try known(&facts, on: host), host)
   }
 
-  /// What is left to others stays remembered, and is nobody's to delete.
+  /// Reads the record; objects that were handed over to other managers stay in it and are never pruned.
   private func known(
     _ facts: inout FactReader, on host: HostName
   ) throws(Diagnostic) -> AppliedObjects {
@@ -199,7 +197,7 @@ struct AppliedObjectsConfigMap: Resource {
       steps: [step("remember", "record the applied objects", on: host, [.feed(feed(wanted))])])
   }
 
-  /// `Deployment shop/web`, from what is remembered.
+  /// Formats a recorded value, for example as `Deployment shop/web`.
   private func shown(_ value: String) -> String {
     AppliedObjects.object(value)?.title ?? value
   }

@@ -1,13 +1,13 @@
 import HelixModel
 import HelixPlan
 
-/// Why the API rejects an apply, read from its answer to a dry run.
+/// The reason that the API rejects an apply, parsed from the response to a dry run.
 struct ApplyFailure {
   let object: ClusterObject
   let live: Mapping?
   let message: String
 
-  /// One other manager and the fields it holds.
+  /// Another field manager and the conflicting fields that it owns.
   struct Conflict: Hashable {
     var manager: String
     var fields: [String]
@@ -23,16 +23,14 @@ struct ApplyFailure {
     return .refused(other)
   }
 
-  /// The API has no reason code for immutable fields.
-  ///
-  /// These are its messages in v1.29 and v1.34.
+  /// The messages of v1.29 and v1.34 for immutable fields, for which the API has no reason code.
   private static let immutableSigns = [
     "immutable", "cannot change roleRef",
     "pod updates may not change fields", "may not change once set",
     "may not be changed in an update", ": Forbidden: updates to ",
   ]
 
-  /// Whether the API did not get as far as to judge the object.
+  /// Whether the request failed before the API validated the object.
   private var isPassing: Bool {
     let own = message.split(separator: "\n").filter { !$0.hasPrefix("Warning:") }
     return own.isEmpty || Self.passing.contains { sign in own.contains { $0.contains(sign) } }
@@ -45,7 +43,7 @@ struct ApplyFailure {
     "connection reset by peer", "connection refused",
   ]
 
-  /// What the API said, without the words that kubectl puts before and behind it.
+  /// The API's message without kubectl's warnings and advice.
   private var said: String {
     let lines = message.split(separator: "\n").map(String.init)
     let end = lines.firstIndex { $0.hasPrefix("Please review the fields above") } ?? lines.endIndex
@@ -82,7 +80,7 @@ struct ApplyFailure {
 // MARK: - Conflicts
 
 extension ApplyFailure {
-  /// By manager, in the order in which the API names them.
+  /// The conflicts by field manager, in the order that the API reports them.
   var conflicts: [Conflict] {
     var found: [Conflict] = []
     for line in message.split(separator: "\n") {
@@ -108,7 +106,7 @@ extension ApplyFailure {
     return nil
   }
 
-  /// ` .spec.replicas` as `spec.replicas`.
+  /// Converts ` .spec.replicas` to `spec.replicas`.
   private static func plain(_ field: String) -> String {
     String(field.drop { $0 == " " || $0 == "." })
   }
@@ -187,7 +185,7 @@ extension ApplyFailure {
       at: .resource(object.address))
   }
 
-  /// Its kind is changed by the same run.
+  /// The diagnostic for an object whose CRD is updated in the same run.
   var behindDefinition: Diagnostic {
     Diagnostic(
       "\(object.title) cannot be dry-run before its CRD is updated", reason: said,

@@ -1,10 +1,10 @@
 import HelixModel
 import HelixSpec
 
-/// In which of a few phases an object is applied, so that each finds what it needs.
+/// The stage in which an object is applied, so that its prerequisites exist.
 enum ApplyPhase: Comparable {
   case namespaces, definitions, configuration, workloads
-  /// Asked by the API about every other object, so what serves them must be there first.
+  /// Webhooks and API services, which intercept requests for other objects, so their backends must run first.
   case gates
 
   private static let configurationKinds: Set<String> = [
@@ -37,12 +37,12 @@ enum ApplyPhase: Comparable {
   }
 }
 
-/// Objects in the order in which they are applied, and what each waits for among the others.
+/// The order in which objects are applied, and the dependencies between them.
 struct ApplyOrder {
   let objects: [ManifestObject]
   private var namespaces: [String: ResourceAddress] = [:]
   private var definitions: [String: ManifestObject] = [:]
-  /// By namespace; those of the whole cluster under an empty name.
+  /// Configuration objects by namespace; cluster-scoped objects have the empty key.
   private var configuration: [String: [ResourceAddress]] = [:]
   private var chartConfigs: [String: ResourceAddress] = [:]
   private var servers: [String: [ResourceAddress]] = [:]
@@ -66,12 +66,12 @@ struct ApplyOrder {
     }
   }
 
-  /// What the same files say of an object's kind.
+  /// Returns the CRD of an object's kind, if the same files contain it.
   func definition(of object: ManifestObject) -> ManifestObject? {
     definitions["\(object.group)/\(object.kind)"]
   }
 
-  /// What must be there before an object is applied.
+  /// Returns the objects that must be applied before an object.
   func waits(of object: ManifestObject) -> [ResourceAddress] {
     var waits = [
       object.namespace.flatMap { namespaces[$0] },
@@ -94,7 +94,7 @@ struct ApplyOrder {
     return waits
   }
 
-  /// Where the services live that a webhook or an added API leads to.
+  /// Returns the namespaces of the Services that back a webhook configuration or an APIService.
   private static func servingNamespaces(of object: ManifestObject) -> Set<String> {
     let hooks = object.body["webhooks"]?.list ?? []
     let clients = hooks.map { $0.mapping?["clientConfig"] } + [object.body["spec"]]

@@ -26,17 +26,17 @@ package enum ChartRollout {
     return content.contains { value(of: $0, in: live) != value(of: $0, in: after) }
   }
 
-  /// The controller treats an empty field as an absent one.
+  /// Returns a field as JSON; nil if it is empty, which the controller treats as absent.
   private static func value(of field: String, in chart: Mapping) -> String? {
     guard let node = chart["spec"]?.mapping?[field] else { return nil }
     let json = JSONText.write(node)
     return ["null", #""""#, "{}", "[]"].contains(json) ? nil : json
   }
 
-  /// A chart is ready when its Job is complete and its workloads are rolled out: helm runs without `--wait`.
+  /// Returns the rollout of a chart's Job and of its workloads, because helm runs without `--wait`.
   ///
-  /// Restarts of the Job's pod are not a failure. The controller allows 1,000 of them by default, so that a
-  /// chart can wait for DNS or for the CRDs of another chart.
+  /// Restarts of the Job's pod are not a failure. The controller allows 1,000 of them by default, so that a chart can
+  /// wait for DNS or for the CRDs of another chart.
   static func rollout(of manifest: ManifestObject, replacesJob: Bool) -> ObjectRollout {
     var job = manifest
     (job.apiVersion, job.kind, job.name) = ("batch/v1", "Job", "helm-install-\(manifest.name)")

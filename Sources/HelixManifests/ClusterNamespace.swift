@@ -17,7 +17,7 @@ struct ClusterNamespace: Resource {
     ResourceAddress(.cluster, kind: kind, name: name)
   }
 
-  /// Its phase; nil when there is none.
+  /// The namespace's phase; nil if it does not exist.
   private var phase: Fact<String?> {
     Fact<String?>(
       "namespace:\(name)",

@@ -6,22 +6,21 @@ package import HelixSpec
 
 /// A Kubernetes object, managed by server-side apply of its manifest.
 ///
-/// What would change is what the server says would: the fact asks for the object and for a dry run
-/// of our apply. So defaults and what others set are no difference, and what we applied earlier and
-/// no longer say is seen as removed.
+/// The plan compares the live object with the result of a server-side dry run. Defaults and fields of other managers
+/// are therefore not differences, and a field that was deleted from the manifest appears as removed.
 package struct ClusterObject: Resource {
   static let kind = "object"
   let api: ClusterAPI
   let manifest: ManifestObject
   let after: [ResourceAddress]
-  /// What the project's files say of the object's kind.
+  /// The CRD of the object's kind, if the project's files contain it.
   let definition: ManifestObject?
   let steering: ManifestOptions
-  /// What installs it, where that is more than one object.
+  /// The name of the component that the object belongs to, if that consists of several objects.
   let bundle: String?
-  /// The phase of the project's manifests that it is in; nil for what helix-infra brings itself.
+  /// The object's phase in the project's manifests; nil for objects that helix-infra generates.
   let phase: ManifestPhase?
-  /// What the API is given: the manifest without what only steers us.
+  /// The manifest as it is sent to the API, without the annotations that configure helix-infra.
   let json: String
   /// Whether it is only created: its controller overwrites it, so an existing one is never changed.
   let isCreateOnly: Bool
@@ -52,7 +51,7 @@ package struct ClusterObject: Resource {
   }
   package var isRefusalLocal: Bool { true }
 
-  /// `cluster/object:deployment.apps/NAMESPACE/NAME`, `cluster/object:namespace/NAME`.
+  /// Returns an address such as `cluster/object:deployment.apps/NAMESPACE/NAME` or `cluster/object:namespace/NAME`.
   package static func address(of manifest: ManifestObject) -> ResourceAddress {
     let group = manifest.group.isEmpty ? "" : ".\(manifest.group)"
     let words = [manifest.kind.lowercased() + group, manifest.namespace, manifest.name]
@@ -60,8 +59,9 @@ package struct ClusterObject: Resource {
       .cluster, kind: kind, name: words.compactMap(\.self).joined(separator: "/"))
   }
 
-  /// The namespace counts even where the text leaves it to the reader; and an object that says
-  /// nothing gets an annotation, for nobody manages what holds no field of theirs.
+  /// Returns the manifest to apply, with an explicit namespace.
+  ///
+  /// An object without fields gets an annotation, because a manager must own a field to manage an object.
   static func applied(_ manifest: ManifestObject) -> Mapping {
     var body = ManifestOptions.stripped(manifest.body)
       .replacing(["metadata", "annotations", LiveSecret.lastApplied], with: nil)
@@ -137,7 +137,7 @@ package struct ClusterObject: Resource {
       guard case .refused = refusal.outcome, refusal.conflicts.isEmpty,
         try changesDefinition(&facts, on: host)
       else { return refusal.outcome }
-      // The dry run met the old definition.
+      // The dry run was validated against the old CRD.
       return live == nil
         ? .change(creation(.nothing, and: "its CRD is updated first", on: host))
         : .deferred(refusal.behindDefinition)
@@ -173,7 +173,7 @@ package struct ClusterObject: Resource {
     }
   }
 
-  /// Whether it is none of ours any more, or others had it before a phase that only begins it.
+  /// Returns whether the object was handed over to other managers, or was installed by them before its `once` phase.
   func isOthers(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool {
     guard let phase else { return false }
     let record = try facts.read(PhaseRecord.fact, on: host)
@@ -197,7 +197,7 @@ package struct ClusterObject: Resource {
     ).isEmpty
   }
 
-  /// An apply that ended before the rollout did is no reason to forget the rollout.
+  /// Compares an object that matches its manifest; a rollout that an earlier apply left unfinished is awaited again.
   private func asWritten(_ unfinished: String?, on host: HostName) -> ComparisonOutcome {
     guard let unfinished, let rollout else { return .unchanged(reason: "it matches the manifest") }
     guard rollout.check.canRecover else {
@@ -207,7 +207,7 @@ package struct ClusterObject: Resource {
       .update, [FieldChange("rollout", before: unfinished, after: rollout.check.end)],
       reason: "it matches the manifest, and its rollout has not finished", waitsAgain: true,
       on: host)
-    // What comes behind it may be what it needs; only what it may replace is not deleted before.
+    // The rollout may depend on later objects, so only the deletion of objects that it may replace waits for it.
     change.isDetached = true
     return .change(change)
   }
@@ -221,7 +221,7 @@ package struct ClusterObject: Resource {
       ObjectDifference.between(
         ObjectDifference.meaning(of: live),
         ObjectDifference.meaning(of: strategy?.patched(after) ?? after)), of: manifest, live: live)
-    // Of some objects nothing can be managed; applying them again would not change that.
+    // Some objects have no fields that can be owned, and another apply would not change that.
     let isOurs = LiveObject.isOurs(live) || !LiveObject.isOurs(after)
     if let obstacle = ObjectAdoption.blockedRemoval(in: manifest, live: live, after: after) {
       return .deferred(obstacle)
@@ -261,23 +261,22 @@ package struct ClusterObject: Resource {
 extension ClusterObject {
   var title: String { manifest.title }
 
-  /// What to wait for after an apply; nil for kinds of which nothing is known, or when it is not
-  /// wanted.
+  /// The rollout to wait for after an apply; nil if the kind reports none, or if waiting is disabled.
   var rollout: ObjectRollout? {
     steering.waits ? ObjectRollout(of: manifest) : nil
   }
 
-  /// Waits until it is what it should become; nothing for kinds of which nothing is known.
+  /// The instructions that wait until the object is ready; empty if it has no `rollout`.
   var untilReady: [Instruction] {
     guard let rollout else { return [] }
     return expiringJob.map { [$0.requireCompletion] }
       ?? rollout.instructions(title, within: timeout)
   }
 
-  /// Only the project's manifests have a record.
+  /// The object as a Job with a TTL; nil outside the project's manifests, which alone have a phase record.
   private var expiringJob: ExpiringJob? { phase == nil ? nil : ExpiringJob(manifest) }
 
-  /// Seconds that it may take to become ready: its own, or else those of its phase.
+  /// The readiness timeout in seconds: the object's own, or else that of its phase.
   private var timeout: Int {
     guard let phase, phase.name != nil, steering.timeout == ManifestOptions.standardTimeout else {
       return steering.timeout
@@ -310,7 +309,7 @@ extension ClusterObject {
     replacesJob: Bool = false, live: Mapping? = nil, strategy: StrategySwitch? = nil,
     on host: HostName
   ) -> ResourceChange {
-    // A plan that was made without a running server could not read what is left to others.
+    // A plan that was made without a running server could not read which objects were handed over.
     let checksRecord = phase != nil && isUnknown
     var instructions: [Instruction] = []
     if waitsForKind { instructions.append(.wait(untilKindIsKnown)) }
@@ -374,7 +373,7 @@ extension ClusterObject {
     return .feed(StdinScript("apply \(title)", script: script, input: TemplateText(json + "\n")))
   }
 
-  /// Whoever brings the kind, a manifest before this one or a chart, may need a moment.
+  /// Waits until the API serves the kind, whose CRD may come from an earlier manifest or from a chart.
   private var untilKindIsKnown: Wait {
     Wait(
       "the cluster knows \(manifest.kind) of \(manifest.apiVersion)",

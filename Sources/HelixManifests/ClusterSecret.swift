@@ -11,7 +11,7 @@ struct ClusterSecret: Resource {
   static let kind = "secret"
   let api: ClusterAPI
   let manifest: SecretManifest
-  /// It holds the age identities, which are written only when they decrypt what they should.
+  /// Whether the Secret holds the age identities, which are written only if they pass the decryption check.
   let holdsIdentities: Bool
 
   var address: ResourceAddress {
@@ -43,7 +43,7 @@ struct ClusterSecret: Resource {
     }
   }
 
-  /// Why the identities must not be written; nil when there is no reason, or none are here.
+  /// Returns why the identities must not be written; nil if they pass the check, or if this Secret has none.
   private func doubt(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     guard holdsIdentities else { return nil }
     let problems = try facts.identityCheck().problems
@@ -57,7 +57,7 @@ struct ClusterSecret: Resource {
     return first
   }
 
-  /// Why taking out what the cluster holds might lock Flux out of files.
+  /// Returns an error if removing identities from the cluster might prevent Flux from decrypting files.
   private func loss(of live: LiveSecret, _ facts: inout FactReader) throws(Diagnostic)
     -> Diagnostic?
   {
@@ -78,7 +78,7 @@ struct ClusterSecret: Resource {
     -> ResourceChange
   {
     let fields = try manifest.data.map { (entry) throws(Diagnostic) in
-      // Asked for so that a secret nobody has is told in the plan and not later.
+      // Reports a missing secret during the plan instead of the apply.
       _ = try facts.fingerprints.fingerprint(of: entry.value)
       return FieldChange(entry.key, after: try shown(entry, &facts))
     }
@@ -130,7 +130,7 @@ struct ClusterSecret: Resource {
     return fields
   }
 
-  /// A value for people; of the identities their public keys, and what they were shown to open.
+  /// Returns the display text of a value; for identities, their public keys and the number of files they decrypt.
   private func shown(
     _ entry: SecretManifest.Entry, _ facts: inout FactReader
   ) throws(Diagnostic) -> String {
@@ -148,8 +148,8 @@ extension ClusterSecret {
     _ action: Action, _ fields: [FieldChange], reason: String, on host: HostName
   ) -> ResourceChange {
     let title = "apply the Secret \(manifest.namespace)/\(manifest.name)"
-    // First: kubectl takes the fields of whoever owns the annotation for its own, and drops those of
-    // them that are not in the manifest.
+    // The annotation is removed first. Otherwise kubectl adopts the fields of the annotation's owner, and deletes those
+    // that are not in the manifest.
     let instructions = [
       Instruction.run(script: removeCopy),
       .feed(StdinScript(title, script: applyAndReadBack, input: manifest.json)),
@@ -199,7 +199,7 @@ extension ClusterSecret {
 }
 
 extension SecretManifest {
-  /// The manifest in JSON, the data alone on the second line.
+  /// The manifest as JSON, with only the data on the second line.
   fileprivate var json: TemplateText {
     var meta = "\"name\":\(quoted(name)),\"namespace\":\(quoted(namespace))"
     if !labels.isEmpty { meta += ",\"labels\":\(fields(labels))" }

@@ -2,27 +2,25 @@ package import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// An object as the cluster has it, and as it would be after our apply: the server is asked for
-/// both, the second by a dry run, which changes nothing.
+/// The live state of an object, and its state after an apply according to a server-side dry run.
 package enum LiveObject: Sendable, Hashable {
-  /// Why the cluster could not have it.
+  /// The missing prerequisite of an absent object.
   package enum Missing: Sendable, Hashable {
     case nothing, kind, namespace
-    /// No server answers yet.
+    /// No server is running yet.
     case cluster
   }
 
   case absent(Missing)
-  /// An apply would change nothing at all, not even who manages what. What is said of a rollout that has
-  /// not come to its end, if it has not.
+  /// An apply would change neither values nor field ownership; `unfinished` is the progress of an incomplete rollout.
   case same(unfinished: String?)
   case there(live: Mapping, after: Mapping, unfinished: String?)
-  /// The API refuses the apply, in its words; nil where there is no object yet.
+  /// The API rejects the apply with `message`; `live` is nil if the object does not exist.
   case refused(live: Mapping?, message: String)
 
-  /// Whose fields ours are in `managedFields`.
+  /// The field manager of helix-infra in `managedFields`.
   package static let manager = "helix-infra"
-  /// Stands on objects that would otherwise hold no field of ours.
+  /// The annotation for objects in which helix-infra would otherwise own no field.
   static let mark = "\(ManifestOptions.prefix)applied"
 
   static func fact(_ object: ClusterObject) -> Fact<LiveObject> {
@@ -48,12 +46,12 @@ package enum LiveObject: Sendable, Hashable {
       if live == nil, let lack = lack(message) { return .absent(lack) }
       return .refused(live: live, message: message)
     }
-    // A server that stopped a moment ago tells nothing, and ends here too.
+    // The empty answer of a server that has just stopped also fails here.
     guard let live, let after = try sections["after"].flatMap(object) else { throw brokenOff }
     return .there(live: live, after: after, unfinished: unfinished)
   }
 
-  /// The API's warnings in the dry run of an object that changes.
+  /// Returns the API's warnings from the dry run of an object that changes.
   ///
   /// A saved plan does not depend on them.
   static func warnings(in answer: FactAnswer) -> [String] {
@@ -82,7 +80,7 @@ package enum LiveObject: Sendable, Hashable {
 }
 
 extension LiveObject {
-  /// The lines behind each word that stands alone in its line.
+  /// The sections of an answer, each introduced by a keyword on its own line.
   private struct Sections {
     private static let words: Set<Substring> = [
       "unserved", "absent", "same", "live", "after", "refused", "unfinished", "warnings",
@@ -108,7 +106,7 @@ extension LiveObject {
 }
 
 extension LiveObject {
-  // Status, and what a server keeps in its books, move all the time and mean nothing here.
+  // Omits the status and server-maintained metadata, which change constantly and do not affect the plan.
   private var summary: String {
     switch self {
     case .absent(.nothing): return "absent"
@@ -131,15 +129,15 @@ extension LiveObject {
     shortDigest(JSONText.write(.mapping(ObjectDifference.meaning(of: object))))
   }
 
-  /// Whether it is being deleted.
+  /// Returns whether the object is being deleted.
   static func isGoing(_ object: Mapping) -> Bool {
     object["metadata"]?.mapping?["deletionTimestamp"] != nil
   }
 
-  /// Whether helix-infra has applied it and still manages a field of it.
+  /// Returns whether helix-infra has applied the object and still owns one of its fields.
   static func isOurs(_ object: Mapping) -> Bool { managers(of: object).contains(manager) }
 
-  /// Who manages its fields, in order, each once.
+  /// Returns the object's field managers, sorted and without duplicates.
   static func managers(of object: Mapping) -> [String] {
     let applied = holdings(of: object).compactMap { entry -> String? in
       guard let name = entry["manager"]?.text else { return nil }
@@ -148,7 +146,7 @@ extension LiveObject {
     return Array(Set(applied)).sorted()
   }
 
-  /// The commands by which somebody has set fields by hand that our apply takes back.
+  /// Returns the kubectl commands whose manual changes the apply reverts.
   static func hands(on live: Mapping, after: Mapping) -> [String] {
     let fields = { (object: Mapping, hand: String) in
       holdings(of: object).filter { Self.hand($0) == hand }.compactMap {
@@ -158,7 +156,7 @@ extension LiveObject {
     return hands.filter { fields(live, $0) != fields(after, $0) }
   }
 
-  /// Whether one of `hands` manages fields of the object.
+  /// Returns whether one of `manualManagers` owns fields of the object.
   static func hasManualFields(_ object: Mapping) -> Bool {
     managers(of: object).contains(where: hands.contains)
   }
@@ -168,8 +166,9 @@ extension LiveObject {
     "annotate", "client-side-apply", "create", "edit", "label", "patch", "replace", "scale", "set",
   ].map { "kubectl-\($0)" }
 
-  /// `kubectl scale` is the one command whose manager is called `kubectl` alone; the subresource tells
-  /// it from others (kubernetes/kubernetes#95921).
+  /// Returns the field manager of an entry.
+  ///
+  /// `kubectl scale` uses the plain name `kubectl`, so its subresource identifies it (kubernetes/kubernetes#95921).
   private static func hand(_ entry: Mapping) -> String? {
     let manager = entry["manager"]?.text
     return manager == "kubectl" && entry["subresource"]?.text == "scale" ? "kubectl-scale" : manager

@@ -3,17 +3,17 @@ import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// A Secret of the cluster as a server shows it; its values never leave the host.
+/// The live state of a Secret; its values never leave the host.
 struct LiveSecret: Sendable, Hashable {
   var type: String
   /// Keyed fingerprints of the values, by their key.
   var values: [String: String]
-  /// Keyed fingerprints of the age identities in entries that Flux takes.
+  /// Keyed fingerprints of the age identities in the entries that Flux reads.
   var identities: Set<String>
-  /// The keys that helix-infra has put there.
+  /// The keys that helix-infra owns.
   var owned: Set<String>
   var labels: [String: String]
-  /// Keyed fingerprints of the annotations that were asked for.
+  /// Keyed fingerprints of the annotations that the manifest sets.
   var annotations: [String: String]
   /// Whether a client-side apply has left a copy of the values in an annotation.
   var isCopied: Bool
@@ -21,7 +21,7 @@ struct LiveSecret: Sendable, Hashable {
 
   static let lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
-  /// Nil when there is none.
+  /// Returns the fact that reads a Secret; its value is nil if the Secret does not exist.
   static func fact(_ manifest: SecretManifest) -> Fact<LiveSecret?> {
     Fact<LiveSecret?>(
       "secret:\(manifest.namespace)/\(manifest.name)", command: command(manifest), parse: parse,
@@ -66,19 +66,19 @@ struct LiveSecret: Sendable, Hashable {
   }
 }
 
-/// What a cluster has of age identities, as fingerprints; asked by `secrets doctor`.
+/// The fingerprints of the age identities in a cluster, for `secrets doctor`.
 package struct ClusterAgeKeys: Sendable, Hashable {
-  /// An entry of a Secret of the name that was asked for.
+  /// An entry of a Secret with the requested name.
   package struct Entry: Sendable, Hashable {
     package var namespace: String
     package var key: String
-    /// The keyed fingerprints of its lines that are identities.
+    /// The keyed fingerprints of the age identities in the entry.
     package var identities: [String]
   }
 
   package var entries: [Entry]
 
-  /// The Secrets of a name in all namespaces; nil when the API does not answer.
+  /// Returns the fact that reads the Secrets with a name in all namespaces; its value is nil if the API is unavailable.
   package static func fact(name: String) -> Fact<ClusterAgeKeys?> {
     Fact<ClusterAgeKeys?>(
       "age-keys:\(name)", command: command(name), parse: parse,

@@ -2,7 +2,7 @@ import HelixModel
 import HelixSpec
 
 extension ManifestObject {
-  /// For people: `Deployment shop/web`.
+  /// The display name, for example `Deployment shop/web`.
   var title: String { "\(kind) \(namespace.map { "\($0)/" } ?? "")\(name)" }
 
   /// Defines `helix_on_object` and `helix_object_exists` for this object.
@@ -10,7 +10,7 @@ extension ManifestObject {
     ScriptLibrary("object.sh", PackageResources.object_sh, ["helix_object_stub": stub])
   }
 
-  /// What kubectl needs to find it, in one line of JSON.
+  /// The fields that identify the object to kubectl, as one line of JSON.
   var stub: String {
     let quoted = { (text: String) in JSONText.write(.text(text)) }
     let place = namespace.map { #","namespace":\#(quoted($0))"# } ?? ""

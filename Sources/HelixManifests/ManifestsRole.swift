@@ -3,7 +3,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The native role that applies the manifests of the project to the cluster.
+/// The built-in role that applies the project's manifests to the cluster.
 package enum ManifestsRole: BuiltInRole {
   package static let role = RoleSpec(name: "helix.infra.manifests")
 

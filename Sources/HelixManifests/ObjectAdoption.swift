@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// What surrounds the apply of an object that a user has created or changed with kubectl.
+/// The adoption of an object that a user has created or changed with kubectl.
 enum ObjectAdoption {
   /// The plan's entry for the removal of the annotation; nil if the object does not have it.
   static func lastAppliedRemoval(from live: Mapping) -> FieldChange? {
@@ -14,12 +14,10 @@ enum ObjectAdoption {
     }
   }
 
-  /// Removes the managed fields entries of kubectl's commands, which changes no value.
+  /// Removes the managed fields entries of kubectl's commands after the apply, which changes no value.
   ///
-  /// It runs after the apply.
-  ///
-  /// The API keeps a field as long as any manager owns it, so a field that such a command has set to the
-  /// manifest's value could never be removed from the manifest.
+  /// The API keeps a field as long as any manager owns it, so a field that such a command has set to the manifest's
+  /// value could never be removed from the manifest.
   static func releaseManualFields(of manifest: ManifestObject) -> Instruction {
     .run(
       titled: "remove kubectl as a field manager of \(manifest.title)",
@@ -39,7 +37,7 @@ extension ObjectAdoption {
     manualFields(of: object).intersection(appliedFields(of: object))
   }
 
-  /// Reports shared fields that have left the manifest.
+  /// Reports shared fields that were removed from the manifest.
   ///
   /// The apply would keep them, and no dry run can show their removal.
   static func blockedRemoval(in manifest: ManifestObject, live: Mapping, after: Mapping)

@@ -2,10 +2,10 @@ import HelixKubernetes
 package import HelixModel
 package import HelixPlan
 
-/// What two states of one object differ in, field by field, what a server writes by itself left out.
+/// The field-by-field difference between two states of an object, ignoring server-maintained fields.
 package struct ObjectDifference {
   private static let longest = 100
-  /// Fields of the metadata that say how an object came to be, and not what it is.
+  /// Metadata fields that the API server maintains.
   private static let bookkeeping: Set<String> = [
     "managedFields", "resourceVersion", "generation", "uid", "creationTimestamp", "selfLink",
   ]
@@ -18,7 +18,7 @@ package struct ObjectDifference {
 
   private var fields: [FieldChange] = []
 
-  /// The changes that make the second of the first; its whole text when there is no first.
+  /// Returns the changes from `live` to `wanted`, or the whole manifest if `live` is nil.
   package static func between(_ live: Mapping?, _ wanted: Mapping) -> [FieldChange] {
     guard let live else {
       guard !wanted.isEmpty else { return [] }
@@ -29,7 +29,7 @@ package struct ObjectDifference {
     return difference.fields.filter { !counters.contains($0.name) }
   }
 
-  /// An object without what only a server writes: two of them are equal when they mean the same.
+  /// Returns an object without its server-maintained fields, so that equivalent objects are equal.
   static func meaning(of object: Mapping) -> Mapping {
     var kept = Mapping()
     for var entry in object.entries where entry.key != "status" {
@@ -103,7 +103,7 @@ extension ObjectDifference {
     nodes.contains { $0.mapping != nil }
   }
 
-  /// The elements by their names, when each is a mapping that has one of its own.
+  /// Indexes the elements by name; returns nil unless each is a mapping with a unique name.
   private static func byName(_ nodes: [YAMLNode]) -> (names: [String], nodes: [String: YAMLNode])? {
     let names = nodes.compactMap { $0.mapping?["name"]?.text }
     guard names.count == nodes.count, Set(names).count == names.count else { return nil }
@@ -134,7 +134,7 @@ extension ObjectDifference {
     return JSONText.write(node)
   }
 
-  /// A key behind a path; keys such as `app.kubernetes.io/name` are set apart.
+  /// Appends a key to a path; keys such as `app.kubernetes.io/name` are enclosed in brackets.
   private static func path(_ path: String, _ key: String) -> String {
     guard key.allSatisfy({ $0.isLetter || $0.isNumber || $0 == "-" || $0 == "_" }) else {
       return "\(path)[\(key)]"
@@ -144,7 +144,7 @@ extension ObjectDifference {
 }
 
 extension ObjectDifference {
-  /// What an object says beside what it is called.
+  /// Returns an object without its API version, kind, name and namespace.
   package static func written(in body: Mapping) -> Mapping {
     var written = Mapping()
     for var entry in body.entries where !["apiVersion", "kind"].contains(entry.key) {
@@ -158,7 +158,7 @@ extension ObjectDifference {
     return written
   }
 
-  /// Whether there is a value in it, however deep.
+  /// Returns whether a mapping contains a non-null scalar at any depth.
   static func saysSomething(_ mapping: Mapping) -> Bool {
     mapping.entries.contains { saysSomething($0.value) }
   }

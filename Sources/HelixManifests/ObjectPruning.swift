@@ -10,7 +10,7 @@ struct ObjectPruning: Resource {
 
   var address: ResourceAddress { Self.address }
   var location: SourceLocation? { memory.location }
-  /// Nothing is deleted before all that replaces it is there.
+  /// All objects in the files, so that nothing is deleted before its replacement exists.
   var dependencies: [Dependency] {
     Dependency.on([memory.address] + memory.objects.map(ClusterObject.address))
       + memory.dependencies
@@ -33,7 +33,7 @@ struct ObjectPruning: Resource {
     var found: [any Resource] = []
     for object in objects {
       let phase = ApplyPhase(of: object)
-      // What was applied last goes first.
+      // Objects are deleted in the reverse of the apply order.
       let before = later.filter { $0.key > phase }.flatMap(\.value).sorted()
       let goner = ObjectRemoval(
         memory: memory, object: object, host: host, after: [address] + before)
@@ -53,7 +53,7 @@ struct ObjectPruning: Resource {
   }
 }
 
-/// One object that was applied earlier and is to go.
+/// The deletion of an object that was applied earlier and is no longer in the files.
 struct ObjectRemoval: Resource {
   let memory: AppliedObjectsConfigMap
   let object: ManifestObject
@@ -70,7 +70,7 @@ struct ObjectRemoval: Resource {
     var change = ResourceChange(
       .delete, reason: "it was applied earlier and is no longer in any file",
       disruption: disruption, dependencies: Dependency.on(memory.api.waits), steps: steps)
-    // What replaces it may still be on its way.
+    // The rollout of its replacement may still be in progress.
     change.dependencies += Dependency.on(
       memory.objects.map(ClusterObject.address), .succeededIfDetached)
     return .change(change)
@@ -111,7 +111,7 @@ struct ObjectRemoval: Resource {
       """
   }
 
-  /// Asked once more on the spot: an object that somebody took over in between stays.
+  /// The script that deletes the object, unless another manager has adopted it since the plan.
   private var deletion: String {
     """
     # delete \(title)

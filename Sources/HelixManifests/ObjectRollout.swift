@@ -17,7 +17,7 @@ package struct ObjectRollout {
     /// Flux retries these kinds without `Stalled`, so a false `Ready` can also be a failure.
     case retriedCondition, helmRepository
 
-    /// The end of the wait, in words: `is rolled out`.
+    /// The awaited state as text, for example `is rolled out`.
     var end: String {
       switch self {
       case .deployment, .daemonSet, .statefulSet, .partitionedStatefulSet: "is rolled out"
@@ -79,7 +79,7 @@ package struct ObjectRollout {
     return [.wait(wait), .run(titled: wait.condition, verification)]
   }
 
-  /// The subject as its line of `states` begins.
+  /// The prefix of the subject's line in the output of `states`.
   var subjectKey: String { "\(subject.kind)/\(subject.namespace ?? "")/\(subject.name)" }
 
   private var diagnosis: (name: String, subject: [String])? {
@@ -104,9 +104,9 @@ extension ObjectRollout {
     "{range .items[*]}{.kind}/{.metadata.namespace}/{.metadata.name}"
     + cells.map { "|\($0.path)" }.joined() + #"{"\n"}{end}"#
 
-  /// The variables of `helix_read_state` in its order, and their paths; the last is free text.
+  /// The variables of `helix_read_state` in order, with their jsonpaths; the last is free text.
   ///
-  /// Of the paths that one name has, an object has one at most.
+  /// If a variable has several paths, an object has at most one of them.
   static let cells: [(name: String, path: String)] = [
     ("generation", path: "{.metadata.generation}"),
     ("seen", "{.status.observedGeneration}"),
@@ -141,7 +141,7 @@ extension ObjectRollout {
 }
 
 extension ObjectRollout {
-  /// Nil for a kind that is as it should be once it is stored.
+  /// Returns nil for a kind that is ready as soon as it is stored.
   ///
   /// `replacesJob` is the result of `ChartRollout.replacesJob` for the change that is waited for.
   init?(of manifest: ManifestObject, replacesJob: Bool = false) {
@@ -166,10 +166,10 @@ extension ObjectRollout {
     }
   }
 
-  /// Of an object that a phase waits for, by its type alone.
+  /// Creates the rollout for a phase's ready check, which has a resource type but no manifest.
   init(type: String, namespace: String?, name: String, phase: String? = nil) {
     let parts = type.lowercased().split(separator: ".", maxSplits: 1).map(String.init)
-    // kubectl takes a version before the group, or the first labels of the group.
+    // kubectl accepts a version before the group, or a prefix of the group.
     let known = Self.kinds.first {
       $0.names.contains(parts[0])
         && (parts.count == 1 || parts[1].hasSuffix($0.group) || $0.group.hasPrefix(parts[1]))
@@ -190,7 +190,7 @@ extension ObjectRollout {
     if check != .chart { resourceType = type }
   }
 
-  /// Kinds by the names that kubectl takes.
+  /// The known kinds, with the names that kubectl accepts for them.
   private static let kinds: [(names: Set<String>, group: String, kind: String)] = [
     (["daemonset", "daemonsets", "ds"], "apps", "DaemonSet"),
     (["deployment", "deployments", "deploy"], "apps", "Deployment"),
@@ -239,7 +239,7 @@ extension ObjectRollout {
     }
   }
 
-  /// Its pods are replaced when somebody deletes them, and not before.
+  /// Returns whether a workload's pods are replaced only when they are deleted.
   private static func isOnDelete(_ spec: Mapping?) -> Bool {
     spec?["updateStrategy"]?.mapping?["type"]?.text == "OnDelete"
   }

@@ -4,17 +4,17 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The end of a phase: the next one begins behind it.
+/// The barrier between a phase and the next one.
 ///
-/// It waits until the whole phase is ready, unless the phase is recorded as ready. Then it only orders the
-/// changes of a run, so a phase that breaks later does not block a fix in a later phase. A change of a workload
-/// removes the record until its rollout is complete, so a failed change keeps blocking later phases.
+/// It waits until the whole phase is ready, unless the phase is recorded as ready. Then it only orders the changes of a
+/// run, so a phase that breaks later does not block a fix in a later phase. A change of a workload removes the record
+/// until its rollout is complete, so a failed change keeps blocking later phases.
 struct PhaseGate: Resource {
   static let kind = "phase"
   let api: ClusterAPI
   let phase: ManifestPhase
   let objects: [ClusterObject]
-  /// The gate before it.
+  /// The gate of the previous phase.
   let after: [ResourceAddress]
   let location: SourceLocation?
 
@@ -42,7 +42,7 @@ struct PhaseGate: Resource {
     case .available(let host):
       var own: [ClusterObject] = []
       for object in objects where try !object.isOthers(&facts, on: host) { own.append(object) }
-      // What joins a phase that only begins things is left to others, too.
+      // Objects that are added to a `once` phase later must be handed over too.
       guard try facts.read(PhaseRecord.fact, on: host).ready.contains(name),
         !phase.isOnce || own.isEmpty
       else { return .change(untilReady(own, on: host)) }

@@ -7,16 +7,16 @@ import HelixSpec
 struct PhaseRecord: Sendable, Hashable {
   /// The names of phases that became ready after their last change.
   var ready: Set<String> = []
-  /// The keys of objects that were left to others.
+  /// The keys of objects that a `once` phase has handed over to other managers.
   var left: Set<String> = []
   /// The completions of Jobs that have a TTL; see `ExpiringJob`.
   var done: Set<String> = []
-  /// What Helm has installed, as `namespace/name`.
+  /// The deployed Helm releases, as `namespace/name`.
   var releases: Set<String> = []
 
   func isLeft(_ object: ManifestObject) -> Bool { left.contains(AppliedObjects.key(of: object)) }
 
-  /// Whether Helm has installed what a chart would bring.
+  /// Returns whether the object is a HelmChart whose release is already deployed.
   func isInstalled(_ object: ManifestObject) -> Bool {
     guard object.kind == "HelmChart" else { return false }
     let place = object.body["spec"]?.mapping?["targetNamespace"]?.text ?? object.namespace ?? ""
@@ -44,7 +44,7 @@ struct PhaseRecord: Sendable, Hashable {
     entries.map { "{.data.\($0.replacing(".", with: #"\."#))}" }.joined()
   }
 
-  /// Returns the jsonpath of the entry that leaves an object to others.
+  /// Returns the jsonpath of the entry that records an object as handed over.
   static func leftPath(of object: ManifestObject) -> String { path(of: leftEntry(object)) }
 
   /// Returns a jsonpath whose value is empty if the phase has never been ready.
@@ -66,7 +66,7 @@ struct PhaseRecord: Sendable, Hashable {
     )
   }
 
-  /// Replaces the record that a phase is ready with the record that it was.
+  /// Records that a ready phase is changing, and that it has been ready before.
   static func reopen(_ phase: String) -> Instruction {
     let patch = patch([("ready.\(phase)", nil), ("was-ready.\(phase)", phase)])
     return .run(
@@ -79,7 +79,7 @@ struct PhaseRecord: Sendable, Hashable {
       """)
   }
 
-  /// Records that a phase is ready, and leaves objects to others.
+  /// Records that a phase is ready, and hands objects over to other managers.
   static func end(_ phase: String, leaving objects: [ManifestObject] = []) -> Instruction {
     let left = objects.map { (key: leftEntry($0), value: Optional(AppliedObjects.key(of: $0))) }
     let charts = objects.filter { $0.kind == "HelmChart" }

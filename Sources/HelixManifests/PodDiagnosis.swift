@@ -12,7 +12,7 @@ package enum PodDiagnosis {
       "\(ScriptLibrary.kubectl)\n\(ScriptLibrary.podDiagnosis)\nhelix_diagnose_pods \"$1\" \"$2\"",
     knownErrors: knownErrors)
 
-  /// What the kubelet and containerd report for an image that cannot be pulled.
+  /// The messages of the kubelet and containerd for an image that cannot be pulled.
   package static let images = ["ImagePullBackOff", "ErrImagePull", "ailed to pull image"]
 
   // Reasons and messages: kubernetes/kubernetes pkg/kubelet/events/event.go, pkg/controller/controller_utils.go.

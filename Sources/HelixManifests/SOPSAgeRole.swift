@@ -3,8 +3,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The native role that gives the cluster what Flux needs to decrypt by itself: the age identities,
-/// and the Secrets of the repository that must be there first.
+/// The built-in role that creates the age identities and bootstrap Secrets that Flux needs to decrypt a repository.
 package enum SOPSAgeRole: BuiltInRole {
   package static let role = RoleSpec(name: "helix.infra.sops_age")
 
@@ -25,7 +24,7 @@ package enum SOPSAgeRole: BuiltInRole {
     return namespaces(of: manifests, api) + secretsOfCluster
   }
 
-  /// Flux takes every entry whose name ends in `.agekey`, and no other.
+  /// Returns the Secret with the identities; Flux reads only entries whose names end in `.agekey`.
   private static func identities(_ bootstrap: BootstrapSpec) -> SecretManifest {
     SecretManifest(
       namespace: bootstrap.namespace.value, name: bootstrap.name.value,

@@ -4,9 +4,9 @@ import HelixSpec
 
 /// The addresses and node ports that the API server allocates for a Service.
 ///
-/// A dry run allocates nothing and returns made-up values, such as the node port 32769.
+/// A dry run allocates nothing and returns placeholder values, such as the node port 32769.
 enum ServiceAllocations {
-  /// Replaces the made-up values among the changes: those that neither the manifest nor the live object has.
+  /// Masks the placeholder values in the changes: those that neither the manifest nor the live object has.
   static func masked(
     _ fields: [FieldChange], of manifest: ManifestObject, live: Mapping
   ) -> [FieldChange] {

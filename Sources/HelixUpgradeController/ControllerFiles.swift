@@ -1,13 +1,13 @@
 import HelixModel
 import HelixSpec
 
-/// Manifests of the controller that the user keeps in a folder, for clusters without the internet.
+/// The controller's manifests from a directory that the user provides, for air-gapped clusters.
 struct ControllerFiles: Sendable {
   private let objects: [ManifestObject]
-  /// What the Deployment's image says; nil where its tag is none that is known.
+  /// The controller's version, from the Deployment's image tag or else cluster.yaml; nil if it is unknown.
   let release: ControllerRelease?
 
-  /// - Throws: what a folder of its manifests must hold, or must not.
+  /// Throws if the manifests contain an UpgradePlan, lack the controller's Deployment, or contradict `version`.
   init(objects: [ManifestObject], upgrade: UpgradeSpec) throws(Diagnostic) {
     if let plan = objects.first(where: { $0.group == UpgradePlanCRD.group && $0.kind == "Plan" }) {
       throw Diagnostic(
@@ -31,7 +31,7 @@ struct ControllerFiles: Sendable {
     release = try Self.release(of: deployment, upgrade)
   }
 
-  /// What the image says, or cluster.yaml where it says nothing.
+  /// Returns the version in the image tag, or that in cluster.yaml if the tag is not a version.
   private static func release(
     of deployment: ManifestObject, _ upgrade: UpgradeSpec
   ) throws(Diagnostic) -> ControllerRelease? {
@@ -41,7 +41,7 @@ struct ControllerFiles: Sendable {
     let named = image.split(separator: "@").first ?? ""
     let tag = named.lastIndex(of: ":").map { String(named[named.index(after: $0)...]) }
     let release = tag.flatMap { ControllerRelease($0) }
-    // One that nobody has written stands where the whole part does.
+    // A defaulted version has the location of the whole `upgrade` section.
     let written = upgrade.controller.version
     guard written.location != upgrade.location else { return release }
     guard let release else { return ControllerRelease(written.value) }
@@ -53,7 +53,7 @@ struct ControllerFiles: Sendable {
       at: written.location)
   }
 
-  /// What others need comes first; else the order of the files.
+  /// The objects in dependency order, and otherwise in the order of the files.
   var inOrder: [ManifestObject] {
     let place = { (object: ManifestObject) in
       switch object.kind {

@@ -2,22 +2,21 @@ import HelixKubernetes
 import HelixModel
 import HelixSpec
 
-/// The system-upgrade-controller as Kubernetes objects, in the order in which they are needed.
+/// The Kubernetes objects that install system-upgrade-controller, in dependency order.
 struct ControllerObjects: Sendable {
   static let namespace = "system-upgrade"
   static let name = "system-upgrade-controller"
   static let account = "system-upgrade"
   static let environment = "default-controller-env"
-  /// A job's longest time where its UpgradePlan says none: with the release's own 900 s a job that
-  /// waits for slow servers would fail.
+  /// The default Job deadline in seconds; with upstream's 900, a Job that waits for slow servers would fail.
   static let jobDeadline = 3600
 
   let release: ControllerRelease
-  /// In place of Docker Hub.
+  /// The registry that replaces Docker Hub.
   let registry: String?
   let location: SourceLocation
 
-  /// An image of the registry that images are to come from.
+  /// Returns an image name with the registry as its prefix, if there is one.
   static func image(_ name: String, from registry: String?) -> String {
     guard var registry else { return name }
     while registry.hasSuffix("/") { registry.removeLast() }
@@ -29,7 +28,7 @@ struct ControllerObjects: Sendable {
       + [environmentObject, deployment]).map(takingOver)
   }
 
-  /// Whoever installed the controller by hand before meant the same.
+  /// Forces conflicts, so that a manually installed controller is adopted.
   private func takingOver(_ object: ManifestObject) -> ManifestObject {
     var object = object
     var metadata = object.body["metadata"]?.mapping ?? Mapping()
@@ -43,7 +42,7 @@ struct ControllerObjects: Sendable {
     return object
   }
 
-  /// Its jobs are privileged pods, which Kubernetes must let in.
+  /// The namespace, which must admit the privileged pods of the upgrade Jobs.
   private var namespaceObject: ManifestObject {
     ManifestValue.fields([]).object(
       "v1", "Namespace", Self.namespace,
@@ -62,7 +61,7 @@ struct ControllerObjects: Sendable {
       "SYSTEM_UPGRADE_CONTROLLER_LEADER_ELECT": release.electsLeader ? "true" : .absent,
       "SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS": "\(Self.jobDeadline)",
       "SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT": "99",
-      // Tags of releases never move; Always would fail wherever the registry cannot be reached.
+      // Release tags are immutable, and Always would fail wherever the registry is unreachable.
       "SYSTEM_UPGRADE_JOB_IMAGE_PULL_POLICY": "IfNotPresent",
       "SYSTEM_UPGRADE_JOB_KUBECTL_IMAGE":
         .text(Self.image(release.kubectlImage, from: registry)),
@@ -86,13 +85,13 @@ struct ControllerObjects: Sendable {
       ]
     }
     let spec: ManifestValue = [
-      // Two of a release that does not elect a leader would both make jobs.
+      // Two replicas of a version without leader election would both create Jobs.
       "strategy": ["type": "Recreate"],
       "selector": ["matchLabels": [label: .text(Self.name)]],
       "template": [
         "metadata": [
           "labels": .fields(labels),
-          // It reads its environment when it starts and never again.
+          // The controller reads its environment only at startup, so a change must restart it.
           "annotations": [
             "helix.infra/environment":
               .text(shortDigest(JSONText.write(settings.node(at: location))))
@@ -106,7 +105,7 @@ struct ControllerObjects: Sendable {
   }
 }
 
-// MARK: - Its pod
+// MARK: - Pod
 
 extension ControllerObjects {
   private var pod: ManifestValue {
@@ -122,7 +121,7 @@ extension ControllerObjects {
     ]
   }
 
-  /// A release channel is asked over HTTPS with the node's certificates.
+  /// The node's CA certificate directories, which the controller needs to poll a release channel over HTTPS.
   private var certificates: [(String, String)] {
     [
       ("etc-ssl", "/etc/ssl"), ("etc-pki", "/etc/pki"),
@@ -164,10 +163,10 @@ extension ControllerObjects {
   }
 }
 
-/// What the controller and its jobs may do.
+/// The permissions of the controller and its Jobs.
 ///
-/// The release's own rules for v0.13.4 do not let it look after its definition, which it insists on
-/// at every start, nor delete pods; those of the next release do, and are given to all.
+/// The upstream rules of v0.13.4 allow neither deleting pods nor updating the CRD, which the controller does at every
+/// startup. All versions therefore get the rules of the next version, which allow both.
 struct ControllerRBAC: Sendable {
   let release: ControllerRelease
   let location: SourceLocation

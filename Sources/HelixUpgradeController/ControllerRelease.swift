@@ -2,12 +2,12 @@ import HelixKubernetes
 import HelixModel
 import HelixSpec
 
-/// A release of the system-upgrade-controller, and what it knows.
+/// A version of system-upgrade-controller, and the features that it supports.
 struct ControllerRelease: Sendable, Hashable, Comparable {
   let minor: Int
   let patch: Int
 
-  /// Those whose manifests and types were read (github.com/rancher/system-upgrade-controller).
+  /// The versions whose manifests and API types were checked (github.com/rancher/system-upgrade-controller).
   static let known: [ControllerRelease] = [
     (13, 4), (14, 0), (14, 1), (14, 2), (15, 0), (15, 1), (15, 2), (15, 3), (16, 0), (16, 1),
     (16, 2), (16, 3), (17, 0), (18, 0), (19, 0), (19, 1), (19, 2), (20, 1),
@@ -18,7 +18,7 @@ struct ControllerRelease: Sendable, Hashable, Comparable {
     self.patch = patch
   }
 
-  /// Reads `v0.MINOR.PATCH`; nil for anything else, candidates included.
+  /// Parses `v0.MINOR.PATCH`; returns nil for anything else, including release candidates.
   init?(_ tag: String) {
     let numbers = tag.dropFirst(1).split(separator: ".", omittingEmptySubsequences: false)
     guard tag.hasPrefix("v0."), numbers.count == 3, let minor = Int(numbers[1]),
@@ -38,17 +38,18 @@ struct ControllerRelease: Sendable, Hashable, Comparable {
   }
 
   var hasWindow: Bool { isAtLeast(15) }
-  /// Whether several copies agree on one that works; it then writes events too.
+  /// Whether the controller uses leader election; those versions also write events.
   var electsLeader: Bool { isAtLeast(15) }
-  /// Before, a drain's timeout is a count of nanoseconds and nothing else can be read: a text would
-  /// stop the controller for every UpgradePlan (pkg/apis/upgrade.cattle.io/v1/types.go).
+  /// Whether a drain timeout is a duration string.
+  ///
+  /// Older versions decode only nanoseconds; a string blocks all UpgradePlans (pkg/apis/upgrade.cattle.io/v1/types.go).
   var takesDurationText: Bool { isAtLeast(16, 3) }
-  /// The kubectl that cordons and drains, as the release names it.
+  /// The kubectl image that the upstream manifests use to cordon and drain.
   var kubectlImage: String { isAtLeast(14) ? "rancher/kubectl:v1.30.3" : "rancher/kubectl:v1.25.4" }
 
-  /// The release that a tag names.
+  /// Returns the version with a tag.
   ///
-  /// - Throws: the nearest known, when this one is not.
+  /// - Throws: A diagnostic that suggests the nearest known version, if this one is unknown.
   static func find(_ tag: Located<String>) throws(Diagnostic) -> ControllerRelease {
     let release = ControllerRelease(tag.value)
     if let release, known.contains(release) { return release }
@@ -61,10 +62,9 @@ struct ControllerRelease: Sendable, Hashable, Comparable {
   }
 }
 
-/// The definition of UpgradePlans, so that they can be written before the controller has started.
+/// A placeholder CRD, so that UpgradePlans can be applied before the controller has started.
 ///
-/// Every release of the controller brings its own and insists on it at each start. This one is only
-/// there until then, and takes any Plan.
+/// It accepts any Plan. Every version of the controller replaces it with its own CRD at each startup.
 enum UpgradePlanCRD {
   static let group = "upgrade.cattle.io"
   static let name = "plans.upgrade.cattle.io"

@@ -37,7 +37,7 @@ struct ControllerUpgrade {
     return steps
   }
 
-  /// The CRD first, unless the user supplies one, then each object after the previous one.
+  /// The controller's objects, each depending on the previous one; the CRD comes first unless the user supplies one.
   private var installController: [any Resource] {
     guard let first = objects.first else { return [] }
     let hasDefinition = objects.contains { $0.name == UpgradePlanCRD.name }

@@ -3,22 +3,22 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The processes of a host that k3s-upgrade would take for its k3s.
+/// The processes on a host that k3s-upgrade would identify as k3s.
 struct K3sProcesses: Sendable, Hashable {
   struct Found: Sendable, Hashable {
     var pid: Int
-    /// Whether it sees the host's own processes; those of containers do not.
+    /// Whether the process is in the host's PID namespace and not in a container.
     var isHosts: Bool
-    /// What k3s-upgrade would replace, and whether there is such a file.
+    /// The path of the binary that k3s-upgrade would replace.
     var program: String
     var isThere: Bool
-    /// The unit that starts it again; nil when it cannot be told.
+    /// The systemd unit that restarts the process; nil if it is unknown.
     var unit: String?
   }
 
   var found: [Found]
 
-  /// The one that k3s-upgrade settles on; it looks at containers only when there are several.
+  /// The processes that k3s-upgrade selects; it excludes containers only if it finds several.
   var chosen: [Found] { found.count == 1 ? found : found.filter(\.isHosts) }
 
   static let fact = Fact<K3sProcesses>(
@@ -38,7 +38,7 @@ struct K3sProcesses: Sendable, Hashable {
             isThere: cells[2] == "there", unit: cells.count > 4 ? cells[4] : nil)
         })
     },
-    // Not their numbers: a restart alone is no other fact.
+    // Omits process IDs, so that a restart alone does not invalidate a saved plan.
     summary: { processes in
       let told = processes.chosen.map { "\($0.program) \($0.unit ?? "")" }
       return told.isEmpty ? "no k3s" : told.joined(separator: ", ")
@@ -46,7 +46,7 @@ struct K3sProcesses: Sendable, Hashable {
 }
 
 extension UpgradeLints {
-  /// Nodes on which k3s-upgrade would not find the one k3s, or end one that nobody starts again.
+  /// Reports nodes on which k3s-upgrade would not find exactly one k3s, or would stop one that nothing restarts.
   func hidden(_ role: K3sNodeRole) -> [Diagnostic] {
     rollout.pending(role).compactMap { node in
       guard !node.isOff, let processes = processes[node.name],
@@ -86,7 +86,7 @@ extension UpgradeLints {
       remedy: "stop it, and let \(K3sRole.role.name) start it as a service")
   }
 
-  /// Nodes whose k3s is found and upgraded, but not where helix-infra looks for it.
+  /// Warns about nodes whose k3s can be upgraded, but has a path or unit that helix-infra does not expect.
   func elsewhere(_ role: K3sNodeRole) -> [Diagnostic] {
     rollout.pending(role).compactMap { node in
       guard let processes = processes[node.name], refusal(node.name, processes) == nil,

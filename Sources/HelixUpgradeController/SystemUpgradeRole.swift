@@ -3,7 +3,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The native role that upgrades a running cluster through system-upgrade-controller.
+/// The built-in role that upgrades a running cluster through system-upgrade-controller.
 package enum SystemUpgradeRole: BuiltInRole {
   package static let role = RoleSpec.systemUpgrade
 
@@ -32,7 +32,7 @@ package enum SystemUpgradeRole: BuiltInRole {
     return ControllerUpgrade(api: api, spec: upgrade, objects: objects, release: release).resources
   }
 
-  /// The controller's objects and, where it is known, its release.
+  /// Returns the controller's objects, and its version if that is known.
   private static func controller(
     _ upgrade: UpgradeSpec
   ) throws(Diagnostics) -> ([ManifestObject], ControllerRelease?) {
@@ -71,8 +71,7 @@ package enum SystemUpgradeRole: BuiltInRole {
   }
 }
 
-/// What an upgrade through the controller leaves for a later run: releases that follow this hop,
-/// nodes that cannot be drained, and agents that are off.
+/// The upgrades that are deferred to a later run: further hops, nodes that cannot be drained, and unreachable agents.
 struct RemainingControllerUpgrades: Resource {
   let api: ClusterAPI
   let spec: UpgradeSpec
@@ -86,7 +85,7 @@ struct RemainingControllerUpgrades: Resource {
     guard case .available(let host) = try api.availability(&facts),
       let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts)
     else { return .unchanged(reason: "not known before the cluster answers") }
-    // Where nothing else is to be done, the UpgradePlan says itself who is blocked.
+    // If no node of a role is pending, its `UpgradePlanResource` reports the blocked nodes.
     let blocked = K3sNodeRole.allCases.flatMap { role in
       rollout.pending(role).isEmpty ? [] : rollout.blocked(role)
     }

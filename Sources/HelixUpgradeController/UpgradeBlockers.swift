@@ -2,35 +2,35 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// What blocks jobs: pods that do not run, and disruption budgets that allow no eviction.
+/// The possible causes of a stalled upgrade: the pods of its Jobs, and disruption budgets that allow no eviction.
 package struct UpgradeBlockers: Sendable, Hashable {
-  /// A pod of a job.
+  /// A pod of an upgrade Job.
   struct Pod: Sendable, Hashable {
     var name: String
     var job: String
     var node: String
     var phase: String
-    /// When it was made, in a spelling that sorts.
+    /// The creation timestamp, which sorts chronologically as text.
     var created: String
-    /// In the order in which they run.
+    /// The containers in the order in which they run.
     var containers: [Container]
-    /// The last line that it wrote; told of the newest failed pod alone.
+    /// The last log line; only the newest failed pod has one.
     var lastLine: String?
   }
 
-  /// A container of a pod, and why it waits or how it has ended.
+  /// The state of a container.
   struct Container: Sendable, Hashable {
     var name: String
     var image: String
-    /// `ImagePullBackOff`, `Completed`, `Error`; empty while it runs.
+    /// The reason that it waits or has terminated, such as `ImagePullBackOff` or `Completed`; empty while it runs.
     var reason: String
-    /// Nil before it has ended.
+    /// The exit code; nil until the container terminates.
     var exitCode: Int?
-    /// The last line that it left in its pod's status.
+    /// The last line of its termination message.
     var message: String?
   }
 
-  /// A PodDisruptionBudget that allows nothing now.
+  /// A PodDisruptionBudget that currently allows no disruption.
   struct Budget: Sendable, Hashable {
     var name: String
     var pods: String
@@ -55,7 +55,7 @@ package struct UpgradeBlockers: Sendable, Hashable {
     + state(".status.initContainerStatuses[*]") + state(".status.containerStatuses[*]")
     + #"{"\n"}{end}"#
 
-  /// Three cells for each container; the last is JSON, since messages have lines.
+  /// Returns the jsonpath of three cells for each container; the last is JSON, because messages can span lines.
   private static func state(_ path: String) -> String {
     #"{range \#(path)}{.name}{"\t"}{.image}{"\t"}{.state}{"\t"}{end}"#
   }
@@ -87,7 +87,7 @@ package struct UpgradeBlockers: Sendable, Hashable {
     return trouble
   }
 
-  /// The last line that says something; a shell that shows what it runs does so with `+`.
+  /// Returns the last line that is neither empty nor a shell trace, which starts with `+`.
   fileprivate static func lastLine(of lines: [String]) -> String? {
     lines.map { line in words(of: line).joined(separator: " ") }
       .last { !$0.isEmpty && !$0.hasPrefix("+ ") }
@@ -106,7 +106,7 @@ extension UpgradeBlockers.Pod {
     }
   }
 
-  /// What ended it: `upgrade ended with 1: …`; nil when no container has failed.
+  /// The cause of a failure, such as `upgrade ended with 1: …`; nil unless the pod has failed.
   var failure: String? {
     guard phase == "Failed" else { return nil }
     let failed = containers.first { ($0.exitCode ?? 0) != 0 }

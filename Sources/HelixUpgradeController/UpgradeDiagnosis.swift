@@ -3,17 +3,17 @@ import HelixManifests
 import HelixModel
 package import HelixPlan
 
-/// Why a node is not upgraded: what the jobs, their pods and the events say.
+/// Finds why a node is not upgraded, from Jobs, their pods and events.
 ///
-/// Its subject is an UpgradePlan and, where one node is waited for, that node: jobs of other plans and
-/// of other nodes fail for reasons of their own.
+/// Its subject is an UpgradePlan and, if the wait is for one node, that node. Jobs of other plans and nodes can fail
+/// for unrelated reasons.
 package enum UpgradeDiagnosis {
   static let name = "upgrade"
 
   package static let diagnosis = TimeoutDiagnosis(
     name: name, script: script, knownErrors: knownErrors)
 
-  /// What a line of a pod's stands for, when it is known.
+  /// Returns the known error that matches a line of a pod's output.
   static func sign(in line: String?) -> TimeoutDiagnosis.KnownError? {
     line.flatMap { line in knownErrors.first { line.contains($0.pattern) } }
   }
@@ -22,9 +22,9 @@ package enum UpgradeDiagnosis {
     PackageResources.diagnose_upgrade_sh, ["lifted": DisruptionBudgets.liftedInDrain],
     using: [.kubectl])
 
-  // The words are those of k3s-upgrade's scripts/upgrade.sh, of kubectl drain, and of the controller's
-  // pkg/upgrade/controller.go. "DeadlineExceeded" alone is also what kubelet says of a container runtime that is slow for a
-  // moment, so only what is said of a job counts.
+  // Sources: k3s-upgrade's scripts/upgrade.sh, kubectl drain, and the controller's pkg/upgrade/controller.go. The
+  // kubelet also reports "DeadlineExceeded" for a temporarily slow container runtime, so the pattern matches only a
+  // Job's failure.
   private static let knownErrors: [TimeoutDiagnosis.KnownError] =
     PodDiagnosis.images.map {
       TimeoutDiagnosis.KnownError(

@@ -3,14 +3,14 @@ import HelixKubernetes
 import HelixModel
 import HelixSpec
 
-/// What is wrong with UpgradePlans before they do harm: ours as they would be, others as they are.
+/// Preflight checks for the UpgradePlans that helix-infra would apply, and for the others in the cluster.
 struct UpgradeLints {
   let rollout: UpgradeRollout
-  /// What k3s-upgrade would find on nodes, by their names, as far as that was asked.
+  /// The k3s processes by node name, for the nodes that were queried.
   let processes: [String: K3sProcesses]
   private let voters: Int
 
-  /// Without the number of etcd's voters the nodes' conditions are counted, which is enough to report.
+  /// Creates the checks; without `voters`, it counts voting members from node conditions, which suffices for a report.
   init(
     _ rollout: UpgradeRollout, voters: Int? = nil, processes: [String: K3sProcesses] = [:]
   ) {
@@ -19,7 +19,7 @@ struct UpgradeLints {
     self.processes = processes
   }
 
-  /// What makes an upgrade of a role unsafe.
+  /// Returns the problems that make an upgrade of a role unsafe.
   func errors(_ role: K3sNodeRole) -> [Diagnostic] {
     let others = (namesakes(role) + strangers(role)).filter { $0.severity == .error }
     return untolerated(role) + tooMany(role) + others + misnamed(role) + hidden(role)
@@ -44,7 +44,7 @@ struct UpgradeLints {
     ]
   }
 
-  /// What is worth knowing.
+  /// The problems that do not block an upgrade.
   var warnings: [Diagnostic] {
     let ofRoles = K3sNodeRole.allCases.flatMap { role in
       namesakes(role) + strangers(role) + elsewhere(role)
@@ -67,10 +67,10 @@ struct UpgradeLints {
   var foreign: [LiveUpgradePlan] { rollout.view.plans.filter { !$0.isOurs } }
 }
 
-// MARK: - Ours
+// MARK: - Managed UpgradePlans
 
 extension UpgradeLints {
-  /// Jobs do not come onto a node whose taint nothing tolerates.
+  /// Reports taints that the configured tolerations do not cover, which prevent Jobs from being scheduled.
   private func untolerated(_ role: K3sNodeRole) -> [Diagnostic] {
     let wanted = rollout.wanted(role)
     guard let written = wanted.spec.tolerations else { return [] }
@@ -103,8 +103,7 @@ extension UpgradeLints {
     ]
   }
 
-  /// The controller compares the names of nodes with their hostname labels, and deletes jobs that
-  /// it then takes for others'.
+  /// Reports nodes whose hostname label differs from their name; the controller would delete their Jobs as unrelated.
   private func misnamed(_ role: K3sNodeRole) -> [Diagnostic] {
     rollout.pending(role).compactMap { node in
       let label = node.labels[NodeLabels.hostname]
@@ -118,10 +117,10 @@ extension UpgradeLints {
   }
 }
 
-// MARK: - Others'
+// MARK: - Unmanaged UpgradePlans
 
 extension UpgradeLints {
-  /// UpgradePlans of others that select nodes of a role.
+  /// Reports unmanaged UpgradePlans that select nodes of a role.
   private func strangers(_ role: K3sNodeRole) -> [Diagnostic] {
     foreign.compactMap { plan in
       let nodes = rollout.nodes(role).filter { plan.selects($0) }
@@ -143,7 +142,7 @@ extension UpgradeLints {
     }
   }
 
-  /// What UpgradePlans that others wrote get wrong.
+  /// Reports common mistakes in an unmanaged UpgradePlan.
   private func mistakes(_ plan: LiveUpgradePlan) -> [Diagnostic] {
     let drain = plan.spec["drain"]?.mapping
     let isUpgrade = plan.image.contains("k3s-upgrade")
@@ -197,9 +196,9 @@ extension LiveUpgradePlan {
 }
 
 extension UpgradeLints {
-  /// UpgradePlans of others that go by the name of ours, and so by its label on nodes.
+  /// Reports unmanaged UpgradePlans that have the name of a managed one, and therefore share its node label.
   ///
-  /// The label is made of the name alone; another controller works in another namespace.
+  /// The label contains only the name, so it also collides with that of a controller in another namespace.
   func namesakes(_ role: K3sNodeRole) -> [Diagnostic] {
     let name = UpgradePlanObject.name(role)
     return foreign.filter { $0.name == name }.compactMap { plan in
@@ -216,7 +215,7 @@ extension UpgradeLints {
     }
   }
 
-  /// Two UpgradePlans of others that select the same node.
+  /// The warnings about pairs of unmanaged UpgradePlans that select the same node.
   var pairs: [Diagnostic] {
     foreign.indices.flatMap { first in
       foreign[(first + 1)...].compactMap { pair(foreign[first], $0) }

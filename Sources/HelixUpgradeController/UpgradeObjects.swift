@@ -4,49 +4,49 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// A node as upgrades see it.
+/// The state of a node that is relevant to upgrades.
 struct UpgradeNode: Sendable, Hashable {
   var name: String
-  /// What its kubelet reports; nil when that is no k3s release.
+  /// The kubelet's version; nil if it is not a k3s version.
   var version: K3sVersion?
   var isReady: Bool
-  /// Whether the cluster has not heard its kubelet for a while.
+  /// Whether the kubelet has stopped reporting to the cluster.
   var isOff: Bool
   var isVoter: Bool?
   var isCordoned: Bool
   var labels: [String: String]
   var taints: [NodeTaint]
-  /// The UpgradePlan that we keep from it for now.
+  /// The UpgradePlan that helix-infra currently withholds from the node.
   var heldPlan: String?
-  /// How it stood before the controller had it; nil when that was not noted.
+  /// The node's scheduling state before the upgrade; nil if it was not recorded.
   var before: NodeLabels.Before?
-  /// What we have cordoned it for; nil when it was not us.
+  /// The operation for which helix-infra has cordoned the node; nil if helix-infra has not cordoned it.
   var cordonedFor: String?
 
   var isServer: Bool { labels[NodeLabels.controlPlane] == "true" }
 
   var role: K3sNodeRole { isServer ? .server : .agent }
-  /// The name of our UpgradePlan that is for it.
+  /// The name of the managed UpgradePlan for the node's role.
   var ownPlan: String { UpgradePlanObject.name(role) }
 
   func label(of plan: String) -> String? { labels[NodeLabels.plan(plan)] }
 }
 
-/// An UpgradePlan as it is in the cluster.
+/// The live state of an UpgradePlan.
 struct LiveUpgradePlan: Sendable, Hashable {
   var namespace: String
   var name: String
   var spec: Mapping
-  /// The release in an image tag's spelling, `v1.29.15-k3s1`; empty before it is known.
+  /// The resolved version as an image tag, such as `v1.29.15-k3s1`; empty until it is resolved.
   var latestVersion: String
   var latestHash: String
-  /// Nodes it works on now, by their hostname labels.
+  /// The hostname labels of the nodes that are being upgraded.
   var applying: [String]
-  /// `type=status reason message`, as far as there are any.
+  /// The status conditions by type.
   var conditions: [String: Condition]
-  /// The target for which the cordons of its nodes were noted.
+  /// The target for which the cordons of its nodes were recorded.
   var noted: String
-  /// Whether its status is still of what it led to before its channel.
+  /// Whether the status still describes the target that preceded the current channel.
   var isUnasked: Bool
 
   struct Condition: Sendable, Hashable {
@@ -61,7 +61,7 @@ struct LiveUpgradePlan: Sendable, Hashable {
 
   fileprivate static let ourNames = [UpgradePlanObject.serversName, UpgradePlanObject.agentsName]
 
-  /// Whether its status tells where a channel leads, and not what was asked for before.
+  /// Returns whether the status has the version of this channel, and not that of an earlier target.
   func hasAsked(_ channel: String) -> Bool {
     let resolved = conditions["LatestResolved"]
     return spec["channel"]?.text == channel && !isUnasked && resolved?.status == "True"
@@ -76,12 +76,12 @@ struct UpgradeJob: Sendable, Hashable {
   var name: String
   var plan: String
   var node: String
-  /// In an image tag's spelling.
+  /// The target version as an image tag.
   var version: String
   var state: State
-  /// Why it failed: `DeadlineExceeded`, `BackoffLimitExceeded`.
+  /// The reason for a failure, such as `DeadlineExceeded` or `BackoffLimitExceeded`.
   var reason: String
-  /// How many of its pods have failed.
+  /// The number of failed pods.
   var failures = 0
 
   var isUnfinished: Bool { state == .waiting || state == .running }
@@ -89,12 +89,12 @@ struct UpgradeJob: Sendable, Hashable {
   var isOurs: Bool { LiveUpgradePlan.ourNames.contains(plan) }
 }
 
-/// What one running server says of upgrades: nodes, UpgradePlans, jobs, the controller.
+/// The nodes, UpgradePlans, Jobs and controller, as one running server reports them.
 package struct UpgradeObjects: Sendable, Hashable {
   var nodes: [UpgradeNode]
   var plans: [LiveUpgradePlan]
   var jobs: [UpgradeJob]
-  /// The controller's image and how many of it are available; nil when it is not installed.
+  /// The controller's image and available replicas; nil if it is not installed.
   var controller: Controller?
 
   struct Controller: Sendable, Hashable {
@@ -108,14 +108,14 @@ package struct UpgradeObjects: Sendable, Hashable {
 
   func jobs(of plan: String) -> [UpgradeJob] { jobs.filter { $0.plan == plan } }
 
-  /// Jobs of the UpgradePlans that bring nodes to a release of ours.
+  /// The Jobs of the UpgradePlans that helix-infra manages.
   var ownJobs: [UpgradeJob] { jobs.filter(\.isOurs) }
 }
 
-// MARK: - The fact
+// MARK: - Fact
 
 extension UpgradeObjects {
-  /// Nil when the server does not answer.
+  /// The fact that reads the objects; its value is nil if the API is unavailable.
   static let fact = Fact<UpgradeObjects?>(
     "upgrades", command: command, parse: parse,
     summary: { $0.map(\.summary) ?? "no answer" })
@@ -175,7 +175,7 @@ extension UpgradeObjects {
     return view
   }
 
-  // What a plan of ours hangs on: a job that goes on or a message that grows is no other fact.
+  // Omits the progress of Jobs and status messages, so that they do not invalidate a saved plan.
   private var summary: String {
     let told = nodes.map { node in
       let marks = [

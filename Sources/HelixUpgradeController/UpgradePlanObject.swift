@@ -3,14 +3,14 @@ import HelixKubernetes
 import HelixModel
 import HelixSpec
 
-/// An UpgradePlan: what the system-upgrade-controller does to nodes of one sort.
+/// The desired UpgradePlan, which specifies how system-upgrade-controller upgrades the nodes of one role.
 struct UpgradePlanObject: Sendable, Hashable {
   static let serversName = "server-plan"
   static let agentsName = "agent-plan"
   static let apiVersion = "\(UpgradePlanCRD.group)/v1"
   static let image = "rancher/k3s-upgrade"
 
-  /// What it brings nodes to.
+  /// The version or channel that nodes are upgraded to.
   enum Target: Sendable, Hashable {
     case release(K3sVersion)
     /// The URL of a release channel.
@@ -30,7 +30,7 @@ struct UpgradePlanObject: Sendable, Hashable {
   let spec: UpgradeSpec.PlanSpec
   let registry: String?
   let release: ControllerRelease?
-  /// Of nodes that it is for, in order.
+  /// The sorted taints of the nodes that it selects.
   var taints: [NodeTaint]
 
   var name: String { Self.name(role) }
@@ -44,10 +44,10 @@ struct UpgradePlanObject: Sendable, Hashable {
       Self.apiVersion, "Plan", name, in: ControllerObjects.namespace, at: spec.location)
   }
 
-  /// The object with the note for which target the cordons of its nodes were looked at.
+  /// Returns the object with annotations that name the target whose cordons are recorded, and request a channel poll.
   ///
-  /// The note comes with the target, so a cordon that is not noted then is that of a job. So does the
-  /// one that the channel has to be asked anew, and no cut can come between.
+  /// Both are applied atomically with the target, so an interruption cannot separate them from it, and a cordon that is
+  /// not recorded by then belongs to a Job.
   func noted(unasked: Bool) -> ManifestObject {
     ManifestValue.fields([("spec", plan)]).object(
       Self.apiVersion, "Plan", name, in: ControllerObjects.namespace,
@@ -56,25 +56,24 @@ struct UpgradePlanObject: Sendable, Hashable {
       ], at: spec.location)
   }
 
-  /// Whether what its status says of a release would not be the channel's answer.
+  /// Returns whether the version in the live status was not resolved from the desired channel.
   func mustBeAsked(by live: LiveUpgradePlan) -> Bool {
     guard case .channel(let channel) = target else { return false }
     return live.isUnasked || live.spec["channel"]?.text != channel
   }
 
-  /// Whether the controller makes nodes schedulable again when it is done, whoever cordoned them.
+  /// Whether the controller uncordons nodes after their upgrade, even those that a user has cordoned.
   var uncordons: Bool { spec.cordon || spec.drain != nil }
 
-  /// Seconds for one node's job.
+  /// The deadline of one node's Job in seconds.
   ///
-  /// Servers are waited for before agents are told, so `prepare` only looks again; a drain and a
-  /// slow image are what takes long.
+  /// Agents are released only after the servers are upgraded, so `prepare` is fast. Drains and image pulls dominate.
   var deadline: Int { spec.deadline ?? max(ControllerObjects.jobDeadline, drainTime + 1800) }
 
   private var drainTime: Int { spec.drain?.timeout ?? 0 }
 }
 
-// MARK: - The spec
+// MARK: - Spec
 
 extension UpgradePlanObject {
   private var plan: ManifestValue {
@@ -109,15 +108,15 @@ extension UpgradePlanObject {
     }
   }
 
-  // A job would cordon and drain a node that has just joined, for nothing: it carries no mark, and is
-  // left alone until a run has looked at it. Where a channel leads, every node follows.
+  // Requires the plan's label, so that a newly joined node is not cordoned and drained needlessly before a run has
+  // marked it. With a channel, every node is selected.
   private var marked: [ManifestValue] {
     guard case .release = target else { return [] }
     return [["key": .text(NodeLabels.plan(name)), "operator": "Exists"]]
   }
 
   private func prepare(_ image: ManifestValue) -> ManifestValue {
-    // A server's job that waits for the servers would wait for itself.
+    // A server's Job would wait for itself.
     guard role == .agent else { return .absent }
     return [
       "image": spec.prepare.map { .text($0.value) } ?? image,
@@ -147,8 +146,8 @@ extension UpgradePlanObject {
     "monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday",
   ]
 
-  // An image whose tag names no release is taken for a new one. Those read an integer in 32 bits, so
-  // nanoseconds would stop the controller for every UpgradePlan.
+  // An unknown version is assumed to be recent. Recent versions decode an integer as 32 bits, so nanoseconds would
+  // block all UpgradePlans.
   var takesDurationText: Bool { release?.takesDurationText ?? true }
 
   private var drain: ManifestValue {

@@ -5,16 +5,15 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// An UpgradePlan in the cluster, and the nodes it is for at the release it says.
+/// An UpgradePlan in the cluster, together with the upgrade of its nodes to the target version.
 ///
-/// `Complete` in its status proves nothing: it is also so when no node was selected. What counts is
-/// what kubelets report.
+/// Progress is read from the kubelets' versions, because the status is also `Complete` if no node was selected.
 struct UpgradePlanResource: Resource {
   static let kind = "upgrade-plan"
   let api: ClusterAPI
   let spec: UpgradeSpec
   let role: K3sNodeRole
-  /// Nil when the controller's manifests are the user's own.
+  /// The controller's version; nil if the user's own manifests do not reveal it.
   let release: ControllerRelease?
   let after: [ResourceAddress]
 
@@ -72,8 +71,7 @@ struct UpgradePlanResource: Resource {
     }
   }
 
-  /// What k3s-upgrade would find on the nodes that it is to upgrade; a host that does not answer is
-  /// none of its business.
+  /// Returns the k3s processes on the pending nodes, skipping unreachable hosts.
   private func processes(
     _ rollout: UpgradeRollout, _ facts: inout FactReader
   ) -> [String: K3sProcesses] {
@@ -86,7 +84,7 @@ struct UpgradePlanResource: Resource {
     return processes
   }
 
-  /// Nodes whose disks cannot take another release: the controller would drain them all the same.
+  /// Reports nodes without enough disk space for another version, which the controller would drain regardless.
   private func disk(
     _ rollout: UpgradeRollout, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome? {
@@ -110,7 +108,7 @@ struct UpgradePlanResource: Resource {
     return .deferred(why)
   }
 
-  /// Which release a channel leads to is not known yet.
+  /// Warns about deprecated APIs, except with a channel, whose version is not known yet.
   private func deprecated(
     _ rollout: UpgradeRollout, _ facts: inout FactReader
   ) throws(Diagnostic) -> [Diagnostic] {
@@ -148,7 +146,7 @@ struct UpgradePlanResource: Resource {
     return "\(count) \(sort)\(count == 1 ? "" : "s") run \(rollout.wantedTag ?? "it")"
   }
 
-  /// A cluster that begins with this plan: every node comes up with its release.
+  /// Plans the UpgradePlan before any server runs; the nodes of a new cluster start with the target version.
   private func beginning(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
     -> ComparisonOutcome
   {
@@ -170,7 +168,7 @@ struct UpgradePlanResource: Resource {
   }
 }
 
-// MARK: - What stands in the way
+// MARK: - Blockers
 
 extension UpgradePlanResource {
   private func obstacle(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
@@ -198,7 +196,7 @@ extension UpgradePlanResource {
     return clusterState.objection(to: .server).map { .refused($0) }
   }
 
-  /// `prepare` on every agent waits for servers that nobody will bring to the release.
+  /// Defers the agents if a server is excluded or blocked, because their `prepare` would wait for it forever.
   private func agentObstacle(_ rollout: UpgradeRollout) -> ComparisonOutcome? {
     let kept = rollout.keptByOthers(.server)
     let block = rollout.blocked(.server).first.flatMap(rollout.block)

@@ -10,7 +10,7 @@ struct UpgradePlanSteps {
   let resource: UpgradePlanResource
   let rollout: UpgradeRollout
   let clusterState: ClusterState
-  /// The server that the cluster is told through.
+  /// The server that runs kubectl.
   let apiServer: HostName
 
   var role: K3sNodeRole { resource.role }
@@ -34,9 +34,9 @@ struct UpgradePlanSteps {
       }.map(\.element)
   }
   private var failed: [UpgradeJob] { rollout.failedJobs(role) }
-  /// Failed Jobs that are retried at once.
+  /// Failed Jobs that are retried immediately.
   ///
-  /// That of a pending server is retried in the server's own step, after the quorum check.
+  /// The Job of a pending server is retried in that server's step, after the quorum check.
   private var retried: [UpgradeJob] {
     guard role == .server else { return failed }
     let pending = Set(pending.map(\.name))
@@ -58,7 +58,7 @@ struct UpgradePlanSteps {
       Self.whole(Self.placeless(live.spec)), Self.whole(wantedSpec))
   }
 
-  /// Values that are compared must not differ in where they were written.
+  /// Discards source locations, which must not affect the comparison.
   private static func placeless(_ spec: Mapping) -> Mapping {
     (try? JSONReader.read(JSONText.write(.mapping(spec))).mapping) ?? spec
   }
@@ -70,7 +70,7 @@ struct UpgradePlanSteps {
     ])
   }
 
-  /// What differs: the UpgradePlan's fields, then node by node.
+  /// The changes to the UpgradePlan's fields, followed by those of each node.
   var fields: [FieldChange] {
     let spec =
       live.map(specFields)
@@ -174,7 +174,7 @@ extension UpgradePlanSteps {
     return resource.step("mark", title, on: apiServer, [scripts.mark])
   }
 
-  /// No node is released before a channel's version is checked, even if the UpgradePlan is unchanged.
+  /// Applies the UpgradePlan; a channel's version is checked before any node is released, even if nothing else changes.
   var applyPlan: Step? {
     let applies = !isAsWritten || !retried.isEmpty || timeoutRepair != nil
     guard applies || (wanted.followsChannel && !pending.isEmpty) else { return nil }
@@ -189,14 +189,14 @@ extension UpgradePlanSteps {
         "check", "check that the channel skips no minor release", on: apiServer, instructions)
   }
 
-  /// Servers that already run the channel's version are released once it is known.
+  /// Waits for the controller, then releases the servers that already run the channel's version.
   private static func awaitController(_ scripts: UpgradeScripts) -> [Instruction] {
     guard scripts.plan.followsChannel else { return [.wait(scripts.untilProcessed)] }
     let again = scripts.plan.role == .server ? [scripts.mark] : []
     return [.wait(scripts.untilProcessed), scripts.checkChannel] + again
   }
 
-  /// It follows `applyPlan`, or the controller would recreate the Jobs from the old UpgradePlan.
+  /// Deletes obsolete Jobs after `applyPlan`; earlier, the controller would recreate them from the old UpgradePlan.
   var cancelObsoleteJobs: Step? {
     let nodes = rollout.givenUp(role).map(\.name)
     guard !nodes.isEmpty else { return nil }
@@ -241,7 +241,7 @@ extension UpgradePlanSteps {
 // MARK: - Applying
 
 extension UpgradePlanSteps {
-  /// What makes an UpgradePlan so, as it is written and nothing else.
+  /// Returns the instructions that make the live spec exactly match the desired one.
   private static func applying(
     _ wanted: UpgradePlanObject, over live: LiveUpgradePlan?
   ) -> [Instruction] {
@@ -256,7 +256,7 @@ extension UpgradePlanSteps {
     ]
     let spec = object.body["spec"]?.mapping ?? Mapping()
     guard let live, let surplus = surplus(live.spec, spec) else { return instructions }
-    // Fields that others have set stay theirs in an apply, and would go on to count.
+    // Server-side apply keeps the fields of other managers, and the controller would still use them.
     let patch = JSONText.write(
       ManifestValue.fields([("spec", .node(surplus))]).node(at: wanted.spec.location))
     instructions.append(
@@ -269,7 +269,7 @@ extension UpgradePlanSteps {
     return instructions
   }
 
-  /// A merge patch that takes out what is live and not wanted; nil when there is nothing.
+  /// Returns a merge patch that removes the live fields that are not desired; nil if there are none.
   private static func surplus(_ live: Mapping, _ wanted: Mapping) -> YAMLNode? {
     let place = SourceLocation(file: "object", line: 1, column: 1)
     var patch = Mapping()
@@ -288,7 +288,7 @@ extension UpgradePlanSteps {
     return patch.isEmpty ? nil : YAMLNode(.mapping(patch), at: place)
   }
 
-  /// The steps for a cluster that begins with this plan.
+  /// Returns the steps for a cluster that the same plan creates.
   static func beginning(
     _ address: ResourceAddress, _ wanted: UpgradePlanObject, on host: HostName
   ) -> [Step] {

@@ -4,17 +4,17 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// What this run does to nodes and UpgradePlans, computed from what a running server reports.
+/// The changes that a run makes to nodes and UpgradePlans, computed from what a running server reports.
 struct UpgradeRollout: Sendable {
   let cluster: K3sCluster
   let spec: UpgradeSpec
   let release: ControllerRelease?
   let view: UpgradeObjects
   let next: UpgradePath.Next
-  /// Why nodes cannot be drained now that a job would have to drain, by name.
+  /// The reasons that nodes cannot be drained now, by node name.
   private let blocks: [String: Diagnostic]
 
-  /// What the server tells through which the cluster is told; nil when it does not answer in time.
+  /// Reads the rollout from a server; returns nil if its API is unavailable.
   static func read(
     _ api: ClusterAPI, _ spec: UpgradeSpec, _ release: ControllerRelease?, on host: HostName,
     _ facts: inout FactReader
@@ -51,7 +51,7 @@ struct UpgradeRollout: Sendable {
         servers: servers, agents: agents, wanted: cluster.version,
         by: .inventory(through: spec.through))
     }
-    // Which release a channel leads to is known when the controller has asked it.
+    // A channel's version is known only after the controller has polled it.
     guard let release = release(of: channel.value, view).flatMap(K3sVersion.init(imageTag:)),
       case .refused(let why) = UpgradePath.next(
         servers: servers, agents: agents, wanted: Located(release, at: channel.location),
@@ -60,32 +60,32 @@ struct UpgradeRollout: Sendable {
     return .refused(why)
   }
 
-  /// The release that this run brings nodes to.
+  /// The version that this run upgrades nodes to.
   var hop: K3sVersion { if case .hop(let hop) = next { hop.to } else { cluster.version.value } }
 
   var target: UpgradePlanObject.Target {
     spec.channel.map { .channel($0.value) } ?? .release(hop)
   }
 
-  /// What kubelets should report, in an image tag's spelling; nil before a channel was asked.
+  /// The version that kubelets should report, as an image tag; nil until a channel is resolved.
   var wantedTag: String? {
     guard let channel = spec.channel else { return hop.imageTag }
     return Self.release(of: channel.value, view)
   }
 
-  /// Where a channel leads, as an image tag; nil before the controller has asked it.
+  /// Returns a channel's version as an image tag; nil until the controller has polled it.
   private static func release(of channel: String, _ view: UpgradeObjects) -> String? {
     guard let live = view.plan(UpgradePlanObject.serversName), live.hasAsked(channel)
     else { return nil }
     return live.latestVersion
   }
 
-  /// What the UpgradePlan of a role should be.
+  /// Returns the desired UpgradePlan of a role.
   func wanted(_ role: K3sNodeRole) -> UpgradePlanObject {
     Self.wanted(role, cluster, spec, release, target, nodes(role).flatMap(\.taints))
   }
 
-  /// What it should be of a cluster that nobody has seen yet.
+  /// Returns the desired UpgradePlan without reading the cluster, which may not exist yet.
   static func wanted(
     _ role: K3sNodeRole, _ cluster: K3sCluster, _ spec: UpgradeSpec,
     _ release: ControllerRelease?,
@@ -103,7 +103,7 @@ struct UpgradeRollout: Sendable {
 // MARK: - Nodes
 
 extension UpgradeRollout {
-  /// The nodes of a role: servers in inventory order, others by name behind them.
+  /// Returns the nodes of a role in inventory order, followed by those outside the inventory by name.
   func nodes(_ role: K3sNodeRole) -> [UpgradeNode] {
     let order = cluster.members(role).map(\.nodeName)
     let places = Dictionary(
@@ -112,7 +112,7 @@ extension UpgradeRollout {
       .sorted { (places[$0.name] ?? .max, $0.name) < (places[$1.name] ?? .max, $1.name) }
   }
 
-  /// Nodes that do not run what they should, whoever keeps them from it.
+  /// Returns the nodes that do not run the target version, including excluded and blocked ones.
   func behind(_ role: K3sNodeRole) -> [UpgradeNode] {
     nodes(role).filter(isBehind)
   }
@@ -121,7 +121,7 @@ extension UpgradeRollout {
     wantedTag == nil || node.version?.imageTag != wantedTag
   }
 
-  /// Nodes that this run brings to the release; a server that is under way goes first.
+  /// Returns the nodes that this run upgrades, starting with those whose upgrade is in progress.
   func pending(_ role: K3sNodeRole) -> [UpgradeNode] {
     let blocked = Set(blocked(role))
     let mine = behind(role).filter {
@@ -132,25 +132,24 @@ extension UpgradeRollout {
 
   var isPending: Bool { K3sNodeRole.allCases.contains { !pending($0).isEmpty } }
 
-  /// Whether the controller is about to upgrade a node, or does.
+  /// Returns whether the controller is upgrading a node or is about to.
   func isUnderWay(_ node: UpgradeNode) -> Bool {
     let applying = view.plan(node.ownPlan)?.applying ?? []
     return applying.contains(node.labels[NodeLabels.hostname] ?? node.name)
       && node.label(of: node.ownPlan) != NodeLabels.disabled
   }
 
-  /// Whether somebody else has set the label that leaves a node out.
+  /// Returns whether a user has set the label that excludes a node.
   func isKeptByOthers(_ node: UpgradeNode) -> Bool {
     node.label(of: node.ownPlan) == NodeLabels.disabled && node.heldPlan != node.ownPlan
   }
 
-  /// Nodes that somebody else leaves out and that are behind.
+  /// Returns the outdated nodes that a user has excluded.
   func keptByOthers(_ role: K3sNodeRole) -> [UpgradeNode] {
     behind(role).filter(isKeptByOthers)
   }
 
-  /// Nodes that a disruption budget does not let this run drain; one whose job lives is drained
-  /// already.
+  /// Returns the nodes whose drain a disruption budget blocks; a node with an active Job is already being drained.
   func blocked(_ role: K3sNodeRole) -> [UpgradeNode] {
     guard !blocks.isEmpty else { return [] }
     let living = Set(
@@ -161,7 +160,7 @@ extension UpgradeRollout {
     }
   }
 
-  /// Why a node cannot be drained now.
+  /// Returns the reason that a node cannot be drained now.
   func block(on node: UpgradeNode) -> Diagnostic? { blocks[node.name] }
 
   private static func blocks(
@@ -178,22 +177,22 @@ extension UpgradeRollout {
     return blocks
   }
 
-  /// Agents that are off and behind.
+  /// The outdated agents that are unreachable.
   var absent: [UpgradeNode] { behind(.agent).filter { $0.isOff && !isKeptByOthers($0) } }
 
-  /// Nodes that we hold though there is no reason any more.
+  /// Returns the nodes that helix-infra still holds although they run the target version.
   func leftHeld(_ role: K3sNodeRole) -> [UpgradeNode] {
     nodes(role).filter { $0.heldPlan == $0.ownPlan && !isBehind($0) }
   }
 
-  /// Pending nodes that an operator has cordoned: the controller would uncordon them.
+  /// Returns the pending nodes that a user has cordoned and that the controller would uncordon.
   func cordonedByOthers(_ role: K3sNodeRole) -> [UpgradeNode] {
     wanted(role).uncordons ? pending(role).filter(isCordonedByOthers) : []
   }
 
-  /// Whether somebody else has cordoned a node, as far as it is noted.
+  /// Returns whether a user has cordoned a node, according to the annotations.
   ///
-  /// A job may be gone long before the cordon that it has left.
+  /// The Jobs alone do not show this, because a cordon can outlive the Job that set it.
   func isCordonedByOthers(_ node: UpgradeNode) -> Bool {
     switch node.before {
     case .cordoned: return true
@@ -209,12 +208,12 @@ extension UpgradeRollout {
     return node.isCordoned && node.cordonedFor == nil && !isTouched && !isNoted
   }
 
-  /// Nodes at their release whose note nobody has taken off.
+  /// Returns the upgraded nodes that still have the annotation with their earlier scheduling state.
   func leftNoted(_ role: K3sNodeRole) -> [UpgradeNode] {
     nodes(role).filter { $0.before != nil && !isBehind($0) }
   }
 
-  /// Nodes at their release whose job is on the way to another one, which is given up.
+  /// Returns the nodes that run the target version but have an incomplete Job for another version.
   func givenUp(_ role: K3sNodeRole) -> [UpgradeNode] {
     guard let tag = wantedTag, spec.channel == nil else { return [] }
     let strays = Set(
@@ -223,7 +222,7 @@ extension UpgradeRollout {
     return nodes(role).filter { strays.contains($0.name) && !isBehind($0) && !isKeptByOthers($0) }
   }
 
-  /// Whether a job has cordoned a node and did not come to its end.
+  /// Returns whether a Job has cordoned a node and did not complete.
   func isLeftByJob(_ node: UpgradeNode) -> Bool {
     let name = node.ownPlan
     let plan = view.plan(name)
@@ -235,14 +234,14 @@ extension UpgradeRollout {
     view.jobs(of: UpgradePlanObject.name(role)).filter { $0.state == .failed }
   }
 
-  /// The host that a server's node is.
+  /// Returns the inventory member for a server's node.
   func member(_ node: UpgradeNode) -> K3sCluster.Member? {
     cluster.servers.first { $0.nodeName == node.name }
   }
 }
 
 extension UpgradeSpec {
-  /// Whether disruption budgets can hold up a job of ours.
+  /// Whether disruption budgets can block the Jobs of a managed UpgradePlan.
   var drainRespectsBudgets: Bool {
     [servers, agents].contains { $0.drain?.respectsBudgets == true }
   }

@@ -45,7 +45,7 @@ struct UpgradeScripts: Sendable {
       renderScript(PackageResources.poll_channel_sh, using: [planLibrary]))
   }
 
-  /// Fails if a channel leads to a downgrade or skips a minor version, or if that is unknown.
+  /// Fails if a channel's version is a downgrade, skips a minor version, or is unknown.
   var checkChannel: Instruction {
     .run(
       titled: "check the version of the channel",

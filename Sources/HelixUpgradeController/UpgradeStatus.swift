@@ -5,44 +5,44 @@ package import HelixSpec
 
 /// The progress of an upgrade, node by node, and what blocks it.
 package struct UpgradeStatus: Sendable, Equatable, Encodable {
-  /// The whole in one word.
+  /// The overall state of an upgrade.
   package enum State: String, Sendable, Encodable {
-    /// Every node runs the wanted release and is healthy.
+    /// Every node runs the target version and is healthy.
     case done
-    /// Nodes still have to come to it.
+    /// Some nodes are not upgraded yet.
     case underWay = "under-way"
-    /// Something does not go on by itself.
+    /// The upgrade cannot continue without intervention.
     case stuck
   }
 
-  /// One node.
+  /// The status of one node.
   package struct Row: Sendable, Equatable, Encodable {
     package var node: String
     package var role: String
     package var from: String
-    /// The release of this hop; nil where it is not known or the node has it.
+    /// The version of this hop; nil if it is unknown or the node already runs it.
     package var to: String?
     package var isReady: Bool
-    /// Who has cordoned it: `helix-infra`, `upgrade`, `failed upgrade`, `somebody`; nil when it takes pods.
+    /// The origin of the node's cordon: `helix-infra`, `upgrade`, `failed upgrade` or `somebody`; nil if it has none.
     package var cordoned: String?
-    /// How the UpgradePlan stands to it: `done`, `waiting`, `held`, `left out`.
+    /// The node's state in the UpgradePlan: `done`, `waiting`, `held`, `left out` or `-`.
     package var mark: String
     package var job: String?
-    /// Why it does not go on, as far as that is known.
+    /// The reason that the node makes no progress, if it is known.
     package var reason: String?
   }
 
   package var state: State
   package var strategy: String
-  /// The release that nodes come to in the end, and that of this hop.
+  /// The final target version, or the channel; `hop` is the version of the current hop.
   package var wanted: String
   package var hop: String
-  /// The controller's image; nil when it is not there.
+  /// The controller's image; nil if it is not installed.
   package var controller: String?
   package var nodes: [Row]
   package var problems: [Diagnostic]
 
-  /// Whether a node has come to this hop's release, or something is at work for it.
+  /// Whether any node runs this hop's version, or has a Job, hold or cordon from the upgrade.
   package var isBegun: Bool {
     nodes.contains { row in
       row.to == nil || row.job != nil || row.mark == "held"
@@ -50,23 +50,23 @@ package struct UpgradeStatus: Sendable, Equatable, Encodable {
     }
   }
 
-  /// What one server must be asked.
+  /// The facts to read from a server.
   package static let requests = [UpgradeObjects.fact.request, UpgradeBlockers.fact.request]
 }
 
 // MARK: - Reading
 
 extension UpgradeStatus {
-  /// What comes of asking the servers.
+  /// The result of querying the servers.
   package enum Answer: Sendable, Equatable {
     case answered(UpgradeStatus)
-    /// No server answers now, as while the only one is restarted.
+    /// No server responds, for example while the only server restarts.
     case silence(Diagnostic)
   }
 
-  /// The status that the first server tells which answers.
+  /// Returns the status according to the first server that responds.
   ///
-  /// - Throws: what is missing in the inventory.
+  /// - Throws: Diagnostics if the inventory does not define a valid cluster.
   package static func read(
     _ observation: Observation, inventory: Inventory
   ) throws(Diagnostics) -> Answer {
@@ -100,7 +100,7 @@ extension UpgradeStatus {
         if !silences.isEmpty { status.state = .stuck }
         return .answered(status)
       } catch {
-        // Half an answer is what a server gives that is being restarted.
+        // A server that is restarting can return a partial answer.
         silence = silence ?? error
       }
     }
@@ -110,7 +110,7 @@ extension UpgradeStatus {
         remedy: "bring a server back, then ask again"))
   }
 
-  /// Servers that nobody could ask: the cluster itself notices a dead one only after a while.
+  /// Reports unreachable servers, which the cluster itself detects only after a delay.
   private static func silent(
     _ servers: [K3sCluster.Member], _ observation: Observation
   ) -> [Diagnostic] {

@@ -8,14 +8,14 @@ package struct UpgradeStatusBuilder {
   let rollout: UpgradeRollout
   let trouble: UpgradeBlockers
 
-  /// What to do about a node that helix-infra has cordoned.
+  /// The remedy for a node that helix-infra has cordoned.
   package static let remedyForCordon =
     "see whether a run is at work: helix-infra unlock; if none is, apply again"
 
   private var view: UpgradeObjects { rollout.view }
   private var byController: Bool { !rollout.cluster.upgradesOverSSH }
 
-  /// A channel's release is known in an image tag's spelling alone.
+  /// The version of this hop; for a channel, it is only known as an image tag.
   private var hop: String? {
     rollout.spec.channel == nil ? rollout.hop.description : rollout.wantedTag
   }
@@ -36,7 +36,7 @@ package struct UpgradeStatusBuilder {
     let isBehind = K3sNodeRole.allCases.contains { !rollout.behind($0).isEmpty }
     let isWell = view.nodes.allSatisfy { $0.isReady || !rollout.cluster.bringsNetwork }
     let isAtWork = view.ownJobs.contains { $0.state == .running }
-    // A cordon of ours is taken off at the end.
+    // helix-infra removes its cordon as the last step.
     return isBehind || !isWell || isAtWork || view.nodes.contains { $0.cordonedFor != nil }
       ? .underWay : .done
   }
@@ -55,7 +55,7 @@ package struct UpgradeStatusBuilder {
   }
 
   private func job(of node: UpgradeNode) -> UpgradeJob? {
-    // One that is over says nothing of another hop.
+    // A complete Job of another hop is irrelevant.
     let jobs = view.jobs(of: node.ownPlan).filter {
       $0.node == node.name && ($0.state != .complete || $0.version == rollout.wantedTag)
     }
@@ -68,7 +68,7 @@ package struct UpgradeStatusBuilder {
     switch job?.state {
     case .running, .waiting: return "upgrade"
     case .failed: return node.before == .cordoned ? "somebody" : "failed upgrade"
-    // A failed job is gone after a while, and its cordon is not.
+    // A failed Job is eventually deleted, but its cordon remains.
     case .complete, nil:
       if byController, job == nil, rollout.isLeftByJob(node) { return "failed upgrade" }
       return !byController || rollout.isCordonedByOthers(node)
@@ -106,7 +106,7 @@ package struct UpgradeStatusBuilder {
 
   private static let pull = ["ErrImagePull", "ImagePullBackOff", "InvalidImageName"]
 
-  /// The pod that ends its own k3s fails once, as a rule, and the next one finds the work done.
+  /// The failure count that indicates a problem; one is normal, as the pod that stops k3s fails and its retry succeeds.
   private static let failuresThatAreTrouble = 3
 
   private func failsAgain(_ job: UpgradeJob) -> Bool {
@@ -188,7 +188,7 @@ extension UpgradeStatusBuilder {
         : "\(UpgradeDiagnosis.sign(in: last)?.remedy ?? advice); then apply again")
   }
 
-  /// No upgrade waits for jobs of others; who is at work on a node is worth knowing.
+  /// Warnings about failed Jobs of unmanaged UpgradePlans, which do not block the upgrade.
   private var strangers: [Diagnostic] {
     view.jobs.filter { !$0.isOurs && $0.state == .failed }.map { job in
       Diagnostic(
@@ -246,7 +246,7 @@ extension UpgradeStatusBuilder {
     ]
   }
 
-  /// A node that a failed job has left cordoned, or that somebody has forgotten.
+  /// The problems of nodes that a failed Job, helix-infra or a user has left cordoned.
   private var cordons: [Diagnostic] {
     view.nodes.filter(\.isCordoned).compactMap { node in
       switch cordoned(node, job(of: node)) {
@@ -281,10 +281,10 @@ extension UpgradeStatusBuilder {
   }
 }
 
-// MARK: - Releases
+// MARK: - Version skew
 
 extension UpgradeStatusBuilder {
-  /// Kubelets may be three minor releases older than the servers, and never newer.
+  /// Version skew violations: a kubelet may be up to three minor versions older than the servers, and never newer.
   private var skew: [Diagnostic] {
     let servers = rollout.nodes(.server).compactMap(\.version)
     guard let oldest = servers.min() else { return [] }

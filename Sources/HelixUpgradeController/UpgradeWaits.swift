@@ -27,7 +27,7 @@ extension UpgradeScripts {
     }
   }
 
-  /// Seconds; longer than the controller's polling interval.
+  /// The timeout in seconds for a channel poll, which exceeds the controller's polling interval.
   private static let longestPolling = 1200
 
   /// Waits until a node reports the target version.
@@ -65,7 +65,7 @@ extension UpgradeScripts {
       timeout: timeout, interval: 5, diagnosis: UpgradeDiagnosis.name, of: [name])
   }
 
-  /// What is waited for, in words.
+  /// The target version as text for titles.
   var description: String {
     switch plan.target {
     case .release(let release): "\(release)"

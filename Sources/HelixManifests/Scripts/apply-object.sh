@@ -2,7 +2,7 @@
 
 # --force-conflicts, or empty.
 helix_force=${helix_force?}
-# The jsonpath of the phase record's entry that leaves the object to others; empty if the plan has read it.
+# The jsonpath of the phase record's entry that marks the object as handed over; empty if the plan has read it.
 left_path=${left_path?}
 # What to do about an object that exists; see `ClusterObject.Preparation`.
 preparation=${preparation?}

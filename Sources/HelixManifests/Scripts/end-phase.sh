@@ -1,4 +1,4 @@
-# Records that a phase is ready, and leaves the charts of a `once` phase to others.
+# Records that a phase is ready, and hands the charts of a `once` phase over to other managers.
 
 # The merge patch for the phase record.
 patch=${patch?}

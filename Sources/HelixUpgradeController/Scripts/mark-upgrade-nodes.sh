@@ -1,5 +1,5 @@
-# Marks every node of an UpgradePlan before the UpgradePlan changes. A held node has the label value `disabled`,
-# so the controller skips it, and an annotation that tells the hold from a user's label.
+# Marks every node of an UpgradePlan before the UpgradePlan changes. A held node has the label value `disabled`, so the
+# controller skips it, and an annotation that distinguishes the hold from a user's label.
 
 # The UpgradePlan's version or channel, as its annotation helix.infra/cordons-noted has it.
 target=${target?}
@@ -39,9 +39,9 @@ helix_hold() {
   helix_label "$node" disabled
 }
 
-# A node that already runs the version is marked as done, or it would be drained for nothing. If it has a Job for
-# another version, it is held until that Job is gone. It is then uncordoned here, because the controller only does
-# so when a Job succeeds.
+# A node that already runs the version is marked as done, to avoid an unnecessary drain. If it has a Job for another
+# version, it is held until that Job is gone. It is then uncordoned here, because the controller only does so when a Job
+# succeeds.
 helix_mark_upgraded() {
   if helix_has_obsolete_job; then
     [ "$cordoned" != true ] || helix_note open
