@@ -74,7 +74,7 @@ extension AppliedObjects {
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> AppliedObjects {
     let lines = FactLines(answer.output)
-    guard lines.has("whole") else { throw LiveObject.brokenOff }
+    guard lines.has("whole") else { throw LiveObject.incompleteAnswer }
     var applied = AppliedObjects(entries: [:], stale: [:])
     for line in lines.all("entry") {
       let cells = line.split(separator: " ", maxSplits: 1).map(String.init)
@@ -83,7 +83,7 @@ extension AppliedObjects {
     for line in lines.all("stale") {
       let cells = words(of: line)
       guard cells.count == 2 else { continue }
-      guard let ownership = Ownership(rawValue: cells[1]) else { throw LiveObject.brokenOff }
+      guard let ownership = Ownership(rawValue: cells[1]) else { throw LiveObject.incompleteAnswer }
       applied.stale[cells[0]] = ownership
     }
     return applied

@@ -14,29 +14,32 @@ struct ApplyFailure {
   }
 
   var outcome: ComparisonOutcome {
-    if message.contains("failed calling webhook") { return .deferred(silentWebhook) }
-    if isPassing { return .deferred(notTriedOut) }
-    if message.contains("because it is being terminated") { return .deferred(namespaceIsGoing) }
+    if message.contains("failed calling webhook") { return .deferred(unreachableWebhook) }
+    if isTransient { return .deferred(dryRunFailed) }
+    if message.contains("because it is being terminated") { return .deferred(terminatingNamespace) }
     if let conflict { return .refused(conflict) }
     if message.contains("does not support dry run") { return .refused(webhook) }
-    if Self.immutableSigns.contains(where: { message.contains($0) }) { return .refused(immutable) }
+    if Self.immutableMessages.contains(where: { message.contains($0) }) {
+      return .refused(immutable)
+    }
     return .refused(other)
   }
 
   /// The messages of v1.29 and v1.34 for immutable fields, for which the API has no reason code.
-  private static let immutableSigns = [
+  private static let immutableMessages = [
     "immutable", "cannot change roleRef",
     "pod updates may not change fields", "may not change once set",
     "may not be changed in an update", ": Forbidden: updates to ",
   ]
 
   /// Whether the request failed before the API validated the object.
-  private var isPassing: Bool {
+  private var isTransient: Bool {
     let own = message.split(separator: "\n").filter { !$0.hasPrefix("Warning:") }
-    return own.isEmpty || Self.passing.contains { sign in own.contains { $0.contains(sign) } }
+    return own.isEmpty
+      || Self.transientErrors.contains { text in own.contains { $0.contains(text) } }
   }
 
-  private static let passing = [
+  private static let transientErrors = [
     "Unable to connect to the server", "The connection to the server ", "(InternalError)",
     "(ServiceUnavailable)", "(Timeout)", "(ServerTimeout)", "(TooManyRequests)", "etcdserver: ",
     "context deadline exceeded", "i/o timeout", "TLS handshake timeout", "unexpected EOF",
@@ -44,7 +47,7 @@ struct ApplyFailure {
   ]
 
   /// The API's message without kubectl's warnings and advice.
-  private var said: String {
+  private var details: String {
     let lines = message.split(separator: "\n").map(String.init)
     let end = lines.firstIndex { $0.hasPrefix("Please review the fields above") } ?? lines.endIndex
     // For Pods and volume claims the API appends a diff of its internal structures.
@@ -114,12 +117,12 @@ extension ApplyFailure {
   private var conflict: Diagnostic? {
     let conflicts = conflicts
     guard message.contains("Apply failed with"), !conflicts.isEmpty else { return nil }
-    let who = Array(Set(conflicts.map(\.manager))).sorted().joined(separator: ", ")
+    let managers = Array(Set(conflicts.map(\.manager))).sorted().joined(separator: ", ")
     let what = conflicts.map { conflict in
       "\(conflict.manager) manages \(conflict.fields.joined(separator: ", "))"
     }
     return Diagnostic(
-      "\(object.title) has fields that \(who) manages",
+      "\(object.title) has fields that \(managers) manages",
       reason: what.joined(separator: "; "),
       remedy: "remove the fields from the manifest, or take ownership with the annotation"
         + " helix.infra/force-conflicts: \"true\" on it", at: .source(object.manifest.location))
@@ -130,14 +133,15 @@ extension ApplyFailure {
 
 extension ApplyFailure {
   private var immutable: Diagnostic {
-    let place = object.manifest.namespace.map { "-n \($0) " } ?? ""
+    let namespaceFlag = object.manifest.namespace.map { "-n \($0) " } ?? ""
     let group = object.manifest.group
     let word = object.manifest.kind.lowercased() + (group.isEmpty ? "" : ".\(group)")
     let loss = lossByDeletion.map { ", which \($0)," } ?? ""
     return Diagnostic(
-      "\(object.title) cannot be changed in this way", reason: said,
+      "\(object.title) cannot be changed in this way", reason: details,
       remedy: "rename the object, or delete the existing one\(loss) and apply again: kubectl"
-        + " \(place)delete \(word) \(object.manifest.name)", at: .source(object.manifest.location))
+        + " \(namespaceFlag)delete \(word) \(object.manifest.name)",
+      at: .source(object.manifest.location))
   }
 
   private var lossByDeletion: String? {
@@ -166,42 +170,42 @@ extension ApplyFailure {
   private var webhook: Diagnostic {
     Diagnostic(
       "cannot determine what applying \(object.title) would change",
-      reason: "an admission webhook of the cluster refuses dry runs: \(said)",
+      reason: "an admission webhook of the cluster refuses dry runs: \(details)",
       remedy: "set sideEffects: None in the webhook, or apply the object by other means",
       at: .source(object.manifest.location))
   }
 
-  private var silentWebhook: Diagnostic {
+  private var unreachableWebhook: Diagnostic {
     Diagnostic(
-      "an admission webhook for \(object.title) does not answer", reason: said,
+      "an admission webhook for \(object.title) does not answer", reason: details,
       remedy: "fix the pods that serve it, then apply again; other objects are applied",
       at: .resource(object.address))
   }
 
-  private var notTriedOut: Diagnostic {
+  private var dryRunFailed: Diagnostic {
     Diagnostic(
-      "an apply of \(object.title) could not be dry-run", reason: said,
+      "an apply of \(object.title) could not be dry-run", reason: details,
       remedy: "see whether the API answers: k3s kubectl get --raw /readyz; then plan again",
       at: .resource(object.address))
   }
 
   /// The diagnostic for an object whose CRD is updated in the same run.
-  var behindDefinition: Diagnostic {
+  var pendingDefinition: Diagnostic {
     Diagnostic(
-      "\(object.title) cannot be dry-run before its CRD is updated", reason: said,
+      "\(object.title) cannot be dry-run before its CRD is updated", reason: details,
       remedy: "apply this plan, which updates the CRD, then apply again",
       at: .resource(object.address))
   }
 
-  private var namespaceIsGoing: Diagnostic {
+  private var terminatingNamespace: Diagnostic {
     Diagnostic(
-      "the namespace of \(object.title) is being deleted", reason: said,
+      "the namespace of \(object.title) is being deleted", reason: details,
       remedy: "wait until it is gone, then apply again", at: .resource(object.address))
   }
 
   private var other: Diagnostic {
     Diagnostic(
-      "the API rejects \(object.title)", reason: said,
+      "the API rejects \(object.title)", reason: details,
       remedy: "correct the manifest", at: .source(object.manifest.location))
   }
 }

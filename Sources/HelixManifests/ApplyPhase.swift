@@ -51,16 +51,16 @@ struct ApplyOrder {
     self.objects = objects.sorted { ApplyPhase(of: $0) < ApplyPhase(of: $1) }
     for object in objects {
       let address = ClusterObject.address(of: object)
-      let place = object.namespace ?? ""
+      let namespace = object.namespace ?? ""
       switch ApplyPhase(of: object) {
       case .namespaces: namespaces[object.name] = address
       case .definitions:
         if let kind = object.defined { definitions["\(kind.group)/\(kind.kind)"] = object }
       case .configuration where object.kind == "HelmChartConfig":
-        chartConfigs["\(place)/\(object.name)"] = address
-      case .configuration: configuration[place, default: []].append(address)
+        chartConfigs["\(namespace)/\(object.name)"] = address
+      case .configuration: configuration[namespace, default: []].append(address)
       case .workloads:
-        if ObjectRollout(of: object) != nil { servers[place, default: []].append(address) }
+        if ObjectRollout(of: object) != nil { servers[namespace, default: []].append(address) }
       case .gates: break
       }
     }

@@ -37,10 +37,10 @@ package struct ClusterObject: Resource {
     self.manifest = manifest
     self.after = after
     self.definition = definition
-    var options = ManifestOptions(of: manifest.body)
+    var parsed = ManifestOptions(of: manifest.body)
     // Only affects the dry run, where a conflict would cost more calls for every object in its batch.
-    if isCreateOnly { options.forcesConflicts = true }
-    steering = options
+    if isCreateOnly { parsed.forcesConflicts = true }
+    steering = parsed
     json = JSONText.write(.mapping(Self.applied(manifest)))
   }
 
@@ -78,7 +78,7 @@ package struct ClusterObject: Resource {
     }
     var metadata = body["metadata"]?.mapping ?? Mapping()
     if let namespace = manifest.namespace { metadata.set(entry("namespace", .text(namespace))) }
-    if !ObjectDifference.saysSomething(ObjectDifference.written(in: body)) {
+    if !ObjectDifference.containsValue(ObjectDifference.written(in: body)) {
       metadata.set(
         entry("annotations", .mapping(Mapping([entry(LiveObject.mark, .text("true"))]))))
     }
@@ -107,7 +107,7 @@ package struct ClusterObject: Resource {
     case .unavailable(let why): return .deferred(why)
     case .starting(let host): return .change(creation(.cluster, on: host))
     case .available(let host):
-      if try isOthers(&facts, on: host) { return .unchanged(reason: "it is left to others") }
+      if try isHandedOver(&facts, on: host) { return .unchanged(reason: "it is left to others") }
       let outcome = try compare(&facts, on: host)
       guard case .change(var change) = outcome, !change.fields.isEmpty || change.action == .create
       else { return outcome }
@@ -124,8 +124,8 @@ package struct ClusterObject: Resource {
       return outcome
     }
     switch state {
-    case .absent(let lack): return .change(creation(lack, on: host))
-    case .same(let unfinished): return asWritten(unfinished, on: host)
+    case .absent(let missing): return .change(creation(missing, on: host))
+    case .same(let unfinished): return matchingManifest(unfinished, on: host)
     case .there(let live, _, _) where isCreateOnly, .refused(let live?, _) where isCreateOnly:
       return LiveObject.isGoing(live)
         ? .deferred(beingDeleted)
@@ -140,7 +140,7 @@ package struct ClusterObject: Resource {
       // The dry run was validated against the old CRD.
       return live == nil
         ? .change(creation(.nothing, and: "its CRD is updated first", on: host))
-        : .deferred(refusal.behindDefinition)
+        : .deferred(refusal.pendingDefinition)
     }
   }
 
@@ -174,7 +174,7 @@ package struct ClusterObject: Resource {
   }
 
   /// Returns whether the object was handed over to other managers, or was installed by them before its `once` phase.
-  func isOthers(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool {
+  func isHandedOver(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool {
     guard let phase else { return false }
     let record = try facts.read(PhaseRecord.fact, on: host)
     if record.isLeft(manifest) { return true }
@@ -198,7 +198,7 @@ package struct ClusterObject: Resource {
   }
 
   /// Compares an object that matches its manifest; a rollout that an earlier apply left unfinished is awaited again.
-  private func asWritten(_ unfinished: String?, on host: HostName) -> ComparisonOutcome {
+  private func matchingManifest(_ unfinished: String?, on host: HostName) -> ComparisonOutcome {
     guard let unfinished, let rollout else { return .unchanged(reason: "it matches the manifest") }
     guard rollout.check.canRecover else {
       return .unchanged(reason: "it matches the manifest, and has failed: \(unfinished)")
@@ -227,7 +227,7 @@ package struct ClusterObject: Resource {
       return .deferred(obstacle)
     }
     let isAdopted = isOurs && ObjectAdoption.sharedFields(of: live).isEmpty
-    guard !fields.isEmpty || !isAdopted else { return asWritten(unfinished, on: host) }
+    guard !fields.isEmpty || !isAdopted else { return matchingManifest(unfinished, on: host) }
     // The command that created an object has not changed it.
     let creators = ["kubectl-create"] + (isOurs ? [] : ["kubectl-client-side-apply"])
     let hands = LiveObject.hands(on: live, after: after).filter { !creators.contains($0) }
@@ -285,20 +285,20 @@ extension ClusterObject {
   }
 
   private func creation(
-    _ lack: LiveObject.Missing, and more: String? = nil, on host: HostName
+    _ missing: LiveObject.Missing, and more: String? = nil, on host: HostName
   ) -> ResourceChange {
     let fields = ObjectDifference.between(
       nil, ObjectDifference.written(in: Self.applied(manifest)))
     let reason =
-      switch lack {
+      switch missing {
       case .nothing: "there is no \(title)" + (more.map { ", and \($0)" } ?? "")
       case .kind: "there is no \(title), and the cluster does not know its kind yet"
       case .namespace: "there is no \(title), and its namespace is not there yet"
       case .cluster: "no server answers yet"
       }
     var change = change(
-      .create, fields, reason: reason, waitsForKind: lack == .kind || lack == .cluster,
-      isUnknown: lack == .cluster, on: host)
+      .create, fields, reason: reason, waitsForKind: missing == .kind || missing == .cluster,
+      isUnknown: missing == .cluster, on: host)
     change.bundle = bundle
     return change
   }

@@ -31,7 +31,7 @@ struct ClusterSecret: Resource {
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if let doubt = try doubt(&facts) { return .refused(doubt) }
+    if let problem = try identityProblem(&facts) { return .refused(problem) }
     switch try api.availability(&facts) {
     case .unavailable(let why): return .deferred(why)
     case .starting(let host): return .change(try creation(on: host, &facts))
@@ -44,7 +44,7 @@ struct ClusterSecret: Resource {
   }
 
   /// Returns why the identities must not be written; nil if they pass the check, or if this Secret has none.
-  private func doubt(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+  private func identityProblem(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     guard holdsIdentities else { return nil }
     let problems = try facts.identityCheck().problems
     guard var first = problems.first else { return nil }
@@ -62,10 +62,10 @@ struct ClusterSecret: Resource {
     -> Diagnostic?
   {
     guard holdsIdentities else { return nil }
-    let proof = try facts.identityCheck()
-    let lost = live.identities.subtracting(proof.fingerprints)
-    guard !lost.isEmpty, let file = proof.closedFiles.first else { return nil }
-    let files = proof.closedFiles.count > 1 ? " and \(proof.closedFiles.count - 1) more" : ""
+    let check = try facts.identityCheck()
+    let lost = live.identities.subtracting(check.fingerprints)
+    guard !lost.isEmpty, let file = check.closedFiles.first else { return nil }
+    let files = check.closedFiles.count > 1 ? " and \(check.closedFiles.count - 1) more" : ""
     return Diagnostic(
       "the cluster would lose an identity that may still be needed",
       reason: "its Secret holds \(lost.count) that your file does not, and \(file)\(files) is for"
@@ -124,7 +124,7 @@ struct ClusterSecret: Resource {
       guard live.annotations[key] != print else { continue }
       fields.append(FieldChange("annotation \(key)", before: "another text", after: text))
     }
-    if live.isCopied {
+    if live.hasLastApplied {
       fields.append(FieldChange(LiveSecret.lastApplied, before: "a readable copy of the values"))
     }
     return fields
@@ -135,9 +135,9 @@ struct ClusterSecret: Resource {
     _ entry: SecretManifest.Entry, _ facts: inout FactReader
   ) throws(Diagnostic) -> String {
     guard holdsIdentities else { return entry.value.shown }
-    let proof = try facts.identityCheck()
-    let files = proof.files == 1 ? "1 file" : "\(proof.files) files"
-    return "\(entry.value.shown): \(proof.recipients.joined(separator: ", ")), opens \(files)"
+    let check = try facts.identityCheck()
+    let files = check.files == 1 ? "1 file" : "\(check.files) files"
+    return "\(entry.value.shown): \(check.recipients.joined(separator: ", ")), opens \(files)"
   }
 }
 

@@ -43,11 +43,13 @@ package enum LiveObject: Sendable, Hashable {
     }
     if let message = sections["refused"] {
       let message = message.joined(separator: "\n")
-      if live == nil, let lack = lack(message) { return .absent(lack) }
+      if live == nil, let missing = missing(message) { return .absent(missing) }
       return .refused(live: live, message: message)
     }
     // The empty answer of a server that has just stopped also fails here.
-    guard let live, let after = try sections["after"].flatMap(object) else { throw brokenOff }
+    guard let live, let after = try sections["after"].flatMap(object) else {
+      throw incompleteAnswer
+    }
     return .there(live: live, after: after, unfinished: unfinished)
   }
 
@@ -66,7 +68,7 @@ package enum LiveObject: Sendable, Hashable {
     return items.first?.mapping
   }
 
-  private static func lack(_ message: String) -> Missing? {
+  private static func missing(_ message: String) -> Missing? {
     if message.contains("no matches for kind") || message.contains("doesn't have a resource type") {
       return .kind
     }
@@ -74,7 +76,7 @@ package enum LiveObject: Sendable, Hashable {
     return isNamespace ? .namespace : nil
   }
 
-  static let brokenOff = Diagnostic(
+  static let incompleteAnswer = Diagnostic(
     "the cluster's API did not return an object",
     remedy: "see whether it answers: k3s kubectl get --raw /readyz")
 }
@@ -89,7 +91,7 @@ extension LiveObject {
 
     init(_ output: String) throws(Diagnostic) {
       var all = output.split(separator: "\n")
-      guard all.popLast() == "whole" else { throw brokenOff }
+      guard all.popLast() == "whole" else { throw incompleteAnswer }
       var word: Substring = ""
       for line in all {
         if Self.words.contains(line) {
@@ -139,7 +141,7 @@ extension LiveObject {
 
   /// Returns the object's field managers, sorted and without duplicates.
   static func managers(of object: Mapping) -> [String] {
-    let applied = holdings(of: object).compactMap { entry -> String? in
+    let applied = managedFields(of: object).compactMap { entry -> String? in
       guard let name = entry["manager"]?.text else { return nil }
       return name == manager && entry["operation"]?.text != "Apply" ? nil : name
     }
@@ -148,8 +150,8 @@ extension LiveObject {
 
   /// Returns the kubectl commands whose manual changes the apply reverts.
   static func hands(on live: Mapping, after: Mapping) -> [String] {
-    let fields = { (object: Mapping, hand: String) in
-      holdings(of: object).filter { Self.hand($0) == hand }.compactMap {
+    let fields = { (object: Mapping, command: String) in
+      managedFields(of: object).filter { Self.command($0) == command }.compactMap {
         $0["fieldsV1"].map { JSONText.write($0.value) }
       }
     }
@@ -169,12 +171,12 @@ extension LiveObject {
   /// Returns the field manager of an entry.
   ///
   /// `kubectl scale` uses the plain name `kubectl`, so its subresource identifies it (kubernetes/kubernetes#95921).
-  private static func hand(_ entry: Mapping) -> String? {
+  private static func command(_ entry: Mapping) -> String? {
     let manager = entry["manager"]?.text
     return manager == "kubectl" && entry["subresource"]?.text == "scale" ? "kubectl-scale" : manager
   }
 
-  static func holdings(of object: Mapping) -> [Mapping] {
+  static func managedFields(of object: Mapping) -> [Mapping] {
     (object["metadata"]?.mapping?["managedFields"]?.list ?? []).compactMap(\.mapping)
   }
 }

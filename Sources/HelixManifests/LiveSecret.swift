@@ -16,7 +16,7 @@ struct LiveSecret: Sendable, Hashable {
   /// Keyed fingerprints of the annotations that the manifest sets.
   var annotations: [String: String]
   /// Whether a client-side apply has left a copy of the values in an annotation.
-  var isCopied: Bool
+  var hasLastApplied: Bool
   var isImmutable: Bool
 
   static let lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
@@ -47,7 +47,7 @@ struct LiveSecret: Sendable, Hashable {
       type: type, values: pairs(lines.all("value")), identities: Set(lines.all("identity")),
       owned: Set(lines.all("owned")),
       labels: pairs(lines.all("label")), annotations: pairs(lines.all("annotation")),
-      isCopied: lines.has("copied"), isImmutable: lines.has("immutable"))
+      hasLastApplied: lines.has("copied"), isImmutable: lines.has("immutable"))
   }
 
   private static func pairs(_ lines: [String]) -> [String: String] {
@@ -61,7 +61,8 @@ struct LiveSecret: Sendable, Hashable {
   private var summary: String {
     let values = values.sorted { $0.key < $1.key }.map { "\($0.key) \(short($0.value))" }
     let words = labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-    let marks = (isCopied ? ["copied into an annotation"] : []) + (isImmutable ? ["immutable"] : [])
+    let marks =
+      (hasLastApplied ? ["copied into an annotation"] : []) + (isImmutable ? ["immutable"] : [])
     return ([type] + values + words + marks).joined(separator: ", ")
   }
 }

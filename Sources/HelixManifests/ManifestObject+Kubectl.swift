@@ -13,8 +13,8 @@ extension ManifestObject {
   /// The fields that identify the object to kubectl, as one line of JSON.
   var stub: String {
     let quoted = { (text: String) in JSONText.write(.text(text)) }
-    let place = namespace.map { #","namespace":\#(quoted($0))"# } ?? ""
+    let namespaceField = namespace.map { #","namespace":\#(quoted($0))"# } ?? ""
     return #"{"apiVersion":\#(quoted(apiVersion)),"kind":\#(quoted(kind)),"#
-      + #""metadata":{"name":\#(quoted(name))\#(place)}}"#
+      + #""metadata":{"name":\#(quoted(name))\#(namespaceField)}}"#
   }
 }

@@ -73,7 +73,7 @@ extension ObjectAdoption {
   private static func fields(of object: Mapping, managers: [String], operation: String) -> Set<
     [String]
   > {
-    let entries = LiveObject.holdings(of: object).filter {
+    let entries = LiveObject.managedFields(of: object).filter {
       managers.contains($0["manager"]?.text ?? "") && $0["operation"]?.text == operation
         && $0["subresource"] == nil
     }

@@ -94,8 +94,8 @@ extension ObjectDifference {
           new.count > number ? new[number] : nil)
       }
     } else {
-      let place = SourceLocation(file: "object", line: 1, column: 1)
-      add(path, YAMLNode(.list(old), at: place), YAMLNode(.list(new), at: place))
+      let location = SourceLocation(file: "object", line: 1, column: 1)
+      add(path, YAMLNode(.list(old), at: location), YAMLNode(.list(new), at: location))
     }
   }
 
@@ -159,14 +159,14 @@ extension ObjectDifference {
   }
 
   /// Returns whether a mapping contains a non-null scalar at any depth.
-  static func saysSomething(_ mapping: Mapping) -> Bool {
-    mapping.entries.contains { saysSomething($0.value) }
+  static func containsValue(_ mapping: Mapping) -> Bool {
+    mapping.entries.contains { containsValue($0.value) }
   }
 
-  private static func saysSomething(_ node: YAMLNode) -> Bool {
+  private static func containsValue(_ node: YAMLNode) -> Bool {
     switch node.value {
-    case .mapping(let mapping): saysSomething(mapping)
-    case .list(let elements): elements.contains(where: saysSomething)
+    case .mapping(let mapping): containsValue(mapping)
+    case .list(let elements): elements.contains(where: containsValue)
     case .null: false
     case .bool, .integer, .number, .text, .sensitive: true
     }

@@ -35,10 +35,10 @@ struct ObjectPruning: Resource {
       let phase = ApplyPhase(of: object)
       // Objects are deleted in the reverse of the apply order.
       let before = later.filter { $0.key > phase }.flatMap(\.value).sorted()
-      let goner = ObjectRemoval(
+      let removal = ObjectRemoval(
         memory: memory, object: object, host: host, after: [address] + before)
-      later[phase, default: []].append(goner.address)
-      found.append(goner)
+      later[phase, default: []].append(removal.address)
+      found.append(removal)
     }
     return found
   }
@@ -80,7 +80,7 @@ struct ObjectRemoval: Resource {
     [
       step(
         "delete", "delete \(title)", on: host,
-        [.run(script: deletion), .wait(untilGone), .run(script: forgetting)])
+        [.run(script: deletion), .wait(untilGone), .run(script: recordRemoval)])
     ]
   }
 
@@ -136,7 +136,7 @@ struct ObjectRemoval: Resource {
       timeout: 300, interval: 2)
   }
 
-  private var forgetting: String {
+  private var recordRemoval: String {
     let key = JSONText.write(.text(AppliedObjects.key(of: object)))
     return """
       # forget \(title)

@@ -41,7 +41,7 @@ struct PhaseGate: Resource {
     case .starting(let host): return .change(untilReady(objects, on: host))
     case .available(let host):
       var own: [ClusterObject] = []
-      for object in objects where try !object.isOthers(&facts, on: host) { own.append(object) }
+      for object in objects where try !object.isHandedOver(&facts, on: host) { own.append(object) }
       // Objects that are added to a `once` phase later must be handed over too.
       guard try facts.read(PhaseRecord.fact, on: host).ready.contains(name),
         !phase.isOnce || own.isEmpty

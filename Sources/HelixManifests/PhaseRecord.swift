@@ -19,8 +19,8 @@ struct PhaseRecord: Sendable, Hashable {
   /// Returns whether the object is a HelmChart whose release is already deployed.
   func isInstalled(_ object: ManifestObject) -> Bool {
     guard object.kind == "HelmChart" else { return false }
-    let place = object.body["spec"]?.mapping?["targetNamespace"]?.text ?? object.namespace ?? ""
-    return releases.contains("\(place)/\(object.name)")
+    let namespace = object.body["spec"]?.mapping?["targetNamespace"]?.text ?? object.namespace ?? ""
+    return releases.contains("\(namespace)/\(object.name)")
   }
 
   static let fact = Fact<PhaseRecord>(
@@ -28,7 +28,7 @@ struct PhaseRecord: Sendable, Hashable {
     command: renderScript(PackageResources.read_phase_record_sh, using: [.kubectl, .phaseRecord]),
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
-      guard lines.has("whole") else { throw LiveObject.brokenOff }
+      guard lines.has("whole") else { throw LiveObject.incompleteAnswer }
       return PhaseRecord(
         ready: Set(lines.all("ready")), left: Set(lines.all("left")), done: Set(lines.all("done")),
         releases: Set(lines.all("release")))

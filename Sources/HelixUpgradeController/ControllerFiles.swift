@@ -55,7 +55,7 @@ struct ControllerFiles: Sendable {
 
   /// The objects in dependency order, and otherwise in the order of the files.
   var inOrder: [ManifestObject] {
-    let place = { (object: ManifestObject) in
+    let rank = { (object: ManifestObject) in
       switch object.kind {
       case "Namespace": 0
       case "CustomResourceDefinition": 1
@@ -64,7 +64,7 @@ struct ControllerFiles: Sendable {
       }
     }
     return objects.enumerated().sorted {
-      (place($0.element), $0.offset) < (place($1.element), $1.offset)
+      (rank($0.element), $0.offset) < (rank($1.element), $1.offset)
     }
     .map(\.element)
   }

@@ -25,17 +25,17 @@ struct ControllerObjects: Sendable {
 
   var all: [ManifestObject] {
     ([namespaceObject, accountObject] + ControllerRBAC(release: release, location: location).all
-      + [environmentObject, deployment]).map(takingOver)
+      + [environmentObject, deployment]).map(forcingConflicts)
   }
 
   /// Forces conflicts, so that a manually installed controller is adopted.
-  private func takingOver(_ object: ManifestObject) -> ManifestObject {
+  private func forcingConflicts(_ object: ManifestObject) -> ManifestObject {
     var object = object
     var metadata = object.body["metadata"]?.mapping ?? Mapping()
-    let steering: ManifestValue = ["helix.infra/force-conflicts": "true"]
+    let annotations: ManifestValue = ["helix.infra/force-conflicts": "true"]
     metadata.set(
       .init(
-        key: "annotations", keyLocation: location, value: steering.node(at: location)))
+        key: "annotations", keyLocation: location, value: annotations.node(at: location)))
     object.body.set(
       .init(
         key: "metadata", keyLocation: location, value: YAMLNode(.mapping(metadata), at: location)))

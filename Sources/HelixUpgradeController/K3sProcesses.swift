@@ -40,16 +40,16 @@ struct K3sProcesses: Sendable, Hashable {
     },
     // Omits process IDs, so that a restart alone does not invalidate a saved plan.
     summary: { processes in
-      let told = processes.chosen.map { "\($0.program) \($0.unit ?? "")" }
-      return told.isEmpty ? "no k3s" : told.joined(separator: ", ")
+      let descriptions = processes.chosen.map { "\($0.program) \($0.unit ?? "")" }
+      return descriptions.isEmpty ? "no k3s" : descriptions.joined(separator: ", ")
     })
 }
 
 extension UpgradeLints {
   /// Reports nodes on which k3s-upgrade would not find exactly one k3s, or would stop one that nothing restarts.
-  func hidden(_ role: K3sNodeRole) -> [Diagnostic] {
+  func processErrors(_ role: K3sNodeRole) -> [Diagnostic] {
     rollout.pending(role).compactMap { node in
-      guard !node.isOff, let processes = processes[node.name],
+      guard !node.isUnreachable, let processes = processes[node.name],
         var why = refusal(node.name, processes)
       else { return nil }
       why.place = .resource(UpgradePlanResource.address(role))
@@ -66,10 +66,11 @@ extension UpgradeLints {
         remedy: "start k3s as a service, or upgrade over SSH: upgrade.strategy: ssh")
     }
     guard chosen.count == 1 else {
-      let told = chosen.map { "\($0.pid) (\($0.unit ?? $0.program))" }.joined(separator: ", ")
+      let descriptions = chosen.map { "\($0.pid) (\($0.unit ?? $0.program))" }.joined(
+        separator: ", ")
       return Diagnostic(
         "k3s-upgrade would find \(chosen.count) k3s on \(node)",
-        reason: "it gives up when there are several processes: \(told)",
+        reason: "it gives up when there are several processes: \(descriptions)",
         remedy: "stop those that do not belong to this cluster, or upgrade over SSH")
     }
     guard k3s.isThere else {
@@ -87,7 +88,7 @@ extension UpgradeLints {
   }
 
   /// Warns about nodes whose k3s can be upgraded, but has a path or unit that helix-infra does not expect.
-  func elsewhere(_ role: K3sNodeRole) -> [Diagnostic] {
+  func processWarnings(_ role: K3sNodeRole) -> [Diagnostic] {
     rollout.pending(role).compactMap { node in
       guard let processes = processes[node.name], refusal(node.name, processes) == nil,
         let k3s = processes.chosen.first

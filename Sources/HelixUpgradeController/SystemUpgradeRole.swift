@@ -93,18 +93,20 @@ struct RemainingControllerUpgrades: Resource {
     let absent = rollout.absent
     guard case .hop(let hop) = rollout.next, !hop.isLast else {
       return absent.isEmpty
-        ? .unchanged(reason: "nothing is left for a later run") : .deferred(off(absent))
+        ? .unchanged(reason: "nothing is left for a later run") : .deferred(unreachable(absent))
     }
     guard !absent.isEmpty else { return .deferred(hop.later(at: api.cluster.version.location)) }
-    var why = off(absent)
+    var why = unreachable(absent)
     why.reason = "\(hop.description): no hop starts before every node has finished the one before"
     return .deferred(why)
   }
 
-  private func off(_ nodes: [UpgradeNode]) -> Diagnostic {
-    let told = nodes.map { "\($0.name) (\($0.version?.description ?? "an unknown release"))" }
+  private func unreachable(_ nodes: [UpgradeNode]) -> Diagnostic {
+    let descriptions = nodes.map {
+      "\($0.name) (\($0.version?.description ?? "an unknown release"))"
+    }
     return Diagnostic(
-      "unreachable, and left as it is: \(told.joined(separator: ", "))",
+      "unreachable, and left as it is: \(descriptions.joined(separator: ", "))",
       reason: "its kubelet does not report to the cluster",
       remedy: "bring it back and apply again, or delete its node if it is gone for good",
       at: .resource(address))

@@ -67,24 +67,24 @@ package struct UpgradeBlockers: Sendable, Hashable {
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> UpgradeBlockers {
-    var trouble = UpgradeBlockers.none
+    var blockers = UpgradeBlockers.none
     var logs: [String: [String]] = [:]
     let lines = FactLines(answer.output)
-    for cells in lines.rows("pod") where cells.count >= 6 { trouble.pods.append(try Pod(cells)) }
+    for cells in lines.rows("pod") where cells.count >= 6 { blockers.pods.append(try Pod(cells)) }
     for cells in lines.rows("log") where cells.count >= 2 {
       logs[cells[0], default: []].append(cells[1...].joined(separator: " "))
     }
     for cells in lines.rows("budget")
     where cells.count == 5 && cells[1] == "0" && !cells[4].contains(DisruptionBudgets.liftedInDrain)
     {
-      trouble.budgets.append(Budget(name: cells[0], pods: "\(cells[2]) of \(cells[3])"))
+      blockers.budgets.append(Budget(name: cells[0], pods: "\(cells[2]) of \(cells[3])"))
     }
-    for index in trouble.pods.indices {
-      trouble.pods[index].lastLine = lastLine(of: logs[trouble.pods[index].name] ?? [])
+    for index in blockers.pods.indices {
+      blockers.pods[index].lastLine = lastLine(of: logs[blockers.pods[index].name] ?? [])
     }
-    trouble.pods.sort { ($0.created, $0.name) < ($1.created, $1.name) }
-    trouble.budgets.sort { $0.name < $1.name }
-    return trouble
+    blockers.pods.sort { ($0.created, $0.name) < ($1.created, $1.name) }
+    blockers.budgets.sort { $0.name < $1.name }
+    return blockers
   }
 
   /// Returns the last line that is neither empty nor a shell trace, which starts with `+`.

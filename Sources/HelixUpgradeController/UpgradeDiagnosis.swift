@@ -14,7 +14,7 @@ package enum UpgradeDiagnosis {
     name: name, script: script, knownErrors: knownErrors)
 
   /// Returns the known error that matches a line of a pod's output.
-  static func sign(in line: String?) -> TimeoutDiagnosis.KnownError? {
+  static func knownError(in line: String?) -> TimeoutDiagnosis.KnownError? {
     line.flatMap { line in knownErrors.first { line.contains($0.pattern) } }
   }
 

@@ -21,8 +21,8 @@ struct UpgradeLints {
 
   /// Returns the problems that make an upgrade of a role unsafe.
   func errors(_ role: K3sNodeRole) -> [Diagnostic] {
-    let others = (namesakes(role) + strangers(role)).filter { $0.severity == .error }
-    return untolerated(role) + tooMany(role) + others + misnamed(role) + hidden(role)
+    let others = (nameConflicts(role) + overlappingPlans(role)).filter { $0.severity == .error }
+    return untolerated(role) + tooMany(role) + others + misnamed(role) + processErrors(role)
       + olderInTime(role)
   }
 
@@ -47,12 +47,13 @@ struct UpgradeLints {
   /// The problems that do not block an upgrade.
   var warnings: [Diagnostic] {
     let ofRoles = K3sNodeRole.allCases.flatMap { role in
-      namesakes(role) + strangers(role) + elsewhere(role)
+      nameConflicts(role) + overlappingPlans(role) + processWarnings(role)
     }
-    return ofRoles.filter { $0.severity == .warning } + pairs + foreign.flatMap(mistakes) + turns
+    return ofRoles.filter { $0.severity == .warning } + pairs + foreign.flatMap(mistakes)
+      + skippedHooks
   }
 
-  private var turns: [Diagnostic] {
+  private var skippedHooks: [Diagnostic] {
     guard rollout.cluster.turns.hasCommands, rollout.isPending else { return [] }
     return [
       Diagnostic(
@@ -121,7 +122,7 @@ extension UpgradeLints {
 
 extension UpgradeLints {
   /// Reports unmanaged UpgradePlans that select nodes of a role.
-  private func strangers(_ role: K3sNodeRole) -> [Diagnostic] {
+  private func overlappingPlans(_ role: K3sNodeRole) -> [Diagnostic] {
     foreign.compactMap { plan in
       let nodes = rollout.nodes(role).filter { plan.selects($0) }
       guard !nodes.isEmpty else { return nil }
@@ -199,7 +200,7 @@ extension UpgradeLints {
   /// Reports unmanaged UpgradePlans that have the name of a managed one, and therefore share its node label.
   ///
   /// The label contains only the name, so it also collides with that of a controller in another namespace.
-  func namesakes(_ role: K3sNodeRole) -> [Diagnostic] {
+  func nameConflicts(_ role: K3sNodeRole) -> [Diagnostic] {
     let name = UpgradePlanObject.name(role)
     return foreign.filter { $0.name == name }.compactMap { plan in
       let nodes = rollout.nodes(role).filter { plan.selects($0) }

@@ -11,7 +11,7 @@ struct UpgradeNode: Sendable, Hashable {
   var version: K3sVersion?
   var isReady: Bool
   /// Whether the kubelet has stopped reporting to the cluster.
-  var isOff: Bool
+  var isUnreachable: Bool
   var isVoter: Bool?
   var isCordoned: Bool
   var labels: [String: String]
@@ -47,7 +47,7 @@ struct LiveUpgradePlan: Sendable, Hashable {
   /// The target for which the cordons of its nodes were recorded.
   var noted: String
   /// Whether the status still describes the target that preceded the current channel.
-  var isUnasked: Bool
+  var awaitsPoll: Bool
 
   struct Condition: Sendable, Hashable {
     var status: String
@@ -62,9 +62,9 @@ struct LiveUpgradePlan: Sendable, Hashable {
   fileprivate static let ourNames = [UpgradePlanObject.serversName, UpgradePlanObject.agentsName]
 
   /// Returns whether the status has the version of this channel, and not that of an earlier target.
-  func hasAsked(_ channel: String) -> Bool {
+  func hasResolved(_ channel: String) -> Bool {
     let resolved = conditions["LatestResolved"]
-    return spec["channel"]?.text == channel && !isUnasked && resolved?.status == "True"
+    return spec["channel"]?.text == channel && !awaitsPoll && resolved?.status == "True"
       && resolved?.reason == "Channel" && !latestVersion.isEmpty
   }
 }
@@ -177,9 +177,9 @@ extension UpgradeObjects {
 
   // Omits the progress of Jobs and status messages, so that they do not invalidate a saved plan.
   private var summary: String {
-    let told = nodes.map { node in
+    let descriptions = nodes.map { node in
       let marks = [
-        node.isOff ? "off" : "", node.isCordoned ? "cordoned" : "",
+        node.isUnreachable ? "off" : "", node.isCordoned ? "cordoned" : "",
         node.label(of: node.ownPlan) == NodeLabels.disabled ? "held" : "",
         node.before.map { "\($0) before" } ?? "",
       ].filter { !$0.isEmpty }
@@ -187,7 +187,7 @@ extension UpgradeObjects {
     }
     let plans = plans.map { "\($0.name) \(shortDigest(JSONText.write(.mapping($0.spec))))" }
     let failed = ownJobs.filter { $0.state == .failed }.map { "\($0.name) failed" }
-    return (told + plans + failed).joined(separator: ", ")
+    return (descriptions + plans + failed).joined(separator: ", ")
   }
 }
 
@@ -205,7 +205,7 @@ extension UpgradeNode {
     let taints = try json(cells[6])?.list ?? []
     self.init(
       name: cells[0], version: K3sVersion(cells[1]), isReady: cells[2] == "True",
-      isOff: cells[2] != "True" && cells[2] != "False",
+      isUnreachable: cells[2] != "True" && cells[2] != "False",
       isVoter: EtcdMember(cell: cells[3])?.isVoter, isCordoned: cells[4] == "true",
       labels: texts(try json(cells[5])), taints: taints.compactMap { NodeTaint($0) },
       heldPlan: cells[7].isEmpty ? nil : cells[7],
@@ -229,7 +229,7 @@ extension LiveUpgradePlan {
       latestVersion: status["latestVersion"]?.text ?? "",
       latestHash: status["latestHash"]?.text ?? "",
       applying: (status["applying"]?.list ?? []).compactMap(\.text), conditions: conditions,
-      noted: cells[4], isUnasked: !cells[5].isEmpty)
+      noted: cells[4], awaitsPoll: !cells[5].isEmpty)
   }
 }
 

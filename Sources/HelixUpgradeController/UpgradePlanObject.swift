@@ -57,9 +57,9 @@ struct UpgradePlanObject: Sendable, Hashable {
   }
 
   /// Returns whether the version in the live status was not resolved from the desired channel.
-  func mustBeAsked(by live: LiveUpgradePlan) -> Bool {
+  func needsPoll(over live: LiveUpgradePlan) -> Bool {
     guard case .channel(let channel) = target else { return false }
-    return live.isUnasked || live.spec["channel"]?.text != channel
+    return live.awaitsPoll || live.spec["channel"]?.text != channel
   }
 
   /// Whether the controller uncordons nodes after their upgrade, even those that a user has cordoned.

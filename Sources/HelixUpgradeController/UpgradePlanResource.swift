@@ -51,7 +51,7 @@ struct UpgradePlanResource: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     switch try api.availability(&facts) {
     case .unavailable(let why): return .deferred(why)
-    case .starting(let host): return try beginning(on: host, &facts)
+    case .starting(let host): return try creation(on: host, &facts)
     case .available(let host):
       guard let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts) else {
         return .deferred(Self.noAnswer)
@@ -89,17 +89,17 @@ struct UpgradePlanResource: Resource {
     _ rollout: UpgradeRollout, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome? {
     let pending = Set(rollout.pending(role).map(\.name))
-    var cramped: [(name: String, why: Diagnostic)] = []
+    var full: [(name: String, why: Diagnostic)] = []
     for member in members where pending.contains(member.nodeName) && facts.isReachable(member.host)
     {
       let node = api.cluster.node(member, role, at: plan.location)
       let machine = try facts.read(MachineFacts.fact, on: member.host)
-      if let why = node.obstacle(to: .upgrade, on: machine) { cramped.append((node.name, why)) }
+      if let why = node.obstacle(to: .upgrade, on: machine) { full.append((node.name, why)) }
     }
-    guard var why = cramped.first?.why else { return nil }
+    guard var why = full.first?.why else { return nil }
     guard role == .agent else { return .refused(why) }
-    let names = cramped.map(\.name).joined(separator: " ")
-    if cramped.count > 1 { why.summary += ", and \(cramped.count - 1) more agents are like it" }
+    let names = full.map(\.name).joined(separator: " ")
+    if full.count > 1 { why.summary += ", and \(full.count - 1) more agents are like it" }
     let label = NodeLabels.plan(UpgradePlanObject.name(role))
     why.remedy = [
       why.remedy,
@@ -129,9 +129,9 @@ struct UpgradePlanResource: Resource {
     guard !fields.isEmpty else {
       let rollout = steps.rollout
       if let block = rollout.blocked(role).first.flatMap(rollout.block) { return .deferred(block) }
-      let kept = rollout.keptByOthers(role)
-      return kept.isEmpty
-        ? .unchanged(reason: unchanged(rollout)) : .deferred(Self.kept(kept, role))
+      let excluded = rollout.excludedByUser(role)
+      return excluded.isEmpty
+        ? .unchanged(reason: unchanged(rollout)) : .deferred(Self.excluded(excluded, role))
     }
     return .change(
       ResourceChange(
@@ -142,12 +142,12 @@ struct UpgradePlanResource: Resource {
 
   private func unchanged(_ rollout: UpgradeRollout) -> String {
     let count = rollout.nodes(role).count - (role == .agent ? rollout.absent.count : 0)
-    let sort = role == .server ? "server" : "agent"
-    return "\(count) \(sort)\(count == 1 ? "" : "s") run \(rollout.wantedTag ?? "it")"
+    let noun = role == .server ? "server" : "agent"
+    return "\(count) \(noun)\(count == 1 ? "" : "s") run \(rollout.wantedTag ?? "it")"
   }
 
   /// Plans the UpgradePlan before any server runs; the nodes of a new cluster start with the target version.
-  private func beginning(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
+  private func creation(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
     -> ComparisonOutcome
   {
     guard try ClusterState.read(api.cluster, &facts).isNew else {
@@ -164,7 +164,7 @@ struct UpgradePlanResource: Resource {
         .create,
         fields: ObjectDifference.between(nil, ObjectDifference.written(in: wanted.object.body)),
         reason: "there is no UpgradePlan \(wanted.name)", dependencies: Dependency.on(api.waits),
-        steps: UpgradePlanSteps.beginning(address, wanted, on: host)))
+        steps: UpgradePlanSteps.creation(address, wanted, on: host)))
   }
 }
 
@@ -185,10 +185,10 @@ extension UpgradePlanResource {
   {
     let pending = rollout.pending(.server)
     guard !pending.isEmpty else { return nil }
-    if let stranger = pending.first(where: { rollout.member($0) == nil }) {
+    if let unknown = pending.first(where: { rollout.member($0) == nil }) {
       return .refused(
         Diagnostic(
-          "the server \(stranger.name) is not in the inventory",
+          "the server \(unknown.name) is not in the inventory",
           reason: "it would be upgraded too, and nobody could see whether it is healthy",
           remedy: "add it to k3s.servers, or delete its node if it is gone", at: .resource(address))
       )
@@ -198,16 +198,16 @@ extension UpgradePlanResource {
 
   /// Defers the agents if a server is excluded or blocked, because their `prepare` would wait for it forever.
   private func agentObstacle(_ rollout: UpgradeRollout) -> ComparisonOutcome? {
-    let kept = rollout.keptByOthers(.server)
+    let excluded = rollout.excludedByUser(.server)
     let block = rollout.blocked(.server).first.flatMap(rollout.block)
     guard !rollout.pending(.agent).isEmpty,
-      var why = kept.isEmpty ? block : Self.kept(kept, .server)
+      var why = excluded.isEmpty ? block : Self.excluded(excluded, .server)
     else { return nil }
     why.reason = "agents are never newer than servers, and their jobs would wait forever"
     return .deferred(why)
   }
 
-  static func kept(_ nodes: [UpgradeNode], _ role: K3sNodeRole) -> Diagnostic {
+  static func excluded(_ nodes: [UpgradeNode], _ role: K3sNodeRole) -> Diagnostic {
     let names = nodes.map(\.name).joined(separator: " ")
     let label = NodeLabels.plan(UpgradePlanObject.name(role))
     return Diagnostic(

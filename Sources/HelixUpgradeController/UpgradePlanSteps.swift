@@ -23,10 +23,10 @@ struct UpgradePlanSteps {
   /// The pending nodes: first those that the controller is already upgrading, then unhealthy servers.
   var rolloutOrder: [UpgradeNode] {
     let underWay = pending.filter(rollout.isUnderWay)
-    let places = clusterState.inRolloutOrder(rollout.cluster.servers).enumerated().map {
+    let positions = clusterState.inRolloutOrder(rollout.cluster.servers).enumerated().map {
       ($1.nodeName, $0)
     }
-    let order = Dictionary(places, uniquingKeysWith: { first, _ in first })
+    let order = Dictionary(positions, uniquingKeysWith: { first, _ in first })
     return underWay
       + pending.filter { !rollout.isUnderWay($0) }.enumerated().sorted { left, right in
         (order[left.element.name] ?? .max, left.offset)
@@ -53,20 +53,20 @@ struct UpgradePlanSteps {
   private var isAsWritten: Bool { live.map { specFields($0).isEmpty } ?? false }
 
   private func specFields(_ live: LiveUpgradePlan) -> [FieldChange] {
-    let wantedSpec = Self.placeless(wanted.object.body["spec"]?.mapping ?? Mapping())
+    let wantedSpec = Self.withoutLocations(wanted.object.body["spec"]?.mapping ?? Mapping())
     return ObjectDifference.between(
-      Self.whole(Self.placeless(live.spec)), Self.whole(wantedSpec))
+      Self.whole(Self.withoutLocations(live.spec)), Self.whole(wantedSpec))
   }
 
   /// Discards source locations, which must not affect the comparison.
-  private static func placeless(_ spec: Mapping) -> Mapping {
+  private static func withoutLocations(_ spec: Mapping) -> Mapping {
     (try? JSONReader.read(JSONText.write(.mapping(spec))).mapping) ?? spec
   }
 
   private static func whole(_ spec: Mapping) -> Mapping {
-    let place = SourceLocation(file: "json", line: 1, column: 1)
+    let location = SourceLocation(file: "json", line: 1, column: 1)
     return Mapping([
-      .init(key: "spec", keyLocation: place, value: YAMLNode(.mapping(spec), at: place))
+      .init(key: "spec", keyLocation: location, value: YAMLNode(.mapping(spec), at: location))
     ])
   }
 
@@ -81,21 +81,23 @@ struct UpgradePlanSteps {
     let jobs = failed.map { job in
       FieldChange("job on \(job.node)", before: "failed: \(job.reason)", after: "tried again")
     }
-    let held = rollout.leftHeld(role).map { node in
+    let held = rollout.withStaleHold(role).map { node in
       FieldChange("hold on \(node.name)", before: NodeLabels.disabled, after: "taken off")
     }
-    let strays = rollout.givenUp(role)
-    let givenUp = strays.map { node in
+    let obsolete = rollout.withObsoleteJob(role)
+    let cancelled = obsolete.map { node in
       FieldChange("job on \(node.name)", before: "to another release", after: "ended")
     }
-    let noted = rollout.leftNoted(role).filter { !strays.contains($0) }.map { node in
+    let noted = rollout.withStaleNote(role).filter { !obsolete.contains($0) }.map { node in
       FieldChange(
         "note on \(node.name)",
         before: "\(node.before == .open ? "schedulable" : "cordoned") before",
         after: node.before == .cordoned
-          ? "cordoned again" : rollout.isLeftByJob(node) ? "schedulable again" : "taken off")
+          ? "cordoned again"
+          : rollout.isCordonedByFailedJob(node) ? "schedulable again" : "taken off")
     }
-    return spec + [timeoutRepair?.field].compactMap(\.self) + nodes + jobs + held + givenUp + noted
+    return spec + [timeoutRepair?.field].compactMap(\.self) + nodes + jobs + held + cancelled
+      + noted
   }
 
   var reason: String {
@@ -116,9 +118,9 @@ struct UpgradePlanSteps {
     if case .hop(let hop) = rollout.next, !hop.isLast {
       parts.append("\(hop.description), then apply again")
     }
-    let strays = rollout.givenUp(role)
-    if !strays.isEmpty {
-      parts.append("a job to another release is cancelled on \(names(strays))")
+    let obsolete = rollout.withObsoleteJob(role)
+    if !obsolete.isEmpty {
+      parts.append("a job to another release is cancelled on \(names(obsolete))")
     }
     if !failed.isEmpty { parts.append("a failed job stops it until it is tried again") }
     if !cordoned.isEmpty {
@@ -129,11 +131,11 @@ struct UpgradePlanSteps {
     if !blocked.isEmpty {
       parts.append("left as they are, since they cannot be drained now: \(names(blocked))")
     }
-    let kept = rollout.keptByOthers(role)
-    if !kept.isEmpty {
-      parts.append("excluded by a label that helix-infra did not set: \(names(kept))")
+    let excluded = rollout.excludedByUser(role)
+    if !excluded.isEmpty {
+      parts.append("excluded by a label that helix-infra did not set: \(names(excluded))")
     }
-    let left = rollout.leftHeld(role).isEmpty ? "a note" : "a hold"
+    let left = rollout.withStaleHold(role).isEmpty ? "a note" : "a hold"
     return parts.isEmpty ? "\(left) was left behind" : parts.joined(separator: "; ")
   }
 
@@ -198,7 +200,7 @@ extension UpgradePlanSteps {
 
   /// Deletes obsolete Jobs after `applyPlan`; earlier, the controller would recreate them from the old UpgradePlan.
   var cancelObsoleteJobs: Step? {
-    let nodes = rollout.givenUp(role).map(\.name)
+    let nodes = rollout.withObsoleteJob(role).map(\.name)
     guard !nodes.isEmpty else { return nil }
     return resource.step(
       "give-up", "end jobs to another release on \(nodes.joined(separator: ", "))", on: apiServer,
@@ -245,7 +247,7 @@ extension UpgradePlanSteps {
   private static func applying(
     _ wanted: UpgradePlanObject, over live: LiveUpgradePlan?
   ) -> [Instruction] {
-    let object = wanted.noted(unasked: live.map { wanted.mustBeAsked(by: $0) } ?? false)
+    let object = wanted.noted(unasked: live.map { wanted.needsPoll(over: $0) } ?? false)
     let flags = "--server-side --field-manager=\(LiveObject.manager) --force-conflicts"
     var instructions: [Instruction] = [
       .feed(
@@ -271,7 +273,7 @@ extension UpgradePlanSteps {
 
   /// Returns a merge patch that removes the live fields that are not desired; nil if there are none.
   private static func surplus(_ live: Mapping, _ wanted: Mapping) -> YAMLNode? {
-    let place = SourceLocation(file: "object", line: 1, column: 1)
+    let location = SourceLocation(file: "object", line: 1, column: 1)
     var patch = Mapping()
     for entry in live.entries {
       let value: YAMLNode?
@@ -281,15 +283,15 @@ extension UpgradePlanSteps {
             surplus(inner, outer)
           } else { nil }
       } else {
-        value = YAMLNode(.null, at: place)
+        value = YAMLNode(.null, at: location)
       }
-      if let value { patch.set(.init(key: entry.key, keyLocation: place, value: value)) }
+      if let value { patch.set(.init(key: entry.key, keyLocation: location, value: value)) }
     }
-    return patch.isEmpty ? nil : YAMLNode(.mapping(patch), at: place)
+    return patch.isEmpty ? nil : YAMLNode(.mapping(patch), at: location)
   }
 
   /// Returns the steps for a cluster that the same plan creates.
-  static func beginning(
+  static func creation(
     _ address: ResourceAddress, _ wanted: UpgradePlanObject, on host: HostName
   ) -> [Step] {
     let scripts = UpgradeScripts(plan: wanted)

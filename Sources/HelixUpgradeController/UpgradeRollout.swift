@@ -41,11 +41,11 @@ struct UpgradeRollout: Sendable {
   private static func next(
     _ cluster: K3sCluster, _ spec: UpgradeSpec, _ view: UpgradeObjects
   ) -> UpgradePath.Next {
-    let rungs = { (nodes: [UpgradeNode]) in
+    let versions = { (nodes: [UpgradeNode]) in
       nodes.compactMap { node in node.version.map { UpgradePath.NodeRelease(node.name, $0) } }
     }
-    let servers = rungs(view.nodes.filter(\.isServer))
-    let agents = rungs(view.nodes.filter { !$0.isServer })
+    let servers = versions(view.nodes.filter(\.isServer))
+    let agents = versions(view.nodes.filter { !$0.isServer })
     guard let channel = spec.channel else {
       return UpgradePath.next(
         servers: servers, agents: agents, wanted: cluster.version,
@@ -75,7 +75,7 @@ struct UpgradeRollout: Sendable {
 
   /// Returns a channel's version as an image tag; nil until the controller has polled it.
   private static func release(of channel: String, _ view: UpgradeObjects) -> String? {
-    guard let live = view.plan(UpgradePlanObject.serversName), live.hasAsked(channel)
+    guard let live = view.plan(UpgradePlanObject.serversName), live.hasResolved(channel)
     else { return nil }
     return live.latestVersion
   }
@@ -106,10 +106,10 @@ extension UpgradeRollout {
   /// Returns the nodes of a role in inventory order, followed by those outside the inventory by name.
   func nodes(_ role: K3sNodeRole) -> [UpgradeNode] {
     let order = cluster.members(role).map(\.nodeName)
-    let places = Dictionary(
+    let positions = Dictionary(
       order.enumerated().map { ($1, $0) }, uniquingKeysWith: { first, _ in first })
     return view.nodes.filter { $0.isServer == (role == .server) }
-      .sorted { (places[$0.name] ?? .max, $0.name) < (places[$1.name] ?? .max, $1.name) }
+      .sorted { (positions[$0.name] ?? .max, $0.name) < (positions[$1.name] ?? .max, $1.name) }
   }
 
   /// Returns the nodes that do not run the target version, including excluded and blocked ones.
@@ -125,7 +125,7 @@ extension UpgradeRollout {
   func pending(_ role: K3sNodeRole) -> [UpgradeNode] {
     let blocked = Set(blocked(role))
     let mine = behind(role).filter {
-      !isKeptByOthers($0) && !($0.isOff && role == .agent) && !blocked.contains($0)
+      !isExcludedByUser($0) && !($0.isUnreachable && role == .agent) && !blocked.contains($0)
     }
     return mine.filter(isUnderWay) + mine.filter { !isUnderWay($0) }
   }
@@ -140,23 +140,23 @@ extension UpgradeRollout {
   }
 
   /// Returns whether a user has set the label that excludes a node.
-  func isKeptByOthers(_ node: UpgradeNode) -> Bool {
+  func isExcludedByUser(_ node: UpgradeNode) -> Bool {
     node.label(of: node.ownPlan) == NodeLabels.disabled && node.heldPlan != node.ownPlan
   }
 
   /// Returns the outdated nodes that a user has excluded.
-  func keptByOthers(_ role: K3sNodeRole) -> [UpgradeNode] {
-    behind(role).filter(isKeptByOthers)
+  func excludedByUser(_ role: K3sNodeRole) -> [UpgradeNode] {
+    behind(role).filter(isExcludedByUser)
   }
 
   /// Returns the nodes whose drain a disruption budget blocks; a node with an active Job is already being drained.
   func blocked(_ role: K3sNodeRole) -> [UpgradeNode] {
     guard !blocks.isEmpty else { return [] }
-    let living = Set(
+    let active = Set(
       view.jobs(of: UpgradePlanObject.name(role)).filter(\.isUnfinished).map(\.node))
     return behind(role).filter { node in
-      blocks[node.name] != nil && !living.contains(node.name) && !isKeptByOthers(node)
-        && !node.isOff
+      blocks[node.name] != nil && !active.contains(node.name) && !isExcludedByUser(node)
+        && !node.isUnreachable
     }
   }
 
@@ -178,10 +178,10 @@ extension UpgradeRollout {
   }
 
   /// The outdated agents that are unreachable.
-  var absent: [UpgradeNode] { behind(.agent).filter { $0.isOff && !isKeptByOthers($0) } }
+  var absent: [UpgradeNode] { behind(.agent).filter { $0.isUnreachable && !isExcludedByUser($0) } }
 
   /// Returns the nodes that helix-infra still holds although they run the target version.
-  func leftHeld(_ role: K3sNodeRole) -> [UpgradeNode] {
+  func withStaleHold(_ role: K3sNodeRole) -> [UpgradeNode] {
     nodes(role).filter { $0.heldPlan == $0.ownPlan && !isBehind($0) }
   }
 
@@ -209,21 +209,23 @@ extension UpgradeRollout {
   }
 
   /// Returns the upgraded nodes that still have the annotation with their earlier scheduling state.
-  func leftNoted(_ role: K3sNodeRole) -> [UpgradeNode] {
+  func withStaleNote(_ role: K3sNodeRole) -> [UpgradeNode] {
     nodes(role).filter { $0.before != nil && !isBehind($0) }
   }
 
   /// Returns the nodes that run the target version but have an incomplete Job for another version.
-  func givenUp(_ role: K3sNodeRole) -> [UpgradeNode] {
+  func withObsoleteJob(_ role: K3sNodeRole) -> [UpgradeNode] {
     guard let tag = wantedTag, spec.channel == nil else { return [] }
-    let strays = Set(
+    let obsolete = Set(
       view.jobs(of: UpgradePlanObject.name(role))
         .filter { $0.state != .complete && $0.version != tag }.map(\.node))
-    return nodes(role).filter { strays.contains($0.name) && !isBehind($0) && !isKeptByOthers($0) }
+    return nodes(role).filter {
+      obsolete.contains($0.name) && !isBehind($0) && !isExcludedByUser($0)
+    }
   }
 
   /// Returns whether a Job has cordoned a node and did not complete.
-  func isLeftByJob(_ node: UpgradeNode) -> Bool {
+  func isCordonedByFailedJob(_ node: UpgradeNode) -> Bool {
     let name = node.ownPlan
     let plan = view.plan(name)
     return node.before == .open && node.isCordoned && node.cordonedFor == nil

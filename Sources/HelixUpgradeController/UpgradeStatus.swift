@@ -84,40 +84,40 @@ extension UpgradeStatus {
         controller: .init(version: Located("", at: spec.location)),
         servers: .init(location: spec.location), agents: .init(location: spec.location),
         location: spec.location)
-    var silence: Diagnostic?
+    var failure: Diagnostic?
     for server in cluster.servers {
       do throws(Diagnostic) {
         guard let view = try answer(UpgradeObjects.fact, server.host, observation) ?? nil else {
-          silence = silence ?? observation.unreachableReason(of: server.host)
+          failure = failure ?? observation.unreachableReason(of: server.host)
           continue
         }
-        let trouble = try answer(UpgradeBlockers.fact, server.host, observation) ?? .none
+        let blockers = try answer(UpgradeBlockers.fact, server.host, observation) ?? .none
         let release = ControllerRelease(upgrade.controller.version.value)
         let rollout = UpgradeRollout(cluster, upgrade, release, view)
-        var status = UpgradeStatusBuilder(rollout: rollout, trouble: trouble).status
-        let silences = silent(cluster.servers, observation)
-        status.problems += silences
-        if !silences.isEmpty { status.state = .stuck }
+        var status = UpgradeStatusBuilder(rollout: rollout, blockers: blockers).status
+        let errors = unreachable(cluster.servers, observation)
+        status.problems += errors
+        if !errors.isEmpty { status.state = .stuck }
         return .answered(status)
       } catch {
         // A server that is restarting can return a partial answer.
-        silence = silence ?? error
+        failure = failure ?? error
       }
     }
     return .silence(
       Diagnostic(
-        "no server of \(cluster.name) answers", reason: silence?.summary,
+        "no server of \(cluster.name) answers", reason: failure?.summary,
         remedy: "bring a server back, then ask again"))
   }
 
   /// Reports unreachable servers, which the cluster itself detects only after a delay.
-  private static func silent(
+  private static func unreachable(
     _ servers: [K3sCluster.Member], _ observation: Observation
   ) -> [Diagnostic] {
     servers.compactMap { server in
-      guard let silence = observation.unreachableReason(of: server.host) else { return nil }
+      guard let failure = observation.unreachableReason(of: server.host) else { return nil }
       return Diagnostic(
-        "\(server.host) does not answer", reason: silence.summary,
+        "\(server.host) does not answer", reason: failure.summary,
         remedy: "bring it back; whether it is healthy is unknown until it answers",
         at: server.place)
     }

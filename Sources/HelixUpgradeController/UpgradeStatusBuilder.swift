@@ -6,7 +6,7 @@ import HelixSpec
 /// Computes the status of an upgrade from what a server reports.
 package struct UpgradeStatusBuilder {
   let rollout: UpgradeRollout
-  let trouble: UpgradeBlockers
+  let blockers: UpgradeBlockers
 
   /// The remedy for a node that helix-infra has cordoned.
   package static let remedyForCordon =
@@ -34,10 +34,10 @@ package struct UpgradeStatusBuilder {
     if problems.contains(where: { $0.severity == .error }) { return .stuck }
     if case .hop = rollout.next { return .underWay }
     let isBehind = K3sNodeRole.allCases.contains { !rollout.behind($0).isEmpty }
-    let isWell = view.nodes.allSatisfy { $0.isReady || !rollout.cluster.bringsNetwork }
-    let isAtWork = view.ownJobs.contains { $0.state == .running }
+    let isHealthy = view.nodes.allSatisfy { $0.isReady || !rollout.cluster.bringsNetwork }
+    let hasRunningJob = view.ownJobs.contains { $0.state == .running }
     // helix-infra removes its cordon as the last step.
-    return isBehind || !isWell || isAtWork || view.nodes.contains { $0.cordonedFor != nil }
+    return isBehind || !isHealthy || hasRunningJob || view.nodes.contains { $0.cordonedFor != nil }
       ? .underWay : .done
   }
 
@@ -70,7 +70,7 @@ package struct UpgradeStatusBuilder {
     case .failed: return node.before == .cordoned ? "somebody" : "failed upgrade"
     // A failed Job is eventually deleted, but its cordon remains.
     case .complete, nil:
-      if byController, job == nil, rollout.isLeftByJob(node) { return "failed upgrade" }
+      if byController, job == nil, rollout.isCordonedByFailedJob(node) { return "failed upgrade" }
       return !byController || rollout.isCordonedByOthers(node)
         || !rollout.isBehind(node) ? "somebody" : "failed upgrade"
     }
@@ -85,20 +85,20 @@ package struct UpgradeStatusBuilder {
   }
 
   private func pods(of job: UpgradeJob) -> [UpgradeBlockers.Pod] {
-    trouble.pods.filter { $0.job == job.name }
+    blockers.pods.filter { $0.job == job.name }
   }
 
   private func reason(_ node: UpgradeNode, _ job: UpgradeJob?) -> String? {
-    if node.isOff { return "its kubelet does not report to the cluster" }
+    if node.isUnreachable { return "its kubelet does not report to the cluster" }
     guard let job, job.state != .complete else { return nil }
     let pods = pods(of: job)
-    if let waiting = pullTrouble(job).first { return waiting }
+    if let waiting = pullErrors(job).first { return waiting }
     if job.state == .failed { return lastFailure(of: job) }
     if job.failures > 0 {
       let failed = job.failures == 1 ? "1 pod has failed" : "\(job.failures) pods have failed"
       return lastFailure(of: job).map { "\(failed): \($0)" } ?? failed
     }
-    if isDraining(job), let budget = trouble.budgets.first {
+    if isDraining(job), let budget = blockers.budgets.first {
       return "drains; \(budget.name) allows no disruption"
     }
     return pods.first { $0.phase == "Pending" }.map { "its pod \($0.name) is pending" }
@@ -107,10 +107,10 @@ package struct UpgradeStatusBuilder {
   private static let pull = ["ErrImagePull", "ImagePullBackOff", "InvalidImageName"]
 
   /// The failure count that indicates a problem; one is normal, as the pod that stops k3s fails and its retry succeeds.
-  private static let failuresThatAreTrouble = 3
+  private static let failureThreshold = 3
 
   private func failsAgain(_ job: UpgradeJob) -> Bool {
-    job.state == .running && job.failures >= Self.failuresThatAreTrouble
+    job.state == .running && job.failures >= Self.failureThreshold
   }
 
   private func lastFailure(of job: UpgradeJob) -> String? {
@@ -136,7 +136,7 @@ extension UpgradeStatusBuilder {
     var problems: [Diagnostic] = []
     if case .refused(let why) = rollout.next { problems.append(why) }
     problems += skew
-    if byController { problems += controller + jobs + drains + marks + strangers }
+    if byController { problems += controller + jobs + drains + marks + unmanagedJobs }
     problems += cordons + absent
     if byController {
       let lints = UpgradeLints(rollout)
@@ -165,7 +165,7 @@ extension UpgradeStatusBuilder {
 
   private var jobs: [Diagnostic] {
     view.ownJobs.compactMap { job in
-      if let pull = pullTrouble(job).first {
+      if let pull = pullErrors(job).first {
         return Diagnostic(
           "an image of the job on \(job.node) cannot be pulled", reason: pull,
           remedy: "see that nodes reach the registry, or name one: upgrade.controller.registry")
@@ -182,14 +182,14 @@ extension UpgradeStatusBuilder {
     return Diagnostic(
       "the job on \(job.node) has failed\(job.reason.isEmpty ? "" : ": \(job.reason)")",
       reason: [last, stalls].compactMap(\.self).joined(separator: "; "),
-      remedy: job.reason == "DeadlineExceeded" && job.failures < Self.failuresThatAreTrouble
+      remedy: job.reason == "DeadlineExceeded" && job.failures < Self.failureThreshold
         ? "raise deadline in upgrade.plans if it needs longer, then apply again: the job is tried"
           + " anew"
-        : "\(UpgradeDiagnosis.sign(in: last)?.remedy ?? advice); then apply again")
+        : "\(UpgradeDiagnosis.knownError(in: last)?.remedy ?? advice); then apply again")
   }
 
   /// Warnings about failed Jobs of unmanaged UpgradePlans, which do not block the upgrade.
-  private var strangers: [Diagnostic] {
+  private var unmanagedJobs: [Diagnostic] {
     view.jobs.filter { !$0.isOurs && $0.state == .failed }.map { job in
       Diagnostic(
         "the job of the UpgradePlan \(job.plan) on \(job.node) has failed"
@@ -207,38 +207,38 @@ extension UpgradeStatusBuilder {
     return Diagnostic(
       "the job on \(job.node) fails again and again: \(job.failures) of its pods have failed",
       reason: last ?? "its pods do not say why",
-      remedy: UpgradeDiagnosis.sign(in: last)?.remedy
+      remedy: UpgradeDiagnosis.knownError(in: last)?.remedy
         ?? "see what the last one says: kubectl -n system-upgrade logs \(failed) --all-containers")
   }
 
   private var drains: [Diagnostic] {
     let nodes = view.ownJobs.filter(isDraining).map(\.node)
-    guard !nodes.isEmpty, !trouble.budgets.isEmpty else { return [] }
+    guard !nodes.isEmpty, !blockers.budgets.isEmpty else { return [] }
     return [
       Diagnostic(
-        "\(trouble.budgets.map(\.name).joined(separator: ", ")) may block the eviction of pods on"
+        "\(blockers.budgets.map(\.name).joined(separator: ", ")) may block the eviction of pods on"
           + " \(nodes.joined(separator: ", "))",
         reason: "the PodDisruptionBudget allows no disruption now",
         remedy: "run more replicas of what it protects, or relax the budget", severity: .warning)
     ]
   }
 
-  private func pullTrouble(_ job: UpgradeJob) -> [String] {
+  private func pullErrors(_ job: UpgradeJob) -> [String] {
     pods(of: job).flatMap(\.containers).filter { Self.pull.contains($0.reason) }
       .map { "\($0.name) \($0.reason): \($0.image)" }
   }
 
   private var marks: [Diagnostic] {
-    let kept = K3sNodeRole.allCases.compactMap { role -> Diagnostic? in
-      let nodes = rollout.keptByOthers(role)
+    let excluded = K3sNodeRole.allCases.compactMap { role -> Diagnostic? in
+      let nodes = rollout.excludedByUser(role)
       guard !nodes.isEmpty else { return nil }
-      var why = UpgradePlanResource.kept(nodes, role)
+      var why = UpgradePlanResource.excluded(nodes, role)
       why.severity = .warning
       return why
     }
-    let left = K3sNodeRole.allCases.flatMap { rollout.leftHeld($0) }.map(\.name)
-    guard !left.isEmpty else { return kept }
-    return kept + [
+    let left = K3sNodeRole.allCases.flatMap { rollout.withStaleHold($0) }.map(\.name)
+    guard !left.isEmpty else { return excluded }
+    return excluded + [
       Diagnostic(
         "held without need: \(left.joined(separator: ", "))",
         reason: "a run was interrupted before it took its hold off", remedy: "apply again",
@@ -272,7 +272,7 @@ extension UpgradeStatusBuilder {
   }
 
   private var absent: [Diagnostic] {
-    view.nodes.filter(\.isOff).map { node in
+    view.nodes.filter(\.isUnreachable).map { node in
       Diagnostic(
         "\(node.name) is unreachable", reason: "its kubelet does not report to the cluster",
         remedy: "bring it back, or delete its node if it is gone for good",
