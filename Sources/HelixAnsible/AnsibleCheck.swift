@@ -85,7 +85,9 @@ struct AnsibleCheck: Sendable {
       }
     }
     // Ansible exits early after a playbook with unreachable hosts.
-    guard checkedPlaybooks == command.playbooks.count || checkedPlaybooks > 0 && !missing.isEmpty
+    guard
+      checkedPlaybooks == command.playbooks.count
+        || checkedPlaybooks > 0 && !unavailableHosts.isEmpty
     else {
       throw AnsibleFailure(lines: otherLines, status: answer.status, command: command).diagnostic
     }
@@ -98,7 +100,7 @@ struct AnsibleCheck: Sendable {
   }
 
   /// The hosts that are unreachable or have no Python.
-  var missing: [HostName] {
+  var unavailableHosts: [HostName] {
     Set(tasks.filter { [.unreachable, .python].contains($0.outcome) }.map(\.host)).sorted()
   }
 }

@@ -50,29 +50,29 @@ package struct AnsiblePlays: Resource {
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let check = try facts.read(command.check, on: .ansible)
-    let missing = check.missing
+    let unavailable = check.unavailableHosts
     // An unavailable host counts as a change, because the check may have skipped whole plays.
     guard check.tasks.contains(where: { $0.outcome != .ran }) else {
       return .unchanged(reason: "ansible-playbook would change nothing")
     }
-    guard !hosts.isSubset(of: missing) else {
+    guard !hosts.isSubset(of: unavailable) else {
       return .deferred(Diagnostic("Ansible can work on none of the hosts"))
     }
     var change = ResourceChange(
       .update, reason: "run by ansible-playbook: \(command.reason)",
-      steps: steps(check, without: missing))
+      steps: steps(check, without: unavailable))
     if !check.gates.isEmpty { change.disruption = "may restart servers, one after the other" }
     return .change(change)
   }
 
   /// Returns the steps of the run, which stop a server only while etcd keeps quorum without it.
-  private func steps(_ check: AnsibleCheck, without missing: [HostName]) -> [Step] {
-    let gates = check.gates.filter { !missing.contains($0.host) }
+  private func steps(_ check: AnsibleCheck, without unavailable: [HostName]) -> [Step] {
+    let gates = check.gates.filter { !unavailable.contains($0.host) }
     let names = command.plays.map(\.name).joined(separator: ", ")
     var steps = [
       step(
         "run", "run \(names) with Ansible", on: .ansible,
-        [command.start(without: missing, isLast: gates.isEmpty)], timeout: Self.timeout)
+        [command.start(without: unavailable, isLast: gates.isEmpty)], timeout: Self.timeout)
     ]
     steps[0].question = check.questions.first
     for (number, gate) in gates.enumerated() {

@@ -38,7 +38,7 @@ package struct Catalogue: Sendable {
   static let providerChanges: [any ProviderChange.Type] = [LinodeChange.self]
 
   /// Resource types that can drift although no user has changed a file or a host.
-  static let changingByThemselves: Set<String> = [
+  static let selfDriftingTypes: Set<String> = [
     AfterAllHook.address.kind, AfterHook.kind, AutoscalerService.kind, BeforeAllHook.address.kind,
     BeforeHook.kind, LinodePool.kind, OSUpdate.kind, PackageLists.kind,
   ]

@@ -26,7 +26,7 @@ struct TerminalInterface: ApplyInterface {
   }
 
   func show(deferred: [LeftOut]) {
-    if let text = RunText.rest(leftOut: deferred, takenBack: []) { console.note("\(text)\n") }
+    if let text = RunText.rest(leftOut: deferred, rolledBackHosts: []) { console.note("\(text)\n") }
   }
 
   func note(_ text: String) { console.note(text) }

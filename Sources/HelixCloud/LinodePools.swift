@@ -49,15 +49,15 @@ public actor LinodePools {
   ///   - log: Receives each log line; no line contains a secret.
   /// - Throws: If a file in the directory is missing or unreadable.
   public init(
-    folder directory: String, log: @escaping @Sendable (String) -> Void
+    directory: String, log: @escaping @Sendable (String) -> Void
   ) throws(NodeGroupError) {
     try self.init(
-      folder: directory, environment: ProcessInfo.processInfo.environment, grace: .seconds(300),
+      directory: directory, environment: ProcessInfo.processInfo.environment, grace: .seconds(300),
       joinLimit: .seconds(1200), log: log)
   }
 
   init(
-    folder directory: String, environment: [String: String], grace: Duration, joinLimit: Duration,
+    directory: String, environment: [String: String], grace: Duration, joinLimit: Duration,
     log: @escaping @Sendable (String) -> Void
   ) throws(NodeGroupError) {
     self.directory = directory

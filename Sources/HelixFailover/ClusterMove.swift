@@ -20,11 +20,11 @@ package protocol ClusterSites {
   /// Joins the other nodes.
   func join(_ site: String) async throws
   /// Waits until the site passes its checks, and switches traffic to it.
-  func sendUsers(to site: String) async throws
+  func switchTraffic(to site: String) async throws
   /// Terminates the machines of all failover targets but one.
-  func endMachines(exceptOf site: String) async throws
+  func terminateMachines(except site: String) async throws
   /// Starts an isolated copy of the cluster for a drill.
-  func rehearse(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws
+  func drill(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws
 }
 
 /// Moves a cluster to a site, or resumes an interrupted move; `run(to:from:)` lists the phases in order.
@@ -45,11 +45,11 @@ package struct ClusterMove<Sites: ClusterSites> {
   ///    record the new active site. A destination that still has its own data restores nothing.
   /// 4. Start one server, and join the other nodes.
   /// 5. Settle: switch traffic, terminate the machines of other targets, and release the record.
-  package func bring(to destination: String, from origin: ClusterRecord.Origin) async throws {
+  package func run(to destination: String, from origin: ClusterRecord.Origin) async throws {
     let record = await held.record
     // A drill's copy has diverged from its snapshot.
     if let copy = record.drill, copy == destination {
-      try await sites.endMachines(exceptOf: record.place)
+      try await sites.terminateMachines(except: record.place)
       try await held.change { $0.drill = nil }
     }
     // This works even with a dead server, because nothing changes at the site.
@@ -81,8 +81,8 @@ package struct ClusterMove<Sites: ClusterSites> {
   }
 
   private func settle(at destination: String) async throws {
-    try await sites.sendUsers(to: destination)
-    try await sites.endMachines(exceptOf: destination)
+    try await sites.switchTraffic(to: destination)
+    try await sites.terminateMachines(except: destination)
     try await held.change {
       $0.destination = nil
       $0.target = nil
@@ -135,16 +135,16 @@ package struct ClusterMove<Sites: ClusterSites> {
   }
 
   /// Runs a drill next to the running cluster, and terminates its machines even if it fails.
-  package func rehearse(_ snapshot: ClusterRecord.Snapshot, at target: String) async throws {
+  package func drill(_ snapshot: ClusterRecord.Snapshot, at target: String) async throws {
     let active = await held.record.place
     do {
-      try await sites.rehearse(snapshot, at: target)
+      try await sites.drill(snapshot, at: target)
     } catch {
-      try await sites.endMachines(exceptOf: active)
+      try await sites.terminateMachines(except: active)
       try await held.change { $0.drill = nil }
       throw error
     }
-    try await sites.endMachines(exceptOf: active)
+    try await sites.terminateMachines(except: active)
     try await held.change {
       $0.drill = nil
       $0.run = nil

@@ -23,7 +23,7 @@ package struct Failover {
       throw Diagnostics(Self.targetInventoryRefusal(site, home.path))
     }
     target = try FailoverTarget(name, in: home.inventory)
-    try target.refuseOthersThanEC2()
+    try target.requireEC2()
     snapshots = try SiteSnapshots(home)
     guard let file = try ClusterRecordFile(home.inventory, home.secrets) else {
       throw Diagnostics(Self.noVersion(target))
@@ -95,7 +95,7 @@ package struct Failover {
       $0.isPlanned = isPlanned ? true : nil
     } _: { move in
       try await move.fence(situation.straySites(except: destination))
-      try await move.bring(to: destination, from: origin)
+      try await move.run(to: destination, from: origin)
     }
     ui.show(
       destination == ClusterRecord.home
@@ -106,7 +106,7 @@ package struct Failover {
   /// Starts a copy of the cluster next to the running one, then deletes it.
   package func drill() async throws {
     let situation = try await repairedSituation().situation
-    guard situation.record.mayRehearse else {
+    guard situation.record.allowsDrill else {
       throw Failure(.refused, inUseRefusal(situation.record))
     }
     let named = try choices.snapshot.map { try snapshots.named($0, of: [ClusterRecord.home]) }
@@ -127,7 +127,7 @@ package struct Failover {
     ) {
       $0.drill = name
     } _: { move in
-      try await move.rehearse(snapshot, at: name)
+      try await move.drill(snapshot, at: name)
     }
     ui.show(.drilled(target: name, snapshot, phases))
   }

@@ -33,13 +33,13 @@ package struct FailoverChoices: Sendable {
   /// The snapshot to restore instead of the newest.
   let snapshot: String?
   /// The site with the current data, with which the cluster record is repaired.
-  let place: String?
+  let activeSite: String?
   /// Whether an unattended run may take the record from a run that may still be running.
   let takeOver: Bool
 
-  package init(snapshot: String?, place: String?, takeOver: Bool) {
+  package init(snapshot: String?, activeSite: String?, takeOver: Bool) {
     self.snapshot = snapshot
-    self.place = place
+    self.activeSite = activeSite
     self.takeOver = takeOver
   }
 }

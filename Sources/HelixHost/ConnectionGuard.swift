@@ -124,7 +124,7 @@ enum ConnectionGuard {
         BackgroundScript(
           title, script: timer.starting(before: script, backups, rollback), timeout: 300,
           failures: [
-            BackgroundScript.takenBack: Diagnostic(
+            BackgroundScript.rolledBackStatus: Diagnostic(
               "could not \(title) on \(host), which took the change back",
               remedy: "resolve the reported error, then run apply again")
           ]))

@@ -211,7 +211,7 @@ package struct FileContentResource: TaskResource {
       owner: attributes.owner ?? seen.owner?.name ?? "root",
       group: attributes.group ?? seen.group?.name ?? "root",
       keeping: seen.type == .nothing ? keeping(mayExist: mayExist) : [],
-      validation: validation, folderMode: directoryMode, isEncoded: bytes != nil)
+      validation: validation, directoryMode: directoryMode, isEncoded: bytes != nil)
   }
 }
 

@@ -48,7 +48,7 @@ struct RollbackTimer {
       PackageResources.guard_change_sh,
       [
         "change": change, "seconds": delay, "rollback": storedScript(backups, rollback),
-        "rolled_back": BackgroundScript.takenBack,
+        "rolled_back": BackgroundScript.rolledBackStatus,
       ], using: [library])
   }
 
@@ -66,10 +66,10 @@ struct RollbackTimer {
           "keep the change, since \(host) takes new connections",
           script: renderScript(
             PackageResources.guard_confirm_sh,
-            ["is_optional": isOptional, "rolled_back": BackgroundScript.takenBack],
+            ["is_optional": isOptional, "rolled_back": BackgroundScript.rolledBackStatus],
             using: [library]), timeout: 120,
           failures: [
-            BackgroundScript.takenBack: Diagnostic(
+            BackgroundScript.rolledBackStatus: Diagnostic(
               "nobody could log in to \(host) any more, so it took the change back",
               reason: "no new connection came through within \(delay) s",
               remedy:

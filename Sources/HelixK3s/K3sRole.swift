@@ -63,7 +63,7 @@ struct K3sPhases {
       spec, inventory: inventory,
       managed: Set(call.hosts).union(call.earlier[K3sRole.role.name] ?? []), given: call.given)
     cluster.rotation = rotation
-    if rotation == nil { try cluster.refuseStrangers(call) }
+    if rotation == nil { try cluster.refuseNonMembers(call) }
     (self.call, self.spec, self.cluster) = (call, spec, cluster)
     // Agents do not have the encryption key of Secrets.
     nodes = cluster.nodes(of: call).filter {
@@ -92,7 +92,7 @@ extension K3sPhases {
   private var virtualIP: [any Resource] {
     guard spec.k3s.holdsEndpoint, let endpoint = spec.k3s.endpoint else { return [] }
     return servers.map {
-      SharedAddress(
+      VirtualIP(
         cluster: cluster, member: $0.member, value: endpoint.value, location: endpoint.location)
     }
   }
@@ -134,7 +134,7 @@ extension K3sCluster {
   }
 
   /// Refuses hosts that are not nodes: skipping them would hide a mistake in the play or the cluster.
-  func refuseStrangers(_ call: RoleCall) throws(Diagnostics) {
+  func refuseNonMembers(_ call: RoleCall) throws(Diagnostics) {
     let members = Set(members.map(\.host))
     let strangers = call.hosts.filter { !members.contains($0) }
     guard !strangers.isEmpty else { return }

@@ -5,7 +5,7 @@ package struct LabelSelector {
   package struct Expression {
     package let key: String
     /// The operator: `In`, `NotIn`, `Exists` or `DoesNotExist`.
-    package let sort: String
+    package let operatorName: String
     let values: [String]
   }
 
@@ -14,12 +14,12 @@ package struct LabelSelector {
   /// Reads `matchLabels` and `matchExpressions`.
   package init(_ selector: Mapping?) {
     let labels = (selector?["matchLabels"]?.mapping?.entries ?? []).map {
-      Expression(key: $0.key, sort: "In", values: [$0.value.scalarText ?? ""])
+      Expression(key: $0.key, operatorName: "In", values: [$0.value.scalarText ?? ""])
     }
     let others = (selector?["matchExpressions"]?.list ?? []).compactMap { node -> Expression? in
       guard let fields = node.mapping, let key = fields["key"]?.text else { return nil }
       return Expression(
-        key: key, sort: fields["operator"]?.text ?? "In",
+        key: key, operatorName: fields["operator"]?.text ?? "In",
         values: (fields["values"]?.list ?? []).compactMap(\.scalarText))
     }
     expressions = labels + others
@@ -33,12 +33,12 @@ package struct LabelSelector {
         ?? word.firstRange(of: "=")
       {
         return Expression(
-          key: String(word[..<mark.lowerBound]), sort: word[mark] == "!=" ? "NotIn" : "In",
+          key: String(word[..<mark.lowerBound]), operatorName: word[mark] == "!=" ? "NotIn" : "In",
           values: [String(word[mark.upperBound...])])
       }
       return word.hasPrefix("!")
-        ? Expression(key: String(word.dropFirst()), sort: "DoesNotExist", values: [])
-        : Expression(key: word, sort: "Exists", values: [])
+        ? Expression(key: String(word.dropFirst()), operatorName: "DoesNotExist", values: [])
+        : Expression(key: word, operatorName: "Exists", values: [])
     }
     guard !expressions.isEmpty,
       expressions.allSatisfy({ !$0.key.isEmpty && !$0.key.contains("(") })
@@ -49,7 +49,7 @@ package struct LabelSelector {
   package func selects(_ labels: [String: String]) -> Bool {
     expressions.allSatisfy { expression in
       let value = labels[expression.key]
-      return switch expression.sort {
+      return switch expression.operatorName {
       case "In": value.map(expression.values.contains) ?? false
       case "NotIn": value.map { !expression.values.contains($0) } ?? true
       case "Exists": value != nil
@@ -60,10 +60,10 @@ package struct LabelSelector {
     }
   }
 
-  package var draft: ManifestValue {
+  package var manifestValue: ManifestValue {
     let expressions = expressions.map { expression -> ManifestValue in
       [
-        "key": .text(expression.key), "operator": .text(expression.sort),
+        "key": .text(expression.key), "operator": .text(expression.operatorName),
         "values": expression.values.isEmpty
           ? .absent : .list(expression.values.map(ManifestValue.text)),
       ]

@@ -5,7 +5,7 @@ package import HelixSpec
 package indirect enum ManifestValue: Sendable {
   case text(String)
   case number(Int)
-  case truth(Bool)
+  case bool(Bool)
   case list([ManifestValue])
   case fields([(String, ManifestValue)])
   /// A value from a user's file, unchanged.
@@ -18,7 +18,7 @@ package indirect enum ManifestValue: Sendable {
     switch self {
     case .text(let text): YAMLNode(.text(text), at: location)
     case .number(let number): YAMLNode(.integer(number), at: location)
-    case .truth(let truth): YAMLNode(.bool(truth), at: location)
+    case .bool(let flag): YAMLNode(.bool(flag), at: location)
     case .list(let elements): YAMLNode(.list(elements.map { $0.node(at: location) }), at: location)
     case .fields: YAMLNode(.mapping(mapping(at: location)), at: location)
     case .node(let node): node
@@ -44,7 +44,7 @@ extension ManifestValue: ExpressibleByStringLiteral, ExpressibleByStringInterpol
 {
   package init(stringLiteral text: String) { self = .text(text) }
   package init(integerLiteral number: Int) { self = .number(number) }
-  package init(booleanLiteral truth: Bool) { self = .truth(truth) }
+  package init(booleanLiteral flag: Bool) { self = .bool(flag) }
   package init(arrayLiteral elements: ManifestValue...) { self = .list(elements) }
   package init(dictionaryLiteral fields: (String, ManifestValue)...) { self = .fields(fields) }
 }

@@ -89,7 +89,7 @@ struct JoinScript {
       }
     let start =
       setup.scripts.map { "(\n\($0)\n)" }
-      + [ServiceSteps.startOrder("\(K3sNodeRole.agent.service).service")]
+      + [ServiceSteps.startScript("\(K3sNodeRole.agent.service).service")]
     return """
       #!/bin/sh
       # Makes this machine a node of \(cluster.name); written by helix-infra

@@ -31,7 +31,7 @@ struct MachineRemoval {
     let deletion = NodeDeletion(name: machine.name)
     var instructions: [Instruction] = []
     if let node {
-      if node.isHeard { instructions += drain.away }
+      if node.isReporting { instructions += drain.cordonAndDrain }
       instructions += deletion.deletion(machineID: node.machineID)
     } else {
       // k3s keeps the password of a machine that requested certificates and never became a node.
@@ -40,7 +40,7 @@ struct MachineRemoval {
     return Step(
       StepID(address, "remove-\(machine.name)"), title: "remove \(machine.name)", on: server,
       after: after, instructions + [.linode(.delete(id: machine.id, name: machine.name))],
-      undo: node?.isHeard == true ? [drain.back] : [], timeout: 300)
+      undo: node?.isReporting == true ? [drain.uncordon] : [], timeout: 300)
   }
 }
 

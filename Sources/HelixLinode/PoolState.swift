@@ -64,7 +64,7 @@ struct PoolState: Sendable {
       guard let id = live.providerID, id.hasPrefix("linode://"), !known.contains(id) else {
         continue
       }
-      if live.isHeard { unknownNodes.append(node) } else { lostNodes.append(node) }
+      if live.isReporting { unknownNodes.append(node) } else { lostNodes.append(node) }
     }
     let wanted = min(max(size ?? members.count, pool.minimum), pool.maximum)
     // Prefer to keep ready machines over joining ones, and then low numbers over high ones.

@@ -112,7 +112,7 @@ package struct PoolSteps {
 
   private var join: Step {
     let names = state.created.map(shellQuoted).joined(separator: " ")
-    let good = pool.api.cluster.bringsNetwork ? "True" : "True | False"
+    let good = pool.api.cluster.providesNetwork ? "True" : "True | False"
     let wait = Wait(
       "\(state.created.joined(separator: ", ")) \(state.created.count == 1 ? "is" : "are") ready",
       script: """

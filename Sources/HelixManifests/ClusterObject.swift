@@ -15,7 +15,7 @@ package struct ClusterObject: Resource {
   let after: [ResourceAddress]
   /// The CRD of the object's kind, if the project's files contain it.
   let definition: ManifestObject?
-  let steering: ManifestOptions
+  let options: ManifestOptions
   /// The name of the component that the object belongs to, if that consists of several objects.
   let bundle: String?
   /// The object's phase in the project's manifests; nil for objects that helix-infra generates.
@@ -40,7 +40,7 @@ package struct ClusterObject: Resource {
     var parsed = ManifestOptions(of: manifest.body)
     // Only affects the dry run, where a conflict would cost more calls for every object in its batch.
     if isCreateOnly { parsed.forcesConflicts = true }
-    steering = parsed
+    options = parsed
     json = JSONText.write(.mapping(Self.applied(manifest)))
   }
 
@@ -126,11 +126,11 @@ package struct ClusterObject: Resource {
     switch state {
     case .absent(let missing): return .change(creation(missing, on: host))
     case .same(let unfinished): return matchingManifest(unfinished, on: host)
-    case .there(let live, _, _) where isCreateOnly, .refused(let live?, _) where isCreateOnly:
-      return LiveObject.isGoing(live)
+    case .present(let live, _, _) where isCreateOnly, .refused(let live?, _) where isCreateOnly:
+      return LiveObject.isTerminating(live)
         ? .deferred(beingDeleted)
         : .unchanged(reason: "it already exists, and the controller manages it")
-    case .there(let live, let after, let unfinished):
+    case .present(let live, let after, let unfinished):
       return comparison(live, after, unfinished, on: host)
     case .refused(let live, let message):
       let refusal = ApplyFailure(object: self, live: live, message: message)
@@ -152,15 +152,15 @@ package struct ClusterObject: Resource {
     let expired = ComparisonOutcome.unchanged(reason: "it has completed, and its TTL has expired")
     switch state {
     case .absent(.nothing) where isDone: return expired
-    case .there(let live, _, _) where isDone && LiveObject.isGoing(live): return expired
+    case .present(let live, _, _) where isDone && LiveObject.isTerminating(live): return expired
     case .same(unfinished: nil) where !isDone:
       let field = FieldChange("recorded as complete", after: title)
       return .change(
         change(.update, [field], reason: "it must not run again after its TTL", on: host))
-    case .there(let live, let after, let failure?):
+    case .present(let live, let after, let failure?):
       // A failed Job does not get its TTL.
       return comparison(live, after.replacing(ExpiringJob.ttlPath, with: nil), failure, on: host)
-    case .absent, .same, .there, .refused: return nil
+    case .absent, .same, .present, .refused: return nil
     }
   }
 
@@ -181,7 +181,7 @@ package struct ClusterObject: Resource {
     guard phase.isOnce else { return false }
     switch try facts.read(fact, on: host) {
     case .absent: return record.isInstalled(manifest)
-    case .there(let live, _, _), .refused(let live?, _): return !LiveObject.isOurs(live)
+    case .present(let live, _, _), .refused(let live?, _): return !LiveObject.isOurs(live)
     case .same, .refused(nil, _): return false
     }
   }
@@ -190,7 +190,7 @@ package struct ClusterObject: Resource {
     _ facts: inout FactReader, on host: HostName
   ) throws(Diagnostic) -> Bool {
     guard let definitionFact,
-      case .there(let live, let after, _) = try facts.read(definitionFact, on: host)
+      case .present(let live, let after, _) = try facts.read(definitionFact, on: host)
     else { return false }
     return !ObjectDifference.between(
       ObjectDifference.meaning(of: live), ObjectDifference.meaning(of: after)
@@ -215,7 +215,7 @@ package struct ClusterObject: Resource {
   private func comparison(
     _ live: Mapping, _ after: Mapping, _ unfinished: String?, on host: HostName
   ) -> ComparisonOutcome {
-    if LiveObject.isGoing(live) { return .deferred(beingDeleted) }
+    if LiveObject.isTerminating(live) { return .deferred(beingDeleted) }
     let strategy = StrategySwitch(for: manifest).flatMap { $0.isNeeded(after: after) ? $0 : nil }
     var fields = ServiceAllocations.masked(
       ObjectDifference.between(
@@ -230,9 +230,11 @@ package struct ClusterObject: Resource {
     guard !fields.isEmpty || !isAdopted else { return matchingManifest(unfinished, on: host) }
     // The command that created an object has not changed it.
     let creators = ["kubectl-create"] + (isOurs ? [] : ["kubectl-client-side-apply"])
-    let hands = LiveObject.hands(on: live, after: after).filter { !creators.contains($0) }
-      .joined(separator: " and ")
-    let differs = hands.isEmpty ? "it differs" : "it was changed with \(hands)"
+    let commands = LiveObject.revertedCommands(on: live, after: after).filter {
+      !creators.contains($0)
+    }
+    .joined(separator: " and ")
+    let differs = commands.isEmpty ? "it differs" : "it was changed with \(commands)"
     let reason =
       !fields.isEmpty
       ? differs : isOurs ? "kubectl still owns some of its fields" : "not managed yet"
@@ -263,7 +265,7 @@ extension ClusterObject {
 
   /// The rollout to wait for after an apply; nil if the kind reports none, or if waiting is disabled.
   var rollout: ObjectRollout? {
-    steering.waits ? ObjectRollout(of: manifest) : nil
+    options.waits ? ObjectRollout(of: manifest) : nil
   }
 
   /// The instructions that wait until the object is ready; empty if it has no `rollout`.
@@ -278,8 +280,8 @@ extension ClusterObject {
 
   /// The readiness timeout in seconds: the object's own, or else that of its phase.
   private var timeout: Int {
-    guard let phase, phase.name != nil, steering.timeout == ManifestOptions.standardTimeout else {
-      return steering.timeout
+    guard let phase, phase.name != nil, options.timeout == ManifestOptions.standardTimeout else {
+      return options.timeout
     }
     return phase.timeout
   }
@@ -328,7 +330,7 @@ extension ClusterObject {
     if strategy != nil || live.map(LiveObject.hasManualFields) == true {
       instructions.append(ObjectAdoption.releaseManualFields(of: manifest))
     }
-    let rollout = steering.waits ? ObjectRollout(of: manifest, replacesJob: replacesJob) : nil
+    let rollout = options.waits ? ObjectRollout(of: manifest, replacesJob: replacesJob) : nil
     let until = rollout.map { " and wait until it \($0.check.end)" } ?? ""
     instructions += rollout?.instructions(title, within: timeout, again: waitsAgain) ?? []
     if let expiringJob {
@@ -365,7 +367,7 @@ extension ClusterObject {
     let script = renderScript(
       PackageResources.apply_object_sh,
       [
-        "helix_force": steering.forcesConflicts ? "--force-conflicts" : "",
+        "helix_force": options.forcesConflicts ? "--force-conflicts" : "",
         "left_path": skippedIfLeft ? PhaseRecord.leftPath(of: manifest) : "",
         "preparation": preparation.rawValue, "strategy_patch": strategyPatch ?? "",
         "completion_patch": completionPatch ?? "",
@@ -382,7 +384,7 @@ extension ClusterObject {
         \(manifest.library)
         helix_on_object get --ignore-not-found -o name >/dev/null
         """,
-      timeout: steering.timeout, interval: 2)
+      timeout: options.timeout, interval: 2)
   }
 
   private var beingDeleted: Diagnostic {

@@ -14,7 +14,7 @@ package enum LiveObject: Sendable, Hashable {
   case absent(Missing)
   /// An apply would change neither values nor field ownership; `unfinished` is the progress of an incomplete rollout.
   case same(unfinished: String?)
-  case there(live: Mapping, after: Mapping, unfinished: String?)
+  case present(live: Mapping, after: Mapping, unfinished: String?)
   /// The API rejects the apply with `message`; `live` is nil if the object does not exist.
   case refused(live: Mapping?, message: String)
 
@@ -39,7 +39,7 @@ package enum LiveObject: Sendable, Hashable {
       guard let live, !ObjectAdoption.sharedFields(of: live).isEmpty else {
         return .same(unfinished: unfinished)
       }
-      return .there(live: live, after: live, unfinished: unfinished)
+      return .present(live: live, after: live, unfinished: unfinished)
     }
     if let message = sections["refused"] {
       let message = message.joined(separator: "\n")
@@ -50,7 +50,7 @@ package enum LiveObject: Sendable, Hashable {
     guard let live, let after = try sections["after"].flatMap(object) else {
       throw incompleteAnswer
     }
-    return .there(live: live, after: after, unfinished: unfinished)
+    return .present(live: live, after: after, unfinished: unfinished)
   }
 
   /// Returns the API's warnings from the dry run of an object that changes.
@@ -117,9 +117,9 @@ extension LiveObject {
     case .absent(.cluster): return "absent, and no server answers"
     case .same(nil): return "as applied"
     case .same: return "as applied, not rolled out"
-    case .there(let live, let after, _):
+    case .present(let live, let after, _):
       let meaning = Self.digest(live) + Self.digest(after)
-      return (Self.isGoing(live) ? "going " : "") + (Self.isOurs(live) ? "" : "not ours ")
+      return (Self.isTerminating(live) ? "going " : "") + (Self.isOurs(live) ? "" : "not ours ")
         + (ObjectAdoption.lastAppliedRemoval(from: live) == nil ? "" : "client-side ")
         + shortDigest(meaning)
     case .refused(let live, let message):
@@ -132,7 +132,7 @@ extension LiveObject {
   }
 
   /// Returns whether the object is being deleted.
-  static func isGoing(_ object: Mapping) -> Bool {
+  static func isTerminating(_ object: Mapping) -> Bool {
     object["metadata"]?.mapping?["deletionTimestamp"] != nil
   }
 
@@ -149,22 +149,22 @@ extension LiveObject {
   }
 
   /// Returns the kubectl commands whose manual changes the apply reverts.
-  static func hands(on live: Mapping, after: Mapping) -> [String] {
+  static func revertedCommands(on live: Mapping, after: Mapping) -> [String] {
     let fields = { (object: Mapping, command: String) in
       managedFields(of: object).filter { Self.command($0) == command }.compactMap {
         $0["fieldsV1"].map { JSONText.write($0.value) }
       }
     }
-    return hands.filter { fields(live, $0) != fields(after, $0) }
+    return manualManagers.filter { fields(live, $0) != fields(after, $0) }
   }
 
   /// Returns whether one of `manualManagers` owns fields of the object.
   static func hasManualFields(_ object: Mapping) -> Bool {
-    managers(of: object).contains(where: hands.contains)
+    managers(of: object).contains(where: manualManagers.contains)
   }
 
   /// The field managers of the kubectl commands with which a user creates or changes an object.
-  static let hands = [
+  static let manualManagers = [
     "annotate", "client-side-apply", "create", "edit", "label", "patch", "replace", "scale", "set",
   ].map { "kubectl-\($0)" }
 

@@ -6,7 +6,7 @@ import HelixModel
 extension ScriptLibrary {
   static let serverSideApply = ScriptLibrary(
     "server-side-apply.sh", PackageResources.server_side_apply_sh,
-    ["helix_manual_managers": LiveObject.hands.joined(separator: "|")])
+    ["helix_manual_managers": LiveObject.manualManagers.joined(separator: "|")])
   static let objectOwnership = ScriptLibrary(
     "object-ownership.sh", PackageResources.object_ownership_sh)
   static let phaseRecord = ScriptLibrary("phase-record.sh", PackageResources.phase_record_sh)

@@ -17,15 +17,15 @@ package enum ManifestsRole: BuiltInRole {
       spec, inventory: inventory, managed: Set(call.earlier[K3sRole.role.name] ?? []))
     let api = ClusterAPI(cluster: cluster)
     let whole = ApplyOrder(manifests.objects)
-    let memory = AppliedObjectsConfigMap(
+    let record = AppliedObjectsConfigMap(
       api: api, objects: whole.objects, prune: manifests.prune, location: manifests.location)
-    var resources: [any Resource] = [memory]
+    var resources: [any Resource] = [record]
     var earlier: [ResourceAddress] = []
     for phase in manifests.phases {
       let order = ApplyOrder(phase.objects)
       let objects = order.objects.map { object in
         ClusterObject(
-          api: api, manifest: object, after: [memory.address] + order.waits(of: object) + earlier,
+          api: api, manifest: object, after: [record.address] + order.waits(of: object) + earlier,
           definition: whole.definition(of: object), phase: phase)
       }
       resources += objects as [any Resource]
@@ -35,7 +35,7 @@ package enum ManifestsRole: BuiltInRole {
       resources.append(gate)
       earlier = [gate.address]
     }
-    return resources + [ObjectPruning(memory: memory)]
+    return resources + [ObjectPruning(record: record)]
   }
 
   private static func nothing(_ call: RoleCall) -> Diagnostic {

@@ -23,7 +23,8 @@ enum ObjectAdoption {
       titled: "remove kubectl as a field manager of \(manifest.title)",
       renderScript(
         PackageResources.release_manual_fields_sh,
-        ["managers": LiveObject.hands.joined(separator: "|")], using: [.kubectl, manifest.library]))
+        ["managers": LiveObject.manualManagers.joined(separator: "|")],
+        using: [.kubectl, manifest.library]))
   }
 }
 
@@ -63,7 +64,7 @@ extension ObjectAdoption {
 
   /// The fields of the entries that `releaseManualFields` removes.
   private static func manualFields(of object: Mapping) -> Set<[String]> {
-    fields(of: object, managers: LiveObject.hands, operation: "Update")
+    fields(of: object, managers: LiveObject.manualManagers, operation: "Update")
   }
 
   private static func appliedFields(of object: Mapping) -> Set<[String]> {

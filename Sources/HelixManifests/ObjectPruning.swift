@@ -6,29 +6,29 @@ import HelixSpec
 /// Finds what was applied earlier and is no longer in any file.
 struct ObjectPruning: Resource {
   static let address = ResourceAddress(.cluster, kind: "pruning")
-  let memory: AppliedObjectsConfigMap
+  let record: AppliedObjectsConfigMap
 
   var address: ResourceAddress { Self.address }
-  var location: SourceLocation? { memory.location }
+  var location: SourceLocation? { record.location }
   /// All objects in the files, so that nothing is deleted before its replacement exists.
   var dependencies: [Dependency] {
-    Dependency.on([memory.address] + memory.objects.map(ClusterObject.address))
-      + memory.dependencies
+    Dependency.on([record.address] + record.objects.map(ClusterObject.address))
+      + record.dependencies
   }
-  var requiredFacts: [FactQuery] { memory.requiredFacts }
+  var requiredFacts: [FactQuery] { record.requiredFacts }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let stale = try stale(&facts).objects
     guard !stale.isEmpty else { return .unchanged(reason: "no object was removed from the files") }
     let names = stale.map { ClusterObject.address(of: $0).name }.joined(separator: ", ")
     return .unchanged(
-      reason: memory.prune
+      reason: record.prune
         ? "\(stale.count) removed from the files" : "no longer in the files, but kept: \(names)")
   }
 
   func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     let (objects, host) = try stale(&facts)
-    guard memory.prune, let host else { return [] }
+    guard record.prune, let host else { return [] }
     var later: [ApplyPhase: [ResourceAddress]] = [:]
     var found: [any Resource] = []
     for object in objects {
@@ -36,7 +36,7 @@ struct ObjectPruning: Resource {
       // Objects are deleted in the reverse of the apply order.
       let before = later.filter { $0.key > phase }.flatMap(\.value).sorted()
       let removal = ObjectRemoval(
-        memory: memory, object: object, host: host, after: [address] + before)
+        record: record, object: object, host: host, after: [address] + before)
       later[phase, default: []].append(removal.address)
       found.append(removal)
     }
@@ -46,7 +46,7 @@ struct ObjectPruning: Resource {
   private func stale(
     _ facts: inout FactReader
   ) throws(Diagnostic) -> (objects: [ManifestObject], host: HostName?) {
-    guard let (applied, host) = try memory.applied(&facts) else { return ([], nil) }
+    guard let (applied, host) = try record.applied(&facts) else { return ([], nil) }
     let keys = applied.stale.filter { $0.value == .ours }.keys.sorted()
     let objects = keys.compactMap { applied.entries[$0].flatMap(AppliedObjects.object) }
     return (objects.sorted { ApplyPhase(of: $0) > ApplyPhase(of: $1) }, host)
@@ -55,24 +55,24 @@ struct ObjectPruning: Resource {
 
 /// The deletion of an object that was applied earlier and is no longer in the files.
 struct ObjectRemoval: Resource {
-  let memory: AppliedObjectsConfigMap
+  let record: AppliedObjectsConfigMap
   let object: ManifestObject
   let host: HostName
   let after: [ResourceAddress]
 
   var address: ResourceAddress { ClusterObject.address(of: object) }
-  var location: SourceLocation? { memory.location }
+  var location: SourceLocation? { record.location }
   var dependencies: [Dependency] { Dependency.on(after) }
-  var requiredFacts: [FactQuery] { memory.requiredFacts }
+  var requiredFacts: [FactQuery] { record.requiredFacts }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    _ = try memory.applied(&facts)
+    _ = try record.applied(&facts)
     var change = ResourceChange(
       .delete, reason: "it was applied earlier and is no longer in any file",
-      disruption: disruption, dependencies: Dependency.on(memory.api.waits), steps: steps)
+      disruption: disruption, dependencies: Dependency.on(record.api.waits), steps: steps)
     // The rollout of its replacement may still be in progress.
     change.dependencies += Dependency.on(
-      memory.objects.map(ClusterObject.address), .succeededIfDetached)
+      record.objects.map(ClusterObject.address), .succeededIfDetached)
     return .change(change)
   }
 

@@ -9,7 +9,7 @@ enum ObjectsQuery {
     let rollout = object.rollout.flatMap { $0.check.detectsUnfinished ? $0 : nil }
     let substitute = StrategySwitch(for: manifest).map { JSONText.write(.mapping($0.substitute)) }
     return [
-      object.steering.forcesConflicts ? "--force-conflicts" : "-",
+      object.options.forcesConflicts ? "--force-conflicts" : "-",
       #"kind "\#(manifest.kind)" in version "\#(manifest.apiVersion)""#,
       manifest.namespace.map { #"namespaces "\#($0)""# } ?? "-",
       rollout?.subjectKey ?? "-", rollout?.check.rawValue ?? "-", rollout?.subject.stub ?? "-",

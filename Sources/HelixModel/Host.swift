@@ -73,7 +73,7 @@ package struct Connection: Sendable, Hashable {
 
 extension Connection {
   /// A copy without source locations, for comparing connections.
-  package var unplaced: Connection {
+  package var withoutLocations: Connection {
     let nowhere = SourceLocation(file: "")
     var connection = self
     connection.leadingSSHArguments = leadingSSHArguments.map { Located($0.value, at: nowhere) }

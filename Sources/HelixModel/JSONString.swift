@@ -28,12 +28,12 @@ package enum JSONString {
   ///
   /// An unpaired surrogate becomes the replacement character, and the result is then not lossless.
   package static func decode(_ text: [UInt8], _ range: Range<Int>) -> (
-    value: [UInt8], isWhole: Bool
+    value: [UInt8], isLossless: Bool
   ) {
     guard text[range].contains(UInt8(ascii: "\\")) else { return (Array(text[range]), true) }
     var result: [UInt8] = []
     result.reserveCapacity(range.count)
-    var isWhole = true
+    var isLossless = true
     var index = range.lowerBound
     while index < range.upperBound {
       guard text[index] == UInt8(ascii: "\\") else {
@@ -53,11 +53,11 @@ package enum JSONString {
         append(0x10000 + (UInt32(first) - 0xD800) << 10 + (UInt32(second) - 0xDC00), &result)
         index += 6
       } else {
-        isWhole = isWhole && !(0xD800...0xDFFF).contains(first)
+        isLossless = isLossless && !(0xD800...0xDFFF).contains(first)
         append(UInt32(first), &result)
       }
     }
-    return (result, isWhole)
+    return (result, isLossless)
   }
 
   private static func append(_ value: UInt32, _ result: inout [UInt8]) {

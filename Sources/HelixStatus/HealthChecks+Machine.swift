@@ -13,7 +13,7 @@ extension HealthChecks {
   }
 
   private func certificate(_ node: StatusReport.Node) -> Diagnostic? {
-    guard let certificate = node.certificate, certificate.days < StatusReport.shortestCertificate
+    guard let certificate = node.certificate, certificate.days < StatusReport.certificateWarningDays
     else { return nil }
     let isCA = certificate.file.hasSuffix("-ca.crt")
     let days = abs(certificate.days)
@@ -43,7 +43,8 @@ extension HealthChecks {
   }
 
   private func slowDisk(_ node: StatusReport.Node) -> Diagnostic? {
-    guard let fsync = node.etcd?.fsync99Milliseconds, fsync > StatusReport.slowestDisk else {
+    guard let fsync = node.etcd?.fsync99Milliseconds, fsync > StatusReport.fsyncWarningMilliseconds
+    else {
       return nil
     }
     return Diagnostic(

@@ -173,7 +173,7 @@ extension HealthChecks {
   }
 
   private var pods: Diagnostic? {
-    let bad = (report.pods?.first ?? []).filter { $0.namespace == "kube-system" && !$0.isYoung }
+    let bad = (report.pods?.first ?? []).filter { $0.namespace == "kube-system" && !$0.isRecent }
     guard let first = bad.first else { return nil }
     return Diagnostic(
       "\(count(bad.count, "pod")) of kube-system \(bad.count == 1 ? "is" : "are") not ready",
@@ -353,7 +353,7 @@ extension HealthChecks {
   }
 
   private var pendingAfterHooks: Diagnostic? {
-    let nodes = reading.liveNodes.filter { $0.value.turn != nil }.keys.sorted()
+    let nodes = reading.liveNodes.filter { $0.value.pendingHooks != nil }.keys.sorted()
     guard !nodes.isEmpty else { return nil }
     return Diagnostic(
       "turns.after has not run yet for \(nodes.joined(separator: ", "))",
@@ -361,7 +361,7 @@ extension HealthChecks {
   }
 
   private var pendingAfterAllHook: Diagnostic? {
-    let nodes = reading.liveNodes.filter(\.value.owesAfterAll).keys.sorted()
+    let nodes = reading.liveNodes.filter(\.value.hasPendingAfterAll).keys.sorted()
     guard !nodes.isEmpty else { return nil }
     return Diagnostic(
       "turns.after-all has not run yet",
@@ -370,7 +370,7 @@ extension HealthChecks {
   }
 
   private func remedy(_ mark: HookMark, on nodes: [String]) -> String {
-    reading.cluster.turns.hasCommands
+    reading.cluster.rollout.hasCommands
       ? "apply the playbooks of that run again: it runs when all nodes are back"
       : "cluster.yaml does not have it any more: do by hand what it did, then"
         + " k3s kubectl annotate node \(nodes.joined(separator: " ")) \(mark.rawValue)-"

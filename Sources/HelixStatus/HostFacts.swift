@@ -135,7 +135,7 @@ extension HostFacts {
       addresses: machine.addresses, interfaces: system.network.addresses,
       defaultRoutes: system.network.defaultRoutes)
     uptime = system.uptime
-    self.clock = Clock(time: clock.host, offset: clock.asker == nil ? nil : clock.offset)
+    self.clock = Clock(time: clock.host, offset: clock.local == nil ? nil : clock.offset)
     timezone = system.timezone
     systemd = system.systemdVersion.map { Systemd(version: $0, state: system.systemdState) }
     k3s = K3s(try read(InstalledBinary.fact), try read(K3sHostState.fact))

@@ -93,13 +93,13 @@ extension StatusFacts {
     node.installed = reading.binary?.version?.description
     node.service = service(reading, role)
     node.etcd = etcdMember(reading)
-    if let clock = reading.clock, clock.asker != nil { node.clockOffset = clock.offset }
+    if let clock = reading.clock, clock.local != nil { node.clockOffset = clock.offset }
     node.certificate = reading.certificates?.first.map { first in
       // Round down, so that a certificate that expired an hour ago counts as expired.
       let days = Int((Double(first.ends - now) / 86_400).rounded(.down))
       return StatusReport.Certificate(file: first.file, ends: first.ends, days: days)
     }
-    if let vitals = reading.vitals, let total = vitals.totalRoom, let free = vitals.freeRoom {
+    if let vitals = reading.vitals, let total = vitals.totalBytes, let free = vitals.freeBytes {
       node.disk = StatusReport.DiskSpace(total: total, free: free)
     }
     return node
@@ -185,7 +185,7 @@ extension StatusReport {
     package var copies: Int
 
     /// Whether the holder has a majority of the copies, which excludes all other runs.
-    package var isWhole: Bool { servers.count > copies / 2 }
+    package var hasMajority: Bool { servers.count > copies / 2 }
   }
 }
 

@@ -189,7 +189,8 @@ package struct StatusQuery: Sendable {
     var report = reading.report(now: now)
     report.lock = reading.lock(hasEnded)
     report.hasNoData =
-      reading.clusterState.map { $0.silent.isEmpty && $0.serversWithData.isEmpty } ?? false
+      reading.clusterState.map { $0.unreachableServers.isEmpty && $0.serversWithData.isEmpty }
+      ?? false
     report.pools = pools.map { pool in
       let nodes = reading.liveNodes.values.filter { $0.pool == pool.name.value }
       return StatusReport.Pool(

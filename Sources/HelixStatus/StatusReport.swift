@@ -43,13 +43,13 @@ package struct StatusReport: Sendable, Hashable {
   package var problems: [Diagnostic] = []
 
   /// The fsync latency in milliseconds that etcd recommends as the limit for the 99th percentile.
-  package static let slowestDisk = 10.0
+  package static let fsyncWarningMilliseconds = 10.0
   /// The clock offset in seconds above which a warning is reported; it allows for request latency.
   package static let clockWarning = 2
   /// The clock offset in seconds above which k3s rejects certificates as not yet valid.
   package static let clockTolerance = ClockReading.tolerance
   /// The days before a certificate expires at which a warning asks for a restart of k3s, which renews certificates.
-  package static let shortestCertificate = 30
+  package static let certificateWarningDays = 30
 
   /// Whether there are no errors; warnings do not count.
   package var isHealthy: Bool { problems.allSatisfy { $0.severity != .error } }
@@ -173,7 +173,7 @@ extension StatusReport {
     package var reason: String
     package var node: String?
     /// Whether the pod was created within the last two minutes, and may still be starting.
-    package var isYoung: Bool
+    package var isRecent: Bool
 
     private enum CodingKeys: String, CodingKey { case namespace, name, ready, reason, node }
   }

@@ -8,10 +8,10 @@ struct K3sProcesses: Sendable, Hashable {
   struct Found: Sendable, Hashable {
     var pid: Int
     /// Whether the process is in the host's PID namespace and not in a container.
-    var isHosts: Bool
+    var isOnHost: Bool
     /// The path of the binary that k3s-upgrade would replace.
     var program: String
-    var isThere: Bool
+    var programExists: Bool
     /// The systemd unit that restarts the process; nil if it is unknown.
     var unit: String?
   }
@@ -19,7 +19,7 @@ struct K3sProcesses: Sendable, Hashable {
   var found: [Found]
 
   /// The processes that k3s-upgrade selects; it excludes containers only if it finds several.
-  var chosen: [Found] { found.count == 1 ? found : found.filter(\.isHosts) }
+  var chosen: [Found] { found.count == 1 ? found : found.filter(\.isOnHost) }
 
   static let fact = Fact<K3sProcesses>(
     "k3s-processes",
@@ -34,8 +34,8 @@ struct K3sProcesses: Sendable, Hashable {
           let cells = words(of: line)
           guard cells.count >= 4, let pid = Int(cells[0]) else { return nil }
           return Found(
-            pid: pid, isHosts: cells[1] == "host", program: cells[3],
-            isThere: cells[2] == "there", unit: cells.count > 4 ? cells[4] : nil)
+            pid: pid, isOnHost: cells[1] == "host", program: cells[3],
+            programExists: cells[2] == "there", unit: cells.count > 4 ? cells[4] : nil)
         })
     },
     // Omits process IDs, so that a restart alone does not invalidate a saved plan.
@@ -73,7 +73,7 @@ extension UpgradeLints {
         reason: "it gives up when there are several processes: \(descriptions)",
         remedy: "stop those that do not belong to this cluster, or upgrade over SSH")
     }
-    guard k3s.isThere else {
+    guard k3s.programExists else {
       return Diagnostic(
         "k3s-upgrade would not find the program of k3s on \(node)",
         reason: "process \(k3s.pid) calls it \"\(k3s.program)\", which is no path on the host",

@@ -29,7 +29,7 @@ struct UpgradeLints {
   private func olderInTime(_ role: K3sNodeRole) -> [Diagnostic] {
     guard rollout.spec.channel == nil else { return [] }
     let node = rollout.pending(role).first { node in
-      node.version.map { KnownReleases.isOlderInTime(rollout.hop, than: $0) } ?? false
+      node.version.map { KnownReleases.wasBuiltEarlier(rollout.hop, than: $0) } ?? false
     }
     guard let node else { return [] }
     let hop = rollout.hop
@@ -54,7 +54,7 @@ struct UpgradeLints {
   }
 
   private var skippedHooks: [Diagnostic] {
-    guard rollout.cluster.turns.hasCommands, rollout.isPending else { return [] }
+    guard rollout.cluster.rollout.hasCommands, rollout.isPending else { return [] }
     return [
       Diagnostic(
         "the commands of turns do not run around this upgrade",
@@ -77,7 +77,7 @@ extension UpgradeLints {
     guard let written = wanted.spec.tolerations else { return [] }
     return rollout.nodes(role).compactMap { node in
       let missing = node.taints.first { taint in
-        !taint.isPassing && taint.effect != "PreferNoSchedule"
+        !taint.isTransient && taint.effect != "PreferNoSchedule"
           && !written.contains { taint.isTolerated(by: $0) }
       }
       return missing.map { taint in
@@ -182,7 +182,7 @@ extension LiveUpgradePlan {
 
   var selectsAgents: Bool {
     selector.expressions.contains {
-      $0.key == NodeLabels.controlPlane && ["DoesNotExist", "NotIn"].contains($0.sort)
+      $0.key == NodeLabels.controlPlane && ["DoesNotExist", "NotIn"].contains($0.operatorName)
     }
   }
 

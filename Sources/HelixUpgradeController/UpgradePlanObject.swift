@@ -156,13 +156,14 @@ extension UpgradePlanObject {
       "timeout": takesDurationText
         ? .text("\(drain.timeout)s") : .number(drain.timeout * 1_000_000_000),
       "gracePeriod": drain.gracePeriod.map(ManifestValue.number) ?? .absent,
-      "force": .truth(drain.force),
-      "deleteEmptydirData": .truth(drain.deleteEmptyDirData),
-      "ignoreDaemonSets": .truth(drain.ignoreDaemonSets),
+      "force": .bool(drain.force),
+      "deleteEmptydirData": .bool(drain.deleteEmptyDirData),
+      "ignoreDaemonSets": .bool(drain.ignoreDaemonSets),
       "disableEviction": drain.disableEviction ? true : .absent,
       "skipWaitForDeleteTimeout": drain.skipWaitForDeleteTimeout.map(ManifestValue.number)
         ?? .absent,
-      "podSelector": drain.podSelector.flatMap { LabelSelector(kubectl: $0) }?.draft ?? .absent,
+      "podSelector": drain.podSelector.flatMap { LabelSelector(kubectl: $0) }?.manifestValue
+        ?? .absent,
     ]
   }
 }

@@ -43,7 +43,7 @@ package struct UpgradeStatus: Sendable, Equatable, Encodable {
   package var problems: [Diagnostic]
 
   /// Whether any node runs this hop's version, or has a Job, hold or cordon from the upgrade.
-  package var isBegun: Bool {
+  package var hasStarted: Bool {
     nodes.contains { row in
       row.to == nil || row.job != nil || row.mark == "held"
         || (row.cordoned != nil && row.cordoned != "somebody")
@@ -61,7 +61,7 @@ extension UpgradeStatus {
   package enum Answer: Sendable, Equatable {
     case answered(UpgradeStatus)
     /// No server responds, for example while the only server restarts.
-    case silence(Diagnostic)
+    case unavailable(Diagnostic)
   }
 
   /// Returns the status according to the first server that responds.
@@ -104,7 +104,7 @@ extension UpgradeStatus {
         failure = failure ?? error
       }
     }
-    return .silence(
+    return .unavailable(
       Diagnostic(
         "no server of \(cluster.name) answers", reason: failure?.summary,
         remedy: "bring a server back, then ask again"))

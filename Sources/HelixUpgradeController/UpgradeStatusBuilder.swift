@@ -34,7 +34,7 @@ package struct UpgradeStatusBuilder {
     if problems.contains(where: { $0.severity == .error }) { return .stuck }
     if case .hop = rollout.next { return .underWay }
     let isBehind = K3sNodeRole.allCases.contains { !rollout.behind($0).isEmpty }
-    let isHealthy = view.nodes.allSatisfy { $0.isReady || !rollout.cluster.bringsNetwork }
+    let isHealthy = view.nodes.allSatisfy { $0.isReady || !rollout.cluster.providesNetwork }
     let hasRunningJob = view.ownJobs.contains { $0.state == .running }
     // helix-infra removes its cordon as the last step.
     return isBehind || !isHealthy || hasRunningJob || view.nodes.contains { $0.cordonedFor != nil }

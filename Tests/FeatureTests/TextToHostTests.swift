@@ -205,7 +205,7 @@ struct TextToHostTests {
     #expect(said.status == 0, "\(said.errors)")
     #expect(said.output.contains(#""current-context": "\#(name)""#))
     let kept = try host.ask(KubeconfigContent.kept(at: path, name: name))
-    #expect(kept?.namesOurs == true)
+    #expect(kept?.hasOwnEntry == true)
   }
 
   /// A value as Go's YAML reads it, which is what k3s and kubectl are built with.

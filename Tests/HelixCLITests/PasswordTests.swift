@@ -41,7 +41,7 @@ struct PasswordTests {
     (options.askPass, options.askBecomePass) = (login, sudo)
     return
       try await options
-      .givingPasswords(to: [host("web-1"), host("web-2", login: "a", sudo: "b")], asking: answers)
+      .addingPasswords(to: [host("web-1"), host("web-2", login: "a", sudo: "b")], asking: answers)
       .map { [$0.connection.password, $0.connection.becomeMethod.password] }
   }
 

@@ -50,7 +50,7 @@ struct RunTextTests {
       LeftOut(host: "linode"),
     ]
     #expect(
-      RunText.rest(leftOut: leftOut, takenBack: [])
+      RunText.rest(leftOut: leftOut, rolledBackHosts: [])
         == "1 host left out: worker-1; changes deferred in: cluster (a webhook is down), linode")
   }
 

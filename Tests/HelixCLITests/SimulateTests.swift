@@ -26,7 +26,7 @@ struct SimulateTests {
   private func problem(_ fault: String) throws -> Diagnostic? {
     let setup = try setup()
     do throws(Diagnostics) {
-      _ = try FaultRequest.place(FaultRequest.read([fault]), in: setup)
+      _ = try FaultRequest.resolve(FaultRequest.read([fault]), in: setup)
       return nil
     } catch {
       return error.all.first
@@ -49,7 +49,7 @@ struct SimulateTests {
   @Test("after a broken restart no other server is restarted, and the timeline says why")
   func story() throws {
     let setup = try setup()
-    let faults = try FaultRequest.place(
+    let faults = try FaultRequest.resolve(
       FaultRequest.read(["kind=broken,step=master-1/*"]), in: setup)
     let report = SimulationBatch(setup: setup, faults: faults, parallelism: 10, seed: 1, runs: 1)
       .report
@@ -70,7 +70,7 @@ struct SimulateTests {
   @Test("a bad change is taken back on its host, which then votes again")
   func badChange() throws {
     let setup = try setup()
-    let faults = try FaultRequest.place(
+    let faults = try FaultRequest.resolve(
       FaultRequest.read(["kind=bad-change,step=master-1/*"]), in: setup)
     let report = SimulationBatch(setup: setup, faults: faults, parallelism: 10, seed: 1, runs: 1)
       .report

@@ -73,7 +73,7 @@ struct StatusTests {
       first: [
         .init(
           namespace: "x", name: "y\u{1B}[2J", ready: "0/1", reason: "Error", node: nil,
-          isYoung: false)
+          isRecent: false)
       ])
     let text = StatusText().render(report)
     #expect(!text.contains("\u{1B}"))

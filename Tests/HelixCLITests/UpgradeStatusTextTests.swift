@@ -50,7 +50,7 @@ struct UpgradeStatusTextTests {
     var done = stuck
     done.state = .done
     let silences = ["timed out", "refused"].map {
-      UpgradeStatus.Answer.silence(Diagnostic("no server answers", reason: $0))
+      UpgradeStatus.Answer.unavailable(Diagnostic("no server answers", reason: $0))
     }
     let answers = [silences[0], .answered(stuck), .answered(stuck)] + silences + [.answered(done)]
     var left = answers

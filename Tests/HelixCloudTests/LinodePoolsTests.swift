@@ -15,7 +15,7 @@ struct LinodePoolsTests {
     grace: Duration = .seconds(300), joinLimit: Duration = .seconds(1200)
   ) throws -> LinodePools {
     try LinodePools(
-      folder: FakeLinode.configuration, environment: linode.environment, grace: grace,
+      directory: FakeLinode.configuration, environment: linode.environment, grace: grace,
       joinLimit: joinLimit
     ) { _ in }
   }

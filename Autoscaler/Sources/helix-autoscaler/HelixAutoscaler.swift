@@ -14,7 +14,7 @@ struct HelixAutoscaler: AsyncParsableCommand {
   @OptionGroup var server: AutoscalerServer
 
   func run() async throws {
-    let pools = try LinodePools(folder: config, log: log)
+    let pools = try LinodePools(directory: config, log: log)
     try await server.serve(pools) { try await pools.certificate(orNew: .selfSigned()) }
   }
 }

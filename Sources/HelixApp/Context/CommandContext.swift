@@ -31,7 +31,7 @@ package struct CommandContext {
     self.project = project
     self.events = events
     secretsContext = SecretsContext(project.inventory)
-    self.secrets = secretsContext.store(folder: secretsDirectory)
+    self.secrets = secretsContext.store(directory: secretsDirectory)
     fingerprints = KeyedFingerprinter(
       key: try FingerprintKeyFile(environment: environment).key(), secrets: self.secrets)
     connections = try await HostConnections(
@@ -88,7 +88,7 @@ package struct CommandContext {
 
   /// Returns the current plan and the applied state stored on the hosts; `path` receives the raw observation.
   package func plan(
-    keepingAnswersAt path: String? = nil, isUnattended: Bool = false
+    savingFactsTo path: String? = nil, isUnattended: Bool = false
   ) async throws -> (plan: Plan, applied: AppliedState) {
     let observation = try await observe()
     let warnings = try await runPreflights(observation)
@@ -105,7 +105,7 @@ package struct CommandContext {
     var changedInFiles: Set<ResourceAddress> = []
     for index in plan.changes.indices
     where plan.changes[index].action != .none
-      && !Catalogue.changingByThemselves.contains(plan.changes[index].address.kind)
+      && !Catalogue.selfDriftingTypes.contains(plan.changes[index].address.kind)
     {
       let change = plan.changes[index]
       let origin = applied.origin(of: change, in: steps, sources: project.digest)

@@ -17,7 +17,7 @@ extension ConnectionSettings {
   /// Prompts for passwords, and returns the hosts with those passwords set where the inventory has none.
   ///
   /// - Throws: a `Diagnostic` when there is no terminal.
-  func givingPasswords(
+  func addingPasswords(
     to hosts: [Host], asking prompter: any Prompter = TerminalPrompter()
   ) async throws(Diagnostic) -> [Host] {
     let login = askPass ? try await answer(to: "login password: ", from: prompter) : nil

@@ -29,7 +29,7 @@ package struct HostConnections {
       }
       guard conflicts.isEmpty else { throw Diagnostics(conflicts) }
     }
-    let hosts = try await options.givingPasswords(to: known)
+    let hosts = try await options.addingPasswords(to: known)
     let hidden = hosts.filter { $0.connection.secrets[.address] != nil }.map(\.name)
     let log = ConnectionLog(level: options.logLevel, hiding: Set(hidden))
     let hostKeys: HostKeyPolicy = options.acceptNewHostKeys ? .acceptNew : .strict
@@ -52,7 +52,7 @@ package struct HostConnections {
   ) async throws {
     try await self.init(
       inventory.hosts.filter { names?.contains($0.name) ?? true }, options,
-      secrets: SecretsContext(inventory).store(folder: "secrets"))
+      secrets: SecretsContext(inventory).store(directory: "secrets"))
   }
 
   /// Reads facts for a read-only command, then closes all sessions.

@@ -111,9 +111,9 @@ extension SecretsContext {
   }
 
   /// Returns the store that resolves the secrets of a plan.
-  package func store(folder: String) -> CombinedSecretStore {
+  package func store(directory: String) -> CombinedSecretStore {
     CombinedSecretStore(
-      folder: FolderSecretStore(folder: folder), files: spec?.files.map(\.value) ?? [],
+      folder: FolderSecretStore(folder: directory), files: spec?.files.map(\.value) ?? [],
       sopsSecrets: SOPSSecrets(opener), vaultedValues: vaultedValues,
       identities: ClusterAgeIdentities(findings))
   }

@@ -72,7 +72,7 @@ extension FaultRequest {
   /// Resolves the requests against the hosts and steps of a plan.
   ///
   /// - Throws: an error for each unknown host or step, with the closest name as a suggestion.
-  package static func place(
+  package static func resolve(
     _ requests: [FaultRequest], in setup: SimulationSetup
   ) throws(Diagnostics) -> [SimulatedFault] {
     try collect(requests) { (request) throws(Diagnostic) in try request.resolved(in: setup) }

@@ -49,7 +49,7 @@ extension ApplyOptions {
   }
 
   /// Rejects `--limit`, `--target` and tags for a command that must not run partially.
-  func validateWhole(_ command: String) throws {
+  func rejectFilters(_ command: String) throws {
     guard project.limit == nil, project.target.isEmpty, project.tags.isEmpty,
       project.skipTags.isEmpty
     else {

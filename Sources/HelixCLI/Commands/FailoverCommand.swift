@@ -49,7 +49,7 @@ struct FailoverOptions: ParsableArguments {
   var takeOver = false
 
   var choices: FailoverChoices {
-    FailoverChoices(snapshot: snapshot, place: place, takeOver: takeOver)
+    FailoverChoices(snapshot: snapshot, activeSite: place, takeOver: takeOver)
   }
 }
 
@@ -67,7 +67,7 @@ struct FailoverPlanCommand: AsyncParsableCommand {
   @OptionGroup var failover: FailoverOptions
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.validateWhole("failover plan") }
+  func validate() throws { try options.rejectFilters("failover plan") }
 
   func run() async throws {
     try await options.withInterface { ui in
@@ -97,7 +97,7 @@ struct FailoverApplyCommand: AsyncParsableCommand {
   @OptionGroup var failover: FailoverOptions
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.validateWhole("failover apply") }
+  func validate() throws { try options.rejectFilters("failover apply") }
 
   func run() async throws {
     try await options.withInterface { ui in
@@ -124,7 +124,7 @@ struct FailoverDrillCommand: AsyncParsableCommand {
   @OptionGroup var failover: FailoverOptions
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.validateWhole("failover drill") }
+  func validate() throws { try options.rejectFilters("failover drill") }
 
   func run() async throws {
     try await options.withInterface { ui in
@@ -151,7 +151,7 @@ struct FailoverBackCommand: AsyncParsableCommand {
   @OptionGroup var failover: FailoverOptions
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.validateWhole("failover back") }
+  func validate() throws { try options.rejectFilters("failover back") }
 
   func run() async throws {
     try await options.withInterface { ui in

@@ -37,7 +37,8 @@ struct HistoryCommand: AsyncParsableCommand {
     let end = reading.lines.compactMap { line in
       if case .runEnded(let end) = line.event { end } else { nil }
     }.last
-    let rest = RunText.rest(leftOut: end?.leftOut ?? [], takenBack: end?.takenBack ?? [])
+    let rest = RunText.rest(
+      leftOut: end?.leftOut ?? [], rolledBackHosts: end?.rolledBackHosts ?? [])
     return [
       entry.started, end?.verdict.rawValue ?? (isRunning ? "running" : "cut off"),
       end.map { "\(Int($0.seconds.rounded())) s" } ?? "", start?.command ?? "", start?.user ?? "",

@@ -24,7 +24,7 @@ struct NodeRemoveCommand: AsyncParsableCommand {
 
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.validateWhole("node remove") }
+  func validate() throws { try options.rejectFilters("node remove") }
 
   func run() async throws {
     try await options.apply("node remove", RemoveNodes(names: names, isLost: false))

@@ -43,7 +43,7 @@ struct PlanCommand: AsyncParsableCommand {
       let session = try await options.context(
         playbooks: playbooks, events: MultiplexEventSink([Progress(console), answers]))
       let project = session.project
-      let plan = try await session.plan(keepingAnswersAt: keepAnswers).plan
+      let plan = try await session.plan(savingFactsTo: keepAnswers).plan
       await session.close()
       let saved = SavedPlan(
         request: project.request, sources: project.sources, hosts: project.hosts, plan: plan,

@@ -35,7 +35,7 @@ struct PoolListCommand: AsyncParsableCommand {
             remedy: "docs/linode.md shows how to write one"))
       }
       let query = try PoolQuery(cluster, spec, inventory: inventory)
-      let store = SecretsContext(inventory).store(folder: secrets.secrets)
+      let store = SecretsContext(inventory).store(directory: secrets.secrets)
       let requests = query.requestsToServers
       let connections = try await HostConnections(
         inventory.hosts.filter { requests[$0.name] != nil }, connection.settings(), secrets: store)
@@ -70,7 +70,7 @@ struct PoolScaleCommand: AsyncParsableCommand {
 
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.validateWhole("pool scale") }
+  func validate() throws { try options.rejectFilters("pool scale") }
 
   func run() async throws {
     try await options.apply("pool scale", ScalePool(name: name, size: count))

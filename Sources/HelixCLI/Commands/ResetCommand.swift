@@ -25,7 +25,7 @@ struct ResetCommand: AsyncParsableCommand {
   func validate() throws {
     var withoutLimit = options
     withoutLimit.project.limit = nil
-    try withoutLimit.validateWhole("reset")
+    try withoutLimit.rejectFilters("reset")
   }
 
   func run() async throws {

@@ -22,7 +22,7 @@ struct TokenRotateCommand: AsyncParsableCommand {
 
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.validateWhole("token rotate") }
+  func validate() throws { try options.rejectFilters("token rotate") }
 
   func run() async throws {
     try await options.apply("token rotate", RotateToken())
@@ -49,7 +49,7 @@ struct SecretsEncryptRotateKeysCommand: AsyncParsableCommand {
 
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.validateWhole("secrets-encrypt rotate-keys") }
+  func validate() throws { try options.rejectFilters("secrets-encrypt rotate-keys") }
 
   func run() async throws {
     try await options.withInterface { ui in
@@ -78,7 +78,7 @@ struct CertificateRotateCommand: AsyncParsableCommand {
 
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.validateWhole("certificate rotate") }
+  func validate() throws { try options.rejectFilters("certificate rotate") }
 
   func run() async throws {
     try await options.apply("certificate rotate", RotateCertificates())
@@ -98,7 +98,7 @@ struct CertificateRotateCACommand: AsyncParsableCommand {
 
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.validateWhole("certificate rotate-ca") }
+  func validate() throws { try options.rejectFilters("certificate rotate-ca") }
 
   func run() async throws {
     try await options.apply("certificate rotate-ca", RotateAuthorities())

@@ -55,7 +55,7 @@ struct SimulateCommand: AsyncParsableCommand {
       let plan = try await Plan.read(plans, options, console)
       let setup = SimulationSetup(plan)
       let batch = SimulationBatch(
-        setup: setup, faults: faults.isEmpty ? nil : try FaultRequest.place(requests, in: setup),
+        setup: setup, faults: faults.isEmpty ? nil : try FaultRequest.resolve(requests, in: setup),
         parallelism: parallelism.parallelism, seed: seed,
         runs: runs ?? (faults.isEmpty ? 1000 : 1))
       let report = batch.report

@@ -45,7 +45,7 @@ struct UnlockCommand: AsyncParsableCommand {
       }
       let connections = try await HostConnections(
         inventory.hosts, connection.settings(),
-        secrets: SecretsContext(inventory).store(folder: secrets.secrets))
+        secrets: SecretsContext(inventory).store(directory: secrets.secrets))
       let lock = ClusterLock(
         cluster: cluster.name.value, servers: cluster.k3s.servers, agents: cluster.k3s.agents,
         others: inventory.hosts.map(\.name), shells: connections.shells, run: .here("unlock"))

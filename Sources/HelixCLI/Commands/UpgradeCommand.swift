@@ -58,7 +58,7 @@ struct UpgradeStatusCommand: AsyncParsableCommand {
 
   private func once(_ inquiry: Inquiry, _ console: Console) async throws -> UpgradeStatus {
     switch try await inquiry() {
-    case .silence(let why): throw Failure(.failed, why)
+    case .unavailable(let why): throw Failure(.failed, why)
     case .answered(let status):
       console.answer(
         json
@@ -77,7 +77,7 @@ struct UpgradeStatusCommand: AsyncParsableCommand {
       ask: inquiry,
       show: { answer in
         switch answer {
-        case .silence(let why): console.report([why])
+        case .unavailable(let why): console.report([why])
         case .answered(let status):
           let text = UpgradeStatusText(style: console.output).render(status)
           console.answer(text, after: isFirst || !isTerminal ? "" : Self.home)
@@ -160,7 +160,7 @@ struct UpgradeWatch {
 
   /// A lack of answers is shown once, even if its reason changes.
   private func isNews(_ answer: UpgradeStatus.Answer, after last: UpgradeStatus.Answer?) -> Bool {
-    if case .silence = answer, case .silence? = last { return false }
+    if case .unavailable = answer, case .unavailable? = last { return false }
     return answer != last
   }
 }

@@ -74,12 +74,13 @@ extension RunText {
     case .partlyDone where summary.failures.isEmpty: break
     case .partlyDone: lines.append("Resolve what failed, then apply again: \(Self.again)")
     }
-    lines += [Self.rest(leftOut: summary.leftOut, takenBack: summary.takenBack)].compactMap(\.self)
+    lines += [Self.rest(leftOut: summary.leftOut, rolledBackHosts: summary.rolledBackHosts)]
+      .compactMap(\.self)
     return lines.map { $0 + "\n" }.joined()
   }
 
   /// Where not everything was done; nil where it was.
-  static func rest(leftOut: [LeftOut], takenBack: [HostName]) -> String? {
+  static func rest(leftOut: [LeftOut], rolledBackHosts: [HostName]) -> String? {
     let described = { (left: LeftOut) in
       left.host + (left.reason.map { " (\(printable($0)))" } ?? "")
     }
@@ -87,8 +88,8 @@ extension RunText {
     let names = leftOut.filter { !scopes.contains($0.host) }.map(described)
     let others = leftOut.filter { scopes.contains($0.host) }.map(described)
     let parts = [
-      takenBack.isEmpty
-        ? nil : "taken back on \(takenBack.map(\.rawValue).joined(separator: ", "))",
+      rolledBackHosts.isEmpty
+        ? nil : "taken back on \(rolledBackHosts.map(\.rawValue).joined(separator: ", "))",
       names.isEmpty
         ? nil : "\(counted(names.count, "host")) left out: \(names.joined(separator: ", "))",
       others.isEmpty ? nil : "changes deferred in: \(others.joined(separator: ", "))",

@@ -104,7 +104,9 @@ extension StatusTable {
 
   private func fsync(_ node: StatusReport.Node) -> Cell {
     guard let milliseconds = node.etcd?.fsync99Milliseconds else { return ("-", nil) }
-    return ("\(milliseconds) ms", milliseconds > StatusReport.slowestDisk ? .yellow : nil)
+    return (
+      "\(milliseconds) ms", milliseconds > StatusReport.fsyncWarningMilliseconds ? .yellow : nil
+    )
   }
 
   private func clock(_ node: StatusReport.Node, _ report: StatusReport) -> Cell {
@@ -118,7 +120,7 @@ extension StatusTable {
   private func certificate(_ node: StatusReport.Node) -> Cell {
     guard let days = node.certificate?.days else { return ("-", nil) }
     if days < 0 { return ("expired", .red) }
-    return ("\(days) d", days < StatusReport.shortestCertificate ? .yellow : nil)
+    return ("\(days) d", days < StatusReport.certificateWarningDays ? .yellow : nil)
   }
 
   private func disk(_ node: StatusReport.Node) -> Cell {

@@ -121,7 +121,7 @@ extension StatusText {
     case .free: return [("lock", "")]
     case .live:
       let text = style.paint("held for \(span(holder.held)) by \(who)", .cyan)
-      guard !lock.isWhole else { return [("lock", text)] }
+      guard !lock.hasMajority else { return [("lock", text)] }
       let servers = "\(lock.servers.count) of \(counted(lock.copies, "server"))"
       return [("lock", text), ("", "on \(servers), which is no majority")]
     case .gone: return [("lock", "left behind by \(who), whose process is gone")]
@@ -207,7 +207,7 @@ struct UpgradeStatusText {
         return style.paint("Not healthy.", .yellow)
           + " \(all) nodes run \(status.hop); not ready: \(nameRanges(silent)).\n"
       }
-      return style.paint(status.isBegun ? "In progress." : "Not started.", .yellow)
+      return style.paint(status.hasStarted ? "In progress." : "Not started.", .yellow)
         + " \(done) of \(all) nodes run \(status.hop)\(way).\n"
     case .stuck:
       return style.paint("Stuck.", .red) + " \(done) of \(all) nodes run \(status.hop)\(way).\n"

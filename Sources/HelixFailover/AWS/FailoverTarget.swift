@@ -46,7 +46,7 @@ package struct FailoverTarget: Sendable {
   }
 
   /// - Throws: `Diagnostics` when the target's platform cannot restore an etcd snapshot.
-  package func refuseOthersThanEC2() throws(Diagnostics) {
+  package func requireEC2() throws(Diagnostics) {
     guard target.platform != .ec2 else { return }
     throw Diagnostics(
       Diagnostic(

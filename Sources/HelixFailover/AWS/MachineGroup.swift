@@ -8,8 +8,8 @@ struct MachineGroup: Resource {
     /// The given number of machines are running.
     case run(Int)
     /// The machines are stopped and keep their disks while another site is active.
-    case pause
-    case end
+    case stop
+    case terminate
   }
 
   let name: String
@@ -73,13 +73,13 @@ struct MachineGroup: Resource {
         change(
           running, size, "its machines are needed", [start(size), waitUntilRunning(size)])
       )
-    case .pause:
+    case .stop:
       guard let now, now.states.contains(where: { $0 != "stopped" }) else {
         return .unchanged(reason: "no machine runs")
       }
       return .change(
         change(running, 0, "the cluster goes on elsewhere", [stop, waitUntilStopped]))
-    case .end:
+    case .terminate:
       guard let now, now.wanted > 0 || !now.states.isEmpty else {
         return .unchanged(reason: "it has no machines")
       }
@@ -96,7 +96,8 @@ struct MachineGroup: Resource {
     ResourceChange(
       .update, fields: [FieldChange("machines", before: "\(before)", after: "\(after)")],
       reason: reason,
-      disruption: purpose == .end ? "deletes its machines, with the volumes on their disks" : nil,
+      disruption: purpose == .terminate
+        ? "deletes its machines, with the volumes on their disks" : nil,
       steps: [
         step("resize", "bring \(name) to \(after) running machines", on: .aws, instructions)
       ])

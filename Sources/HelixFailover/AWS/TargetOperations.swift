@@ -53,7 +53,7 @@ struct StopMachines: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.groups { _ in .pause }
+    target.groups { _ in .stop }
   }
 }
 
@@ -64,7 +64,7 @@ struct TerminateMachines: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.groups { _ in .end }
+    target.groups { _ in .terminate }
   }
 }
 

@@ -176,7 +176,7 @@ final class FailoverSites: ClusterSites {
     try await apply("let all nodes join", nil, at: loadSite(site), skipsUnreachableHosts: true)
   }
 
-  func sendUsers(to site: String) async throws {
+  func switchTraffic(to site: String) async throws {
     let isHome = site == ClusterRecord.home
     let addresses = try await isHome ? homeAddresses : addresses(of: site)
     try await apply(
@@ -184,7 +184,7 @@ final class FailoverSites: ClusterSites {
       at: home)
   }
 
-  func endMachines(exceptOf site: String) async throws {
+  func terminateMachines(except site: String) async throws {
     for other in home.inventory.aws?.targets ?? []
     where other.platform == .ec2 && other.name.value != site {
       let name = other.name.value
@@ -194,9 +194,9 @@ final class FailoverSites: ClusterSites {
     }
   }
 
-  func rehearse(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws {
+  func drill(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws {
     // Clean up after an earlier drill.
-    try await endMachines(exceptOf: ClusterRecord.home)
+    try await terminateMachines(except: ClusterRecord.home)
     phases = []
     try await startMachines(of: site, for: .quietDrill)
     try await verify(snapshot, at: site)

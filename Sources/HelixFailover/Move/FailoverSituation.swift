@@ -64,7 +64,7 @@ extension Failover {
 
   /// Returns the repair that `--place` asks for.
   func repair(_ survey: SiteSurvey) throws -> RecordRepair? {
-    guard let site = choices.place else { return nil }
+    guard let site = choices.activeSite else { return nil }
     let request = RecordRepair.Request(
       cluster: cluster, site: site, target: name,
       snapshots: try snapshots.newestOfEach([ClusterRecord.home] + file.targets),
@@ -113,7 +113,7 @@ extension Failover {
     }
     // The target's machines are running and may be serving traffic.
     if case .snapshot(let snapshot) = origin, !isHome, record.stage == .serving,
-      situation.state == .silent
+      situation.state == .down
     {
       throw Failure(.refused, unreachableRefusal(record.place, situation, snapshot))
     }

@@ -56,7 +56,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   package init(cluster: String) { self.cluster = cluster }
 
   /// Whether a drill is allowed, which requires that no failover target has the cluster's data.
-  package var mayRehearse: Bool { stage == .serving && destination == nil && place == Self.home }
+  package var allowsDrill: Bool { stage == .serving && destination == nil && place == Self.home }
 
   /// The command that resumes the move in progress; nil if there is none.
   package var nextCommand: String? {
@@ -88,7 +88,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   /// The observed state of a site.
   package enum SiteState: Sendable {
     case running
-    case silent
+    case down
     /// The site has no cluster data: its machines were deleted, or are new.
     case gone
   }

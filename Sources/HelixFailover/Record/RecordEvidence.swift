@@ -45,7 +45,7 @@ package struct RecordEvidence: Hashable, Sendable {
     var record = ClusterRecord(cluster: cluster)
     record.number = generation ?? 0
     record.place = site
-    if state == .silent || targetsWithMachines.contains(where: { $0 != site }) {
+    if state == .down || targetsWithMachines.contains(where: { $0 != site }) {
       record.destination = site
       record.target = site == ClusterRecord.home ? target : site
     }

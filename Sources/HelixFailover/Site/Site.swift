@@ -29,7 +29,7 @@ struct Site {
   }
 
   var secrets: any SecretStore {
-    SecretsContext(inventory).store(folder: settings.secretsDirectory)
+    SecretsContext(inventory).store(directory: settings.secretsDirectory)
   }
 
   private func observe(
@@ -82,7 +82,7 @@ struct Site {
 
 extension StatusReport {
   /// The state of the site; a failover also marks empty hosts, which makes their status unclear rather than new.
-  var siteState: ClusterRecord.SiteState { mayServe ? .running : hasNoData ? .gone : .silent }
+  var siteState: ClusterRecord.SiteState { mayServe ? .running : hasNoData ? .gone : .down }
 
   /// Whether k3s runs on a server, with or without quorum.
   var runsK3s: Bool {

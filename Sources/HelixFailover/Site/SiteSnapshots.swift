@@ -30,7 +30,7 @@ struct SiteSnapshots {
 
   private func bucket(of site: String) -> SnapshotBucket {
     var own = bucket
-    if site != ClusterRecord.home { own.folder = TargetHostsFile.folder(of: site) }
+    if site != ClusterRecord.home { own.folder = TargetHostsFile.snapshotDirectory(of: site) }
     return own
   }
 

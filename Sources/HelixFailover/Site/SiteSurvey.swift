@@ -34,7 +34,7 @@ package struct SiteSurvey {
     let machines = try machines(of: site)
     for server in machines.all where server.role == .server { _ = try server.requiredHostKey() }
     // Stopped machines keep their data.
-    return machines.stopped > 0 ? .silent : .gone
+    return machines.stopped > 0 ? .down : .gone
   }
 
   /// Returns the sites where k3s runs although the record names them neither as active nor for a drill.

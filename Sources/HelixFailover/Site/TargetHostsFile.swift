@@ -97,7 +97,7 @@ struct TargetHostsFile {
       ? "" : ", kubeconfig: .helix-infra/kubeconfig-drill"
     let settings =
       switch purpose {
-      case .failover: ", server-config: { etcd-s3-folder: \(Self.folder(of: target)) }"
+      case .failover: ", server-config: { etcd-s3-folder: \(Self.snapshotDirectory(of: target)) }"
       case .quietDrill:
         ", server-config: { disable-scheduler: true, etcd-disable-snapshots: true }"
       case .drill: ", server-config: { etcd-s3-folder: \(Self.drillDirectory) }"
@@ -106,7 +106,7 @@ struct TargetHostsFile {
   }
 
   /// Returns the target's own snapshot directory; a primary site that comes back would save stale snapshots.
-  static func folder(of target: String) -> String { "helix-\(target)" }
+  static func snapshotDirectory(of target: String) -> String { "helix-\(target)" }
 
   /// The directory for the snapshots of drills, so that they are not mistaken for production snapshots.
   private static let drillDirectory = "helix-drill"

@@ -74,7 +74,8 @@ extension Inventory {
       guard let first = seen.first ?? views.first?.inventory.host(host.name) else { continue }
       inventory.hosts[position].connection = first.connection
       inventory.hosts[position].connectionProblems = first.connectionProblems
-      for other in seen.dropFirst() where other.connection.unplaced != first.connection.unplaced {
+      for other in seen.dropFirst()
+      where other.connection.withoutLocations != first.connection.withoutLocations {
         problems.append(Self.differs(first, other))
       }
     }

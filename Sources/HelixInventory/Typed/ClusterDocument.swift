@@ -97,7 +97,7 @@ enum ClusterDocument {
     spec.kubeconfig = kubeconfig(top)
     spec.upgrade = UpgradeDocument.spec(top.fields("upgrade"))
     spec.osUpdate = OSUpdateDocument.spec(top.fields("os-update"))
-    spec.turns = TurnsDocument.spec(top.fields("turns"), in: hosts)
+    spec.rollout = TurnsDocument.spec(top.fields("turns"), in: hosts)
     spec.secrets = secrets(top.fields("secrets"), manifests: read)
     spec.manifests = top.fields("manifests").map { ManifestsDocument.spec($0, objects) }
     return spec

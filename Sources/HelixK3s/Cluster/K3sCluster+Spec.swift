@@ -51,7 +51,7 @@ extension K3sCluster {
     agentSettings = agent
     self.hostSettings = hostSettings
     upgrade = spec.upgrade
-    turns = spec.turns
+    rollout = spec.rollout
     kubeconfig = spec.kubeconfig
     givenRoles = given
     images = spec.k3s.images

@@ -35,7 +35,7 @@ package struct K3sCluster: Sendable {
   /// The upgrade settings; nil if cluster.yaml has none.
   package var upgrade: UpgradeSpec?
   /// The canary period and the hooks of rollouts.
-  package var turns = RolloutSpec()
+  package var rollout = RolloutSpec()
   var kubeconfig: KubeconfigSpec?
   /// Image archives in addition to those of k3s; nil if nodes get none.
   package var images: [String]?
@@ -59,7 +59,7 @@ package struct K3sCluster: Sendable {
     package var clusterState: [FactQuery]
   }
 
-  package static func recoversFirst(_ node: String) -> Diagnostic {
+  package static func waitsForQuorum(_ node: String) -> Diagnostic {
     Diagnostic(
       "\(node) waits until etcd has its quorum again",
       reason: "no server answers for the cluster now",
@@ -111,7 +111,7 @@ package struct K3sCluster: Sendable {
   }
 
   /// Whether k3s provides the network plugin; otherwise nodes are not ready until one is installed.
-  package var bringsNetwork: Bool { serverSettings["flannel-backend"]?.texts != ["none"] }
+  package var providesNetwork: Bool { serverSettings["flannel-backend"]?.texts != ["none"] }
 
   /// The check that counts etcd's voting members just before a step that may stop one.
   var quorumCheck: QuorumCheck {
@@ -138,7 +138,7 @@ extension K3sCluster {
   func rolloutEnd(of host: HostName, _ role: K3sNodeRole) -> [ResourceAddress] {
     [ClusterState.service(host)]
       + (cordons(role) ? [ResourceAddress(host: host, kind: K3sUncordon.kind)] : [])
-      + (turns.hasCommands ? [NodeHooks.after(host, .restart)] : [])
+      + (rollout.hasCommands ? [NodeHooks.after(host, .restart)] : [])
   }
 
   /// Returns whether nodes of a role are cordoned during their upgrade.

@@ -35,7 +35,7 @@ package struct K3sNode: Sendable {
       prerequisites.append(rotation.address)
     }
     if role == .server, cluster.upgradesOverSSH { prerequisites.append(ClusterSnapshot.address) }
-    if cluster.turns.hasCommands { prerequisites.append(NodeHooks.before(host, .restart)) }
+    if cluster.rollout.hasCommands { prerequisites.append(NodeHooks.before(host, .restart)) }
     if cluster.cordons(role) { prerequisites.append(address(K3sDrain.kind)) }
     return prerequisites
   }

@@ -127,7 +127,7 @@ package struct NodeTaint: Sendable, Hashable, Comparable {
   /// Whether Kubernetes adds and removes the taint itself.
   ///
   /// The controller's jobs already tolerate a cordon, and should wait on an unhealthy node.
-  package var isPassing: Bool { key.hasPrefix("node.kubernetes.io/") }
+  package var isTransient: Bool { key.hasPrefix("node.kubernetes.io/") }
 
   /// Returns tolerations for the taints that an operator has set, one per key and effect.
   ///
@@ -135,7 +135,8 @@ package struct NodeTaint: Sendable, Hashable, Comparable {
   package static func tolerations(of taints: [NodeTaint]) -> [ManifestValue] {
     var seen: Set<[String]> = []
     return taints.sorted().filter {
-      !$0.isPassing && $0.effect != "PreferNoSchedule" && seen.insert([$0.key, $0.effect]).inserted
+      !$0.isTransient && $0.effect != "PreferNoSchedule"
+        && seen.insert([$0.key, $0.effect]).inserted
     }.map { taint in
       ["key": .text(taint.key), "operator": "Exists", "effect": .text(taint.effect)]
     }

@@ -7,7 +7,7 @@ package struct LiveNode: Sendable, Hashable {
   package var version: K3sVersion?
   package var isReady: Bool
   /// Whether its kubelet reports to the cluster, as it also does while the node waits for a network plugin.
-  package var isHeard: Bool
+  package var isReporting: Bool
   /// The etcd membership; nil if the node is not a member.
   package var etcd: EtcdMember?
   package var isVoter: Bool? { etcd?.isVoter }
@@ -20,9 +20,9 @@ package struct LiveNode: Sendable, Hashable {
   /// The cloud provider's ID of the machine, such as `linode://123`.
   package var providerID: String?
   /// The type of change for which the before hooks have run; nil once the after hooks have finished.
-  package var turn: String?
+  package var pendingHooks: String?
   /// Whether the after-all hooks of an earlier run are still pending.
-  package var owesAfterAll = false
+  package var hasPendingAfterAll = false
   /// A server's stage in the rotation of the Secrets encryption key, and a hash of its keys: `rotate-2c26b4…`.
   package var secretsKeys: String?
   /// Its InternalIP addresses.
@@ -63,11 +63,11 @@ package struct NodeList: Sendable, Hashable {
       }
       nodes[String(cells[1])] = LiveNode(
         machineID: String(cells[2]), version: K3sVersion(cells[3]), isReady: cells[4] == "True",
-        isHeard: cells[4] == "True" || cells[4] == "False",
+        isReporting: cells[4] == "True" || cells[4] == "False",
         etcd: EtcdMember(cell: cells[5]),
         isCordoned: cells.count > 6 && cells[6] == "true", cordonedFor: text(cells, 7),
-        pool: text(cells, 8), providerID: text(cells, 9), turn: text(cells, 10),
-        owesAfterAll: text(cells, 11) != nil, secretsKeys: text(cells, 12),
+        pool: text(cells, 8), providerID: text(cells, 9), pendingHooks: text(cells, 10),
+        hasPendingAfterAll: text(cells, 11) != nil, secretsKeys: text(cells, 12),
         addresses: words(of: text(cells, 13) ?? ""))
     }
     switch ending {
@@ -92,8 +92,8 @@ package struct NodeList: Sendable, Hashable {
     let ours = nodes.sorted { $0.key < $1.key }.flatMap { name, node in
       [
         node.cordonedFor.map { _ in "\(name) cordoned" },
-        node.turn.map { "\(name) away for \($0)" },
-        node.owesAfterAll ? "\(name) owes after-all" : nil,
+        node.pendingHooks.map { "\(name) away for \($0)" },
+        node.hasPendingAfterAll ? "\(name) owes after-all" : nil,
       ].compactMap(\.self)
     }
     return (["answers"] + descriptions + ours).joined(separator: ", ")

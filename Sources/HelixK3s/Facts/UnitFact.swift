@@ -106,7 +106,7 @@ package struct InstalledBinary: Sendable, Hashable {
 /// A host's clock and, if known, the local clock when the query was sent, both in seconds since 1970.
 package struct ClockReading: Sendable, Hashable {
   package var host: Int
-  package var asker: Int?
+  package var local: Int?
 
   /// The clock skew, in seconds, that k3s tolerates before certificates appear not yet valid.
   package static let tolerance = 30
@@ -116,7 +116,7 @@ package struct ClockReading: Sendable, Hashable {
     parse: parse, summary: \.summary)
 
   /// The offset from the local clock, which makes hosts that were queried at different times comparable.
-  package var offset: Int { host - (asker ?? 0) }
+  package var offset: Int { host - (local ?? 0) }
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> ClockReading {
@@ -124,12 +124,12 @@ package struct ClockReading: Sendable, Hashable {
     guard let first = numbers.first, let host = first else {
       throw Diagnostic("the host did not report the time", reason: "date +%s printed no number")
     }
-    return ClockReading(host: host, asker: numbers.count > 1 ? numbers[1] : nil)
+    return ClockReading(host: host, local: numbers.count > 1 ? numbers[1] : nil)
   }
 
   // Omits the time itself, which differs on every read.
   private var summary: String {
-    guard asker != nil else { return "a clock" }
+    guard local != nil else { return "a clock" }
     return abs(offset) <= Self.tolerance ? "in time" : "off by more than \(Self.tolerance) s"
   }
 }

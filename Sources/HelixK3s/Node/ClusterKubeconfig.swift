@@ -42,7 +42,7 @@ struct ClusterKubeconfig: Resource {
         Diagnostic("no server of \(cluster.name) has a kubeconfig yet", at: spec.path.location)
       )
     }
-    if let local, !spec.merge, local.clusters > 1 || !local.namesOurs {
+    if let local, !spec.merge, local.clusters > 1 || !local.hasOwnEntry {
       return .refused(containsOtherClusters)
     }
     let renews = [.certificates, .authorities].contains(cluster.rotation?.subject)
@@ -99,7 +99,7 @@ struct ClusterKubeconfig: Resource {
     _ local: KubeconfigContent, _ rewrite: KubeconfigRewrite, _ source: HostName,
     _ facts: inout FactReader
   ) throws(Diagnostic) -> Bool {
-    guard local.namesOurs, local.entryServer != rewrite.server else { return false }
+    guard local.hasOwnEntry, local.entryServer != rewrite.server else { return false }
     guard let ca = local.entryCA else { return true }
     return try facts.read(KubeconfigContent.served(rewrite), on: source)?.values.contains(ca)
       != true

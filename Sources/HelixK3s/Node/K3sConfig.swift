@@ -12,7 +12,7 @@ struct K3sConfig: CorrectableResource {
   var mayNeedCorrections: Bool { true }
 
   var ownFacts: [FactQuery] {
-    let arguments = PartArguments(node).unknown.map { FactQuery($0, on: node.host) }
+    let arguments = ComponentArguments(node).unknown.map { FactQuery($0, on: node.host) }
     let certificate = CertificateName(node).map { FactQuery($0.validity, on: node.host) }
     return NodeSettings.facts(of: node) + [arguments, certificate].compactMap(\.self)
   }
@@ -24,7 +24,7 @@ struct K3sConfig: CorrectableResource {
     let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
     let machine = try facts.read(MachineFacts.fact, on: node.host)
     let fingerprints = facts.fingerprints
-    let arguments = PartArguments(node)
+    let arguments = ComponentArguments(node)
     var unknown: [String: String] = [:]
     if let fact = arguments.unknown { unknown = try facts.read(fact, on: node.host) }
     return try node.compareInCluster(&facts) { [unknown] (facts, context) throws(Diagnostic) in
@@ -67,8 +67,8 @@ struct K3sConfig: CorrectableResource {
         let file = Self.file(wanted)
         return self.replace([file], context) { change([file.instruction($0)]) }
       case .joinConfig, .readOnceKeys:
-        return PartOutcome(.change(change(Self.quietly(wanted, on: self.node.role))))
-      case .mode: return PartOutcome(.change(change([keepToRoot(K3sPaths.config)])))
+        return PartOutcome(.change(change(Self.writeWithoutRestart(wanted, on: self.node.role))))
+      case .mode: return PartOutcome(.change(change([restrictToRoot(K3sPaths.config)])))
       }
     }
   }
@@ -147,7 +147,7 @@ struct K3sConfig: CorrectableResource {
   }
 
   /// Writes the config with the unit's modification time, so that no restart appears to be pending.
-  static func quietly(_ settings: K3sSettings, on role: K3sNodeRole) -> [Instruction] {
+  static func writeWithoutRestart(_ settings: K3sSettings, on role: K3sNodeRole) -> [Instruction] {
     [
       file(settings).instruction(.inPlace),
       .run(script: "touch -r \(K3sPaths.unit(role)) \(K3sPaths.config)"),

@@ -65,8 +65,8 @@ struct K3sDrain: K3sResource {
       dependencies: Dependency.on([ClusterState.service(node.host)], .planned),
       steps: [
         step(
-          verb, "\(verb) \(node.name), on \(kubectlHost)", on: kubectlHost, drain.away,
-          undo: [drain.back])
+          verb, "\(verb) \(node.name), on \(kubectlHost)", on: kubectlHost, drain.cordonAndDrain,
+          undo: [drain.uncordon])
       ])
     change.wait(for: context.clusterState.rolloutDependencies(of: node))
     return change
@@ -127,7 +127,7 @@ struct K3sUncordon: K3sResource {
       steps: [
         step(
           "uncordon", "uncordon \(node.name), on \(kubectlHost)", on: kubectlHost,
-          [.wait(ready), drain.back])
+          [.wait(ready), drain.uncordon])
       ])
   }
 }

@@ -26,7 +26,7 @@ struct K3sRegistries: ServicePart {
     }
     return try node.compareInCluster(&facts) { (_, context) throws(Diagnostic) in
       let change = { self.change($0, installed, wanted, isSame: isSame) }
-      if isSame { return PartOutcome(.change(change(keepToRoot(K3sPaths.registries)))) }
+      if isSame { return PartOutcome(.change(change(restrictToRoot(K3sPaths.registries)))) }
       let file = StartupFile.text(
         FileWrite(path: K3sPaths.registries, content: wanted.content, mode: "0600"))
       return self.replace([file], context) { change(file.instruction($0)) }

@@ -91,7 +91,7 @@ extension K3sNode {
       return Outcome(.refused(layout))
     }
     if clusterState.hasLostQuorum {
-      return Outcome(.deferred(K3sCluster.recoversFirst(name)))
+      return Outcome(.deferred(K3sCluster.waitsForQuorum(name)))
     }
     let membership: NodeMembership
     do throws(Obstacle) {

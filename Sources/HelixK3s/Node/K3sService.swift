@@ -53,7 +53,7 @@ package struct K3sService: K3sResource {
         return .unchanged(reason: "running, and part of the cluster")
       }
       if let why = self.upgradeWhileStopped(context) { return .deferred(why) }
-      if need.isRestart, let why = context.clusterState.jobAtWork(on: self.node) {
+      if need.isRestart, let why = context.clusterState.runningUpgradeJob(on: self.node) {
         return .deferred(why)
       }
       var steps = ServiceSteps(
@@ -134,7 +134,7 @@ package struct K3sService: K3sResource {
       warnings: irreversibleUpgradeWarning(context).map { [$0] } ?? [],
       steps: steps.all)
     if need.isRestart {
-      steps.watch = node.cluster.turns.watch
+      steps.watch = node.cluster.rollout.watch
       change.canarySteps = steps.all
       change.confirmationReason = context.state.rolledBack?.confirmationReason(for: files, on: node)
     }

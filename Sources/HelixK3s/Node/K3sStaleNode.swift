@@ -28,13 +28,13 @@ struct K3sStaleNode: K3sResource {
         else { return .unchanged(reason: "the cluster knows no node of this name") }
         return .change(self.removalOfMember(apiServer, context))
       }
-      if stale.isHeard, !stale.machineID.isEmpty, stale.machineID != machine.machineID {
+      if stale.isReporting, !stale.machineID.isEmpty, stale.machineID != machine.machineID {
         return .refused(self.nameIsTaken(stale))
       }
       let unit = context.state.unit(self.node.role)
       let isThisHost = stale.machineID.isEmpty || stale.machineID == machine.machineID
       // A k3s that lost its data and cannot rejoin stays "activating", and sends no heartbeat.
-      if isThisHost, unit.isActive || unit.isStarting && stale.isHeard {
+      if isThisHost, unit.isActive || unit.isStarting && stale.isReporting {
         return .refused(self.runsWithoutData)
       }
       guard let apiServer = context.clusterState.apiServer(for: self.node) else {

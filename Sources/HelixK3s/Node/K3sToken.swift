@@ -153,7 +153,7 @@ package struct K3sToken: CorrectableResource {
     let after = point?.identity == .learned ? point.map { [ClusterState.service($0.server)] } : nil
     let isSame = fields.allSatisfy { $0.name == "mode" }
     func change(_ placement: StartupFile.Placement) -> ResourceChange {
-      let instruction = isSame ? keepToRoot(K3sPaths.token) : file.instruction(placement)
+      let instruction = isSame ? restrictToRoot(K3sPaths.token) : file.instruction(placement)
       return ResourceChange(
         isNew ? .create : .update, fields: fields,
         reason: isNew ? "there is no token file" : "the token file differs",
@@ -243,7 +243,9 @@ extension ClusterState {
     guard let password else { return nil }
     let candidates = serversWithData.filter { states[$0.host]?.tokenPassword != nil }
     let verified = candidates.filter { states[$0.host]?.tokenIsProved == true }
-    return (verified.isEmpty ? candidates : verified).first { states[$0.host]?.tokenPassword != password }
+    return (verified.isEmpty ? candidates : verified).first {
+      states[$0.host]?.tokenPassword != password
+    }
   }
 }
 

@@ -31,7 +31,7 @@ package struct K3sUnit: ServicePart {
         let reason = installed.isOurs ? "the unit is in place" : "another tool's unit does the same"
         return PartOutcome(.unchanged(reason: reason))
       }
-      guard !installed.does(self.node.role) else {
+      guard !installed.runsK3s(self.node.role) else {
         return PartOutcome(.change(self.change(pieces, installed, .inPlace)))
       }
       // The scripts are staged and rolled back together with a new unit.
@@ -47,7 +47,7 @@ package struct K3sUnit: ServicePart {
     ResourceChange(
       installed.text == nil ? .create : .update, fields: pieces.map(\.field),
       reason: installed.text == nil ? "there is no unit" : "the unit or what belongs to it differs",
-      needsRestart: !installed.does(node.role),
+      needsRestart: !installed.runsK3s(node.role),
       steps: [
         step(
           "write", "write \(node.role.service)'s unit on \(node.host)", on: node.host,
@@ -89,7 +89,7 @@ extension K3sUnit {
   }
 
   private func pieces(_ installed: InstalledUnit, _ digest: (String) -> String) -> [Piece] {
-    let unit = installed.does(node.role) ? nil : unitPiece(installed)
+    let unit = installed.runsK3s(node.role) ? nil : unitPiece(installed)
     return [unit, environmentPiece(installed)].compactMap(\.self)
       + scriptPieces(installed, digest) + linkPieces(installed)
   }
@@ -140,7 +140,7 @@ extension K3sUnit {
 
   /// Returns an error if another tool's unit has flags that the config lacks, since adopting it would drop them.
   private func lostFlags(_ installed: InstalledUnit, _ wanted: K3sSettings) -> Diagnostic? {
-    guard !installed.does(node.role) else { return nil }
+    guard !installed.runsK3s(node.role) else { return nil }
     // These paths are the default ones, or the host would have been refused for its layout.
     let owned = Set(ConfigRules.managedKeys.keys).union(["data-dir", "config"])
     let lost = installed.flags.values.filter { key, value in
@@ -166,7 +166,7 @@ extension InstalledUnit {
 
   /// Returns whether the unit runs k3s in the given role: a generated unit must match exactly, and another tool's is
   /// compared by the command that it starts.
-  func does(_ role: K3sNodeRole) -> Bool {
+  func runsK3s(_ role: K3sNodeRole) -> Bool {
     guard let text else { return false }
     if isOurs { return text == NodeScripts.unit(role) }
     return command == [K3sPaths.binary, role.rawValue]

@@ -9,7 +9,7 @@ struct KubeconfigContent: Sendable, Hashable {
   var mode: String
   /// The number of clusters in the file, and whether an entry has this cluster's name.
   var clusters: Int
-  var namesOurs: Bool
+  var hasOwnEntry: Bool
   /// The address and the CA's fingerprint in the cluster entry with our name; nil if unknown.
   var entryServer: String?
   var entryCA: String?
@@ -68,7 +68,7 @@ struct KubeconfigContent: Sendable, Hashable {
     }
     return KubeconfigContent(
       values: Set(lines.all("value")), mode: lines["mode"] ?? "",
-      clusters: lines.number("clusters") ?? 0, namesOurs: lines.has("ours"),
+      clusters: lines.number("clusters") ?? 0, hasOwnEntry: lines.has("ours"),
       entryServer: lines["entry-server"], entryCA: lines["entry-ca"],
       hasNamespace: lines.has("namespace"))
   }

@@ -45,7 +45,8 @@ struct RestartDecision {
     } else {
       let field = FieldChange("state", before: unit.activity, after: "active")
       self.init(
-        context.membership.isMember ? .resume : .start, Self.startReason(unit, node, context), field)
+        context.membership.isMember ? .resume : .start, Self.startReason(unit, node, context), field
+      )
     }
   }
 
@@ -58,7 +59,7 @@ struct RestartDecision {
       .filter { $0 != K3sPaths.registries || node.cluster.registries != nil }
       .map { "\($0) is newer than the process" }
     let reasons = changing + newer
-    guard state.hasUnverifiedFiles, reasons.isEmpty, !clusterState.isWell(node, state) else {
+    guard state.hasUnverifiedFiles, reasons.isEmpty, !clusterState.isHealthy(node, state) else {
       return reasons
     }
     return ["a run was interrupted that has changed it, and it is unhealthy"]
@@ -96,7 +97,7 @@ struct RestartDecision {
       return "the cluster has no such node yet"
     }
     if live.isVoter == false { return "its etcd is not a voter yet" }
-    return live.isReady || !node.cluster.bringsNetwork ? nil : "its node is not ready"
+    return live.isReady || !node.cluster.providesNetwork ? nil : "its node is not ready"
   }
 
   var isRestart: Bool { kind == .restart }

@@ -96,6 +96,6 @@ struct StagedFile {
 }
 
 /// Sets only owner and mode; the modification time is kept, so that the file does not look changed.
-func keepToRoot(_ path: String) -> Instruction {
+func restrictToRoot(_ path: String) -> Instruction {
   .run(script: "chown root: \(path) && chmod 600 \(path)")
 }

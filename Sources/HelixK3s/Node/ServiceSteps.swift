@@ -43,7 +43,7 @@ package struct ServiceSteps {
     // The start does not block, because a k3s that cannot join would block forever. A joining agent is checked from a
     // server instead, which reports more reliably whether its node is registered and ready.
     let waits = role == .server || context.state.hasUnverifiedFiles ? gate.onNode : [gate.runs]
-    return [.run(script: Self.startOrder(unit))] + waits.map { .wait($0) }
+    return [.run(script: Self.startScript(unit))] + waits.map { .wait($0) }
       + (context.state.hasUnverifiedFiles ? [K3sRestart.commit(on: node)] : [])
   }
 
@@ -58,7 +58,7 @@ package struct ServiceSteps {
     role == .agent && !oldTokenSuffices && files.contains { $0.path == K3sPaths.token }
   }
 
-  package static func startOrder(_ unit: String) -> String {
+  package static func startScript(_ unit: String) -> String {
     """
     set -e
     rm -f \(K3sPaths.noRestart)
@@ -109,7 +109,8 @@ extension ServiceSteps {
     guard let firstConfig, let server = node.cluster.managedServers.first else { return nil }
     return service.step(
       "tie", "let \(server.host) rejoin the cluster through \(node.host)", on: server.host,
-      after: [StepID(service.address, verb)], K3sConfig.quietly(firstConfig, on: .server))
+      after: [StepID(service.address, verb)],
+      K3sConfig.writeWithoutRestart(firstConfig, on: .server))
   }
 
   private var cost: QuorumCost? {

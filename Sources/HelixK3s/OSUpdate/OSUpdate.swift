@@ -14,7 +14,7 @@ package struct OSUpdate: K3sResource {
   package var dependencies: [Dependency] {
     let required =
       [node.address(PackageLists.kind)]
-      + (node.cluster.turns.hasCommands ? [NodeHooks.before(node.host, .update)] : [])
+      + (node.cluster.rollout.hasCommands ? [NodeHooks.before(node.host, .update)] : [])
     return Dependency.on(required)
       + Dependency.on(
         node.cluster.managedServers.prefix { $0.host != node.host }.flatMap {
@@ -25,7 +25,7 @@ package struct OSUpdate: K3sResource {
   /// Returns the last resources in the rollout of a host.
   private func rolloutEnd(of host: HostName) -> [ResourceAddress] {
     [ResourceAddress(host: host, kind: Self.kind)]
-      + (node.cluster.turns.hasCommands ? [NodeHooks.after(host, .update)] : [])
+      + (node.cluster.rollout.hasCommands ? [NodeHooks.after(host, .update)] : [])
   }
 
   private var drain: NodeDrain { NodeDrain(node: node, purpose: "update", drain: spec.drain) }
@@ -53,7 +53,7 @@ package struct OSUpdate: K3sResource {
         context.state.unit(self.node.role).isActive
       else { return .deferred(self.notRunning) }
       if let why = self.missing(context.clusterState)
-        ?? context.clusterState.jobAtWork(on: self.node)
+        ?? context.clusterState.runningUpgradeJob(on: self.node)
       {
         return .deferred(why)
       }
@@ -94,7 +94,7 @@ extension OSUpdate {
       fields: [drain.field(context.clusterState.nodes[node.name])] + fields(packages),
       reason: reason(packages),
       disruption: disruption(need, context), steps: steps(need, kubectlHost, context))
-    change.canarySteps = steps(need, kubectlHost, context, watch: node.cluster.turns.watch)
+    change.canarySteps = steps(need, kubectlHost, context, watch: node.cluster.rollout.watch)
     change.rollout =
       context.clusterState.rolloutDependencies(
         of: node, atOnce: node.role == .agent ? spec.concurrency : nil
@@ -120,7 +120,7 @@ extension OSUpdate {
   private func reason(_ packages: PendingPackages) -> String {
     var reasons: [String] = []
     let count = packages.updates.count + packages.removals.count
-    if packages.isHalfDone { reasons.append("an earlier update was interrupted") }
+    if packages.wasInterrupted { reasons.append("an earlier update was interrupted") }
     if count > 0 { reasons.append("\(count) package\(count == 1 ? "" : "s") to update") }
     if packages.rebootIsRequired { reasons.append("the system requires a reboot") }
     if packages.newerKernel != nil { reasons.append("a newer kernel is installed than runs") }
@@ -133,7 +133,7 @@ extension OSUpdate {
     var sequence = [
       step(
         "drain", "\(spec.drain == nil ? "cordon" : "drain") \(node.name), on \(kubectlHost)",
-        on: kubectlHost, drain.away, undo: [drain.back])
+        on: kubectlHost, drain.cordonAndDrain, undo: [drain.uncordon])
     ]
     let health = HealthGate(node: node)
     var gate: [Instruction] = health.onNode.map { .wait($0) }
@@ -174,7 +174,7 @@ extension OSUpdate {
     ready.timeout = 180
     var uncordon = step(
       "uncordon", "uncordon \(node.name), on \(kubectlHost)", on: kubectlHost,
-      after: sequence.prefix(1).map(\.id), [.wait(ready), drain.back])
+      after: sequence.prefix(1).map(\.id), [.wait(ready), drain.uncordon])
     uncordon.follows = sequence.dropFirst().suffix(1).map(\.id)
     return uncordon
   }

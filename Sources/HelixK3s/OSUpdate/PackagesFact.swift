@@ -17,7 +17,7 @@ struct PendingPackages: Sendable, Hashable {
   /// The packages that would be removed because they conflict with an update.
   var removals: [String]
   /// Whether an earlier update was interrupted.
-  var isHalfDone: Bool
+  var wasInterrupted: Bool
   /// The error if apt cannot resolve the update.
   var trouble: String?
   var rebootIsRequired: Bool
@@ -29,7 +29,7 @@ struct PendingPackages: Sendable, Hashable {
   /// The file that apt's own timer, if there is one, and `PackageLists` touch after a refresh.
   static let stamp = "/var/lib/apt/periodic/update-success-stamp"
 
-  var isUpToDate: Bool { updates.isEmpty && removals.isEmpty && !isHalfDone }
+  var isUpToDate: Bool { updates.isEmpty && removals.isEmpty && !wasInterrupted }
 
   /// Whether the system requires a reboot, now or after the updates.
   var asksForReboot: Bool {
@@ -68,7 +68,7 @@ extension PendingPackages {
     }
     return PendingPackages(
       listsAreFresh: age < freshness, updates: updates.sorted { $0.name < $1.name },
-      removals: lines.all("remove").sorted(), isHalfDone: lines.has("half-done"),
+      removals: lines.all("remove").sorted(), wasInterrupted: lines.has("half-done"),
       trouble: lines["trouble"], rebootIsRequired: lines.has("reboot-required"),
       newerKernel: lines["kernel"])
   }
@@ -76,7 +76,7 @@ extension PendingPackages {
   private var summary: String {
     var parts = [listsAreFresh ? "lists of the last day" : "old lists"]
     parts += updates.map { "\($0.name) \($0.after)" } + removals.map { "\($0) goes" }
-    if isHalfDone { parts.append("half done") }
+    if wasInterrupted { parts.append("half done") }
     if let trouble { parts.append(trouble) }
     if rebootIsRequired { parts.append("reboot required") }
     if let newerKernel { parts.append("kernel \(newerKernel)") }

@@ -14,7 +14,7 @@ package enum RolloutUpdateRole: BuiltInRole {
     let cluster = try K3sCluster(
       spec, inventory: inventory, managed: hosts.union(call.earlier[role.name] ?? []),
       given: call.given)
-    try cluster.refuseStrangers(call)
+    try cluster.refuseNonMembers(call)
     let update = spec.osUpdate ?? OSUpdateSpec()
     let all = cluster.nodes(of: call)
     let rollout = all.flatMap { node in

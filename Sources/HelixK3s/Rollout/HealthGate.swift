@@ -28,7 +28,7 @@ package struct HealthGate: Sendable {
   /// The checks that run on the node itself, in the order in which they pass.
   package var onNode: [Wait] {
     switch role {
-    case .server: [runs, answers, etcdIsHealthy, takesPart]
+    case .server: [runs, apiReady, etcdIsHealthy, serverReady]
     case .agent: [runs, kubeletReady]
     }
   }
@@ -76,7 +76,7 @@ extension HealthGate {
   func others(_ clusterState: ClusterState) -> Wait {
     let earlier = Set(clusterState.servers(before: node).map { $0.rawValue.lowercased() })
     let watched = clusterState.nodes.filter { name, live in
-      live.isReady && !clusterState.silentNodes.contains(name)
+      live.isReady && !clusterState.unreachableNodes.contains(name)
         && (role == .agent || earlier.contains(name))
     }.keys.sorted()
     return Wait(
@@ -93,7 +93,7 @@ extension HealthGate {
 // MARK: - Servers
 
 extension HealthGate {
-  package var answers: Wait {
+  package var apiReady: Wait {
     wait("the API on \(node.host) answers", calling: ["helix_api_is_ready"])
   }
 
@@ -102,7 +102,7 @@ extension HealthGate {
     wait("etcd on \(node.host) is healthy", calling: ["helix_datastore_is_healthy"], using: [.http])
   }
 
-  var takesPart: Wait {
+  var serverReady: Wait {
     wait(
       "\(node.name) is \(readyWord) and votes\(versionSuffix)",
       calling: ["helix_server_is_ready"] + readinessArguments, using: [.kubectl])
@@ -112,12 +112,12 @@ extension HealthGate {
 // MARK: - Readiness
 
 extension HealthGate {
-  var readyWord: String { node.cluster.bringsNetwork ? "ready" : "registered" }
+  var readyWord: String { node.cluster.providesNetwork ? "ready" : "registered" }
 
   private var versionSuffix: String { release.map { ", with \($0)" } ?? "" }
 
   private var readinessArguments: [String] {
-    [node.name, node.cluster.bringsNetwork.scriptText, release?.description ?? ""]
+    [node.name, node.cluster.providesNetwork.scriptText, release?.description ?? ""]
   }
 
   /// The check on a server that the node is ready; an agent has no admin kubeconfig.

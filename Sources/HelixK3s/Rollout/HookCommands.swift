@@ -125,9 +125,9 @@ package struct BeforeAllHook: Resource {
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
-    let commands = cluster.turns.beforeAll
+    let commands = cluster.rollout.beforeAll
     guard let server = clusterState.runningServers.first?.host,
-      !commands.isEmpty || !cluster.turns.afterAll.isEmpty
+      !commands.isEmpty || !cluster.rollout.afterAll.isEmpty
     else { return .unchanged(reason: "there is nothing to run") }
     let mark = Step(
       Self.mark, title: "note on \(server) that after-all has yet to run", on: server,
@@ -152,11 +152,11 @@ package struct AfterAllHook: Resource {
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
-    let commands = cluster.turns.afterAll
-    let marked = clusterState.nodes.filter(\.value.owesAfterAll).keys
+    let commands = cluster.rollout.afterAll
+    let marked = clusterState.nodes.filter(\.value.hasPendingAfterAll).keys
     let isPending = !marked.isEmpty
     guard let server = clusterState.runningServers.first?.host,
-      isPending || !commands.isEmpty || !cluster.turns.beforeAll.isEmpty
+      isPending || !commands.isEmpty || !cluster.rollout.beforeAll.isEmpty
     else { return .unchanged(reason: "there is nothing to run") }
     let check = Step(
       StepID(address, "back"), title: "check on \(server) that no node is away", on: server,
@@ -199,7 +199,7 @@ extension K3sCluster {
   /// the after-all hook if it is the last.
   func withRunHooks(of call: RoleCall, around phases: [[any Resource]]) -> [any Resource] {
     let resources = phases.flatMap(\.self)
-    guard turns.hasCommands else { return resources }
+    guard rollout.hasCommands else { return resources }
     let isFirst = Self.rolesWithRollout.allSatisfy { call.earlier[$0] == nil }
     let isLast = call.later.isDisjoint(with: Self.rolesWithRollout)
     return (isFirst ? [BeforeAllHook(cluster: self)] : []) + resources

@@ -137,7 +137,7 @@ package enum JoinDiagnosis {
     known(
       "found in config.yaml, skipping",
       cause: "k3s left out a setting that this release does not know, so it is not in force",
-      remedy: "correct it in config or server-config, or in \(K3sPaths.configFolder)"),
+      remedy: "correct it in config or server-config, or in \(K3sPaths.configDirectory)"),
   ]
 
   private static let wrongArgument =

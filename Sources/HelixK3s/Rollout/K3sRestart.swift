@@ -39,7 +39,7 @@ struct K3sRestart {
       [
         "host": node.host, "node": node.name, "role": node.role.rawValue,
         "service": node.role.service, "version": release?.description ?? "",
-        "has_network": node.cluster.bringsNetwork,
+        "has_network": node.cluster.providesNetwork,
         "files": files.map(\.path).joined(separator: " "),
         "digest": RolledBackChange.digest(of: files), "can_roll_back": canRollBack,
         "rotation": rotation, "watch": watch, "longest": Self.longest,

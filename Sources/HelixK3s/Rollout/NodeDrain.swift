@@ -27,14 +27,14 @@ package struct NodeDrain: Sendable {
   private var name: String { shellQuoted(node.name) }
 
   /// The instructions that cordon the node, and drain it if configured.
-  package var away: [Instruction] {
+  package var cordonAndDrain: [Instruction] {
     [cordon] + (drain.map { [.launch(launch($0))] } ?? [])
   }
 
   /// The instruction that uncordons the node, unless a user has cordoned it.
   ///
   /// It also removes the cordon state that a controller upgrade recorded, which is then stale.
-  package var back: Instruction {
+  package var uncordon: Instruction {
     .run(
       script: """
         # uncordon \(node.name), if it was us who cordoned it

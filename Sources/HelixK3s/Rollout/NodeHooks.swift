@@ -37,13 +37,13 @@ struct NodeHooks: Sendable {
 
   /// Returns the resources of the node between its hooks, if the cluster has any.
   func around(_ resources: [any Resource]) -> [any Resource] {
-    guard resource.node.cluster.turns.hasCommands else { return resources }
+    guard resource.node.cluster.rollout.hasCommands else { return resources }
     return [BeforeHook(hooks: self)] + resources + [AfterHook(hooks: self)]
   }
 
   /// Whether an earlier run left the after hook pending, and no other role of this run handles it.
   func isPending(_ clusterState: ClusterState) -> Bool {
-    guard let mark = clusterState.nodes[resource.node.name]?.turn else { return false }
+    guard let mark = clusterState.nodes[resource.node.name]?.pendingHooks else { return false }
     let other = purpose == .restart ? RolloutUpdateRole.role.name : K3sRole.role.name
     return mark == purpose.rawValue || !resource.node.cluster.givenRoles.contains(other)
   }
@@ -89,7 +89,7 @@ package struct BeforeHook: K3sResource {
       else { return .unchanged(reason: "the node stays where it is") }
       return .unchanged(reason: "the node is repaired", warning: notForRepair)
     }
-    let commands = node.cluster.turns.before.filter { $0.isFor(node.host) }
+    let commands = node.cluster.rollout.before.filter { $0.isFor(node.host) }
     let mark = Step(
       Self.mark(node.host, hooks.purpose), title: "note on \(server) that \(node.name) is away",
       on: server, [HookMark.node.set(hooks.purpose.rawValue, on: [node.name])])
@@ -132,7 +132,7 @@ package struct AfterHook: K3sResource {
     guard nodeChange != nil || isPending, let server = kubectlHost(clusterState) else {
       return .unchanged(reason: "the node has not been away")
     }
-    let commands = node.cluster.turns.after.filter { $0.isFor(node.host) }
+    let commands = node.cluster.rollout.after.filter { $0.isFor(node.host) }
     // If the before hook did not start, there is nothing to undo.
     let begin = isPending ? [] : [BeforeHook.mark(node.host, hooks.purpose)]
     let check = step(

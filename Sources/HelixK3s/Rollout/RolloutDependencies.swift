@@ -35,7 +35,7 @@ extension ClusterState {
     let index = agents.firstIndex { $0.host == node.host } ?? 0
     return RolloutDependencies(
       dependencies: Dependency.on(
-        cluster.managedServers.filter { silent[$0.host] == nil }
+        cluster.managedServers.filter { unreachableServers[$0.host] == nil }
           .flatMap { cluster.rolloutEnd(of: $0.host, .server) }),
       position: RolloutPosition(
         group: "agents", index: group * agents.count + index,
@@ -45,11 +45,11 @@ extension ClusterState {
 
   /// Whether an earlier run started the rollout of the node and did not finish it.
   private func hasUnfinishedRollout(_ member: K3sCluster.Member) -> Bool {
-    nodes[member.nodeName].map { $0.cordonedFor != nil || $0.turn != nil } ?? false
+    nodes[member.nodeName].map { $0.cordonedFor != nil || $0.pendingHooks != nil } ?? false
   }
 
   private func isReady(_ member: K3sCluster.Member) -> Bool {
-    nodes[member.nodeName].map { $0.isReady || !cluster.bringsNetwork } ?? false
+    nodes[member.nodeName].map { $0.isReady || !cluster.providesNetwork } ?? false
   }
 
   /// Returns the dependencies of starting or restarting k3s on a node.

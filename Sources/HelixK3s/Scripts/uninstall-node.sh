@@ -48,7 +48,7 @@ systemctl disable --quiet --now helix-place.timer 2>/dev/null || true
 rm -f "$state/place-request" "$state/place-check" /etc/systemd/system/k3s.service.d/helix-place.conf \
   /etc/systemd/system/helix-place.service /etc/systemd/system/helix-place.timer "$state/place" "$state/place-generation"
 
-# Otherwise the host would keep claiming the virtual IP; see `SharedAddress`.
+# Otherwise the host would keep claiming the virtual IP; see `VirtualIP`.
 if grep -qs '^# Written by helix-infra' /etc/keepalived/keepalived.conf; then
   systemctl disable --quiet --now keepalived || true
   rm -f /etc/keepalived/keepalived.conf /etc/keepalived/k3s-api

@@ -41,6 +41,6 @@ extension ClusterState {
     guard let server = cluster.servers.first(where: { $0.nodeName == name }) else {
       return cluster.lost.names.contains(name) ? "is marked as lost" : "is not in the inventory"
     }
-    return silent[server.host] == nil ? "has no etcd data" : "is unreachable"
+    return unreachableServers[server.host] == nil ? "has no etcd data" : "is unreachable"
   }
 }

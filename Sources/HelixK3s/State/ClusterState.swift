@@ -21,9 +21,9 @@ package struct ClusterState: Sendable {
   package let status: Status
   /// The state of each reachable server.
   package let states: [HostName: K3sHostState]
-  package let silent: [HostName: Diagnostic]
+  package let unreachableServers: [HostName: Diagnostic]
   /// The nodes whose hosts are unreachable, regardless of their status in the cluster.
-  let silentNodes: Set<String>
+  let unreachableNodes: Set<String>
   /// The servers that serve the running cluster, in inventory order.
   package let runningServers: [K3sCluster.Member]
   /// Servers with the cluster's data on disk, in inventory order.
@@ -140,8 +140,8 @@ extension ClusterState {
   }
 
   /// Returns whether a node is healthy according to both its host and the cluster.
-  func isWell(_ node: K3sNode, _ state: K3sHostState) -> Bool {
-    guard let live = nodes[node.name], cluster.bringsNetwork ? live.isReady : live.isHeard
+  func isHealthy(_ node: K3sNode, _ state: K3sHostState) -> Bool {
+    guard let live = nodes[node.name], cluster.providesNetwork ? live.isReady : live.isReporting
     else { return false }
     return node.role == .agent
       || (state.apiIsReady && state.etcdIsHealthy != false && live.isVoter != false)
@@ -265,8 +265,10 @@ extension ClusterState {
   /// An unreachable etcd member that is not in the inventory, so no apply will restore it.
   private var undeclaredUnreachableServer: String? {
     let known = cluster.lost.names.union(cluster.members.map(\.nodeName))
-    return nodes.filter { !known.contains($0.key) && $0.value.isVoter != nil && !$0.value.isHeard }
-      .keys.min()
+    return nodes.filter {
+      !known.contains($0.key) && $0.value.isVoter != nil && !$0.value.isReporting
+    }
+    .keys.min()
   }
 
   // Source: mayAddMember in https://github.com/etcd-io/etcd/blob/v3.5.12/server/etcdserver/server.go
@@ -301,12 +303,12 @@ extension ClusterState {
   /// Returns the reason a node may not be changed now; with quorum, an unreachable server blocks only servers.
   package func objection(to role: K3sNodeRole) -> Diagnostic? {
     if let quorumLoss { return quorumLoss }
-    guard role == .server, !silent.isEmpty else { return nil }
-    let hosts = silent.keys.sorted()
+    guard role == .server, !unreachableServers.isEmpty else { return nil }
+    let hosts = unreachableServers.keys.sorted()
     let names = hosts.map(\.rawValue).joined(separator: ", ")
     return Diagnostic(
       "no server is changed while \(names) cannot be reached",
-      reason: hosts.compactMap { silent[$0]?.summary }.joined(separator: "; ")
+      reason: hosts.compactMap { unreachableServers[$0]?.summary }.joined(separator: "; ")
         + "; an unreachable server may hold the cluster's data or the vote that keeps its quorum",
       remedy: "bring \(names) back; "
         + LostServers.removal(of: cluster.lost.names.union(hosts.map(\.rawValue)).sorted()),
@@ -316,7 +318,7 @@ extension ClusterState {
   /// Returns the reason not to restart k3s on a node that has a running system-upgrade-controller job.
   ///
   /// The job restarts k3s at an unknown time, possibly during later steps.
-  func jobAtWork(on node: K3sNode) -> Diagnostic? {
+  func runningUpgradeJob(on node: K3sNode) -> Diagnostic? {
     guard states.values.contains(where: { $0.upgrading.contains(node.name) }) else { return nil }
     return Diagnostic(
       "a job of system-upgrade-controller is running on \(node.host)",

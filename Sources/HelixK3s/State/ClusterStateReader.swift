@@ -6,8 +6,8 @@ import HelixSpec
 struct ClusterStateReader {
   private let cluster: K3sCluster
   private var states: [HostName: K3sHostState] = [:]
-  private var silent: [HostName: Diagnostic] = [:]
-  private let silentNodes: Set<String>
+  private var unreachableServers: [HostName: Diagnostic] = [:]
+  private let unreachableNodes: Set<String>
   private var lists: [HostName: NodeList] = [:]
   private var versions: [HostName: K3sVersion] = [:]
   /// What is served at each `address:port`, merged from the probes of all servers.
@@ -15,12 +15,12 @@ struct ClusterStateReader {
 
   init(_ cluster: K3sCluster, _ facts: inout FactReader) throws(Diagnostic) {
     self.cluster = cluster
-    silentNodes = Set(
+    unreachableNodes = Set(
       cluster.members.filter { !facts.isReachable($0.host) }
         .map(\.nodeName))
     for server in cluster.servers {
       if let failure = facts.observation.unreachableReason(of: server.host) {
-        silent[server.host] = failure
+        unreachableServers[server.host] = failure
       } else {
         try read(server.host, &facts)
       }
@@ -52,8 +52,8 @@ struct ClusterStateReader {
       endpointServes = cluster.endpoint.map { serves($0, ca) } ?? false
     }
     return ClusterState(
-      cluster: cluster, status: status, states: states, silent: silent,
-      silentNodes: silentNodes,
+      cluster: cluster, status: status, states: states, unreachableServers: unreachableServers,
+      unreachableNodes: unreachableNodes,
       runningServers: runningServers,
       serversWithData: serversWithData, tracker: tracker,
       nodes: runningServers.first.flatMap { lists[$0.host] }?.nodes ?? [:],
@@ -152,7 +152,7 @@ extension ClusterStateReader {
 
   /// The error for an unreachable server, which may hold the cluster's data; nil if all are reachable.
   private var unseen: Diagnostic? {
-    silent.min { $0.key < $1.key }.map(unreachableServer)
+    unreachableServers.min { $0.key < $1.key }.map(unreachableServer)
   }
 
   private func statusWithoutClaim(
@@ -224,9 +224,10 @@ extension ClusterStateReader {
       "\(urls) already serves a cluster that is on no server of the inventory",
       reason:
         "its CA hash is \(short(ca)); a new cluster behind the same address would be a second one",
-      remedy: silent.isEmpty
+      remedy: unreachableServers.isEmpty
         ? "add its servers to the inventory, or choose another endpoint"
-        : "bring \(silent.keys.sorted().map(\.rawValue).joined(separator: ", ")) back first")
+        : "bring \(unreachableServers.keys.sorted().map(\.rawValue).joined(separator: ", ")) back first"
+    )
   }
 
   private func dataWithoutIdentity(_ holder: K3sCluster.Member) -> Diagnostic {

@@ -27,8 +27,9 @@ package struct ClusterSnapshot: Resource {
     guard let from = releases.min() else {
       return .unchanged(reason: "no server changes its release")
     }
-    guard clusterState.silent.isEmpty else {
-      let names = clusterState.silent.keys.sorted().map(\.rawValue).joined(separator: ", ")
+    guard clusterState.unreachableServers.isEmpty else {
+      let names = clusterState.unreachableServers.keys.sorted().map(\.rawValue).joined(
+        separator: ", ")
       return .unchanged(reason: "no server is changed while \(names) cannot be reached")
     }
     guard

@@ -128,7 +128,7 @@ extension KnownReleases {
   ///
   /// The patches of all minors are released together each month, and one released early in a month was built in the
   /// previous month.
-  package static func isOlderInTime(_ release: K3sVersion, than running: K3sVersion) -> Bool {
+  package static func wasBuiltEarlier(_ release: K3sVersion, than running: K3sVersion) -> Bool {
     let month = { (one: K3sVersion) in built.first { $0.release == one }?.month }
     guard let own = month(release), let other = month(running) else { return false }
     return other - own >= 2

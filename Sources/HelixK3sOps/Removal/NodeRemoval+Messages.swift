@@ -88,7 +88,7 @@ extension NodeRemoval {
             + NodeScripts.uninstalling(leaving.declared?.role ?? .agent), severity: .warning))
     }
     guard let node = leaving.declared else { return warnings }
-    if cluster.turns.hasCommands {
+    if cluster.rollout.hasCommands {
       warnings.append(
         Diagnostic(
           "the commands of turns do not run around the removal of \(name)",

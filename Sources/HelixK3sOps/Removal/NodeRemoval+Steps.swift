@@ -9,7 +9,8 @@ extension NodeRemoval {
   func drainNode(_ found: Findings) -> [Step] {
     guard let drain = found.drain else { return [] }
     return phase(
-      "drain", "drain \(name), on \(found.server)", on: found.server, drain.away, undo: [drain.back]
+      "drain", "drain \(name), on \(found.server)", on: found.server, drain.cordonAndDrain,
+      undo: [drain.uncordon]
     )
   }
 
@@ -69,7 +70,7 @@ extension NodeRemoval {
         "delete", "delete the node \(name), on \(server)", on: server,
         (isLost ? [.wait(nodeStopsReporting)] : [])
           + NodeDeletion(name: name).deletion(machineID: live.machineID),
-        spends: found.isEtcdMember ? (isLost || !live.isHeard ? .removal : .membership) : nil)
+        spends: found.isEtcdMember ? (isLost || !live.isReporting ? .removal : .membership) : nil)
     }
     guard found.isEtcdMember else { return [] }
     return phase(

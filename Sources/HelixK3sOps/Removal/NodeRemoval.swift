@@ -98,7 +98,7 @@ struct NodeRemoval: Resource {
     if case .unclear(let why) = clusterState.status { return .refused(why) }
     guard
       let server = clusterState.runningServers.first(where: { !allRemoved.contains($0.nodeName) })
-    else { return isLost ? .deferred(K3sCluster.recoversFirst(name)) : .refused(noServerStays) }
+    else { return isLost ? .deferred(K3sCluster.waitsForQuorum(name)) : .refused(noServerStays) }
     let live = clusterState.nodes[name]
     if live == nil, state.map({ !$0.hasK3s }) ?? true, !clusterState.orphans.contains(name) {
       let lost = cluster.lost.servers + cluster.lost.agents
@@ -110,7 +110,7 @@ struct NodeRemoval: Resource {
       return .unchanged(reason: "it is not in the cluster")
     }
     if let refusal = refusal(live, state, failure, clusterState) { return .refused(refusal) }
-    let isDrained = live?.isHeard == true && !isLost
+    let isDrained = live?.isReporting == true && !isLost
     if isDrained, let held = drain.obstacle(try facts.read(DisruptionBudgets.fact, on: server.host))
     {
       return .refused(held)
@@ -136,7 +136,7 @@ struct NodeRemoval: Resource {
     if let state, let foreign = clusterState.foreignCluster(of: leaving.host, state) {
       return foreign
     }
-    if state == nil, live?.isHeard == true, !isLost { return stillRunning(failure) }
+    if state == nil, live?.isReporting == true, !isLost { return stillRunning(failure) }
     if isOneOfTwoVoters(clusterState), !clusterState.tracker.votes.unwell.isEmpty || state == nil {
       return noQuorum
     }

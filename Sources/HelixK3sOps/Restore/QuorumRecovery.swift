@@ -47,8 +47,8 @@ struct QuorumRecovery: Resource {
     }
     if let layout = clusterState.unsupportedLayout { return .refused(layout) }
     if let refusal = try cluster.runningLostServer(&facts) { return .refused(refusal) }
-    if let host = clusterState.silent.keys.min() {
-      return .refused(restore.unreachable(host, clusterState.silent[host]))
+    if let host = clusterState.unreachableServers.keys.min() {
+      return .refused(restore.unreachable(host, clusterState.unreachableServers[host]))
     }
     var revisions: [(server: K3sCluster.Member, revision: Int?)] = []
     for server in clusterState.serversWithData {

@@ -56,7 +56,7 @@ extension SnapshotRestore {
       source.isRemote && part == .whole ? unchecked : nil,
       source.hasOldKeys ? bringsOldKeys : nil,
       others == 0 ? nil : joinLater(others),
-      cluster.turns.hasCommands ? hooksSkipped : nil,
+      cluster.rollout.hasCommands ? hooksSkipped : nil,
     ].compactMap(\.self)
   }
 

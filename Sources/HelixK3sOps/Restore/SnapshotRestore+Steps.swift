@@ -80,7 +80,7 @@ extension SnapshotRestore {
           systemctl reset-failed k3s.service 2>/dev/null || true
           systemctl --no-block start k3s.service
           """),
-      .wait(gate.answers),
+      .wait(gate.apiReady),
       // The snapshot may contain the node password of an earlier machine.
       .run(script: NodeDeletion(name: server.nodeName).deletePassword),
     ]

@@ -86,8 +86,8 @@ package struct SnapshotRestore: Resource {
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
     if let layout = clusterState.unsupportedLayout { return .refused(layout) }
-    if let host = clusterState.silent.keys.min() {
-      return .refused(unreachable(host, clusterState.silent[host]))
+    if let host = clusterState.unreachableServers.keys.min() {
+      return .refused(unreachable(host, clusterState.unreachableServers[host]))
     }
     if let refusal = try cluster.runningLostServer(&facts) { return .refused(refusal) }
     let source: Source

@@ -22,7 +22,7 @@ struct EtcdDefragmentation: Resource {
     let clusterState = try ClusterState.read(cluster, &facts)
     var members: [(server: K3sCluster.Member, etcd: EtcdMetrics)] = []
     // A member that is over its quota responds, although it is unhealthy.
-    for server in cluster.servers where clusterState.silent[server.host] == nil {
+    for server in cluster.servers where clusterState.unreachableServers[server.host] == nil {
       if let etcd = try facts.read(EtcdMetrics.fact, on: server.host) {
         members.append((server, etcd))
       }

@@ -103,7 +103,7 @@ package struct BackgroundScript: Hashable, Sendable, Codable {
   /// Not where others may have taken back since what it did, as pods come back to a node.
   package var keepsResult: Bool
   /// The exit status of one that has taken its change back, and left the host as it was.
-  package static let takenBack = 81
+  package static let rolledBackStatus = 81
   /// What exit statuses of its own mean.
   package var failures: [Int: Diagnostic]?
   /// What finds the cause in its output, by its name in the catalogue.
@@ -157,7 +157,7 @@ package struct FileWrite: Hashable, Sendable, Codable {
   /// A shell command that must find the new file good before it stands there; `%s` is its path.
   package var validation: String?
   /// The mode of missing folders on the way, which get the file's owner; nil means root's 0755.
-  package var folderMode: String?
+  package var directoryMode: String?
   /// Whether the content is Base64 of what the file is to hold; nil means no.
   package var isEncoded: Bool?
 
@@ -165,10 +165,16 @@ package struct FileWrite: Hashable, Sendable, Codable {
     case content, mode, owner, group
   }
 
+  private enum CodingKeys: String, CodingKey {
+    case path, content, mode, owner, group, keeping, validation
+    case directoryMode = "folderMode"
+    case isEncoded
+  }
+
   package init(
     path: String, content: TemplateText, mode: String = "0644", owner: String = "root",
     group: String = "root", keeping: [Part] = [], validation: String? = nil,
-    folderMode: String? = nil,
+    directoryMode: String? = nil,
     isEncoded: Bool = false
   ) {
     self.path = path
@@ -178,7 +184,7 @@ package struct FileWrite: Hashable, Sendable, Codable {
     self.group = group
     self.keeping = keeping.isEmpty ? nil : keeping
     self.validation = validation
-    self.folderMode = folderMode
+    self.directoryMode = directoryMode
     self.isEncoded = isEncoded ? true : nil
   }
 }

@@ -56,7 +56,7 @@ package struct Executor: Sendable {
         .init(
           verdict: summary.verdict, steps: summary.counts, seconds: summary.seconds,
           leftOut: summary.leftOut.isEmpty ? nil : summary.leftOut,
-          takenBack: summary.takenBack.isEmpty ? nil : summary.takenBack)))
+          rolledBackHosts: summary.rolledBackHosts.isEmpty ? nil : summary.rolledBackHosts)))
     return summary
   }
 }

@@ -125,7 +125,7 @@ extension InstructionRunner {
         [
           file.path, file.mode, file.owner, file.group, String(size), context.nonce(),
           (file.keeping ?? []).map(\.rawValue).joined(separator: " "), file.validation ?? "",
-          file.folderMode ?? "",
+          file.directoryMode ?? "",
         ],
         input: .secret(content), become: become, timeout: remaining),
       orFail: "could not write \(file.path)")

@@ -46,7 +46,7 @@ extension InstructionRunner {
   /// A rollback is the exception: the plan predates it, so it cannot have approved another attempt.
   private func awaitEarlierLaunch(_ earlier: LaunchScripts) async throws {
     let state = try await watch(earlier)
-    let rolledBack = BackgroundScript.takenBack
+    let rolledBack = BackgroundScript.rolledBackStatus
     if state.status == rolledBack, earlier.launch.failures?[rolledBack] != nil {
       throw launchFailure(state, earlier)
     }

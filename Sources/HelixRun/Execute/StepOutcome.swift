@@ -74,9 +74,10 @@ extension RunSummary {
   }
 
   /// The hosts that have taken a change back.
-  package var takenBack: [HostName] {
+  package var rolledBackHosts: [HostName] {
     let hosts = ends.compactMap { end -> HostName? in
-      guard case .failed(let why) = end.outcome, why.evidence?.status == BackgroundScript.takenBack
+      guard case .failed(let why) = end.outcome,
+        why.evidence?.status == BackgroundScript.rolledBackStatus
       else { return nil }
       return end.host
     }

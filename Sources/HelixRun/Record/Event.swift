@@ -140,6 +140,11 @@ extension Event {
     /// Hosts on which something was left for a later run; nil where there are none.
     package var leftOut: [LeftOut]?
     /// Hosts that have taken a change back; nil where there are none.
-    package var takenBack: [HostName]?
+    package var rolledBackHosts: [HostName]?
+
+    private enum CodingKeys: String, CodingKey {
+      case verdict, steps, seconds, leftOut
+      case rolledBackHosts = "takenBack"
+    }
   }
 }

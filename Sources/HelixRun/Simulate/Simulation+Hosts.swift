@@ -15,7 +15,7 @@ extension Simulation {
     switch fates[position] {
     case .fail: fail(position, effect, length, isBroken: false)
     case .broken: fail(position, effect, length, isBroken: true)
-    case .badChange: takeBack(position, effect, length)
+    case .badChange: rollBack(position, effect, length)
     case .disconnect: disconnect(position, length)
     default:
       affect(position, length)
@@ -73,7 +73,7 @@ extension Simulation {
   }
 
   /// A restart that goes back by itself, in the same step.
-  private mutating func takeBack(_ position: Int, _ effect: SimulationSetup.Effect, _ length: Int) {
+  private mutating func rollBack(_ position: Int, _ effect: SimulationSetup.Effect, _ length: Int) {
     if case .stops(let server) = effect {
       let stop = random.number(0...length / 4)
       happen(.stops(server, byUs: true), after: stop)

@@ -73,7 +73,7 @@ extension TreeWalk {
         "a number is larger than any that SOPS has", at: node,
         because: "SOPS reads numbers as 64 bit integers or floating point numbers")
     } else if place.style == .double,
-      !JSONString.decode(text, (place.start + 1)..<(place.end - 1)).isWhole
+      !JSONString.decode(text, (place.start + 1)..<(place.end - 1)).isLossless
     {
       obstacle(
         "a string holds half of a character", at: node,

@@ -7,7 +7,7 @@ package struct ClusterSpec: Sendable {
   package var kubeconfig: KubeconfigSpec?
   package var upgrade: UpgradeSpec?
   package var osUpdate: OSUpdateSpec?
-  package var turns = RolloutSpec()
+  package var rollout = RolloutSpec()
   package var secrets: SecretsSpec?
   package var manifests: ManifestsSpec?
   /// The location of the file itself, for diagnostics about missing keys.

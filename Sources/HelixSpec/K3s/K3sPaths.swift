@@ -14,7 +14,7 @@ package enum K3sPaths {
   package static let rotatedCertificates = "/run/helix-infra-certificates"
   package static let config = "/etc/rancher/k3s/config.yaml"
   /// The user's drop-in files, which override the config in the order of their names.
-  package static let configFolder = "/etc/rancher/k3s/config.yaml.d"
+  package static let configDirectory = "/etc/rancher/k3s/config.yaml.d"
   package static let registries = "/etc/rancher/k3s/registries.yaml"
   package static let token = "/etc/rancher/k3s/token"
   package static let kubeconfig = "/etc/rancher/k3s/k3s.yaml"

@@ -60,7 +60,7 @@ struct PodsNotReady: Sendable, Hashable {
       return StatusReport.Pod(
         namespace: String(row[1]), name: String(row[2]), ready: String(row[3]),
         reason: String(row[4]), node: row[6] == "<none>" ? nil : String(row[6]),
-        isYoung: row[5].last == "s" && Int(row[5].dropLast()) != nil)
+        isRecent: row[5].last == "s" && Int(row[5].dropLast()) != nil)
     }
     count = max(lines.number("pods") ?? 0, pods.count)
   }

@@ -54,8 +54,8 @@ struct NodeSummary: Sendable, Hashable {
 /// The disk space that k3s has on a host, and the restart count of its service.
 struct HostVitals: Sendable, Hashable {
   /// The size in bytes of the file system that holds /var/lib/rancher, or would hold it.
-  var totalRoom: Int?
-  var freeRoom: Int?
+  var totalBytes: Int?
+  var freeBytes: Int?
   /// The number of automatic restarts by systemd since the service was last started explicitly.
   var restarts: [K3sNodeRole: Int]
 
@@ -79,8 +79,8 @@ struct HostVitals: Sendable, Hashable {
       restarts[role] = Int(cells[1])
     }
     return HostVitals(
-      totalRoom: lines.number("total").map { $0 << 10 },
-      freeRoom: lines.number("free").map { $0 << 10 }, restarts: restarts)
+      totalBytes: lines.number("total").map { $0 << 10 },
+      freeBytes: lines.number("free").map { $0 << 10 }, restarts: restarts)
   }
 }
 

@@ -315,7 +315,7 @@ struct AnsibleCheckTests {
     let nowhere = "{ ansible_python_interpreter: /nowhere/python3 }"
     let copy = "copy: { content: a, dest: /nowhere }"
     let without = try check("- hosts: a1\n  vars: \(nowhere)\n  tasks:\n    - \(copy)\n")
-    #expect(without.missing == ["a1"])
+    #expect(without.unavailableHosts == ["a1"])
     let prepared = try check(
       """
       - hosts: a1
@@ -325,7 +325,7 @@ struct AnsibleCheckTests {
           - raw: apt-get install -y python3
           - \(copy)
       """)
-    #expect(prepared.missing == [] && prepared.tasks.map(\.outcome) == [.runs, .unknown])
+    #expect(prepared.unavailableHosts == [] && prepared.tasks.map(\.outcome) == [.runs, .unknown])
   }
 
   @Test("what a check cannot know hides no task behind it")

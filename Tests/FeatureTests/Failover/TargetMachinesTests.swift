@@ -112,19 +112,19 @@ struct TargetMachinesTests {
   @Test("restarts stopped servers with new addresses, and the first one stays first")
   func restart() throws {
     let before = try startServers()
-    try apply(group(.pause))
+    try apply(group(.stop))
     try apply(group(.run(2)))
     let after = try machines().all
     #expect(after.map(\.node) == before.map(\.node) && after.map(\.id) == before.map(\.id))
     #expect(Set(after.map(\.publicName)).isDisjoint(with: before.map(\.publicName)))
-    try apply(group(.end))
+    try apply(group(.terminate))
     #expect(try !machines().exist)
   }
 
   @Test("counts every machine while it stops and while it restarts")
   func transitions() throws {
     _ = try startServers()
-    for purpose in [MachineGroup.Purpose.pause, .run(2)] {
+    for purpose in [MachineGroup.Purpose.stop, .run(2)] {
       try apply(group(purpose), waits: false)
       for _ in 1...2 {
         let found = try machines()
@@ -136,7 +136,7 @@ struct TargetMachinesTests {
   @Test("does not shrink a group whose machines are stopped")
   func shrinkWhileStopped() throws {
     _ = try startServers()
-    try apply(group(.pause))
+    try apply(group(.stop))
     if case .deferred = try compare(stack(servers: 1)) { return }
     Issue.record("the smaller group would terminate a stopped server")
   }
@@ -148,7 +148,7 @@ struct TargetMachinesTests {
     let states =
       "aws ec2 describe-instances --output text --query 'Reservations[].Instances[].State.Name'"
     #expect(try succeed(states).isEmpty, "EC2 lists a new machine with a delay")
-    try apply(group(.pause))
+    try apply(group(.stop))
     #expect(try succeed(states) == "stopped")
   }
 

@@ -52,17 +52,17 @@ extension World {
       try await world.step(held, "join \(place)") { _ in }
     }
 
-    func sendUsers(to place: String) async throws {
+    func switchTraffic(to place: String) async throws {
       try await world.step(held, "send users to \(place)") { try $0.check(place) }
     }
 
-    func endMachines(exceptOf place: String) async throws {
-      try await world.step(held, "end all but \(place)") { $0.endMachines(exceptOf: place) }
+    func terminateMachines(except place: String) async throws {
+      try await world.step(held, "end all but \(place)") { $0.terminateMachines(except: place) }
     }
 
-    func rehearse(_ snapshot: ClusterRecord.Snapshot, at place: String) async throws {
+    func drill(_ snapshot: ClusterRecord.Snapshot, at place: String) async throws {
       try await world.step(held, "copy \(snapshot.name) to \(place)") {
-        $0.endMachines(exceptOf: ClusterRecord.home)
+        $0.terminateMachines(except: ClusterRecord.home)
         try $0.prepare(place)
         try $0.restore(snapshot, at: place, isCopy: true)
       }

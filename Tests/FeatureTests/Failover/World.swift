@@ -216,13 +216,13 @@ actor World: ClusterRecordStore {
     if happens(50) { try? await repairIfFaulty() }
     let places = [ClusterRecord.home, "a", "b"]
     let place = places[Int.random(in: 0..<3, using: &random)]
-    try? await happens(25) && place != ClusterRecord.home ? rehearse(at: place) : bring(to: place)
+    try? await happens(25) && place != ClusterRecord.home ? drill(at: place) : bring(to: place)
   }
 
   func state(of name: String) -> ClusterRecord.SiteState {
     guard let place = places[name] else { return .gone }
     if !place.hasMachines || place.data == nil { return .gone }
-    return place.isOn && place.isReachable && place.runs && !place.isCopy ? .running : .silent
+    return place.isOn && place.isReachable && place.runs && !place.isCopy ? .running : .down
   }
 
   /// The record as an operator reads it; nil if the command is refused.
@@ -275,22 +275,22 @@ actor World: ClusterRecordStore {
     let held = try await take(seen) { $0.destination = destination }
     tell("run \(runs) brings it to \(destination) from \(origin)")
     try await finish(held) {
-      try await ClusterMove(Hands(world: self, held: held), held).bring(
+      try await ClusterMove(Hands(world: self, held: held), held).run(
         to: destination, from: origin)
     }
   }
 
-  private func rehearse(at target: String) async throws {
+  private func drill(at target: String) async throws {
     guard let seen = trusted else { return }
     if isDamaged { forbid("a drill trusts a damaged record") }
     let present = seen.record
-    guard present.mayRehearse,
+    guard present.allowsDrill,
       let newest = snapshots.filter({ $0.from == present.place }).max(by: { $0.saved < $1.saved })
     else { return }
     let held = try await take(seen) { $0.drill = target }
     tell("run \(runs) rehearses at \(target)")
     try await finish(held) {
-      try await ClusterMove(Hands(world: self, held: held), held).rehearse(newest, at: target)
+      try await ClusterMove(Hands(world: self, held: held), held).drill(newest, at: target)
     }
   }
 
@@ -413,7 +413,7 @@ actor World: ClusterRecordStore {
     places[name]?.hasPassed = true
   }
 
-  func endMachines(exceptOf name: String) {
+  func terminateMachines(except name: String) {
     for other in ["a", "b"] where other != name {
       if places[other]?.hasServed == true, places[name]?.hasPassed != true {
         forbid("the machines of \(other) are ended, and \(name) has not passed its checks")

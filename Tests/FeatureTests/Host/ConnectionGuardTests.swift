@@ -46,12 +46,14 @@ struct ConnectionGuardTests {
       "/etc/ssh/sshd_config.d/site.conf",
     ])
   func rollsBack(_ path: String) throws {
-    #expect(try apply("bad", to: path, isLockedOut: true) == Int32(BackgroundScript.takenBack))
+    #expect(
+      try apply("bad", to: path, isLockedOut: true) == Int32(BackgroundScript.rolledBackStatus))
     #expect(try host.run("[ -e \(path) ]").status == 1)
     #expect(host.calls.contains("restart helix-way-back-\(shortDigest(path)).timer"))
     #expect(try apply("good", to: path, isLockedOut: false) == 0)
     #expect(try host.run("ls /etc/systemd/system/").output == "")
-    #expect(try apply("bad", to: path, isLockedOut: true) == Int32(BackgroundScript.takenBack))
+    #expect(
+      try apply("bad", to: path, isLockedOut: true) == Int32(BackgroundScript.rolledBackStatus))
     #expect(try host.run("cat \(path)").output == "good\n")
   }
 
@@ -108,7 +110,8 @@ struct ConnectionGuardTests {
     #expect(try apply("new", to: "/etc/nftables.conf", isLockedOut: false) == 0)
     let rollback = RollbackTimer.Rollback.unit("a.service", commands: ["disable --now", "mask"])
     #expect(
-      try start("false\nsystemctl unreachable", rollback) == Int32(BackgroundScript.takenBack))
+      try start("false\nsystemctl unreachable", rollback)
+        == Int32(BackgroundScript.rolledBackStatus))
     #expect(try host.run("cat /etc/nftables.conf; ls /etc/systemd/system/").output == "old\n")
     #expect(
       host.calls == [
@@ -127,7 +130,7 @@ struct ConnectionGuardTests {
     _ = try host.run("sh \(Self.state)/script")
     #expect(try host.run("cat /run/value").output == (hasNewerRun ? "1\n" : "0 it's\n"))
     #expect(host.calls.contains { $0.hasPrefix("try-restart networking") } == !hasNewerRun)
-    #expect(try confirm() == (hasNewerRun ? 0 : Int32(BackgroundScript.takenBack)))
+    #expect(try confirm() == (hasNewerRun ? 0 : Int32(BackgroundScript.rolledBackStatus)))
   }
 
   @Test(

@@ -32,6 +32,6 @@ struct EtcdMemberTests {
       """
     let nodes = try #require(try NodeList.fact.parse(FactAnswer(status: 0, output: rows))).nodes
     #expect(nodes.filter { $0.value.isVoter == true }.count == 3)
-    #expect(nodes.filter { $0.value.isHeard }.keys.sorted() == ["server-1", "server-3"])
+    #expect(nodes.filter { $0.value.isReporting }.keys.sorted() == ["server-1", "server-3"])
   }
 }

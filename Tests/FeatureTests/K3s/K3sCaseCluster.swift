@@ -289,7 +289,7 @@ struct K3sCaseCluster: Sendable {
     cluster.kubeconfig = kubeconfig
     cluster.upgrade = upgrade
     cluster.osUpdate = osUpdate
-    cluster.turns = turns
+    cluster.rollout = turns
     cluster.secrets = bootstrap.map { SecretsSpec(bootstrap: $0) }
     cluster.manifests = objects.map {
       ManifestsSpec(phases: phases(of: $0), prune: prunes, location: here)

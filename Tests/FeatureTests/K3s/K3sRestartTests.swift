@@ -249,7 +249,7 @@ struct K3sRestartTests {
     try makeServer(status: status)
     let gate = HealthGate(node: try node(.server), release: K3sVersion("v1.30.8+k3s1"))
     #expect(try (host.run(.wait(gate.nodeReady)).status == 0) == isReady)
-    #expect(try (host.run(.wait(gate.takesPart)).status == 0) == isVoting)
+    #expect(try (host.run(.wait(gate.serverReady)).status == 0) == isVoting)
   }
 
   @Test(

@@ -340,7 +340,7 @@ struct K3sShellTests {
     #expect(answer.variables == ["K3S_TOKEN"])
     #expect(answer.flags["disable"] == .text("traefik"))
     #expect(answer.flags["cluster-init"] == .text("true"))
-    #expect(!answer.does(.server))
+    #expect(!answer.runsK3s(.server))
   }
 
   @Test("our own unit and scripts are recognised")
@@ -384,7 +384,7 @@ struct K3sShellTests {
     let path = root.file("kept")
     let kept = try #require(try ask(KubeconfigContent.kept(at: path, name: "helix")))
     #expect(kept.values == served.values && kept.values.count == 3)
-    #expect(kept.namesOurs && kept.clusters == 1)
+    #expect(kept.hasOwnEntry && kept.clusters == 1)
   }
 }
 

@@ -199,7 +199,7 @@ struct RecordingTests {
     let live = try #require(try host.ask(NodeList.fact)?.nodes.values.first)
     let condition = try #require(try host.ask(ClusterMessages.fact).conditions?.values.first)
     let part = live.isVoter.map { $0 ? "a voter" : "a learner" } ?? "no member of etcd"
-    let health = live.isReady ? "ready" : live.isHeard ? "heard and not ready" : "not heard"
+    let health = live.isReady ? "ready" : live.isReporting ? "heard and not ready" : "not heard"
     return [
       condition.isServer ? "a server" : nil, part,
       condition.reason.isEmpty ? nil : "\(health): \(condition.reason)", live.version?.description,

@@ -27,7 +27,7 @@ struct RolloutShellTests {
         'Remv old-thing [1.0]' 'Conf base-files (12.4+deb12u8 Debian:12.8/stable [amd64])'
       """#)
     let packages = try #require(try host.ask(PendingPackages.fact))
-    #expect(packages.listsAreFresh && !packages.isHalfDone && packages.trouble == nil)
+    #expect(packages.listsAreFresh && !packages.wasInterrupted && packages.trouble == nil)
     #expect(
       packages.updates == [
         .init(name: "base-files", before: "12.4+deb12u7", after: "12.4+deb12u8"),
@@ -60,7 +60,7 @@ struct RolloutShellTests {
     try host.program("dpkg", "echo 'The following packages are only half configured'")
     try host.date("var/lib/apt/lists", "2 days ago")
     let packages = try #require(try host.ask(PendingPackages.fact))
-    #expect(!packages.listsAreFresh && packages.isHalfDone)
+    #expect(!packages.listsAreFresh && packages.wasInterrupted)
     #expect(packages.trouble == "Unmet dependencies.")
   }
 

@@ -35,7 +35,7 @@ struct UpgradeShellTests {
     ])
   func cordon(_ state: String, _ patches: Bool) throws {
     try host.program("k3s", "case \"$*\" in *' get '*) echo '\(state)' ;; esac")
-    let result = try host.run(drain().away[0])
+    let result = try host.run(drain().cordonAndDrain[0])
     #expect(result.status == 0, "\(result.errors)")
     let patch =
       "kubectl --request-timeout=20s patch node worker-1 --type merge -p "
@@ -47,7 +47,7 @@ struct UpgradeShellTests {
   @Test("a node whose state cannot be read is not cordoned")
   func cordonWithoutAnswer() throws {
     try host.program("k3s", "exit 1")
-    #expect(try host.run(drain().away[0]).status != 0)
+    #expect(try host.run(drain().cordonAndDrain[0]).status != 0)
     let calls = try host.calls
     #expect(calls.allSatisfy { !$0.contains("patch") })
   }
@@ -56,7 +56,7 @@ struct UpgradeShellTests {
     "only a node that helix-infra cordoned is uncordoned", arguments: ["upgrade", "update", ""])
   func uncordon(_ mark: String) throws {
     try host.program("k3s", "case \"$*\" in *' get '*) printf %s '\(mark)' ;; esac")
-    #expect(try host.run(drain().back).status == 0)
+    #expect(try host.run(drain().uncordon).status == 0)
     let patches = try host.calls.filter { $0.contains("patch") }
     #expect(patches.count == (mark.isEmpty ? 0 : 1))
     #expect(patches.allSatisfy { $0.contains(#""unschedulable":null"#) })
@@ -79,7 +79,7 @@ struct UpgradeShellTests {
     drain.force = true
     drain.disableEviction = true
     drain.podSelector = "app notin (db)"
-    let result = try host.run(self.drain(drain).away[1])
+    let result = try host.run(self.drain(drain).cordonAndDrain[1])
     #expect(result.status == 1)
     #expect(result.errors.contains("  shop/db") && !result.errors.contains("shop/web"))
     #expect(
@@ -87,7 +87,7 @@ struct UpgradeShellTests {
         == "kubectl drain worker-1 --timeout=90s --ignore-daemonsets --delete-emptydir-data --force"
         + " --disable-eviction --grace-period=20 --pod-selector=app notin (db)")
     try host.program("k3s", "true")
-    #expect(try host.run(self.drain(drain).away[1]).status == 0)
+    #expect(try host.run(self.drain(drain).cordonAndDrain[1]).status == 0)
   }
 
   // MARK: - Facts

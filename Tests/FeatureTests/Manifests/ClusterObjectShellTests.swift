@@ -104,11 +104,11 @@ struct ClusterObjectShellTests {
     try kubectl.answer("forced-dry-run", held(""))
     let object = try object(nasty)
     let answer = try kubectl.ask(LiveObject.fact(object), in: shell)
-    guard case .there(let live, let after, _) = answer else {
+    guard case .present(let live, let after, _) = answer else {
       Issue.record("\(answer)")
       return
     }
-    #expect(LiveObject.hands(on: live, after: after) == ["kubectl-scale"])
+    #expect(LiveObject.revertedCommands(on: live, after: after) == ["kubectl-scale"])
     try kubectl.answer("apply", "", failing: refusal)
     let script =
       "helix_manifest() { echo '{}'; }\nhelix_force=\n\(ScriptLibrary.kubectl)\n\(ScriptLibrary.serverSideApply)\nhelix_apply"
@@ -355,7 +355,7 @@ struct ClusterObjectShellTests {
     ])
   func noWait(text: String) throws {
     let object = try object(text)
-    #expect(!object.steering.waits || ObjectRollout(of: object.manifest) == nil)
+    #expect(!object.options.waits || ObjectRollout(of: object.manifest) == nil)
   }
 
   /// What kubectl prints of an object with `name: value, …`.

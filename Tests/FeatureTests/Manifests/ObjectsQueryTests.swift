@@ -52,11 +52,11 @@ struct ObjectsQueryTests {
         true
       case (.left, .same(let unfinished)):
         unfinished?.contains("of 3 pods 1 are up to date") == true
-      case (.differs, .there(let live, let after, nil)),
-        (.edited, .there(let live, let after, nil)),
-        (.taken, .there(let live, let after, nil)):
+      case (.differs, .present(let live, let after, nil)),
+        (.edited, .present(let live, let after, nil)),
+        (.taken, .present(let live, let after, nil)):
         live["data"] == nil && after["data"] != nil
-      case (.going, .there(let live, _, nil)): LiveObject.isGoing(live)
+      case (.going, .present(let live, _, nil)): LiveObject.isTerminating(live)
       case (.refused, .refused(let live, let message)):
         live != nil && message.hasPrefix("Error from server (Invalid)")
       default: false

@@ -121,10 +121,10 @@ struct PruningShellTests {
   private func removal(_ value: String) throws -> [String] {
     let cluster = try K3sCluster(
       try #require(try cluster.inventory.cluster), inventory: try cluster.inventory, managed: [])
-    let memory = AppliedObjectsConfigMap(
+    let record = AppliedObjectsConfigMap(
       api: ClusterAPI(cluster: cluster), objects: [], prune: true, location: nil)
     let removal = ObjectRemoval(
-      memory: memory, object: try object(value), host: "master-1", after: [])
+      record: record, object: try object(value), host: "master-1", after: [])
     return removal.scripts
   }
 }

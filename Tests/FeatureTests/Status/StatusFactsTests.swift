@@ -24,7 +24,7 @@ struct StatusFactsTests {
     let certificates = try ask(CertificateExpiries.fact, in: shell)
     #expect(certificates.ends.isEmpty && certificates.unreadable.isEmpty)
     #expect(try ask(HostVitals.fact, in: shell).restarts == [:])
-    #expect(try ask(HostVitals.fact, in: shell).freeRoom ?? 0 > 0)
+    #expect(try ask(HostVitals.fact, in: shell).freeBytes ?? 0 > 0)
     #expect(try ask(ClusterMessages.fact, in: shell).conditions == nil)
   }
 
@@ -129,7 +129,7 @@ extension StatusFactsTests {
         == [
           "default/web-1 CrashLoopBackOff worker-1", "kube-system/new ContainerCreating nowhere",
         ])
-    #expect(voice.pods?.pods.map(\.isYoung) == [false, true])
+    #expect(voice.pods?.pods.map(\.isRecent) == [false, true])
     #expect(voice.pods?.count == 2)
   }
 

@@ -47,7 +47,7 @@ struct K3sProcessesTests {
     #expect(throws: Never.self) {
       let k3s = try found().found
       #expect(k3s.map(\.program) == ["/bin/k3s"] && k3s.map(\.unit) == ["k3s.service"])
-      #expect(k3s.map(\.isHosts) == [true] && k3s.map(\.pid) == [812])
+      #expect(k3s.map(\.isOnHost) == [true] && k3s.map(\.pid) == [812])
     }
   }
 
@@ -56,7 +56,7 @@ struct K3sProcessesTests {
     try process(1, "/sbin/init|")
     try process(900, "/bin/sh/k3s agent|", space: "pid:[9]", cgroup: "0::/docker/abc")
     let alone = try found()
-    #expect(alone.chosen.map(\.pid) == [900] && alone.chosen.map(\.isThere) == [false])
+    #expect(alone.chosen.map(\.pid) == [900] && alone.chosen.map(\.programExists) == [false])
     try process(1, "/sbin/init|")
     try process(900, "/bin/sh/k3s agent|", space: "pid:[9]", cgroup: "0::/docker/abc")
     try process(812, "/bin/k3s agent|", cgroup: "1:name=systemd:/system.slice/k3s-agent.service")
@@ -70,7 +70,7 @@ struct K3sProcessesTests {
     try process(1, "/sbin/init|")
     try process(812, "k3s server|", cgroup: "0::/user.slice/user-0.slice/session-3.scope")
     let k3s = try #require(try found().chosen.first)
-    #expect(k3s.program == "k3s" && !k3s.isThere && k3s.unit == "session-3.scope")
+    #expect(k3s.program == "k3s" && !k3s.programExists && k3s.unit == "session-3.scope")
   }
 
   @Test("what an interpreter runs is the program, not the interpreter")

@@ -67,7 +67,7 @@ struct UpgradeScriptTests {
     let gate = HealthGate(node: k3s.node(k3s.servers[0], .server, at: cluster.here))
     let plan = try scripts(.server)
     for wait in [
-      plan.untilUpgraded("server-1", within: 1), plan.untilDone("server-1"), gate.takesPart,
+      plan.untilUpgraded("server-1", within: 1), plan.untilDone("server-1"), gate.serverReady,
     ] {
       _ = try host.run(.wait(wait))
     }

@@ -84,7 +84,7 @@ struct UpgradeStatusTests {
       """)
     #expect(status.nodes.map(\.job) == [nil])
     #expect(status.nodes.map(\.mark) == ["waiting"])
-    #expect(!status.isBegun)
+    #expect(!status.hasStarted)
   }
 
   @Test("an incomplete answer counts as no answer")
@@ -92,7 +92,7 @@ struct UpgradeStatusTests {
     let fixture = UpgradeCase(name: "half", text: Self.one)
     let broken = try UpgradeStatus.read(
       fixture.silence(saying: "node master-1"), inventory: fixture.inventory)
-    guard case .silence(let why) = broken else {
+    guard case .unavailable(let why) = broken else {
       Issue.record("\(broken)")
       return
     }

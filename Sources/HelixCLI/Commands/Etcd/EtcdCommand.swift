@@ -32,7 +32,7 @@ struct EtcdSaveCommand: AsyncParsableCommand {
   @OptionGroup var options: ApplyOptions
 
   func validate() throws {
-    try options.validateWhole("etcd save")
+    try options.rejectFilters("etcd save")
     guard EtcdPruneCommand.isName(name) else {
       throw ValidationError("--name takes letters, digits, dots and hyphens")
     }
@@ -69,7 +69,7 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
 
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.validateWhole("etcd restore") }
+  func validate() throws { try options.rejectFilters("etcd restore") }
 
   func run() async throws {
     let restore = RestoreSnapshot(
@@ -107,7 +107,7 @@ struct EtcdDefragmentCommand: AsyncParsableCommand {
 
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.validateWhole("etcd defragment") }
+  func validate() throws { try options.rejectFilters("etcd defragment") }
 
   func run() async throws {
     try await options.apply("etcd defragment", DefragmentEtcd())
@@ -129,7 +129,7 @@ struct EtcdPruneCommand: AsyncParsableCommand {
   @OptionGroup var options: ApplyOptions
 
   func validate() throws {
-    try options.validateWhole("etcd prune")
+    try options.rejectFilters("etcd prune")
     guard keep >= 0, Self.isName(name) else {
       throw ValidationError("--keep takes a number, and --name letters, digits, dots and hyphens")
     }

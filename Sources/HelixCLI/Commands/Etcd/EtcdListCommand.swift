@@ -31,7 +31,7 @@ struct EtcdListCommand: AsyncParsableCommand {
             remedy: "name another inventory with --inventory"))
       }
       let requests = try EtcdSnapshot.requests(spec, inventory)
-      let secrets = SecretsContext(inventory).store(folder: self.secrets.secrets)
+      let secrets = SecretsContext(inventory).store(directory: self.secrets.secrets)
       let observation = try await HostConnections(
         inventory.hosts.filter { requests[$0.name] != nil }, connection.settings(), secrets: secrets
       ).observe(requests, Progress(console))

@@ -15,7 +15,7 @@ struct BootstrapCommand: AsyncParsableCommand {
 
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.validateWhole("bootstrap") }
+  func validate() throws { try options.rejectFilters("bootstrap") }
 
   func run() async throws {
     try await options.apply("bootstrap", nil) {

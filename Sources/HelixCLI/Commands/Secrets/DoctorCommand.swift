@@ -55,7 +55,7 @@ struct DoctorCommand: AsyncParsableCommand {
     let fact = ClusterAgeKeys.fact(name: bootstrap.name.value)
     let fingerprints = KeyedFingerprinter(
       // Only compared within this run, so there is nothing that a lasting key would be for.
-      key: SecretValue(randomNonce() + randomNonce()), secrets: context.store(folder: ""))
+      key: SecretValue(randomNonce() + randomNonce()), secrets: context.store(directory: ""))
     let connections = try await HostConnections(
       clusterInventory, only: servers, connection.settings())
     let observation = try await Observer(

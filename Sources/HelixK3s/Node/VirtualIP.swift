@@ -5,7 +5,7 @@ import HelixPlan
 ///
 /// A server releases it when its API does not respond, regardless of etcd's quorum, and the address does
 /// not fail back (keepalived.conf(5): `track_script` of weight 0, `nopreempt`).
-struct SharedAddress: Resource {
+struct VirtualIP: Resource {
   static let kind = "k3s-address"
   let cluster: K3sCluster
   let member: K3sCluster.Member
@@ -23,13 +23,13 @@ struct SharedAddress: Resource {
     ResourceAddress(host: host, kind: kind)
   }
 
-  private var fact: Fact<AddressHolder> { AddressHolder.fact(value) }
+  private var fact: Fact<VirtualIPState> { VirtualIPState.fact(value) }
 
   /// Queries all servers, to find which one has the virtual IP and what their own addresses are.
   var requiredFacts: [FactQuery] { cluster.servers.map { FactQuery(fact, on: $0.host) } }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    var holders: [HostName: AddressHolder] = [:]
+    var holders: [HostName: VirtualIPState] = [:]
     for server in cluster.servers where facts.isReachable(server.host) {
       holders[server.host] = try facts.read(fact, on: server.host)
     }
@@ -61,7 +61,8 @@ struct SharedAddress: Resource {
     return .change(change)
   }
 
-  private func obstacle(_ own: AddressHolder, _ holders: [HostName: AddressHolder]) -> Diagnostic? {
+  private func obstacle(_ own: VirtualIPState, _ holders: [HostName: VirtualIPState]) -> Diagnostic?
+  {
     if own.isBehindRouter {
       return refusal(
         "\(value) is in another network than \(member.host)",
@@ -105,13 +106,13 @@ struct SharedAddress: Resource {
   }
 }
 
-extension SharedAddress {
+extension VirtualIP {
   /// The VRRP router ID, which the servers of a cluster share and which must be unique in the network.
   private var routerID: Int {
     "\(cluster.name) \(value)".utf8.reduce(7) { ($0 * 31 + Int($1)) % 255 } + 1
   }
 
-  private func text(_ own: AddressHolder, _ holders: [HostName: AddressHolder]) -> String {
+  private func text(_ own: VirtualIPState, _ holders: [HostName: VirtualIPState]) -> String {
     let others = cluster.servers.filter { $0.host != member.host }
     let peers = others.map { "    \(holders[$0.host]?.source ?? $0.address)\n" }.joined()
     let rank = cluster.servers.firstIndex(of: member) ?? 0
@@ -176,7 +177,7 @@ extension SharedAddress {
 }
 
 /// The state of the virtual IP as seen from one server.
-struct AddressHolder: Sendable, Hashable {
+struct VirtualIPState: Sendable, Hashable {
   /// The server's own address and interface in that network.
   var source = ""
   var interface = ""
@@ -190,8 +191,8 @@ struct AddressHolder: Sendable, Hashable {
   var config = ""
   var check = ""
 
-  static func fact(_ address: String) -> Fact<AddressHolder> {
-    Fact<AddressHolder>(
+  static func fact(_ address: String) -> Fact<VirtualIPState> {
+    Fact<VirtualIPState>(
       "shared-address:\(address)",
       command: renderScript(PackageResources.vip_holder_sh, ["helix_address": address]),
       parse: { (answer) throws(Diagnostic) in
@@ -200,7 +201,7 @@ struct AddressHolder: Sendable, Hashable {
         guard lines.has("whole") else {
           throw Diagnostic("the host did not say who holds \(address)")
         }
-        return AddressHolder(
+        return VirtualIPState(
           source: lines["source"] ?? "", interface: lines["interface"] ?? "",
           isBehindRouter: lines.has("elsewhere"), holds: lines.has("holds"),
           isAnswered: lines.has("answered"), isActive: lines.has("active"),

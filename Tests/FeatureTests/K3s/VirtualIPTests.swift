@@ -5,7 +5,7 @@ import Testing
 @testable import HelixK3s
 
 @Suite("an API address that the servers hold")
-struct SharedAddressTests {
+struct VirtualIPTests {
   private static let address = "192.0.2.100"
   private static let unheld = "source 192.0.2.1\ninterface eth0\n"
   private static let held = "holds\n\(unheld)"
@@ -73,7 +73,7 @@ struct SharedAddressTests {
         neighbour*) echo lladdr ;;
         esac
         """)
-      let holder = try host.ask(AddressHolder.fact(Self.address))
+      let holder = try host.ask(VirtualIPState.fact(Self.address))
       #expect(holder.holds == holds && holder.isAnswered == !holds && holder.isActive)
       #expect(holder.source == "192.0.2.1" && holder.interface == "eth0" && !holder.isElsewhere)
     }

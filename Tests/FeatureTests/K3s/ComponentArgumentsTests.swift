@@ -6,14 +6,16 @@ import Testing
 @testable import HelixK3s
 
 @Suite("arguments of k3s's parts")
-struct PartArgumentsTests {
-  private func arguments(_ lines: String, _ role: K3sNodeRole = .server) throws -> PartArguments {
+struct ComponentArgumentsTests {
+  private func arguments(_ lines: String, _ role: K3sNodeRole = .server) throws
+    -> ComponentArguments
+  {
     let cluster = try K3sCaseCluster(
       "\(lines)\nserver master-1 server\nserver master-2 server\nagent worker-1 agent")
     let k3s = try K3sCluster(
       try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
     let member = role == .server ? k3s.servers[0] : k3s.agents[0]
-    return PartArguments(
+    return ComponentArguments(
       K3sNode(cluster: k3s, member: member, role: role, location: cluster.here))
   }
 

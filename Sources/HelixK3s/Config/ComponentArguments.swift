@@ -5,7 +5,7 @@ import HelixSpec
 /// The arguments that k3s passes to its components, such as `kubelet-arg` and `kube-apiserver-arg`.
 ///
 /// A component exits on an unknown argument, and k3s exits with it (k3s pkg/daemons/executor/embed.go).
-struct PartArguments {
+struct ComponentArguments {
   let node: K3sNode
   private let settings: K3sSettings
 
@@ -46,7 +46,7 @@ struct PartArguments {
 
 // MARK: - Unknown arguments
 
-extension PartArguments {
+extension ComponentArguments {
   /// The names that are missing from the binary that k3s has unpacked on the host, each with its closest match.
   var unknown: Fact<[String: String]>? {
     let names = names.filter { !Self.isGenerated($0) }
@@ -83,7 +83,7 @@ extension PartArguments {
 
 // MARK: - Arguments that servers must agree on
 
-extension PartArguments {
+extension ComponentArguments {
   private static func values(_ name: String, in settings: K3sSettings) -> [String] {
     (settings["kube-apiserver-arg"]?.texts ?? []).map(halves).filter { $0.name == name }
       .map(\.value)
@@ -131,7 +131,7 @@ extension PartArguments {
 
 // MARK: - Changes that cannot be rolled back
 
-extension PartArguments {
+extension ComponentArguments {
   /// Policies for which the kubelet keeps a state file, and fails to start if it belongs to another policy
   /// (kubernetes.io/docs/tasks/administer-cluster/cpu-management-policies).
   private static let policies = [
