@@ -119,6 +119,10 @@ extension ClusterStateReader {
       return .unclear(
         runs(without.host) ? stillStarting(without) : identityWithoutData(without, ca))
     }
+    // Facts are not read atomically: the first server may have created its CA since its disk was read.
+    if unreachableServers.isEmpty, let first = cluster.servers.first, runs(first.host) {
+      return .unclear(stillStarting(first))
+    }
     return .unclear(servedElsewhere(ca, by: claims[ca] ?? []))
   }
 
