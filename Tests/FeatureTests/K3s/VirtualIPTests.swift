@@ -75,7 +75,7 @@ struct VirtualIPTests {
         """)
       let holder = try host.ask(VirtualIPState.fact(Self.address))
       #expect(holder.holds == holds && holder.isAnswered == !holds && holder.isActive)
-      #expect(holder.source == "192.0.2.1" && holder.interface == "eth0" && !holder.isElsewhere)
+      #expect(holder.source == "192.0.2.1" && holder.interface == "eth0" && !holder.isBehindRouter)
     }
   }
 

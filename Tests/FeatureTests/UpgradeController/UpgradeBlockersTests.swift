@@ -50,7 +50,7 @@ struct UpgradeBlockersTests {
     try kubectl(pods: rows, log: hasMessage ? "" : why)
     let result = try host.run(.run(script: UpgradeDiagnosis.diagnosis.script))
     let signs = result.output.split(separator: "\n").compactMap { line in
-      UpgradeDiagnosis.sign(in: String(line))
+      UpgradeDiagnosis.knownError(in: String(line))
     }
     #expect(
       signs.filter(\.isFatal).map(\.pattern) == ["is more recent than"],
@@ -124,7 +124,7 @@ struct UpgradeBlockersTests {
     try troubledCluster()
     let result = try host.run(.run(script: UpgradeDiagnosis.diagnosis.script(of: subject)))
     let signs = result.output.split(separator: "\n").compactMap { line in
-      UpgradeDiagnosis.sign(in: String(line))?.pattern
+      UpgradeDiagnosis.knownError(in: String(line))?.pattern
     }
     #expect(
       signs.filter { $0 != "controller available: none" } == expected,
@@ -147,7 +147,7 @@ struct UpgradeBlockersTests {
       """#)
     let result = try host.run(.run(script: UpgradeDiagnosis.diagnosis.script(of: ["server-plan"])))
     let signs = result.output.split(separator: "\n").compactMap { line in
-      UpgradeDiagnosis.sign(in: String(line))
+      UpgradeDiagnosis.knownError(in: String(line))
     }
     #expect(result.output.contains("FailedCreatePodSandBox"), "\(result.all)")
     #expect(signs.filter(\.isFatal).isEmpty, "\(result.all)")
