@@ -112,7 +112,8 @@ extension K3sLabelsAndTaints {
     if fields.isEmpty, live.remembered != wanted.names {
       fields.append(
         FieldChange(
-          Self.annotationField, before: Self.commaSeparated(live.remembered), after: Self.commaSeparated(wanted.names)))
+          Self.annotationField, before: Self.commaSeparated(live.remembered),
+          after: Self.commaSeparated(wanted.names)))
     }
     return fields
   }

@@ -115,7 +115,9 @@ extension K3sPreflight {
 
 extension K3sPreflight {
   /// Returns an error if the k3s installation on the host has another role or belongs to another cluster.
-  private func membershipConflict(_ state: K3sHostState, _ clusterState: ClusterState) -> Diagnostic? {
+  private func membershipConflict(
+    _ state: K3sHostState, _ clusterState: ClusterState
+  ) -> Diagnostic? {
     let otherRole: K3sNodeRole = node.role == .server ? .agent : .server
     let other = state.unit(otherRole)
     if other.isActive || other.isStarting || other.isEnabled {
