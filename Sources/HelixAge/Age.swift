@@ -54,8 +54,8 @@ extension AgeProblem {
   package var reason: String {
     switch self {
     case .armor(let reason), .header(let reason), .payload(let reason), .key(let reason): reason
-    case .noMatch: "no available identity matches its recipients"
-    case .hmac: "its header does not match its MAC"
+    case .noMatch: "no available identity matches the file's recipients"
+    case .hmac: "the header does not match its MAC"
     }
   }
 
@@ -69,15 +69,16 @@ extension AgeProblem {
     case .noMatch:
       Diagnostic(
         "no identity can decrypt the age file", reason: reason,
-        remedy: "name the key file of one of its recipients", at: place)
+        remedy: "provide the key file of one of the recipients", at: place)
     case .hmac:
       Diagnostic(
-        "the header of the age file was changed", reason: reason,
-        remedy: "get the file again; somebody may have tampered with it", at: place)
+        "the header of the age file was modified", reason: reason,
+        remedy: "restore the file from a trusted source; it may have been tampered with", at: place)
     case .payload:
       Diagnostic(
-        "the content of the age file is damaged", reason: reason,
-        remedy: "get the file again, and discard what was decrypted", at: place)
+        "the content of the age file is corrupt", reason: reason,
+        remedy: "restore the file from a trusted source, and discard any decrypted output",
+        at: place)
     case .key:
       Diagnostic("the key cannot be used", reason: reason, at: place)
     }

@@ -27,12 +27,13 @@ extension AgeFile {
   private static func stanzas(
     for recipients: [any AgeRecipient], _ key: AgeFileKey
   ) throws(AgeProblem) -> [AgeStanza] {
-    guard let first = recipients.first else { throw .key("no recipient is given") }
+    guard let first = recipients.first else { throw .key("no recipient was specified") }
     guard recipients.allSatisfy({ $0.labels == first.labels }) else {
       let isQuantum = recipients.contains { $0.labels.contains(HybridRecipient.label) }
       throw .key(
         isQuantum
-          ? "a post-quantum recipient cannot be mixed with another type, which would weaken it"
+          ? "a post-quantum recipient cannot be combined with other recipient types, which would"
+            + " weaken the encryption"
           : "a passphrase must be the only recipient")
     }
     var stanzas: [AgeStanza] = []
@@ -78,7 +79,7 @@ extension AgeFile {
     guard key.isValidMAC(header.mac, over: header.covered) else { throw AgeProblem.hmac }
     var nonce = [UInt8](repeating: 0, count: Payload.nonceSize)
     guard try nonce.withUnsafeMutableBytes({ try content.fill($0) }) == Payload.nonceSize else {
-      throw AgeProblem.header("it is cut off before the payload")
+      throw AgeProblem.header("the file is truncated before the payload")
     }
     let payload = Payload(key, nonce: nonce)
     let pipeline = Pipeline(content, unit: Payload.sealedSize, size: size) { piece in
@@ -103,7 +104,7 @@ extension AgeFile {
   ) throws(AgeProblem) -> AgeFileKey {
     // A passphrase says who made the file, which another recipient beside it would undo.
     guard header.stanzas.count == 1 || !header.stanzas.contains(where: { $0.type == "scrypt" })
-    else { throw .header("a passphrase is not its only recipient") }
+    else { throw .header("a passphrase must be the file's only recipient") }
     let ordered = identities.filter { !$0.asks } + identities.filter(\.asks)
     // Who cannot be unlocked keeps nobody behind it from trying.
     var locked: AgeProblem?
@@ -147,7 +148,7 @@ extension AgeFile {
 
     /// What the chunk held if it is sound, and what is wrong with it or behind it.
     func open(_ payload: Payload) -> (Data?, (any Error)?) {
-      let damaged = AgeProblem.payload("it is damaged")
+      let damaged = AgeProblem.payload("the payload failed authentication")
       switch ending {
       case .over:
         if let piece = payload.open(memory, number: number, isLast: true) {
@@ -155,14 +156,14 @@ extension AgeFile {
           return (piece, nil)
         }
         let piece = isFull ? payload.open(memory, number: number, isLast: false) : nil
-        return (piece, piece == nil ? damaged : AgeProblem.payload("it is cut off"))
+        return (piece, piece == nil ? damaged : AgeProblem.payload("the file is truncated"))
       case .failed(let error) where !isFull: return (nil, error)
       case .more, .failed:
         var after: (any Error)?
         if case .failed(let error) = ending { after = error }
         if let piece = payload.open(memory, number: number, isLast: false) { return (piece, after) }
         let piece = payload.open(memory, number: number, isLast: true)
-        let trailing = after ?? AgeProblem.payload("there is data after its end")
+        let trailing = after ?? AgeProblem.payload("unexpected data after the end of the payload")
         return (piece, piece == nil ? damaged : trailing)
       }
     }

@@ -52,7 +52,7 @@ extension AgeFileKey {
     let box = secret.withBytes { bytes in
       Result { try ChaChaPoly.seal(bytes, using: key, nonce: Self.zeroNonce()) }
     }
-    guard case .success(let box) = box else { throw .key("the file's key cannot be sealed") }
+    guard case .success(let box) = box else { throw .key("cannot encrypt the file key") }
     return Array(box.ciphertext + box.tag)
   }
 

@@ -19,42 +19,45 @@ extension HostKeyProblem {
     case .onlyAuthority(let name, let place):
       .init(
         summary: "the host key of \(name) is only known through a certificate authority",
-        reason: "\(place) is a @cert-authority line, and \(SigningKey.library) cannot check host"
+        reason: "\(place) is a @cert-authority line, and \(SigningKey.library) cannot verify host"
           + " certificates",
-        remedy: "leave out transport: libssh2, so that the system's ssh is used, or add the host's"
-          + " own key to known_hosts")
+        remedy: "remove transport: libssh2 to use the OpenSSH client, or add the host's public key"
+          + " to known_hosts")
     case .onlyUnsupported(let name, let known):
       .init(
-        summary: "the known host key of \(name) cannot be checked",
-        reason: "\(SigningKey.library) can only check ed25519 and ecdsa keys, but known_hosts has"
+        summary: "the known host key of \(name) cannot be verified",
+        reason: "\(SigningKey.library) can only verify ed25519 and ecdsa keys, but known_hosts has"
           + " \(Self.list(known))",
-        remedy: "leave out transport: libssh2, so that the system's ssh is used, or add the host's"
-          + " ed25519 key to known_hosts, after comparing it with ssh-keygen -lf on the host")
+        remedy: "remove transport: libssh2 to use the OpenSSH client, or add the host's"
+          + " ed25519 key to known_hosts, after verifying its fingerprint with ssh-keygen -lf on"
+          + " the host")
     case .notPinned(let key, let name, let pinned): Self.pinnedMessage(key.label, name, pinned)
     case .pinUnsupported(let pinned, let name):
       .init(
-        summary: "the pinned host key of \(name) cannot be checked",
-        reason: "\(SigningKey.library) can only check ed25519 and ecdsa keys, but host_key says"
+        summary: "the pinned host key of \(name) cannot be verified",
+        reason: "\(SigningKey.library) can only verify ed25519 and ecdsa keys, but host_key is"
           + " \(pinned.typeName) \(pinned.fingerprint)",
-        remedy: "leave out transport: libssh2, so that the system's ssh is used, or write the"
-          + " host's ed25519 key as host_key")
+        remedy: "remove transport: libssh2 to use the OpenSSH client, or set host_key to the"
+          + " host's ed25519 key")
     case .unreadable(let path, let reason):
-      .init(summary: "cannot read \(path)", reason: reason, remedy: "check the file and its mode")
+      .init(
+        summary: "cannot read \(path)", reason: reason,
+        remedy: "check the file's owner and permissions")
     case .unwritable(let path, let reason):
       .init(
         summary: "cannot write the new host key to \(path)", reason: reason,
-        remedy: "check the file and its mode")
+        remedy: "check the file's owner and permissions")
     }
   }
 
   /// The message for a key that no file has.
   static func unknownMessage(_ shown: String, _ name: String, _ file: String?) -> SSHError.Message {
     .init(
-      summary: "the host key of \(name) is not known",
-      reason: "it presented \(shown), which is in no known_hosts file",
-      remedy: "compare it with ssh-keygen -lf on the host, then add it to"
-        + " \(file ?? "known_hosts"), or run once with --accept-new-host-keys, which"
-        + " StrictHostKeyChecking=yes in the inventory overrides")
+      summary: "the host key of \(name) is unknown",
+      reason: "the host presented \(shown), which is not in any known_hosts file",
+      remedy: "verify the fingerprint with ssh-keygen -lf on the host and add the key to"
+        + " \(file ?? "known_hosts"), or run once with --accept-new-host-keys (ignored if the"
+        + " inventory sets StrictHostKeyChecking=yes)")
   }
 
   /// The message for a key that differs from the known ones.
@@ -63,7 +66,7 @@ extension HostKeyProblem {
   ) -> SSHError.Message {
     .init(
       summary: "the host key of \(name) has changed",
-      reason: "it presented \(shown), but known_hosts has \(list(known));"
+      reason: "the host presented \(shown), but known_hosts has \(list(known));"
         + " another machine may be impersonating it",
       remedy: "if the host was reinstalled, remove the old key with: \(removal(name, known))")
   }
@@ -72,11 +75,11 @@ extension HostKeyProblem {
   static func pinnedMessage(_ shown: String, _ name: String, _ pinned: HostKey) -> SSHError.Message
   {
     .init(
-      summary: "the host key of \(name) is not the one in the inventory",
-      reason: "it presented \(shown), but host_key says \(pinned.label); another machine may be"
+      summary: "the host key of \(name) does not match the inventory",
+      reason: "the host presented \(shown), but host_key is \(pinned.label); another machine may be"
         + " impersonating it",
-      remedy: "if the host was reinstalled, compare the key with ssh-keygen -lf on the host,"
-        + " then correct host_key in the inventory")
+      remedy: "if the host was reinstalled, verify the fingerprint with ssh-keygen -lf on the host,"
+        + " then update host_key in the inventory")
   }
 
   /// The message for a revoked key.
@@ -106,12 +109,12 @@ extension HostKeyProblem {
   var openSSHReason: String? {
     switch self {
     case .onlyAuthority(let name, let place):
-      "\(name) is known only through the @cert-authority of \(place), and \(SigningKey.library)"
-        + " cannot check host certificates"
+      "\(name) is known only through the @cert-authority line at \(place), and"
+        + " \(SigningKey.library) cannot verify host certificates"
     case .onlyUnsupported(let name, let known):
-      "\(SigningKey.library) cannot check the known host key of \(name): \(Self.list(known))"
+      "\(SigningKey.library) cannot verify the known host key of \(name): \(Self.list(known))"
     case .pinUnsupported(let pinned, let name):
-      "\(SigningKey.library) cannot check the pinned host key of \(name): \(pinned.typeName)"
+      "\(SigningKey.library) cannot verify the pinned host key of \(name): \(pinned.typeName)"
         + " \(pinned.fingerprint)"
     default: nil
     }

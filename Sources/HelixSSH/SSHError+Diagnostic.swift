@@ -34,118 +34,125 @@ extension SSHError {
     switch self {
     case .unresolvedHostname(let reason):
       Message(
-        summary: "the address \"\(settings.address)\" cannot be resolved", reason: reason,
-        remedy: "set ansible_host to an address, or add the name to DNS or /etc/hosts")
+        summary: "cannot resolve \"\(settings.address)\"", reason: reason,
+        remedy: "set ansible_host to an IP address, or add the name to DNS or /etc/hosts")
     case .unreachable(let attempts):
       Message(
         summary: "cannot connect to \(settings.target)",
         reason: attempts.map { "\($0.address): \($0.reason)" }.joined(separator: "; "),
-        remedy: "check that the host is up, and that ansible_host, ansible_port and firewalls"
-          + " let ssh through")
+        remedy: "check that the host is up, that ansible_host and ansible_port are correct, and"
+          + " that firewalls allow SSH")
     case .timedOut(let stage, let limit):
       Message(
         summary:
-          "\(settings.target) did not \(stage.expectedAction) within \(HelixSSH.formatted(limit))",
-        reason: "the host answers, but not in time",
-        remedy: "check the host's load and its sshd; -o ConnectTimeout=60 waits longer")
+          "timed out after \(HelixSSH.formatted(limit)) waiting for \(settings.target) to"
+          + " \(stage.expectedAction)",
+        reason: "the host is responding too slowly",
+        remedy: "check the host's load and sshd, or raise the timeout with -o ConnectTimeout=60")
     case .notSSH(let said):
       Message(
-        summary: "\(settings.target) does not speak ssh", reason: "it said \"\(said)\"",
+        summary: "\(settings.target) is not an SSH server", reason: "the server sent \"\(said)\"",
         remedy: "check ansible_host and ansible_port")
     case .disconnected(let stage, let said):
       disconnectedMessage(stage, said, settings)
     case .loginGraceTimeExpired(let said):
       Message(
-        summary: "\(settings.target) closed the connection before a prompt was answered",
-        reason: said.map { "it said \"\($0)\"" }
-          ?? "it closed the connection, as sshd does after LoginGraceTime",
-        remedy: "load the key into an agent beforehand: ssh-add")
+        summary: "\(settings.target) closed the connection while a prompt was waiting for input",
+        reason: said.map { "the server reported \"\($0)\"" }
+          ?? "sshd closes the connection when a login takes longer than LoginGraceTime",
+        remedy: "add the key to ssh-agent first: ssh-add")
     case .keepaliveTimeout(let time):
       Message(
-        summary: "lost \(settings.target)",
-        reason: "it has not responded for \(HelixSSH.formatted(.seconds(time.components.seconds)))",
-        remedy: "check the host and the network, then run it again")
+        summary: "lost the connection to \(settings.target)",
+        reason: "the host has not responded for"
+          + " \(HelixSSH.formatted(.seconds(time.components.seconds)))",
+        remedy: "check the host and the network, then try again")
     case .closed:
       Message(
         summary: "the connection to \(settings.target) is closed",
-        reason: "the run was ended", remedy: "run it again")
+        reason: "the run was stopped", remedy: "run the command again")
     case .noCommonAlgorithm(let mismatch): mismatch.message
     case .jumpHost(let jumpHost, let error): error.message(throughJumpHost: jumpHost)
     case .flooded(let bytes):
       Message(
-        summary: "\(settings.target) floods the connection",
-        reason: "\(bytes / 1_000_000) MB of unrequested data arrived, so it was closed",
-        remedy: "check what listens there; no ssh server does this")
+        summary: "\(settings.target) sent too much unexpected data",
+        reason: "\(bytes / 1_000_000) MB of unrequested data arrived, so the connection was closed",
+        remedy: "check that the service on this address and port is an SSH server")
     case .proxyFailed(let command, let status, let lines):
       Message(
         summary: "the ProxyCommand for \(settings.target) failed",
-        reason: lines.last.map { "it said \"\($0)\"" }
-          ?? status.map { "it ended with status \($0) without output" }
-          ?? "it closed the connection without output",
-        remedy: "try it in a terminal: \(command)")
+        reason: lines.last.map { "the command printed \"\($0)\"" }
+          ?? status.map { "the command exited with status \($0) and printed nothing" }
+          ?? "the command closed the connection and printed nothing",
+        remedy: "test the command in a terminal: \(command)")
     case .tunnelRefused(let target, let detail):
       Message(
         summary: "\(settings.target) refused forwarding to \(target)", reason: detail,
-        remedy: "check AllowTcpForwarding and PermitOpen in its sshd_config, and that it reaches"
-          + " \(target)")
+        remedy: "check AllowTcpForwarding and PermitOpen in the host's sshd_config, and that the"
+          + " host can reach \(target)")
     case .hostKey(let problem): problem.message(settings)
     case .keyFile(let problem): problem.message
     case .agent(let path, let reason):
       Message(
-        summary: "the ssh agent at \(path) failed", reason: reason,
-        remedy: "check it with: ssh-add -l")
+        summary: "request to ssh-agent at \(path) failed", reason: reason,
+        remedy: "check ssh-agent: ssh-add -l")
     case .openSSH(let problem): problem.message(settings)
     case .loginRefused(let attempts): attempts.refusedMessage(settings)
     case .noKeys(let attempts): attempts.noKeysMessage(settings)
     case .passwordExpired:
       Message(
         summary: "the password of \(settings.target) has expired",
-        reason: "the server requires a new one first",
-        remedy: "log in with ssh and change it")
+        reason: "the server requires a password change before login",
+        remedy: "log in with ssh and change the password")
     case .needsOpenSSH(let reason):
       Message(
-        summary: "\(settings.target) can only be reached with the system's ssh", reason: reason,
-        remedy: "install OpenSSH's client, and leave out transport: libssh2")
+        summary: "\(settings.target) requires the OpenSSH client", reason: reason,
+        remedy: "install the OpenSSH client, and remove transport: libssh2 if it is set")
     case .channelRefused(let detail):
       Message(
-        summary: "\(settings.target) refused to open a channel for a command", reason: detail,
+        summary: "\(settings.target) refused to open an SSH session channel", reason: detail,
         remedy: "check MaxSessions in the host's sshd_config")
     case .commandTimedOut(let limit):
       Message(
-        summary: "the command took longer than \(HelixSSH.formatted(limit))",
-        reason: "it was stopped on the host as far as possible",
-        remedy: "check the host's load, then run it again")
+        summary: "the command timed out after \(HelixSSH.formatted(limit))",
+        reason: "helix-infra tried to stop the command, but it may still be running on the host",
+        remedy: "check the host's load, then try again")
     case .commandTooLong(let count):
       Message(
-        summary: "the command is \(count) bytes long",
-        reason: "at most \(RemoteScript.lengthLimit) bytes can be sent as a command",
-        remedy: "send it as the input of sh")
+        summary: "the command is too long (\(count) bytes)",
+        reason: "the limit for a command is \(RemoteScript.lengthLimit) bytes",
+        remedy: "pass the script to sh on standard input")
     case .inputUnreadable(let path, let reason):
-      Message(summary: "cannot read \(path)", reason: reason, remedy: "check the file and its mode")
+      Message(
+        summary: "cannot read \(path)", reason: reason,
+        remedy: "check that the file exists and is readable")
     case .notStarted(let status, let lines):
       Message(
         summary: "the host did not run the command",
-        reason: lines.last.map { "it said \"\($0)\" and exit \(status)" } ?? "exit \(status)",
+        reason: lines.last.map {
+          "the login shell printed \"\($0)\" and exited with status \(status)"
+        } ?? "the login shell exited with status \(status)",
         remedy:
-          "give \(settings.user) a login shell whose start-up files do not end it, and no forced"
-          + " command in authorized_keys")
+          "check that \(settings.user) has a login shell, that its startup files do not exit, and"
+          + " that authorized_keys has no forced command")
     case .escalation(let escalation, let problem): problem.message(escalation, settings)
     case .missingExitStatus:
       Message(
         summary: "the host did not report the command's exit status",
-        reason: "its channel was closed early",
-        remedy: "check the sshd log of the host, then run it again")
+        reason: "the SSH channel closed early",
+        remedy: "check the sshd log of the host, then try again")
     case .cannotStart(let program, let reason):
       Message(
         summary: "cannot start \(program)", reason: reason,
         remedy: program == "ssh"
-          ? "install OpenSSH's client (openssh-client on Debian, openssh-clients on Fedora), or set"
-            + " transport: libssh2 for the host"
+          ? "install the OpenSSH client (openssh-client on Debian, openssh-clients on Fedora), or"
+            + " set transport: libssh2 for the host"
           : "check that the program exists and is executable")
     case .upload(let problem): problem.message
     case .libssh2(let operation, let code, let detail):
       Message(
-        summary: "ssh could not \(operation)", reason: "libssh2 says: \(detail) (\(code))",
+        summary: "the SSH client failed to \(operation)",
+        reason: "libssh2 error: \(detail) (\(code))",
         remedy: "check the sshd log of the host")
     }
   }
@@ -153,18 +160,17 @@ extension SSHError {
   private func disconnectedMessage(
     _ stage: Stage, _ said: String?, _ settings: SSHSettings
   ) -> Message {
-    let reason = said.map { "it said \"\($0)\"" } ?? "it gave no reason"
+    let reason = said.map { "the server reported \"\($0)\"" } ?? "the server gave no reason"
     let remedy: String
     switch stage {
     case .greet, .exchangeKeys:
       remedy =
-        "check the sshd log of the host; MaxStartups, fail2ban and hosts.deny end connections"
-        + " this early"
+        "check the sshd log of the host; common causes are MaxStartups, fail2ban and hosts.deny"
     case .logIn: remedy = "check the sshd log of the host"
-    default: remedy = "check whether the host went down or sshd was restarted, then run it again"
+    default: remedy = "check whether the host went down or sshd was restarted, then try again"
     }
     return Message(
-      summary: "\(settings.target) ended the connection \(stage.moment)", reason: reason,
+      summary: "\(settings.target) closed the connection \(stage.moment)", reason: reason,
       remedy: remedy)
   }
 
@@ -185,19 +191,19 @@ extension SSHError.Stage {
     switch self {
     case .resolve: "resolve"
     case .dial: "accept the connection"
-    case .greet: "send its ssh banner"
+    case .greet: "send its SSH banner"
     case .exchangeKeys: "finish the key exchange"
     case .logIn: "finish the login"
-    case .open, .run: "answer"
+    case .open, .run: "respond"
     }
   }
 
   fileprivate var moment: String {
     switch self {
-    case .resolve, .dial, .greet: "before its banner"
+    case .resolve, .dial, .greet: "before sending its SSH banner"
     case .exchangeKeys: "during the key exchange"
-    case .logIn: "during the login"
-    case .open, .run: "while it was in use"
+    case .logIn: "during login"
+    case .open, .run: "during the session"
     }
   }
 }
@@ -214,17 +220,18 @@ extension AlgorithmMismatch {
     if ours.isEmpty {
       return SSHError.Message(
         summary: "no \(purpose) algorithm is available",
-        reason: "ssh's configuration allows none of those that libssh2 can use",
-        remedy: "check the output of ssh -G for the host, and allow one more")
+        reason: "the SSH configuration allows no algorithm that libssh2 supports",
+        remedy: "check the output of ssh -G for the host, and enable an algorithm that libssh2"
+          + " supports")
     }
     return SSHError.Message(
-      summary: "no \(purpose) algorithm in common",
+      summary: "no \(purpose) algorithm in common with the server",
       reason: "the server offers \(offered.joined(separator: ", ")); "
         + (ours.isEmpty
-          ? "the system's ssh uses none of them"
-          : "this version can use \(ours.joined(separator: ", "))"),
+          ? "the OpenSSH client accepts none of them"
+          : "helix-infra supports \(ours.joined(separator: ", "))"),
       remedy: purpose == Algorithms.Purpose.hostKey.rawValue
-        ? "make an ed25519 host key on the server: ssh-keygen -A, then restart sshd"
-        : "let sshd_config on the server allow one of ours, or use a newer libssh2")
+        ? "generate an ed25519 host key on the server: ssh-keygen -A, then restart sshd"
+        : "enable a supported algorithm in the host's sshd_config, or use a newer libssh2")
   }
 }

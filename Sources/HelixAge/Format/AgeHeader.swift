@@ -32,11 +32,11 @@ struct AgeHeader: Sendable {
   init(_ feed: BufferedReader) throws {
     (stanzas, mac, covered) = ([], [], [])
     guard try takeLine(feed, { Array($0) == Self.intro.dropLast() }) else {
-      throw AgeProblem.header("it does not start like an age file")
+      throw AgeProblem.header("the file does not start with an age version line")
     }
     while try !feed.peek(3).elementsEqual(Self.footer) {
       guard stanzas.count < Self.maxStanzas else {
-        throw AgeProblem.header("it has too many recipients")
+        throw AgeProblem.header("the header has too many recipients")
       }
       stanzas.append(try stanza(feed))
     }
@@ -46,7 +46,7 @@ struct AgeHeader: Sendable {
       let mac = last.withUnsafeBytes({
         Base64.decode(UnsafeRawBufferPointer(rebasing: $0[4...]), isPadded: false)
       }), mac.count == 32
-    else { throw AgeProblem.header("its last line is malformed") }
+    else { throw AgeProblem.header("the last line of the header is malformed") }
     self.mac = mac
   }
 
@@ -84,13 +84,13 @@ struct AgeHeader: Sendable {
   private func line<Result>(
     _ feed: BufferedReader, _ read: (UnsafeRawBufferPointer) -> Result
   ) throws -> Result {
-    let tooLong = AgeProblem.header("it is too long")
+    let tooLong = AgeProblem.header("the header is too long")
     let result = try feed.line(limit: Self.limit - covered.count, problem: tooLong) {
       line, isWhole in
-      guard isWhole else { throw AgeProblem.header("it is cut off") }
+      guard isWhole else { throw AgeProblem.header("the file is truncated") }
       return read(line)
     }
-    guard let result else { throw AgeProblem.header("it is cut off") }
+    guard let result else { throw AgeProblem.header("the file is truncated") }
     return result
   }
 }

@@ -64,11 +64,11 @@ final class ArmorReader {
           return
         }
         guard line.allSatisfy(Armor.isBlank) else {
-          throw AgeProblem.armor("its first line is not age's BEGIN line")
+          throw AgeProblem.armor("the first line is not the age BEGIN marker")
         }
         blanks += line.count + 1
         guard blanks <= Armor.maxBlank else {
-          throw AgeProblem.armor("there is too much white space before it")
+          throw AgeProblem.armor("too much whitespace before the BEGIN marker")
         }
       }
     }
@@ -83,18 +83,18 @@ final class ArmorReader {
         state = .over
         return 0
       }
-      guard !line.isEmpty else { throw AgeProblem.armor("it has an empty line") }
+      guard !line.isEmpty else { throw AgeProblem.armor("the file contains an empty line") }
       guard line.count <= Armor.columns else {
-        throw AgeProblem.armor("it has a line that is too long")
+        throw AgeProblem.armor("a line is too long")
       }
       guard let count = Base64.decode(line, into: memory) else {
-        throw AgeProblem.armor("it has a line that is not base64 as age writes it")
+        throw AgeProblem.armor("a line is not canonical base64")
       }
       return count
     }
     if !isLast, count < Armor.lineBytes {
       guard try takeLine({ $0.elementsEqual(Armor.end) }) else {
-        throw AgeProblem.armor("its last line is not age's END line")
+        throw AgeProblem.armor("the last line is not the age END marker")
       }
       state = .over
     }
@@ -104,20 +104,22 @@ final class ArmorReader {
 
   private func takeLine<Result>(_ body: (UnsafeRawBufferPointer) throws -> Result) throws -> Result
   {
-    let tooLong = AgeProblem.armor("it has a line that is too long")
+    let tooLong = AgeProblem.armor("a line is too long")
     let result = try feed.line(limit: Armor.maxBlank + 80, problem: tooLong) { line, _ in
       // Lines may end as on Windows.
       try body(UnsafeRawBufferPointer(rebasing: line.last == 0x0d ? line.dropLast() : line[...]))
     }
-    guard let result else { throw AgeProblem.armor("it is cut off") }
+    guard let result else { throw AgeProblem.armor("the file is truncated") }
     return result
   }
 
   private func finish() throws {
     let after = try feed.peek(Armor.maxBlank + 1)
-    guard after.allSatisfy(Armor.isBlank) else { throw AgeProblem.armor("there is data after it") }
+    guard after.allSatisfy(Armor.isBlank) else {
+      throw AgeProblem.armor("unexpected data after the END marker")
+    }
     guard after.count <= Armor.maxBlank else {
-      throw AgeProblem.armor("there is too much white space after it")
+      throw AgeProblem.armor("too much whitespace after the END marker")
     }
   }
 }

@@ -32,14 +32,14 @@ extension AgeKeys {
         identities.append(try identity(String(decoding: line, as: UTF8.self)))
       } catch {
         throw Diagnostic(
-          "this line is not an identity", reason: error.reason,
-          remedy: "write one AGE-SECRET-KEY-… per line, without spaces around it",
+          "this line is not a valid age identity", reason: error.reason,
+          remedy: "write one AGE-SECRET-KEY-… per line, without surrounding spaces",
           at: SourceLocation(file: path, line: number, column: 1))
       }
     }
     guard !identities.isEmpty else {
       throw Diagnostic(
-        "the key file contains no identity", remedy: "make one with helix-infra secrets keygen",
+        "the key file contains no identity", remedy: "generate one: helix-infra secrets keygen",
         at: SourceLocation(file: path, line: 1, column: 1))
     }
     return identities
@@ -70,9 +70,9 @@ extension AgeKeys {
     }
     guard stanzas.contains(where: { $0.type == PassphraseRecipient.stanzaType }) else {
       throw Diagnostic(
-        "the key file is encrypted for other keys",
-        reason: "only one that is encrypted with a passphrase can be opened here",
-        remedy: "decrypt it first, or encrypt it with a passphrase", at: place)
+        "the key file is encrypted to age recipients",
+        reason: "an encrypted key file is supported only if it uses a passphrase",
+        remedy: "decrypt the key file first, or encrypt it with a passphrase", at: place)
     }
     guard let passphrase else { throw noPassphrase(place) }
     return LockedIdentity(
@@ -86,7 +86,7 @@ extension AgeKeys {
       } catch let problem as AgeProblem {
         return .problem(problem)
       } catch {
-        return .problem(.key("the content of the key file \(path) is not a key file"))
+        return .problem(.key("the decrypted content of \(path) is not a valid key file"))
       }
     }
   }
@@ -94,7 +94,7 @@ extension AgeKeys {
   private func noPassphrase(_ place: Diagnostic.Place) -> Diagnostic {
     Diagnostic(
       "the key file is encrypted with a passphrase",
-      reason: "it cannot be asked for here", at: place)
+      reason: "this command cannot prompt for the passphrase", at: place)
   }
 
   private func sshKey(
@@ -124,9 +124,9 @@ extension AgeKeys {
   ) throws -> any AgeIdentity {
     guard let publicKey = key.publicBlob.flatMap({ SSHPublicKey(blob: $0) }) ?? beside else {
       throw Diagnostic(
-        "the encrypted key does not show its public key",
-        reason: "so it would have to be unlocked for every file",
-        remedy: "put it beside the key with ssh-keygen -y -f \(path) > \(path).pub",
+        "cannot determine the public key of the encrypted SSH key",
+        reason: "without the public key, the passphrase would be required for every file",
+        remedy: "create the .pub file: ssh-keygen -y -f \(path) > \(path).pub",
         at: SourceLocation(file: path, line: 1, column: 1))
     }
     guard publicKey.point != nil || publicKey.rsaBits != nil else {
@@ -162,10 +162,10 @@ extension AgeKeys {
 extension SSHKeyError {
   fileprivate var reason: String {
     switch self {
-    case .malformed: "it is not a private key, or it is damaged"
-    case .wrongPassphrase: "its passphrase is wrong"
+    case .malformed: "the file is not a private key, or is corrupt"
+    case .wrongPassphrase: "incorrect passphrase"
     case .cipher(let name): "it is encrypted with \(name ?? "a cipher"), which is not supported"
-    case .unsupported(let name): "a key of type \(name ?? "unknown") cannot decrypt"
+    case .unsupported(let name): "key type \(name ?? "unknown") is not supported for decryption"
     case .weak(let bits): "an RSA key of \(bits) bits is too weak"
     }
   }

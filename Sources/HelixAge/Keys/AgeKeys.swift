@@ -19,30 +19,34 @@ package struct AgeKeys: Sendable {
   package func recipient(_ text: String) throws(AgeProblem) -> any AgeRecipient {
     let low = text.prefix(80).lowercased()
     if low.hasPrefix("age-") || low.contains("private key") {
-      throw .key("it is an identity, which must stay secret, where a recipient belongs")
+      throw .key(
+        "expected a recipient (public key), but found an identity (private key), which"
+          + " must stay secret")
     }
     if low.hasPrefix("ssh-") || low.hasPrefix("ecdsa-") || low.hasPrefix("sk-") {
       return try sshRecipient(text)
     }
-    guard low.hasPrefix("age1") else { throw .key("it is neither an age key nor an SSH key") }
+    guard low.hasPrefix("age1") else {
+      throw .key("the value is neither an age key nor an SSH key")
+    }
     let decoded = try Bech32.decode(text)
     switch decoded.prefix {
     case X25519Recipient.prefix: return try X25519Recipient(decoded.bytes)
     case HybridRecipient.prefix: return try HybridRecipient(decoded.bytes)
     case let other where other.hasPrefix("age1"):
-      throw .key("it is for an age plugin, and plugins are not supported")
-    default: throw .key("it is not an age recipient")
+      throw .key("age plugins are not supported")
+    default: throw .key("the value is not an age recipient")
     }
   }
 
   private func sshRecipient(_ text: String) throws(AgeProblem) -> any AgeRecipient {
-    guard let key = SSHPublicKey(text) else { throw .key("it is not an SSH public key") }
+    guard let key = SSHPublicKey(text) else { throw .key("the value is not an SSH public key") }
     switch key.algorithm {
     case SSHEd25519Recipient.stanzaType: return try SSHEd25519Recipient(key)
     case SSHRSARecipient.stanzaType:
       guard let ssh else { throw .key("RSA keys cannot be used here") }
       return try SSHRSARecipient(key, ssh)
-    default: throw .key("of SSH keys, only ed25519 and RSA are supported")
+    default: throw .key("only ed25519 and RSA SSH keys are supported")
     }
   }
 
@@ -51,17 +55,19 @@ package struct AgeKeys: Sendable {
   /// - Throws: an `AgeProblem` that says what is wrong and quotes nothing.
   package func identity(_ text: String) throws(AgeProblem) -> any AgeIdentity {
     if text.hasPrefix("age1") || text.hasPrefix("ssh-") {
-      throw .key("it is a recipient where an identity belongs")
+      throw .key("expected an identity (private key), but found a recipient (public key)")
     }
-    guard text.uppercased().hasPrefix("AGE-") else { throw .key("it is not an age identity") }
+    guard text.uppercased().hasPrefix("AGE-") else {
+      throw .key("the value is not an age identity")
+    }
     var decoded = try Bech32.decode(text)
     let secret = AgeSecret.taking(&decoded.bytes)
     switch decoded.prefix {
     case X25519Identity.prefix: return try X25519Identity(secret)
     case HybridIdentity.prefix: return try HybridIdentity(secret)
     case let other where other.hasPrefix("AGE-PLUGIN-"):
-      throw .key("it is for an age plugin, and plugins are not supported")
-    default: throw .key("it is not an age identity")
+      throw .key("age plugins are not supported")
+    default: throw .key("the value is not an age identity")
     }
   }
 }

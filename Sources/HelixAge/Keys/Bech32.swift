@@ -24,26 +24,26 @@ enum Bech32 {
   static func decode(_ text: String) throws(AgeProblem) -> Decoded {
     let bytes = Array(text.utf8)
     guard bytes.allSatisfy({ (33...126).contains($0) }) else {
-      throw .key("it has an invalid character")
+      throw .key("the key contains an invalid character")
     }
     let isUpper = bytes.contains { (0x41...0x5a).contains($0) }
     guard !isUpper || !bytes.contains(where: { (0x61...0x7a).contains($0) }) else {
-      throw .key("it mixes upper and lower case")
+      throw .key("the key mixes upper and lower case")
     }
     guard let mark = bytes.lastIndex(of: separator), mark > 0 else {
-      throw .key("it is not an age key")
+      throw .key("the value is not an age key")
     }
     let low = isUpper ? bytes.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 } : bytes
     let places = low[(mark + 1)...].map { letters.firstIndex(of: $0) }
     guard places.count >= checksumCount, !places.contains(nil) else {
-      throw .key("it is cut off or has an invalid character")
+      throw .key("the key is truncated or contains an invalid character")
     }
     let values = places.map { UInt8($0 ?? 0) }
     guard polynomial(expand(low[..<mark]) + values) == 1 else {
-      throw .key("its checksum is wrong: a character is missing or mistyped")
+      throw .key("invalid key checksum: a character is missing or mistyped")
     }
     guard let content = regroup(values.dropLast(checksumCount), from: 5, to: 8) else {
-      throw .key("it ends in invalid padding bits")
+      throw .key("the key ends in invalid padding bits")
     }
     return Decoded(prefix: String(decoding: bytes[..<mark], as: UTF8.self), bytes: content)
   }

@@ -68,7 +68,7 @@ final class LockedIdentity: AgeIdentity, @unchecked Sendable {
     var last: SecretValue?
     for _ in 0..<Self.tries {
       guard let answer = passphrase(purpose) else {
-        return .failure(.key("no passphrase was given for \(purpose)"))
+        return .failure(.key("no passphrase was entered for \(purpose)"))
       }
       // What always gives the same answer need not be tried again.
       if answer == last { break }
@@ -78,6 +78,6 @@ final class LockedIdentity: AgeIdentity, @unchecked Sendable {
       case .wrongPassphrase: last = answer
       }
     }
-    return .failure(.key("the passphrase of \(purpose) is wrong"))
+    return .failure(.key("incorrect passphrase for \(purpose)"))
   }
 }

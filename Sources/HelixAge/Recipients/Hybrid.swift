@@ -18,10 +18,10 @@ package struct HybridRecipient: AgeRecipient {
 
   init(_ bytes: [UInt8]) throws(AgeProblem) {
     guard let key = try? XWingMLKEM768X25519.PublicKey(rawRepresentation: bytes) else {
-      throw .key("it has the wrong length")
+      throw .key("the key has the wrong length")
     }
     // Only using it shows whether its numbers are in range.
-    guard (try? key.encapsulate()) != nil else { throw .key("it is not a usable public key") }
+    guard (try? key.encapsulate()) != nil else { throw .key("the value is not a valid public key") }
     self.key = key
   }
 
@@ -36,7 +36,7 @@ package struct HybridRecipient: AgeRecipient {
       }
     }
     guard case .success(let (share, body)) = sealed else {
-      throw .key("the recipient is not a usable public key")
+      throw .key("the recipient is not a valid public key")
     }
     return AgeStanza(
       type: Self.stanzaType, arguments: [Base64.encode(Array(share), isPadded: false)],
@@ -56,7 +56,7 @@ package struct HybridIdentity: AgeIdentity {
     let key = seed.withBytes { bytes in
       try? XWingMLKEM768X25519.PrivateKey(seedRepresentation: bytes, publicKey: nil)
     }
-    guard seed.count == 32, let key else { throw .key("it has the wrong length") }
+    guard seed.count == 32, let key else { throw .key("the key has the wrong length") }
     self.key = key
     recipient = HybridRecipient(key.publicKey)
   }

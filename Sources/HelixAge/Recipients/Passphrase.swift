@@ -19,7 +19,9 @@ package struct PassphraseRecipient: AgeRecipient {
   /// - Throws: an `AgeProblem` for an empty passphrase or a cost that nobody would read.
   package init(_ passphrase: SecretValue, logN: Int = defaultLogN) throws(AgeProblem) {
     guard !passphrase.reveal().isEmpty else { throw .key("the passphrase is empty") }
-    guard (1...Self.maxLogN).contains(logN) else { throw .key("the cost is out of range") }
+    guard (1...Self.maxLogN).contains(logN) else {
+      throw .key("the scrypt work factor is out of range")
+    }
     (self.passphrase, self.logN) = (passphrase, logN)
     // Like no other recipient's, so that none can stand beside it.
     labels = ["passphrase \(UInt64.random(in: .min ... .max))"]
@@ -31,7 +33,7 @@ package struct PassphraseRecipient: AgeRecipient {
     var salt = [UInt8](repeating: 0, count: 16)
     salt.withUnsafeMutableBytes { AgeFileKey.fill($0) }
     guard let key = Self.key(passphrase, salt: salt, logN: logN) else {
-      throw .key("there is not enough memory for the passphrase")
+      throw .key("not enough memory to derive a key from the passphrase")
     }
     return AgeStanza(
       type: Self.stanzaType, arguments: [Base64.encode(salt, isPadded: false), "\(logN)"],
@@ -65,13 +67,13 @@ package struct PassphraseIdentity: AgeIdentity {
       let salt = Base64.decode(stanza.arguments[0], isPadded: false),
       salt.count == 16, stanza.body.count == AgeFileKey.sealedSize,
       let logN = Self.cost(stanza.arguments[1])
-    else { throw .header("its passphrase recipient is malformed") }
+    else { throw .header("the passphrase recipient is malformed") }
     guard logN <= PassphraseRecipient.maxLogN else {
-      throw .header("its passphrase would take too long to check")
+      throw .header("the scrypt work factor of the passphrase is too high")
     }
     guard !passphrase.reveal().isEmpty else { return nil }
     guard let key = PassphraseRecipient.key(passphrase, salt: salt, logN: logN) else {
-      throw .header("there is not enough memory to check its passphrase")
+      throw .header("not enough memory to derive a key from the passphrase")
     }
     return AgeFileKey(opening: stanza.body, under: key)
   }

@@ -13,7 +13,7 @@ struct SSHEd25519Recipient: AgeRecipient {
   init(_ publicKey: SSHPublicKey) throws(AgeProblem) {
     guard let point = publicKey.point, let bytes = EdwardsPoint.montgomery(point),
       let key = try? Curve25519.KeyAgreement.PublicKey(rawRepresentation: bytes)
-    else { throw .key("it is not a usable ed25519 key") }
+    else { throw .key("the value is not a valid ed25519 key") }
     (self.publicKey, self.key) = (publicKey, key)
   }
 
@@ -26,7 +26,7 @@ struct SSHEd25519Recipient: AgeRecipient {
     guard
       let wrapping = Self.wrappingKey(
         ephemeral, with: key, share: share, recipient: key, publicKey: publicKey)
-    else { throw .key("it is not a usable ed25519 key") }
+    else { throw .key("the value is not a valid ed25519 key") }
     return AgeStanza(
       type: Self.stanzaType, arguments: [publicKey.tag, Base64.encode(share, isPadded: false)],
       body: try fileKey.sealed(under: wrapping))

@@ -11,7 +11,7 @@ struct SSHRSARecipient: AgeRecipient {
   private let keys: any SSHKeys
 
   init(_ publicKey: SSHPublicKey, _ keys: any SSHKeys) throws(AgeProblem) {
-    guard let bits = publicKey.rsaBits else { throw .key("it is not a usable RSA key") }
+    guard let bits = publicKey.rsaBits else { throw .key("the value is not a valid RSA key") }
     guard bits >= Self.leastBits else { throw .key("an RSA key of \(bits) bits is too weak") }
     (self.publicKey, self.keys) = (publicKey, keys)
   }
@@ -23,7 +23,7 @@ struct SSHRSARecipient: AgeRecipient {
     let body = fileKey.secret.withBytes { bytes in
       keys.seal(bytes, toRSA: publicKey.blob, label: Self.label)
     }
-    guard let body else { throw .key("it is not a usable RSA key") }
+    guard let body else { throw .key("the value is not a valid RSA key") }
     return AgeStanza(type: Self.stanzaType, arguments: [publicKey.tag], body: body)
   }
 }

@@ -15,7 +15,7 @@ package struct X25519Recipient: AgeRecipient {
   init(_ bytes: [UInt8]) throws(AgeProblem) {
     guard bytes.count == 32,
       let key = try? Curve25519.KeyAgreement.PublicKey(rawRepresentation: bytes)
-    else { throw .key("it has the wrong length") }
+    else { throw .key("the key has the wrong length") }
     self.key = key
   }
 
@@ -25,7 +25,7 @@ package struct X25519Recipient: AgeRecipient {
   package func wrap(_ fileKey: AgeFileKey) throws(AgeProblem) -> AgeStanza {
     let ephemeral = Curve25519.KeyAgreement.PrivateKey()
     guard let secret = ephemeral.sharedSecret(with: key) else {
-      throw .key("the recipient is not a usable public key")
+      throw .key("the recipient is not a valid public key")
     }
     let share = Array(ephemeral.publicKey.rawRepresentation)
     let wrapping = Self.wrappingKey(secret, share: share, recipient: key)
@@ -56,7 +56,7 @@ package struct X25519Identity: AgeIdentity {
       let key = secret.withBytes({
         try? Curve25519.KeyAgreement.PrivateKey(rawRepresentation: $0)
       })
-    else { throw .key("it has the wrong length") }
+    else { throw .key("the key has the wrong length") }
     self.key = key
     recipient = X25519Recipient(key.publicKey)
   }

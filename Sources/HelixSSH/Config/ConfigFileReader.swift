@@ -38,7 +38,7 @@ struct ConfigFileReader {
       problems.append(
         Diagnostic(
           "\(path) is nested too deeply", reason: "ssh allows at most 16 levels of Include",
-          remedy: "look for a file that includes itself", at: place.map(Diagnostic.Place.source)))
+          remedy: "check for a file that includes itself", at: place.map(Diagnostic.Place.source)))
       return nil
     }
     switch Result(catching: { () throws(SystemError) in
@@ -62,8 +62,9 @@ struct ConfigFileReader {
   private mutating func refuse(_ path: String, _ reason: String, _ place: SourceLocation?) {
     problems.append(
       Diagnostic(
-        "cannot read ssh's configuration \(path)", reason: reason,
-        remedy: "check the file and its mode", at: place.map(Diagnostic.Place.source)))
+        "cannot read the SSH config file \(path)", reason: reason,
+        remedy: "check that the file exists and is readable", at: place.map(Diagnostic.Place.source)
+      ))
   }
 
   private mutating func parse(_ bytes: [UInt8], _ path: String, _ depth: Int) -> SSHConfigFile {
@@ -74,8 +75,8 @@ struct ConfigFileReader {
       problems.append(
         Diagnostic(
           "\(path) starts with a byte-order mark",
-          reason: "ssh takes it for a part of the first word",
-          remedy: "save the file as UTF-8 without it",
+          reason: "ssh reads the mark as part of the first keyword",
+          remedy: "save the file as UTF-8 without a byte-order mark",
           at: SourceLocation(file: path, line: 1, column: 1)))
     }
     let bytes = bytes.dropFirst(bytes.starts(with: mark) ? mark.count : 0)
@@ -120,7 +121,7 @@ struct ConfigFileReader {
   private func names(_ line: ConfigLine) throws(Diagnostic) -> [Located<String>] {
     guard line.words.allSatisfy({ !$0.value.isEmpty }) else {
       throw Diagnostic(
-        "\(line.keyword.value) has an empty name", reason: "ssh would refuse the file, too",
+        "\(line.keyword.value) has an empty name", reason: "OpenSSH also rejects this file",
         remedy: "remove the quotation marks", at: line.keyword.location)
     }
     return line.words
@@ -134,9 +135,9 @@ extension ConfigFileReader {
     guard owner == .user || !pattern.value.hasPrefix("~") else {
       problems.append(
         Diagnostic(
-          "\"\(pattern.value)\" is relative to a home folder",
-          reason: "ssh allows that only in a user's own configuration",
-          remedy: "write the whole path", at: pattern.location))
+          "\"\(pattern.value)\" is relative to a home directory",
+          reason: "ssh allows ~ in Include only in a user's config file",
+          remedy: "use an absolute path", at: pattern.location))
       return []
     }
     var path = local.expand(pattern.value)
@@ -174,20 +175,20 @@ extension ConfigFileReader {
     guard stat(path, &status) == 0 else { return nil }
     if status.st_uid != 0, status.st_uid != getuid() {
       return refusal(
-        of: path, "it is owned by another user, so ssh would refuse it, too",
+        of: path, "the owner is another user, so OpenSSH also rejects this file",
         remedy: "chown \(getuid()) \(path)")
     }
     let isOpen = status.st_mode & 0o002 != 0
     guard isOpen || status.st_mode & 0o020 != 0 && !isPrivate(status.st_gid, to: status.st_uid)
     else { return nil }
     return refusal(
-      of: path, "other users could make ssh run any program, so ssh would refuse it, too",
+      of: path, "other users could make ssh run any program, so OpenSSH also rejects this file",
       remedy: "chmod go-w \(path)")
   }
 
   private static func refusal(of path: String, _ reason: String, remedy: String) -> Diagnostic {
     Diagnostic(
-      "other users can write ssh's configuration \(path)", reason: reason, remedy: remedy,
+      "the SSH config file \(path) is writable by other users", reason: reason, remedy: remedy,
       at: SourceLocation(file: path, line: 1, column: 1))
   }
 
@@ -214,11 +215,11 @@ extension ConfigLine.Problem {
     case .noValue(let keyword):
       Diagnostic(
         "\(keyword.value) has no value", reason: "an option needs a name and a value",
-        remedy: "write a value after it, or remove the line", at: keyword.location)
+        remedy: "add a value, or remove the line", at: keyword.location)
     case .openQuote(let location):
       Diagnostic(
-        "a quotation mark is not closed", reason: "ssh would refuse the file, too",
-        remedy: "close it", at: location)
+        "unclosed quotation mark", reason: "OpenSSH also rejects this file",
+        remedy: "add the closing quotation mark", at: location)
     }
   }
 }

@@ -55,13 +55,13 @@ private struct Machine: Hashable {
 
   func secondName(_ host: Host, of first: Host, isError: Bool) -> Diagnostic {
     Diagnostic(
-      "\"\(host.name)\" has the address of \"\(first.name)\""
+      "\"\(host.name)\" has the same address as \"\(first.name)\""
         + (host.connection.secrets[.address] == nil ? ", \(address)" : ""),
       reason: isError
-        ? "both names would change the same host at once"
-        : "helix-infra takes them for two hosts",
+        ? "the same machine would be changed under both names at once"
+        : "helix-infra treats them as two separate hosts",
       remedy: isError
-        ? "leave one out with --limit, or correct one address (the other name is in line"
+        ? "exclude one host with --limit, or correct its address (the other host is on line"
           + " \(first.location.line))"
         : nil,
       at: host.variables["ansible_host"]?.location ?? host.location,

@@ -82,7 +82,7 @@ extension MatchRule {
       let name = isNegated ? String(word.value.dropFirst()) : word.value
       guard let subject = Subject(rawValue: name.lowercased()) else {
         throw Diagnostic(
-          "\"\(name)\" is not a criterion of Match", reason: "ssh would refuse the file, too",
+          "\"\(name)\" is not a valid Match criterion", reason: "OpenSSH also rejects this file",
           remedy: suggestion(for: name, among: Subject.allCases.map(\.rawValue)),
           at: word.location)
       }
@@ -105,8 +105,8 @@ extension MatchRule {
       !value.hasPrefix("#")
     else {
       throw Diagnostic(
-        "the criterion \"\(word.value)\" has no value", reason: "ssh would refuse the file, too",
-        remedy: "write the value to match after it", at: word.location)
+        "the criterion \"\(word.value)\" has no value", reason: "OpenSSH also rejects this file",
+        remedy: "add a value after the criterion", at: word.location)
     }
     return value
   }
@@ -119,12 +119,12 @@ extension MatchRule {
     throw Diagnostic(
       "\"\(word.value)\" is combined with other criteria",
       reason: "it matches everything, so ssh allows it only alone",
-      remedy: "remove it, or the others", at: word.location)
+      remedy: "remove either this criterion or the others", at: word.location)
   }
 
   private static func malformed(_ what: String, _ line: ConfigLine) -> Diagnostic {
     Diagnostic(
-      "Match \(what)", reason: "ssh would refuse the file, too",
-      remedy: "write for example: Match host *.example.org", at: line.keyword.location)
+      "Match \(what)", reason: "OpenSSH also rejects this file",
+      remedy: "use the form Match host *.example.org", at: line.keyword.location)
   }
 }

@@ -19,7 +19,7 @@ struct SSHArgumentReader {
     guard text.hasPrefix("-"), let letter = text.dropFirst().first else {
       return refuse(
         "\"\(text)\" is not an ssh option", reason: "only options are allowed here",
-        remedy: "write -o Name=value", argument)
+        remedy: "use the form -o Name=value", argument)
     }
     if Self.settings[letter] != nil || letter == "o" || letter == "F" {
       guard let value = value(of: argument) else { return }
@@ -34,8 +34,9 @@ struct SSHArgumentReader {
     default:
       return refuse(
         "the ssh option \"\(text)\" is not supported",
-        reason: "it conflicts with the commands that are run",
-        remedy: "known: -o Name=value, -b, -B, -c, -F, -i, -I, -J, -l, -m, -p, -4, -6, -A, -K",
+        reason: "the option conflicts with the commands that helix-infra runs over SSH",
+        remedy: "use a supported option: -o Name=value, -b, -B, -c, -F, -i, -I, -J, -l, -m, -p,"
+          + " -4, -6, -A, -K",
         argument)
     }
     // More letters may follow one without a value, and the last may have one: -4lops.
@@ -68,7 +69,7 @@ struct SSHArgumentReader {
     if let next = rest.popFirst() { return next }
     refuse(
       "the ssh option \"\(argument.value)\" has no value", reason: "it is the last argument",
-      remedy: "write the value after it", argument)
+      remedy: "add a value after the option", argument)
     return nil
   }
 
@@ -95,7 +96,8 @@ extension SSHArgumentReader {
       case .openQuote:
         refuse(
           "the ssh option \"\(argument.value)\" has an unclosed quotation mark",
-          reason: "ssh would refuse it, too", remedy: "close it", argument)
+          reason: "OpenSSH also rejects this value", remedy: "add the closing quotation mark",
+          argument)
       }
     }
   }
@@ -108,8 +110,9 @@ extension SSHArgumentReader {
     switch keyword.kind {
     case .host, .match, .include:
       return refuse(
-        "\(keyword.name) cannot be given as an argument", reason: "ssh accepts it only in files",
-        remedy: "name a file with -F", argument)
+        "\(keyword.name) cannot be given as an argument",
+        reason: "ssh accepts this keyword only in config files",
+        remedy: "put it in a config file and pass the file with -F", argument)
     default: break
     }
     do throws(Diagnostic) {
@@ -123,14 +126,14 @@ extension SSHArgumentReader {
   private mutating func refuseEmpty(_ argument: Located<String>) {
     refuse(
       "the ssh option \"\(argument.value)\" has no value",
-      reason: "an option needs a name and a value", remedy: "write -o Name=value", argument)
+      reason: "an option needs a name and a value", remedy: "use the form -o Name=value", argument)
   }
 
   private mutating func refuseUnknown(_ name: String, _ argument: Located<String>) {
     guard !options.ignores(name) else { return }
     refuse(
-      "unknown ssh option \"\(name)\"", reason: "its effect is unknown",
+      "unknown ssh option \"\(name)\"", reason: "helix-infra does not recognize this option",
       remedy: nearestName(to: name, among: ConfigKeyword.names).map { "did you mean \"\($0)\"?" }
-        ?? "see man 5 ssh_config for their names", argument)
+        ?? "see man 5 ssh_config for valid options", argument)
   }
 }

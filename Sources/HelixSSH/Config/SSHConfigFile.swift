@@ -91,10 +91,11 @@ struct ConfigEvaluator {
     guard !options.ignores(name.value) else { return }
     let problem = Diagnostic(
       "unknown ssh option \"\(name.value)\"",
-      reason: "its effect is unknown, and ssh would refuse the file, too",
+      reason: "helix-infra does not recognize this option, and OpenSSH also rejects this file",
       remedy: nearestName(to: name.value, among: ConfigKeyword.names).map {
         "did you mean \"\($0)\"?"
-      } ?? "see man 5 ssh_config for the names, or list it in IgnoreUnknown before",
+      } ?? "see man 5 ssh_config for valid options, or list the option in an earlier IgnoreUnknown"
+        + " line",
       at: name.location)
     if !problems.contains(problem) { problems.append(problem) }
   }

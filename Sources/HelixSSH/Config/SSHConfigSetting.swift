@@ -23,10 +23,13 @@ struct SSHConfigSetting {
     case .place(let path): return set(path, try word())
     case .flag(let path):
       return set(
-        path, try value(SSHConfigValue.flag, "is neither yes nor no", "ssh takes only these"))
+        path, try value(SSHConfigValue.flag, "is not a valid value", "expected yes or no"))
     case .time(let path):
       if try word().value == "none" { return nil }
-      return set(path, try value(SSHConfigValue.time, "is not a time", "ssh takes 90 or 1m30s"))
+      return set(
+        path,
+        try value(
+          SSHConfigValue.time, "is not a valid duration", "expected a value such as 90 or 1m30s"))
     case .count(let path, let least): return set(path, try count(least))
     case .files(let path): return set(path, try files())
     case .algorithms(let purpose): return set(\.algorithms[purpose], try algorithms())
@@ -34,7 +37,8 @@ struct SSHConfigSetting {
     case .port:
       return set(
         \.port,
-        try value(SSHConfigValue.port, "is not a port", "it must be a number from 1 to 65535"))
+        try value(SSHConfigValue.port, "is not a valid port", "it must be a number from 1 to 65535")
+      )
     case .family:
       return set(
         \.family,
@@ -45,7 +49,7 @@ struct SSHConfigSetting {
       return set(
         \.pubkeyAuthentication,
         try value(
-          SSHConfigValue.pubkeyAuthentication, "is neither yes nor no", "ssh takes only these")
+          SSHConfigValue.pubkeyAuthentication, "is not a valid value", "expected yes or no")
       )
     case .strictHostKeyChecking: return set(\.strictHostKeyChecking, try checking())
     case .identity:
@@ -82,12 +86,12 @@ struct SSHConfigSetting {
     guard let word = line.words.first, !word.value.isEmpty else {
       throw Diagnostic(
         "\(keyword.name) has an empty value", reason: "an option needs a name and a value",
-        remedy: "write a value, or remove the line", at: line.keyword.location)
+        remedy: "add a value, or remove the line", at: line.keyword.location)
     }
     if line.words.count > 1 {
       throw Diagnostic(
-        "\(keyword.name) takes one value, and \"\(line.words[1].value)\" is a second one",
-        reason: "ssh would refuse it, too", remedy: "put a value with spaces in quotation marks",
+        "\(keyword.name) takes one value, but has the extra value \"\(line.words[1].value)\"",
+        reason: "OpenSSH also rejects this value", remedy: "quote values that contain spaces",
         at: line.words[1].location)
     }
     return word
@@ -104,7 +108,7 @@ struct SSHConfigSetting {
   private func count(_ least: Int) throws(Diagnostic) -> Int {
     try value(
       { SSHConfigValue.number($0).flatMap { $0 >= least && $0 < 1 << 31 ? $0 : nil } },
-      "is not a count", "it must be a number from \(least) on")
+      "is not a valid count", "it must be an integer of at least \(least)")
   }
 
   private func algorithms() throws(Diagnostic) -> AlgorithmList {
@@ -114,14 +118,14 @@ struct SSHConfigSetting {
   private func files() throws(Diagnostic) -> [Located<String>] {
     guard let first = line.words.first, line.words.allSatisfy({ !$0.value.isEmpty }) else {
       throw Diagnostic(
-        "\(keyword.name) has an empty file name", reason: "ssh would refuse it, too",
-        remedy: "write a path, or none", at: line.keyword.location)
+        "\(keyword.name) has an empty file name", reason: "OpenSSH also rejects this value",
+        remedy: "specify a path, or \"none\"", at: line.keyword.location)
     }
     guard line.words.contains(where: { $0.value.lowercased() == "none" }) else { return line.words }
     guard line.words.count == 1 else {
       throw Diagnostic(
-        "\(keyword.name) lists files beside \"none\"", reason: "ssh would refuse it, too",
-        remedy: "remove one or the other", at: first.location)
+        "\(keyword.name) lists both files and \"none\"", reason: "OpenSSH also rejects this value",
+        remedy: "remove either the files or \"none\"", at: first.location)
     }
     return []
   }
@@ -130,16 +134,17 @@ struct SSHConfigSetting {
     let word = try word()
     guard let checking = SSHConfigValue.strictHostKeyChecking(word.value) else {
       throw Diagnostic(
-        "\"\(word.value)\" is not a value of StrictHostKeyChecking",
-        reason: "ssh accepts yes and accept-new",
-        remedy: "write one of these", at: word.location)
+        "\"\(word.value)\" is not a valid value for StrictHostKeyChecking",
+        reason: "the supported values are yes and accept-new",
+        remedy: "set StrictHostKeyChecking to yes or accept-new", at: word.location)
     }
     guard checking == .no, origin == .argument else { return checking }
     throw Diagnostic(
-      "host keys are always checked",
+      "host key checking cannot be disabled",
       reason: "StrictHostKeyChecking=\(word.value) would let a man in the middle"
         + " impersonate the host",
-      remedy: "add the host's key to known_hosts, or write accept-new", at: word.location)
+      remedy: "add the host's key to known_hosts, or set StrictHostKeyChecking=accept-new",
+      at: word.location)
   }
 
   // MARK: - Proxies
@@ -166,7 +171,7 @@ struct SSHConfigSetting {
     throw Diagnostic(
       "\"\(hosts)\" is not a valid jump host",
       reason: "ssh expects [user@]host[:port], separated by commas",
-      remedy: "write for example ProxyJump ops@bastion:2222", at: line.rest.location)
+      remedy: "use the form ProxyJump ops@bastion:2222", at: line.rest.location)
   }
 
   // MARK: - What only the system's ssh can do
@@ -196,8 +201,8 @@ struct SSHConfigSetting {
     guard !["none", "no", "false"].contains(command().value.lowercased()) else { return }
     throw Diagnostic(
       "the ssh option \(keyword.name) is not supported",
-      reason: "it conflicts with the commands that are run",
-      remedy: "remove it, or write it into ssh's own configuration, where it is ignored",
+      reason: "the option conflicts with the commands that helix-infra runs over SSH",
+      remedy: "remove the option, or move it to ~/.ssh/config, where helix-infra ignores it",
       at: line.rest.location)
   }
 }

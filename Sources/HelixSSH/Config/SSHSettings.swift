@@ -87,7 +87,7 @@ struct SSHSettings: Hashable, Sendable {
         Diagnostic(
           "libssh2 does not support all ssh options of \(host.name)",
           reason: needsOpenSSH.joined(separator: "; "),
-          remedy: "write transport: auto or ssh, or remove these options", at: host.location))
+          remedy: "set transport to auto or ssh, or remove these options", at: host.location))
     }
     if let text = connection.hostKey {
       pinnedKey = try asDiagnostics { () throws(Diagnostic) in try HostKey(pinned: text) }
@@ -100,9 +100,10 @@ struct SSHSettings: Hashable, Sendable {
   func refuseDevNullKnownHosts(at place: SourceLocation) throws(Diagnostic) {
     guard hostKeyPolicy == .acceptNew, userKnownHostsFiles.first == "/dev/null" else { return }
     throw Diagnostic(
-      "new host keys cannot be accepted into /dev/null",
-      reason: "a key that is not stored is never checked, so anybody could pose as the host",
-      remedy: "name a real UserKnownHostsFile, or leave it out",
+      "cannot store new host keys in /dev/null",
+      reason: "a key that is not stored is never verified, so an attacker could impersonate the"
+        + " host",
+      remedy: "set UserKnownHostsFile to a regular file, or remove the option",
       at: place)
   }
 }

@@ -194,8 +194,8 @@ extension SettingsResolver {
     throw Diagnostic(
       "the jump hosts of \(trail[0]) form a loop",
       reason: Self.circle(trail + [next.host]).joined(separator: " is reached through "),
-      remedy: "write ProxyJump none for the host that can be reached directly, above the line"
-        + " that applies to all hosts",
+      remedy: "set ProxyJump none for the directly reachable host, above the ProxyJump line that"
+        + " applies to all hosts",
       at: route.location)
   }
 

@@ -67,15 +67,16 @@ struct Tokens {
   ) throws(Diagnostic) -> String {
     guard let end = rest.firstIndex(of: "}"), rest.index(after: rest.startIndex) < end else {
       throw Diagnostic(
-        "\"\(text.value)\" has a \"${\" without a name", reason: "ssh would refuse it, too",
-        remedy: "write ${NAME}", at: text.location)
+        "\"\(text.value)\" contains \"${\" without a variable name",
+        reason: "OpenSSH also rejects this value",
+        remedy: "use the form ${NAME}", at: text.location)
     }
     let name = rest[rest.index(after: rest.startIndex)..<end]
     guard let value = getenv(String(name)) else {
       throw Diagnostic(
-        "the environment has no variable \"\(name)\"",
-        reason: "\"\(text.value)\" uses it, and ssh would fail, too",
-        remedy: "set it, or write the path out", at: text.location)
+        "the environment variable \"\(name)\" is not set",
+        reason: "\"\(text.value)\" refers to the variable, so OpenSSH would also fail",
+        remedy: "set the variable, or use a literal path", at: text.location)
     }
     rest = rest[rest.index(after: end)...]
     return String(cString: value)
@@ -86,8 +87,9 @@ struct Tokens {
   ) -> Diagnostic {
     Diagnostic(
       "\"%\(token.map(String.init) ?? "")\" in \"\(text.value)\" is not supported",
-      reason: "supported are \(known.rawValue.map { "%\($0)" }.joined(separator: ", ")) and %%",
-      remedy: "write the value itself, or %% for a percent sign", at: text.location)
+      reason: "the supported tokens are \(known.rawValue.map { "%\($0)" }.joined(separator: ", "))"
+        + " and %%",
+      remedy: "use a literal value, or %% for a percent sign", at: text.location)
   }
 
   private func value(_ token: Unicode.Scalar) -> String {

@@ -152,7 +152,7 @@ struct Dialer: Sendable {
     do {
       return .taken(try await dial(address, limit: limit), address)
     } catch SSHError.timedOut(_, let limit) {
-      let reason = "no answer within \(formatted(limit))"
+      let reason = "timed out after \(formatted(limit))"
       return .refused(turn, .init(address: address.text, reason: reason))
     } catch let failure as SystemError {
       return .refused(turn, .init(address: address.text, reason: failure.reason))

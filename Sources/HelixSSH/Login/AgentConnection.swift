@@ -40,7 +40,7 @@ actor AgentConnection {
     let answer = try await ask([Message.requestIdentities])
     var reader = WireReader(answer)
     guard reader.byte() == Message.identities, let count = reader.number() else {
-      throw refused("it does not list its keys")
+      throw refused("ssh-agent did not return a key list")
     }
     var keys: [AgentKey] = []
     while keys.count < count, let blob = reader.string(), let comment = reader.string() {
@@ -60,11 +60,11 @@ actor AgentConnection {
     request.appendNumber(algorithm.hasPrefix("rsa-") ? hash : 0)
     var reader = WireReader(try await ask(request))
     guard reader.byte() == Message.signature, let envelope = reader.string() else {
-      throw refused("it does not sign with this key")
+      throw refused("ssh-agent refused to sign with this key")
     }
     reader = WireReader(envelope)
     guard reader.string() != nil, let signature = reader.string() else {
-      throw refused("its signature cannot be read")
+      throw refused("ssh-agent returned an invalid signature")
     }
     return signature
   }
@@ -101,19 +101,19 @@ extension AgentConnection {
     try await send(message)
     var length = WireReader(try await receive(4))
     guard let count = length.number(), count > 0, count <= Self.answerLimit else {
-      throw refused("its answer is invalid")
+      throw refused("ssh-agent returned an invalid response")
     }
     return try await receive(count)
   }
 
   private func connect() async throws(SSHError) {
-    guard let address = UnixAddress(path) else { throw refused("its path is too long") }
+    guard let address = UnixAddress(path) else { throw refused("the socket path is too long") }
     descriptor = socket(
       AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue), 0)
     guard descriptor >= 0 else { throw refused(SystemError.current.reason) }
     // An agent with a full backlog says EAGAIN; many hosts log in at once.
     for _ in 0..<500 {
-      if isAborted { throw refused("the login ended") }
+      if isAborted { throw refused("the login was aborted") }
       if address.connect(descriptor) == 0 {
         watch = loop.watch(descriptor) { _ in self.assumeIsolated { $0.wake() } }
         return
@@ -124,13 +124,13 @@ extension AgentConnection {
       _ = loop.schedule(after: .milliseconds(10)) { self.assumeIsolated { $0.wake() } }
       await pause()
     }
-    throw refused("it is too busy")
+    throw refused("ssh-agent is too busy to accept a connection")
   }
 
   private func send(_ message: [UInt8]) async throws(SSHError) {
     var start = 0
     while start < message.count {
-      if isAborted { throw refused("the login ended") }
+      if isAborted { throw refused("the login was aborted") }
       let sent = message.withUnsafeBytes { bytes in
         Glibc.send(
           descriptor, bytes.baseAddress.map { $0 + start }, bytes.count - start,
@@ -143,10 +143,10 @@ extension AgentConnection {
   private func receive(_ count: Int) async throws(SSHError) -> [UInt8] {
     var bytes: [UInt8] = []
     while bytes.count < count {
-      if isAborted { throw refused("the login ended") }
+      if isAborted { throw refused("the login was aborted") }
       var chunk = [UInt8](repeating: 0, count: count - bytes.count)
       let got = recv(descriptor, &chunk, chunk.count, Int32(MSG_DONTWAIT))
-      if got == 0 { throw refused("it closed the connection") }
+      if got == 0 { throw refused("the connection was closed") }
       if got > 0 { bytes += chunk.prefix(got) } else { try await pauseAfterFailure() }
     }
     return bytes

@@ -33,7 +33,7 @@ final class KeyboardInteractive: Sendable {
       if state.hasAnswered, Self.asksForNewPassword(question) { state.isExpired = true }
       if state.refusal == nil {
         state.refusal =
-          isPassword ? "it asks for the password again" : "it asks \"\(question)\", not a password"
+          isPassword ? "prompted for the password again" : "unsupported prompt \"\(question)\""
       }
       return nil
     }

@@ -48,7 +48,7 @@ struct Login {
   /// While a key is tried in a second way, each has been refused once, and no other one would help.
   mutating func hungUp(_ said: String?) {
     if let showing, attempts.refused.contains(showing) { return }
-    attempts.disconnectMessage = said ?? "it closed the connection"
+    attempts.disconnectMessage = said ?? "the connection was closed"
   }
 
   /// Draws conclusions from what the server takes after a way was tried.

@@ -201,7 +201,7 @@ struct Certificate: Hashable, Sendable {
   /// Words for a time that is over or has not begun; servers only say no.
   private static func validity(_ start: [UInt8], _ end: [UInt8], now: UInt64) -> String {
     func number(_ bytes: [UInt8]) -> UInt64 { bytes.reduce(0) { $0 << 8 | UInt64($1) } }
-    if now < number(start) { return ", not valid yet" }
+    if now < number(start) { return ", not yet valid" }
     return now >= number(end) ? ", expired" : ""
   }
 }

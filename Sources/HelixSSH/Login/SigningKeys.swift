@@ -44,15 +44,15 @@ struct SigningKeys {
 extension SigningKeys {
   private mutating func listAgent() async {
     guard let agent else {
-      skipped.append("no agent (SSH_AUTH_SOCK is not set)")
+      skipped.append("no ssh-agent (SSH_AUTH_SOCK is not set)")
       return
     }
     do {
       held = try await agent.keys()
-      if held.isEmpty { skipped.append("the agent holds no keys") }
+      if held.isEmpty { skipped.append("ssh-agent has no keys") }
     } catch {
       if case .agent(let path, let reason) = error {
-        skipped.append("the agent at \(path): \(reason)")
+        skipped.append("ssh-agent at \(path): \(reason)")
       }
     }
   }
@@ -92,16 +92,16 @@ extension SigningKeys {
   private mutating func addCertificates(signedBy files: [KeyFile]) async {
     for path in settings.certificateFiles {
       guard let key = await self.files.certificate(in: path) else {
-        skipped.append("\(path): no certificate")
+        skipped.append("\(path): no certificate found")
         continue
       }
       guard let certificate = Certificate(key, path: path) else {
-        skipped.append("\(path): not a certificate for users")
+        skipped.append("\(path): not a user certificate")
         continue
       }
       let file = files.first { $0.publicKey == certificate.key }
       guard let signer = signer(for: certificate.key, file) else {
-        skipped.append("\(certificate.name): the private key is neither in a file nor in the agent")
+        skipped.append("\(certificate.name): no matching private key in a file or in ssh-agent")
         continue
       }
       add(certificate, signer)

@@ -113,7 +113,7 @@ extension ControlProtocol {
       guard let number = reader.number() else { return .other }
       switch kind {
       case hello: return .hello(version: number)
-      case 0x8000_0002, 0x8000_0003: return .refused(reason: reader.text() ?? "no reason")
+      case 0x8000_0002, 0x8000_0003: return .refused(reason: reader.text() ?? "no reason given")
       case 0x8000_0004: return .status(reader.number() ?? 255)
       case 0x8000_0006: return .opened
       default: return .other

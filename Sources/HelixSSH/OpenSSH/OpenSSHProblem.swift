@@ -56,14 +56,15 @@ extension OpenSSHProblem {
         remedy: "sign the host key again, or add the key itself to known_hosts")
     case .password:
       return .init(
-        summary: "passwords are not supported with the system's ssh",
-        reason: "the host has ansible_password and transport: ssh",
-        remedy: "remove one of the two: libssh2 can log in with a password, ssh with a key")
+        summary: "password login is not supported with the OpenSSH client",
+        reason: "the host sets both ansible_password and transport: ssh",
+        remedy: "remove transport: ssh to log in with the password, or remove ansible_password to"
+          + " log in with a key")
     case .other(let lines):
       return .init(
-        summary: "the system's ssh could not log in to \(settings.target)",
-        reason: lines.isEmpty ? "it gave no reason" : lines.joined(separator: "; "),
-        remedy: "try it: ssh -v -p \(settings.port) \(settings.user)@\(settings.address)")
+        summary: "the OpenSSH client failed to log in to \(settings.target)",
+        reason: lines.isEmpty ? "ssh gave no reason" : lines.joined(separator: "; "),
+        remedy: "test the login: ssh -v -p \(settings.port) \(settings.user)@\(settings.address)")
     }
   }
 

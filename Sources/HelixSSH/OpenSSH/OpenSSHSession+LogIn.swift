@@ -84,7 +84,7 @@ extension OpenSSHSession {
   private func findProgram() async throws(SSHError) -> String {
     let found = await blocking { [environment] in environment.sshProgram }
     if let found { return found }
-    throw .cannotStart(program: "ssh", reason: "it is not in PATH")
+    throw .cannotStart(program: "ssh", reason: "not found in PATH")
   }
 
   private func makeFolder(_ check: HostKeyCheck) async throws(SSHError) -> PrivateFolder {
@@ -98,7 +98,8 @@ extension OpenSSHSession {
       }
     }
     return try result.mapError { failure in
-      SSHError.cannotStart(program: "ssh", reason: "no private folder: \(failure.reason)")
+      SSHError.cannotStart(
+        program: "ssh", reason: "cannot create a private directory: \(failure.reason)")
     }.get()
   }
 

@@ -137,7 +137,7 @@ extension OpenSSHSession {
   private func request(_ execution: OpenSSHExecution) async throws(SSHError) {
     guard let socketPath, let socket = ControlSocket(socketPath) else {
       await awaitLoss()
-      throw failure ?? .channelRefused(detail: "its master does not answer")
+      throw failure ?? .channelRefused(detail: "the ssh ControlMaster process is not responding")
     }
     // A signal that ends the command shows only in a shell's status: the master does not tell.
     let command = "sh -c \(shellQuoted("\(execution.streams.script.line)\nexit $?"))"

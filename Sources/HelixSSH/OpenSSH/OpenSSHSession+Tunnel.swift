@@ -40,7 +40,8 @@ extension OpenSSHSession {
     let type = SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue
     guard let socketPath, let control = ControlSocket(socketPath) else {
       await awaitLoss()
-      throw failure ?? .tunnelRefused(to: target, detail: "its master does not answer")
+      throw failure
+        ?? .tunnelRefused(to: target, detail: "the ssh ControlMaster process is not responding")
     }
     guard socketpair(AF_UNIX, Int32(type), 0, &ends) == 0 else {
       control.close()

@@ -22,8 +22,8 @@ struct Persistence: Sendable {
 
   /// Returns the reason why only libssh2 can connect to a host, or nil if `ssh` can; blocks.
   static func obstacle(for settings: SSHSettings, _ environment: OpenSSHEnvironment) -> String? {
-    if settings.transport == .libssh2 { return "the host has transport: libssh2" }
-    if settings.password != nil { return "the host has a login password" }
+    if settings.transport == .libssh2 { return "the host sets transport: libssh2" }
+    if settings.password != nil { return "the host uses password login" }
     return environment.sshProgram == nil ? "ssh is not in PATH" : nil
   }
 
@@ -47,9 +47,9 @@ struct Persistence: Sendable {
     master = PersistentMaster(record: "\(directory)/\(name)\(PersistentMaster.recordSuffix)")
     guard master.socket.utf8.count <= Self.socketPathLimit else {
       throw Diagnostic(
-        "the socket's path \(master.socket) is too long",
-        reason: "ssh allows \(Self.socketPathLimit) bytes",
-        remedy: "set XDG_RUNTIME_DIR to a folder with a shorter path")
+        "the control socket path \(master.socket) is too long",
+        reason: "ssh allows at most \(Self.socketPathLimit) bytes",
+        remedy: "set XDG_RUNTIME_DIR to a directory with a shorter path")
     }
   }
 }

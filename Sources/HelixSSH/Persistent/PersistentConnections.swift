@@ -88,18 +88,21 @@ extension PersistentConnections {
   private static func requirePrivate(_ directory: String) throws(Diagnostic) {
     guard let exposure = exposure(of: directory) else { return }
     throw Diagnostic(
-      "connections cannot be kept in \(directory)",
-      reason: "\(exposure), so others could use them",
-      remedy: "remove it, or set XDG_RUNTIME_DIR to a folder of your own with mode 700")
+      "cannot store SSH control sockets in \(directory)",
+      reason: "\(exposure), so other users could use the connections",
+      remedy: "remove the directory, or set XDG_RUNTIME_DIR to a directory that you own with mode"
+        + " 700")
   }
 
   /// Returns the reason why other users could use or replace sockets in a directory, or nil if it is private.
   private static func exposure(of path: String) -> String? {
     var status = stat()
     guard lstat(path, &status) == 0 else { return SystemError.current.reason }
-    guard status.st_mode & S_IFMT == S_IFDIR else { return "it is not a folder" }
-    guard status.st_uid == geteuid() else { return "it belongs to user \(status.st_uid)" }
+    guard status.st_mode & S_IFMT == S_IFDIR else { return "the path is not a directory" }
+    guard status.st_uid == geteuid() else {
+      return "the directory is owned by UID \(status.st_uid)"
+    }
     let mode = status.st_mode & 0o777
-    return mode & 0o077 == 0 ? nil : "its mode is \(String(mode, radix: 8))"
+    return mode & 0o077 == 0 ? nil : "the directory has mode \(String(mode, radix: 8))"
   }
 }

@@ -25,8 +25,8 @@ set -eu
 LC_ALL=C; export LC_ALL
 umask 077
 fresh=$path.helix-$nonce
-if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
-if [ -e "$path" ] && [ ! -f "$path" ]; then echo "$path is not a file" >&2; exit 1; fi
+if [ -d "$path" ]; then echo "$path is a directory" >&2; exit 1; fi
+if [ -e "$path" ] && [ ! -f "$path" ]; then echo "$path is not a regular file" >&2; exit 1; fi
 case $path in */*) (umask 022; mkdir -p "${path%/*}/") ;; esac
 rm -f "$path.helix-"*
 trap 'rm -f "$fresh"' EXIT

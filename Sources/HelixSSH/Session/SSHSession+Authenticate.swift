@@ -47,7 +47,8 @@ extension SSHSession {
 
   /// The ways of logging in that the server would take; none when it does not say.
   private func methods(for user: String) async throws(SSHError) -> [String] {
-    try await drive("list the login methods") { handle throws(SSHError) -> Step<[String]> in
+    try await drive("list the authentication methods") {
+      handle throws(SSHError) -> Step<[String]> in
       if let text = libssh2_userauth_list(handle, user, UInt32(user.utf8.count)) {
         return .done(String(cString: text).split(separator: ",").map { printable($0.utf8) })
       }
@@ -181,7 +182,7 @@ extension SSHSession {
     guard let password = login.settings.password else { return false }
     let (keyboardInteractive, user) = (KeyboardInteractive(password: password), login.settings.user)
     login.showing = LoginMethod.keyboardInteractive.rawValue
-    let outcome = try await drive("answer the server's questions") {
+    let outcome = try await drive("answer the server's authentication prompts") {
       handle throws(SSHError) -> Step<LoginOutcome> in
       let code = keyboardInteractive.run(handle, user: user)
       return Self.judge(code)

@@ -87,7 +87,7 @@ extension SSHSession {
     var count = 0
     var type: Int32 = 0
     guard let handle, let bytes = libssh2_session_hostkey(handle, &count, &type) else {
-      throw .libssh2(operation: "read the host key", code: 0, detail: "the server showed none")
+      throw .libssh2(operation: "read the host key", code: 0, detail: "the server sent no host key")
     }
     let blob = UnsafeRawBufferPointer(start: bytes, count: count)
     let key = HostKey(blob: Array(blob))

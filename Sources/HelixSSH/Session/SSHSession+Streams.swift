@@ -110,7 +110,7 @@ extension SSHSession {
   }
 
   func endInput(of execution: Execution) async throws(SSHError) {
-    try await driveCode("end a command's input") { _ in
+    try await driveCode("close a command's standard input") { _ in
       execution.isOver ? 0 : libssh2_channel_send_eof(execution.channel)
     }
   }

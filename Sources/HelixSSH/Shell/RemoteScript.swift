@@ -120,35 +120,37 @@ extension BecomeProblem {
         summary: "\(tool) requires a password for \(user)",
         reason: escalation.method == .doas
           ? "doas reads passwords only from a terminal, and there is none"
-          : "there is no ansible_become_password for the host",
+          : "ansible_become_password is not set for the host",
         remedy: escalation.method == .doas
-          ? allowing : "give it with --ask-become-pass or ansible_become_password; or \(allowing)")
+          ? allowing
+          : "provide the password with --ask-become-pass or ansible_become_password; or"
+            + " \(allowing)")
     case .passwordRefused:
       return .init(
         summary: "\(tool) refused the password of \(user)",
-        reason: "it was tried only once, to avoid locking the account",
-        remedy: "correct ansible_become_password, or what was typed at --ask-become-pass")
+        reason: "the password was tried only once, to avoid locking the account",
+        remedy: "correct ansible_become_password, or the password entered for --ask-become-pass")
     case .notAllowed(let said):
       return .init(
-        summary: "\(user) may not use \(tool) to become \(escalation.user)", reason: said,
+        summary: "\(user) is not allowed to use \(tool) to become \(escalation.user)", reason: said,
         remedy: "\(allowing), or connect as \(escalation.user)")
     case .missing:
       return .init(
         summary: "\(tool) is not installed",
-        reason: "\(user) is not \(escalation.user) and the step needs to be",
+        reason: "the login user is \(user), but the step must run as \(escalation.user)",
         remedy: "install \(tool) on the host, or connect as \(escalation.user)")
     case .terminalNeeded:
       return .init(
         summary: "sudo requires a terminal", reason: "requiretty is set in the host's sudoers",
-        remedy: "put \"Defaults:\(user) !requiretty\" into /etc/sudoers.d/\(user) on the host")
+        remedy: "add \"Defaults:\(user) !requiretty\" to /etc/sudoers.d/\(user) on the host")
     case .pathTooShort(let said):
       return .init(
-        summary: "\(tool) does not find sh", reason: "\(said); its secure_path leaves out /bin",
+        summary: "\(tool) cannot find sh", reason: "\(said); secure_path does not include /bin",
         remedy: "add /usr/bin and /bin to secure_path in the host's sudoers")
     case .other(let said):
       return .init(
         summary: "\(tool) did not run the command", reason: said,
-        remedy: "try it on the host: \(tool) -n true")
+        remedy: "test it on the host: \(tool) -n true")
     }
   }
 
@@ -156,8 +158,8 @@ extension BecomeProblem {
   private static func allowing(_ user: String, as escalation: PrivilegeEscalation) -> String {
     switch escalation.method {
     case .sudo:
-      "put \"\(user) ALL=(ALL) NOPASSWD:ALL\" into /etc/sudoers.d/\(user) on the host"
-    case .doas: "put \"permit nopass \(user)\" into /etc/doas.conf on the host"
+      "add \"\(user) ALL=(ALL) NOPASSWD:ALL\" to /etc/sudoers.d/\(user) on the host"
+    case .doas: "add \"permit nopass \(user)\" to /etc/doas.conf on the host"
     }
   }
 }

@@ -61,9 +61,9 @@ extension HostKey {
       HostKey(blob: blob).algorithm == fields[0], Self.isWhole(blob)
     else {
       throw Diagnostic(
-        "host_key is not a public key",
-        reason: "it must be the key type and the key in Base64",
-        remedy: "paste what the host prints for: cat /etc/ssh/ssh_host_ed25519_key.pub",
+        "host_key is not a valid public key",
+        reason: "the value must be the key type followed by the Base64-encoded key",
+        remedy: "use the output of this command on the host: cat /etc/ssh/ssh_host_ed25519_key.pub",
         at: text.location)
     }
     self.init(blob: blob)

@@ -43,7 +43,8 @@ final class KnownHostsFiles: Sendable {
       }) {
       // Passed over, it would have every key in it forgotten, and the next one shown trusted.
       case .success(let bytes?) where bytes.contains(0):
-        return .failure(.unreadable(path: path, reason: "it is not UTF-8 text, perhaps UTF-16"))
+        return .failure(
+          .unreadable(path: path, reason: "the file is not UTF-8 text (it may be UTF-16)"))
       case .success(let bytes?):
         // A mark at the start would hide the first line.
         let mark: [UInt8] = [0xEF, 0xBB, 0xBF]

@@ -43,7 +43,7 @@ actor PieceFeed: InputFeed {
       failure = error
       // A session ends the command on this error alone; others mean that it stopped reading.
       if case .inputUnreadable = error { throw error }
-      throw .inputUnreadable(path: file.path, reason: "it has changed")
+      throw .inputUnreadable(path: file.path, reason: "the file changed during the upload")
     }
   }
 

@@ -185,33 +185,35 @@ extension UploadProblem {
     switch self {
     case .changed(let path):
       .init(
-        summary: "\(path) changed while it was being sent",
-        reason: "hosts may have received parts of both versions; none was put in place",
-        remedy: "wait until nobody writes to it, then run it again")
+        summary: "\(path) changed during the upload",
+        reason: "hosts may have received parts of both versions; the file was not installed on any"
+          + " of them",
+        remedy: "wait until no process is writing to the file, then try again")
     case .unexpected(let path, let sum):
       .init(
         summary: "\(path) does not have the expected checksum",
-        reason: "its SHA-256 is \(sum); the copy was removed",
-        remedy: "remove it, so that it is fetched again")
+        reason: "its SHA-256 is \(sum); the uploaded copy was removed",
+        remedy: "remove the local file so that it is downloaded again")
     case .damaged(let destination):
       .init(
-        summary: "\(destination) arrived damaged",
-        reason: "its SHA-256 on the host is not that of the file sent; the copy was removed",
-        remedy: "check the host's disk and memory, then run it again")
+        summary: "\(destination) was corrupted during the upload",
+        reason: "its SHA-256 on the host does not match the local file; the uploaded copy was"
+          + " removed",
+        remedy: "check the host's disk and memory, then try again")
     case .unwritten(let destination, let status, let lines):
       .init(
-        summary: "could not write \(destination)", reason: lines.last ?? "exit \(status)",
+        summary: "cannot write \(destination)", reason: lines.last ?? "exit status \(status)",
         remedy: Self.remedy(for: lines))
     case .overtaken(let destination):
       .init(
         summary: "another process is writing to \(destination)",
-        reason: "the file was replaced while it was being sent",
-        remedy: "check whether another run is in progress, then run it again")
+        reason: "the file was replaced during the upload",
+        remedy: "check whether another run is in progress, then try again")
     case .timedOut(let destination, let limit, let sent, let total):
       .init(
-        summary: "sending \(destination) took longer than \(HelixSSH.formatted(limit))",
+        summary: "the upload of \(destination) timed out after \(HelixSSH.formatted(limit))",
         reason: "\(sent) of \(total) bytes were sent; complete blocks are kept",
-        remedy: "run it again; the upload resumes")
+        remedy: "run the command again to resume the upload")
     }
   }
 
@@ -219,13 +221,15 @@ extension UploadProblem {
     func has(_ words: String...) -> Bool {
       lines.contains { line in words.contains(where: line.contains) }
     }
-    if has("No space left on device") { return "free space on the host's disk, then run it again" }
+    if has("No space left on device") { return "free space on the host's disk, then try again" }
     if has("Disk quota exceeded", "File too large") {
-      return "raise the host's limit on files or disk use, then run it again"
+      return "raise the disk quota or file size limit on the host, then try again"
     }
-    if has("Read-only file system") { return "mount the host's file system for writing" }
-    if has("Permission denied") { return "give the become user write permission there" }
-    if has("not installed", "not found") { return "install what is missing on the host" }
-    return "fix what the host reports, then run it again"
+    if has("Read-only file system") { return "remount the host's file system read-write" }
+    if has("Permission denied") {
+      return "give the become user write permission on the destination directory"
+    }
+    if has("not installed", "not found") { return "install the missing program on the host" }
+    return "fix the error that the host reported, then try again"
   }
 }

@@ -27,7 +27,7 @@ package struct AtomicFile: Sendable {
     guard fstat(descriptor, &status) == 0 else { throw Self.unreadable(path, code: errno) }
     guard status.st_mode & S_IFMT == S_IFREG else {
       throw Diagnostic(
-        "\"\(path)\" is not a regular file", remedy: "name a file, not a folder or device")
+        "\"\(path)\" is not a regular file", remedy: "specify a file, not a directory or device")
     }
     mode = status.st_mode & 0o7777
     do {
@@ -81,17 +81,18 @@ package struct AtomicFile: Sendable {
     let now = try AtomicFile(reading: path)
     guard now.target == target, now.bytes == bytes else {
       throw Diagnostic(
-        "\"\(path)\" was changed in the meantime",
-        reason: "writing now would overwrite that", remedy: "check it, then run again")
+        "\"\(path)\" changed after it was read",
+        reason: "writing the file would overwrite that change",
+        remedy: "review the file, then run the command again")
     }
   }
 
   static func unreadable(_ path: String, code: Int32) -> Diagnostic {
     code == ENOENT
-      ? Diagnostic("there is no file \"\(path)\"", remedy: "correct the path")
+      ? Diagnostic("\"\(path)\" does not exist", remedy: "correct the path")
       : Diagnostic(
         "cannot read \"\(path)\"", reason: String(cString: strerror(code)),
-        remedy: "check who owns it and its mode: ls -ld \(shellQuoted(path))")
+        remedy: "check the owner and permissions: ls -ld \(shellQuoted(path))")
   }
 }
 
@@ -155,10 +156,10 @@ package enum NewFile {
   private static func failure(_ path: String, code: Int32) -> Diagnostic {
     code == EEXIST
       ? Diagnostic(
-        "\"\(path)\" already exists", reason: "it is never overwritten",
-        remedy: "name another file, or move that one away")
+        "\"\(path)\" already exists", reason: "this command never overwrites an existing file",
+        remedy: "specify another path, or move the existing file")
       : Diagnostic(
         "cannot write \"\(path)\"", reason: String(cString: strerror(code)),
-        remedy: "name a file in a folder you may write to")
+        remedy: "specify a path in a writable directory")
   }
 }

@@ -68,9 +68,10 @@ package struct EditorTempFile: Sendable {
       return
     }
     throw Diagnostic(
-      "there is no in-memory file system for the plain text",
-      reason: "neither $XDG_RUNTIME_DIR nor /dev/shm can be written to, and a disk would keep it",
-      remedy: "change single values instead: helix-infra secrets set")
+      "no in-memory file system is available for the decrypted file",
+      reason: "neither $XDG_RUNTIME_DIR nor /dev/shm is writable, and plaintext written to disk"
+        + " could be recovered",
+      remedy: "change individual values instead, with helix-infra secrets set")
   }
 
   /// Whether a folder lies on no disk, by the nearest mount above it.
@@ -103,8 +104,8 @@ package struct EditorTempFile: Sendable {
       let signal = status & 0x7f
       let end = signal == 0 ? "status \(status >> 8 & 0xff)" : "signal \(signal)"
       throw Diagnostic(
-        "the editor failed", reason: "\"\(editor)\" ended with \(end)",
-        remedy: "name another one in SOPS_EDITOR or EDITOR")
+        "the editor failed", reason: "\"\(editor)\" exited with \(end)",
+        remedy: "set SOPS_EDITOR or EDITOR to another editor")
     }
   }
 

@@ -42,11 +42,11 @@ package struct ClusterAgeIdentities: Sendable {
   private var none: Diagnostic {
     let places = findings.map(\.source).joined(separator: ", ")
     return Diagnostic(
-      "there is no age identity for the cluster",
+      "no age identity found for the cluster",
       reason: places.isEmpty
-        ? "none is set and none was found"
-        : "none of these holds an AGE-SECRET-KEY: \(places)",
-      remedy: "name its file under secrets.identity in cluster.yaml, or make one: helix-infra"
+        ? "no identity is configured, and none was found in the default locations"
+        : "no AGE-SECRET-KEY found in \(places)",
+      remedy: "set secrets.identity in cluster.yaml to the key file, or generate a key: helix-infra"
         + " secrets keygen")
   }
 }

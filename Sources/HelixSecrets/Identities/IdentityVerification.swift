@@ -67,27 +67,31 @@ package struct IdentityVerification {
     guard let rules = config?.rules, !rules.contains(where: { names($0, own) }) else { return [] }
     return [
       Diagnostic(
-        "no rule of \(config?.file ?? ".sops.yaml") is for "
+        "no creation rule in \(config?.file ?? ".sops.yaml") lists the recipient "
           + own.sorted().joined(separator: " or "),
-        reason: "the cluster could not decrypt what is encrypted by the rules",
+        reason: "the cluster would be unable to decrypt files encrypted with these rules",
         remedy:
-          "add the public key to the rules and run helix-infra secrets updatekeys, or name the"
-          + " right file under secrets.identity (now \(text.source ?? "none"))")
+          "add the public key to the rules and run helix-infra secrets updatekeys, or set"
+          + " secrets.identity to the correct key file (currently \(text.source ?? "none"))")
     ]
   }
 
   private func nothingOpened(_ own: Set<String>) -> Diagnostic {
     Diagnostic(
-      "no file here is encrypted for the cluster's identities, so they cannot be verified",
-      reason: "of \(scan.count) files none is encrypted for \(own.sorted().joined(separator: ", "))"
-        + " (from \(text.source ?? "nowhere"))",
-      remedy: "run it in the repository that Flux reads, or encrypt a file for them first")
+      "cannot verify the cluster's age identities: no file here is encrypted for them",
+      reason: "none of the \(scan.count) files is encrypted for"
+        + " \(own.sorted().joined(separator: ", "))"
+        + " (from \(text.source ?? "an unknown source"))",
+      remedy: "run the command in the repository that Flux reads, or first encrypt a file for"
+        + " these identities")
   }
 
   private func notForThem(_ file: RepositoryScan.File, _ own: Set<String>) -> Diagnostic {
     Diagnostic(
-      "\(file.path) is not encrypted for the cluster's identities, contrary to its rule",
-      reason: "the cluster could not decrypt it with \(own.sorted().joined(separator: ", "))",
+      "\(file.path) is not encrypted for the cluster's identities, although its creation rule"
+        + " lists them",
+      reason: "the cluster would be unable to decrypt the file with"
+        + " \(own.sorted().joined(separator: ", "))",
       remedy: "helix-infra secrets updatekeys \(shellQuoted(file.path))",
       at: SourceLocation(file: file.path, line: 1, column: 1))
   }

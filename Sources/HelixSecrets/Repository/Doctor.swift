@@ -72,14 +72,16 @@ extension DoctorInput {
     if recipients.isEmpty, needsAge {
       problems.append(
         Diagnostic(
-          "this machine has no age identity", reason: "nothing can be decrypted here",
-          remedy: "name its file in SOPS_AGE_KEY_FILE or in secrets.identity of cluster.yaml, or"
-            + " make one: helix-infra secrets keygen"))
+          "this machine has no age identity",
+          reason: "an identity is required to decrypt age-encrypted files",
+          remedy: "set SOPS_AGE_KEY_FILE or secrets.identity in cluster.yaml to the key file, or"
+            + " generate a key: helix-infra secrets keygen"))
     }
     if let (path, isTaken) = configuredIdentity, isTaken {
       problems.append(
         Diagnostic(
-          "git would commit \(path)", reason: "anyone with a clone could decrypt everything",
+          "git would commit the age identity \(path)",
+          reason: "anyone with a clone could decrypt all secrets",
           remedy: "echo \(shellQuoted(path)) >> .gitignore"))
     }
     return problems
@@ -102,9 +104,9 @@ extension DoctorInput {
       }
       guard !isUsed, !scan.sealed.isEmpty else { return nil }
       return Diagnostic(
-        "the identity of \(finding.source) decrypts no file here",
-        reason: "it is set in the environment, perhaps for another repository, and other programs"
-          + " may use it for this one",
+        "the identity from \(finding.source) cannot decrypt any file in this repository",
+        reason: "the environment variable may be meant for another repository, but other tools may"
+          + " use it here",
         remedy: "unset \(finding.source.prefix { $0 != " " })", severity: .warning)
     }
   }
@@ -120,10 +122,10 @@ extension DoctorInput {
         return nil
       }
       return Diagnostic(
-        "no identity of this machine is in this rule",
-        reason: "it is for \(ages.map(\.name).joined(separator: ", "))",
-        remedy: "copy the identity here, or add this machine's public key to the rule and run"
-          + " helix-infra secrets updatekeys where it can be decrypted",
+        "this creation rule matches no age identity on this machine",
+        reason: "the rule's recipients are \(ages.map(\.name).joined(separator: ", "))",
+        remedy: "copy a matching identity to this machine, or add this machine's public key to the"
+          + " rule and run helix-infra secrets updatekeys on a machine that can decrypt the files",
         at: rule.location, severity: .warning)
     }
   }
@@ -137,11 +139,12 @@ extension DoctorInput {
     let elsewhere = Set(cluster.entries.map(\.namespace)).subtracting([cluster.namespace])
     guard !here.isEmpty else {
       let found =
-        elsewhere.isEmpty ? "" : "; there is one in \(elsewhere.sorted().joined(separator: ", "))"
+        elsewhere.isEmpty
+        ? "" : "; a Secret with this name exists in \(elsewhere.sorted().joined(separator: ", "))"
       return [
         Diagnostic(
-          "the cluster has no Secret \(address)",
-          reason: "Flux looks in the namespace of its Kustomization\(found)",
+          "Secret \(address) does not exist in the cluster",
+          reason: "Flux reads the Secret from the namespace of its Kustomization\(found)",
           remedy: "helix-infra secrets bootstrap")
       ]
     }
@@ -149,8 +152,8 @@ extension DoctorInput {
     guard !used.isEmpty else {
       return [
         Diagnostic(
-          "Flux finds no key in the Secret \(address)",
-          reason: "no entry's name ends in .agekey: \(here.map(\.key).joined(separator: ", "))",
+          "Secret \(address) contains no age key for Flux",
+          reason: "no data key ends in .agekey: \(here.map(\.key).joined(separator: ", "))",
           remedy: "helix-infra secrets bootstrap")
       ]
     }
@@ -169,10 +172,11 @@ extension DoctorInput {
     return [
       Diagnostic(
         "the cluster cannot decrypt \(first.file.path)\(others)",
-        reason: "its Secret holds \(cluster.sorted().joined(separator: ", ")), and the files are"
-          + " for others",
-        remedy: "helix-infra secrets bootstrap with the right identity, or helix-infra secrets"
-          + " updatekeys")
+        reason: "the cluster's Secret has the identity for"
+          + " \(cluster.sorted().joined(separator: ", ")), but the files are encrypted for other"
+          + " recipients",
+        remedy: "run helix-infra secrets bootstrap with the correct identity, or run helix-infra"
+          + " secrets updatekeys")
     ]
   }
 }

@@ -48,8 +48,8 @@ package enum RepositoryCheck {
     Diagnostic(
       "git would commit this age identity",
       reason: "anyone with a clone could decrypt everything that is encrypted for it",
-      remedy: "git rm --cached \(shellQuoted(path)), ignore it; if it was ever pushed, make a new"
-        + " one and rotate",
+      remedy: "run git rm --cached \(shellQuoted(path)) and add the file to .gitignore; if it was"
+        + " ever pushed, generate a new identity and rotate the secrets",
       at: SourceLocation(file: path, line: line, column: 1))
   }
 
@@ -63,7 +63,7 @@ package enum RepositoryCheck {
   private static func fingerprintKey(_ path: String) -> Diagnostic {
     Diagnostic(
       "git would commit this fingerprint key",
-      reason: "with the key and a saved plan, anyone can test guesses of a secret",
+      reason: "with the key and a saved plan, anyone can brute-force secret values offline",
       remedy:
         "\(untracking(path)); if it was ever pushed, delete it, which invalidates saved plans",
       at: SourceLocation(file: path))
@@ -78,43 +78,46 @@ package enum RepositoryCheck {
   private static func plain(
     _ file: RepositoryScan.File, _ place: ValueLocation, _ count: Int
   ) -> Diagnostic {
-    let others = count > 1 ? ", and \(count - 1) more" : ""
+    let others = count > 1 ? " and \(count - 1) more" : ""
     return Diagnostic(
-      "this file is in plain text, and its rule says that it is secret",
-      reason: "\(place.steps.sopsPath) would be encrypted\(others)",
+      "this file is not encrypted, but its SOPS creation rule requires encryption",
+      reason: "the rule encrypts \(place.steps.sopsPath)\(others)",
       remedy: "helix-infra secrets encrypt -i \(shellQuoted(file.path))", at: place.location)
   }
 
   private static func addedInPlain(_ place: ValueLocation) -> Diagnostic {
     Diagnostic(
-      "\(place.steps.sopsPath) is in plain text in an encrypted file",
-      reason: "it was added without SOPS, and the file can no longer be decrypted",
-      remedy: "remove it, and add it with helix-infra secrets edit; change the value if it was"
-        + " pushed",
+      "\(place.steps.sopsPath) is a plaintext value in an encrypted file",
+      reason: "the value was added without SOPS, so the file can no longer be decrypted",
+      remedy: "remove the value and add it again with helix-infra secrets edit; rotate the secret"
+        + " if it was pushed",
       at: place.location)
   }
 
   private static func otherRecipients(
     _ path: String, _ change: KeyChange, _ rule: CreationRule
   ) -> Diagnostic {
-    let missing = change.added.map { "is not for \($0.name)" }
-    let surplus = change.removed.map { "is still for \($0.name)" }
-    let grouped = change.isRegrouped ? ["has other key groups"] : []
+    let missing = change.added.map { "is not encrypted for \($0.name)" }
+    let surplus = change.removed.map { "is still encrypted for \($0.name)" }
+    let grouped = change.isRegrouped ? ["has different key groups"] : []
     return Diagnostic(
-      "the file has other recipients than its rule",
-      reason: "it " + (missing + surplus + grouped).joined(separator: ", ")
+      "the file's recipients do not match its SOPS creation rule",
+      reason: "the file " + (missing + surplus + grouped).joined(separator: ", ")
         + " (rule \(rule.number), \(rule.location))",
       remedy: change.removed.isEmpty
         ? "helix-infra secrets updatekeys \(shellQuoted(path))"
-        : "helix-infra secrets updatekeys, then rotate: removed recipients know the data key",
+        : "run helix-infra secrets updatekeys, then helix-infra secrets rotate, because removed"
+          + " recipients still know the data key",
       at: SourceLocation(file: path, line: 1, column: 1))
   }
 
   private static func otherSelection(_ path: String, _ rule: CreationRule) -> Diagnostic {
     Diagnostic(
-      "the file encrypts a different selection of values than its rule",
-      reason: "a file keeps its original selection; rule \(rule.number) was changed afterwards",
-      remedy: "helix-infra secrets decrypt -i \(shellQuoted(path)), then encrypt -i",
+      "the file and its SOPS creation rule select different values to encrypt",
+      reason: "rule \(rule.number) changed after the file was encrypted, and a file keeps its"
+        + " original settings",
+      remedy: "helix-infra secrets decrypt -i \(shellQuoted(path)) && helix-infra secrets encrypt"
+        + " -i \(shellQuoted(path))",
       at: SourceLocation(file: path, line: 1, column: 1))
   }
 }

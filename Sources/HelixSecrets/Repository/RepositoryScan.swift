@@ -104,7 +104,7 @@ private struct FileScanner: Sendable {
     var status = stat()
     guard try AtomicFile.exists(path), lstat(path, &status) == 0 else {
       guard !path.contains("\u{FFFD}") else {
-        throw Diagnostic("the name of \"\(path)\" is not UTF-8", remedy: "rename it")
+        throw Diagnostic("the file name \"\(path)\" is not valid UTF-8", remedy: "rename the file")
       }
       return nil
     }

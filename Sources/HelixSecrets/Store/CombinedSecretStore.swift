@@ -72,8 +72,8 @@ package final class CombinedSecretStore: SecretStore {
   private func twice(_ name: SecretName, _ places: [String]) -> Diagnostic {
     Diagnostic(
       "the secret \"\(name.rawValue)\" is defined in two places",
-      reason: "it is in \(places.joined(separator: " and ")), and it is unclear which value to use",
-      remedy: "remove one of them")
+      reason: "it is in \(places.joined(separator: " and ")), so its value is ambiguous",
+      remedy: "remove one of the definitions")
   }
 
   private func unknown(_ name: SecretName) -> Diagnostic {
@@ -84,7 +84,7 @@ package final class CombinedSecretStore: SecretStore {
       .map { "did you mean \"\($0)\"? otherwise, " }
     return Diagnostic(
       "no secret named \"\(name.rawValue)\"",
-      reason: "it is not a key of \(files.joined(separator: " or ")), and no file in"
+      reason: "it is not a key of \(files.joined(separator: " or ")), and there is no such file in"
         + " \(folder.folder)/",
       remedy: (guess ?? "") + FolderSecretStore.recoveryAdvice
         + "helix-infra secrets edit \(shellQuoted(file))")

@@ -30,8 +30,8 @@ package final class FolderSecretStore: SecretStore {
     guard try AtomicFile.exists(folder) else { return [] }
     guard let files = try? FileManager.default.contentsOfDirectory(atPath: folder) else {
       throw Diagnostic(
-        "\(folder)/ cannot be read",
-        remedy: "check who owns it and its mode: ls -ld \(shellQuoted(folder))")
+        "cannot read \(folder)/",
+        remedy: "check the owner and permissions: ls -ld \(shellQuoted(folder))")
     }
     return files.filter { isFileName($0) && !$0.hasSuffix(".sops.yaml") && $0 != "README.md" }
       .sorted().map(SecretName.init(_:))
@@ -86,7 +86,7 @@ extension FolderSecretStore {
     let nearest = nearestName(to: name.rawValue, among: ((try? names()) ?? []).map(\.rawValue))
     let guess = nearest.map { "did you mean \"\($0)\"? otherwise, " } ?? ""
     return Diagnostic(
-      "no secret named \"\(name.rawValue)\"", reason: "there is no file \(path)",
+      "no secret named \"\(name.rawValue)\"", reason: "\(path) does not exist",
       remedy: guess + recipe(for: path))
   }
 
@@ -94,7 +94,8 @@ extension FolderSecretStore {
   ///
   /// It never suggests generating one: a store cannot know whether a cluster already depends on the secret.
   static let recoveryAdvice =
-    "if a cluster or account already uses this secret, recover its value; store the value with: "
+    "if a cluster or account already uses this secret, recover the existing value; to store a"
+    + " value, run: "
 
   /// The advice, with a command that reads the value from standard input into a private file.
   private func recipe(for path: String) -> String {
@@ -104,23 +105,23 @@ extension FolderSecretStore {
 
   private func wrongName(_ name: SecretName) -> Diagnostic {
     Diagnostic(
-      "\"\(name.rawValue)\" cannot be a secret's name",
-      reason: "a secret is named like its file in \(folder)/",
-      remedy: "use a plain file name, without \"/\" and not beginning with \".\"")
+      "invalid secret name \"\(name.rawValue)\"",
+      reason: "a secret's name is the name of its file in \(folder)/",
+      remedy: "use a plain file name, which does not contain \"/\" or start with \".\"")
   }
 
   private func leadsAway(_ path: String) -> Diagnostic {
     Diagnostic(
       "\(path) is a symlink that points outside \(folder)",
-      reason: "a file outside is not protected as a secret",
-      remedy: "put the file itself into \(folder)")
+      reason: "files outside that directory are not protected as secrets",
+      remedy: "replace the symlink in \(folder) with the file itself")
   }
 
   private func tracked(_ path: String) -> Diagnostic {
     Diagnostic(
-      "\(path) is tracked by git", reason: "every clone would hold the value",
-      remedy: "git rm --cached \(shellQuoted(path)), ignore it, and change the value if it was"
-        + " ever pushed")
+      "\(path) is tracked by git", reason: "every clone would contain the secret",
+      remedy: "run git rm --cached \(shellQuoted(path)), add the file to .gitignore, and rotate"
+        + " the secret if it was ever pushed")
   }
 
   private func empty(_ path: String) -> Diagnostic {
@@ -129,13 +130,15 @@ extension FolderSecretStore {
 
   private func manyLines(_ path: String) -> Diagnostic {
     Diagnostic(
-      "\(path) holds more than one line, or a NUL or carriage return",
-      reason: "a secret is one line of text", remedy: "leave only the value in the file")
+      "\(path) contains multiple lines, a NUL byte or a carriage return",
+      reason: "a secret must be a single line of text",
+      remedy: "remove everything except the value from the file")
   }
 
   private func notText(_ path: String) -> Diagnostic {
     Diagnostic(
-      "\(path) is not UTF-8 text", reason: "its value is written into YAML, which is text",
+      "\(path) is not UTF-8 text",
+      reason: "secret values are written into YAML files, so they must be text",
       remedy: "store binary values in base64 or hex")
   }
 }

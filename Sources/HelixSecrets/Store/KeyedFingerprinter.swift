@@ -71,7 +71,9 @@ package struct FingerprintKeyFile: Sendable {
     defer { if path == Self.defaultPath { try? LocalFile.ignoreInGit(Self.defaultFolder) } }
     if let key = try stored() { return key }
     try create()
-    guard let key = try stored() else { throw cannotKeep("it vanished", code: ENOENT) }
+    guard let key = try stored() else {
+      throw cannotKeep("the file disappeared after it was created", code: ENOENT)
+    }
     return key
   }
 
@@ -94,17 +96,17 @@ package struct FingerprintKeyFile: Sendable {
   private func create() throws(Diagnostic) {
     let folder = (path as NSString).deletingLastPathComponent
     if !folder.isEmpty, mkdir(folder, 0o700) != 0, errno != EEXIST {
-      throw cannotKeep("its folder cannot be made", code: errno)
+      throw cannotKeep("cannot create the directory", code: errno)
     }
     let draft = LocalFile.sibling(of: path, "new")
     do {
       try LocalFile.create(draft, newKey())
     } catch {
-      throw cannotKeep("it cannot be written", code: error.code)
+      throw cannotKeep("cannot write the file", code: error.code)
     }
     defer { unlink(draft) }
     guard link(draft, path) == 0 || errno == EEXIST else {
-      throw cannotKeep("it cannot be put in place", code: errno)
+      throw cannotKeep("cannot move the file into place", code: errno)
     }
   }
 
@@ -118,15 +120,16 @@ package struct FingerprintKeyFile: Sendable {
 extension FingerprintKeyFile {
   private func notAKey() -> Diagnostic {
     Diagnostic(
-      "\(path) is not a fingerprint key", reason: "a key is one line of 64 lower-case hex digits",
-      remedy: "restore the file, or remove it to generate a new key; saved plans made with the"
-        + " old one no longer apply")
+      "\(path) is not a valid fingerprint key",
+      reason: "the key must be one line of 64 lower-case hex digits",
+      remedy: "restore the file, or remove it to generate a new key; a new key invalidates"
+        + " existing saved plans")
   }
 
   private func cannotKeep(_ what: String, code: Int32) -> Diagnostic {
     Diagnostic(
-      "the fingerprint key \(path) cannot be kept",
+      "cannot save the fingerprint key \(path)",
       reason: "\(what): \(String(cString: strerror(code)))",
-      remedy: "make its folder writable, or name another file in HELIX_FINGERPRINT_KEY_FILE")
+      remedy: "make the directory writable, or set HELIX_FINGERPRINT_KEY_FILE to another path")
   }
 }

@@ -48,11 +48,11 @@ extension PrivateFile {
   static func diagnostic(for problem: Problem, at path: String) -> Diagnostic {
     switch problem {
     case .missing:
-      Diagnostic("there is no file \(path)")
+      Diagnostic("\(path) does not exist")
     case .notRegular:
       Diagnostic(
-        "\(path) is not a regular file", reason: "a secret is read from a plain file only",
-        remedy: "put a file of mode 600 in its place")
+        "\(path) is not a regular file", reason: "secrets are read only from regular files",
+        remedy: "replace it with a regular file with mode 600")
     case .shared(let mode):
       Diagnostic(
         "\(path) is accessible to other users (mode \(String(mode, radix: 8)))",
@@ -62,11 +62,12 @@ extension PrivateFile {
       Diagnostic(
         "\(path) is larger than \(largest / 1024) KiB",
         reason: "that is too large for a token or password; it may be the wrong file",
-        remedy: "put only the secret's value into it")
+        remedy: "store only the secret's value in the file")
     case .failed(let code):
       Diagnostic(
-        "\(path) cannot be read: \(String(cString: strerror(code)))",
-        remedy: "check that the user who runs helix-infra owns it: ls -l \(shellQuoted(path))")
+        "cannot read \(path): \(String(cString: strerror(code)))",
+        remedy: "check that the user who runs helix-infra owns the file: ls -l"
+          + " \(shellQuoted(path))")
     }
   }
 }

@@ -26,7 +26,7 @@ package final class SOPSSecrets: Sendable {
     if let value = try valueIfPresent(at: place) { return value }
     throw Diagnostic(
       "\(place.file) has no value at \(place.steps.sopsPath)",
-      remedy: "check its content: helix-infra secrets decrypt \(shellQuoted(place.file))")
+      remedy: "check the file's contents: helix-infra secrets decrypt \(shellQuoted(place.file))")
   }
 
   /// - Throws: a `Diagnostic` when the file cannot be opened: nobody then knows whether it has one.
@@ -101,7 +101,7 @@ package struct SOPSFileDecryptor: Sendable {
     do throws(SOPSProblem) {
       return try open(file)
     } catch {
-      throw diagnostics(for: error).first ?? Diagnostic("\(path) cannot be opened")
+      throw diagnostics(for: error).first ?? Diagnostic("cannot decrypt \(path)")
     }
   }
 
@@ -122,7 +122,7 @@ package struct SOPSFileDecryptor: Sendable {
       finding.problem.map { "\(finding.source): \($0.summary)" }
         ?? "\(finding.source): \(finding.recipients.joined(separator: ", "))"
     }
-    let told = places.isEmpty ? "no identity was found on this machine" : "looked in "
+    let told = places.isEmpty ? "no identity was found on this machine" : "identities checked: "
     diagnostics[0].reason = [diagnostics[0].reason, told + places.joined(separator: "; ")]
       .compactMap { $0 }.joined(separator: "; ")
     return diagnostics

@@ -80,7 +80,7 @@ package final class AnsibleVault: Sendable {
       if source.isPrompt {
         let question = "Vault password (\(source.label)): "
         guard !settings.isLocked, let value = ask(question), !value.reveal().isEmpty else {
-          throw Diagnostic("nobody gave it")
+          throw Diagnostic("no password was entered")
         }
         return .success(value)
       }
@@ -90,7 +90,8 @@ package final class AnsibleVault: Sendable {
       guard !source.isProgram, let vaulted = try? VaultText(text)
       else { return .success(SecretValue(content)) }
       guard let value = decrypted(vaulted, with: earlier) else {
-        throw Diagnostic("it is encrypted itself, and no earlier password decrypts it")
+        throw Diagnostic(
+          "the password file is vault-encrypted, and no earlier password decrypts it")
       }
       return .success(SecretValue(value.trimmingLineEnds))
     } catch {
@@ -120,7 +121,7 @@ extension AnsibleVault {
     if files.isEmpty {
       guard settings.isLocked else {
         throw Diagnostic(
-          "there is no vault password", reason: "tried \(tried(loaded()))",
+          "no vault password is available", reason: "tried \(tried(loaded()))",
           remedy: "correct --vault-id, --vault-password-file or ansible.cfg")
       }
       files["HELIX_VAULT_PASSWORD_0"] = SecretValue("none")
@@ -146,11 +147,11 @@ extension AnsibleVault {
   ) -> Diagnostic {
     let reason =
       switch problem {
-      case .damaged: "a part of it is missing or was changed"
-      case .unknownCipher(let name): "its cipher is \"\(name)\", and Ansible reads AES256 alone"
+      case .damaged: "the encrypted data is truncated or was modified"
+      case .unknownCipher(let name): "the cipher is \"\(name)\", but Ansible supports only AES256"
       }
     return Diagnostic(
-      "this is no text of ansible-vault, though it begins like one", reason: reason,
+      "invalid ansible-vault data", reason: reason,
       remedy: "restore \(place.file) from git", at: place)
   }
 
@@ -170,16 +171,17 @@ extension AnsibleVault {
     let identity = vaulted.label.map { "--vault-id \(shellQuoted($0))@FILE" }
     guard !passwords.isEmpty else {
       return Diagnostic(
-        "\(subject) is encrypted with ansible-vault\(label), and there is no password for it",
-        reason: "neither the command line nor Ansible's settings name one",
-        remedy: "name a file that holds it: \(identity ?? "--vault-password-file FILE"), or"
-          + " vault_password_file in ansible.cfg", at: place)
+        "\(subject) is encrypted with ansible-vault\(label), but no vault password was provided",
+        reason: "no vault password is set on the command line or in the Ansible configuration",
+        remedy: "pass \(identity ?? "--vault-password-file FILE"), or set vault_password_file in"
+          + " ansible.cfg", at: place)
     }
     return Diagnostic(
       "no vault password decrypts \(subject)\(label)",
       reason: "tried \(tried(passwords))"
-        + (settings.matchesLabels ? ", those of the same vault id alone (vault_id_match)" : ""),
-      remedy: "give the password that it was encrypted with: "
+        + (settings.matchesLabels
+          ? "; vault_id_match allows only passwords with the same vault id" : ""),
+      remedy: "provide the password that was used for encryption: "
         + (identity ?? "--vault-password-file FILE"), at: place)
   }
 }

@@ -38,12 +38,12 @@ struct VaultSource: CustomStringConvertible {
   /// The password in the file, or the one that the program prints.
   func read() throws(Diagnostic) -> [UInt8] {
     let password = isProgram ? try output() : try content()
-    guard !password.isEmpty else { throw Diagnostic("it is empty") }
+    guard !password.isEmpty else { throw Diagnostic("the password is empty") }
     return password
   }
 
   private func content() throws(Diagnostic) -> [UInt8] {
-    guard !isFolder else { throw Diagnostic("it is a folder") }
+    guard !isFolder else { throw Diagnostic("the path is a directory") }
     guard let data = FileManager.default.contents(atPath: path) else {
       throw Diagnostic(String(cString: strerror(errno)).lowercased())
     }
@@ -61,9 +61,10 @@ struct VaultSource: CustomStringConvertible {
         [program] + arguments, environment: environment, input: .terminal, outputLimit: 1 << 20
       ).run()
     else {
-      throw Diagnostic("it cannot be run; if it is no program, take its execute permission away")
+      throw Diagnostic(
+        "cannot execute the file; if it is not a script, remove its execute permission")
     }
-    guard ran.status == 0 else { throw Diagnostic("it ended with status \(ran.status)") }
+    guard ran.status == 0 else { throw Diagnostic("the script exited with status \(ran.status)") }
     return ran.output.trimmingLineEnds
   }
 }
