@@ -120,19 +120,23 @@ struct PoolCounts {
     }
     return [
       Metric(
-        name: "helix_pool_machines", help: "Machines of the pool at Linode.", kind: .gauge,
+        name: "helix_pool_machines", help: "Current number of Linode instances in the pool.",
+        kind: .gauge,
         values: values { known?.members(of: $0.template.pool).count ?? 0 }),
       Metric(
-        name: "helix_pool_target_size", help: "Machines that the pool is to have.", kind: .gauge,
+        name: "helix_pool_target_size", help: "Desired number of instances in the pool.",
+        kind: .gauge,
         values: values { known?.target($0) ?? 0 }),
       Metric(
-        name: "helix_pool_created_total", help: "Machines created.", kind: .counter,
+        name: "helix_pool_created_total", help: "Total number of instances created.",
+        kind: .counter,
         values: values { created[$0.template.pool] ?? 0 }),
       Metric(
-        name: "helix_pool_deleted_total", help: "Machines deleted.", kind: .counter,
+        name: "helix_pool_deleted_total", help: "Total number of instances deleted.",
+        kind: .counter,
         values: values { deleted[$0.template.pool] ?? 0 }),
       Metric(
-        name: "helix_pool_failed_total", help: "Machines that could not be created.",
+        name: "helix_pool_failed_total", help: "Total number of failed instance creations.",
         kind: .counter, values: values { failed[$0.template.pool] ?? 0 }),
     ]
   }

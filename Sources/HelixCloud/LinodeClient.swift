@@ -48,8 +48,9 @@ extension LinodeClient {
     try MachineTemplate.check(userDataSize: userData.reveal().count, of: template.pool)
     guard let firewall = try await firewall(template.firewall) else {
       throw Diagnostic(
-        "there is no firewall \(template.firewall) at Linode",
-        reason: "\(name) would be open to everybody", remedy: "apply again, which creates it")
+        "Linode firewall \(template.firewall) does not exist",
+        reason: "without it, instance \(name) would be exposed to the internet",
+        remedy: "run apply again to create the firewall")
     }
     let body = NewInstance(
       label: name, template: template, cluster: cluster, firewall: firewall.id,
@@ -91,9 +92,9 @@ extension LinodeClient {
 
   private func taken(_ name: String) -> Diagnostic {
     Diagnostic(
-      "the name \(name) is taken at Linode",
-      reason: "a machine of that label is not part of this cluster's pool",
-      remedy: "apply again, which takes another name")
+      "Linode label \(name) is already in use",
+      reason: "the instance with that label does not belong to this cluster's node pool",
+      remedy: "run apply again to use another name")
   }
 }
 
@@ -121,7 +122,8 @@ extension LinodeClient {
     } catch let refusal as LinodeRefusal {
       guard refusal.status == 404 else { throw refusal.diagnostic }
       throw Diagnostic(
-        "Linode has no type \"\(id)\"", remedy: "see https://www.linode.com/pricing for their names"
+        "unknown Linode type \"\(id)\"",
+        remedy: "see https://www.linode.com/pricing for the available types"
       )
     }
   }
@@ -182,7 +184,7 @@ extension LinodeClient {
       } catch let refusal as LinodeRefusal {
         throw refusal.diagnostic
       } catch let error as DecodingError {
-        throw Diagnostic("Linode's answer cannot be read", reason: "GET /\(path): \(error)")
+        throw Diagnostic("cannot parse the Linode API response", reason: "GET /\(path): \(error)")
       }
     }
     return elements

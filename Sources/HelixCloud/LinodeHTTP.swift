@@ -33,7 +33,8 @@ struct LinodeHTTP: Sendable {
     guard let url = URL(string: text), ["http", "https"].contains(url.scheme), url.host != nil
     else {
       throw Diagnostic(
-        "LINODE_URL is not the address of an API", remedy: "write https://api.linode.com")
+        "LINODE_URL is not a valid HTTP or HTTPS URL",
+        remedy: "set LINODE_URL to https://api.linode.com, or unset it")
     }
     base = url
     self.token = token
@@ -201,25 +202,29 @@ extension LinodeRefusal {
     switch status {
     case nil:
       return Diagnostic(
-        "Linode's API does not answer", reason: "\(call): \(text)",
-        remedy: "see whether this machine reaches api.linode.com, or https://status.linode.com")
+        "the Linode API is unreachable", reason: "\(call): \(text)",
+        remedy:
+          "check that this machine can reach api.linode.com, and see https://status.linode.com")
     case 401 where !lacksScope:
       return Diagnostic(
-        "Linode does not accept the token", reason: "\(call): \(text)",
-        remedy: "make a new one in the Cloud Manager under API Tokens, and store it as the secret"
-          + " that linode.yaml names")
+        "Linode rejected the API token", reason: "\(call): \(text)",
+        remedy: "create a token under API Tokens in Linode Cloud Manager, and store it in the"
+          + " secret that linode.yaml names")
     case 401, 403:
-      let held = scopes.map { "; the token may \($0.held), and \($0.needed) is needed" } ?? ""
+      let held = scopes.map { "; token scopes: \($0.held); required: \($0.needed)" } ?? ""
       return Diagnostic(
-        "the token may not do this at Linode", reason: "\(call): \(text)\(held)",
-        remedy: "give it the scopes linodes:read_write and firewall:read_write")
+        "the Linode API token is not authorized for this request",
+        reason: "\(call): \(text)\(held)",
+        remedy: "use a token with the scopes linodes:read_write and firewall:read_write")
     case let status? where (300..<400).contains(status):
       return Diagnostic(
-        "Linode's API redirects to another address", reason: "\(call): the token is not sent there",
-        remedy: "if LINODE_URL is set, give it the address of the API itself")
+        "the Linode API returned a redirect",
+        reason: "\(call): redirects are not followed, to protect the token",
+        remedy: "if LINODE_URL is set, point it directly at the API")
     case let status?:
       return Diagnostic(
-        "Linode refuses a request", reason: "\(call): \(text.isEmpty ? "status \(status)" : text)")
+        "a Linode API request failed",
+        reason: "\(call): \(text.isEmpty ? "status \(status)" : text)")
     }
   }
 }

@@ -30,7 +30,7 @@ extension LinodePools {
       // The desired size may change while machines are created.
       while let machine = next(of: pool) { await create(machine, userData, in: pool) }
     } catch {
-      log("could not create machines of \(name): \(error.message)")
+      log("failed to create instances in pool \(name): \(error.message)")
     }
   }
 
@@ -59,7 +59,7 @@ extension LinodePools {
       counts.failed[name, default: 0] += 1
       failures[machine] = Failure(
         instance: .init(code: "linode", message: why), time: ContinuousClock.now)
-      log("could not create \(machine): \(why)")
+      log("failed to create \(machine): \(why)")
     }
   }
 }

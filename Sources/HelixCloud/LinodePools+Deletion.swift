@@ -70,7 +70,7 @@ extension LinodePools {
     }
     guard isNamed, machine.map({ $0.pool == pool }) ?? true else {
       throw NodeGroupError(
-        .refused, "\(reference.name) (\(reference.providerID)) is not in the pool \(pool)")
+        .refused, "node \(reference.name) (\(reference.providerID)) is not in pool \(pool)")
     }
     let isLost = machine == nil && known.lost.contains { $0.id == reference.providerID }
     return Member(
@@ -124,12 +124,14 @@ extension LinodePools {
       guard Self.isActiveSite, let nodes = try? await cluster.nodes(),
         !nodes.contains(where: { $0.linodeID == machine.providerID })
       else { continue }
-      log("\(machine.name) has not become a node, and is replaced; its console says why")
+      log(
+        "replacing \(machine.name), which did not join the cluster in time; its Linode"
+          + " console shows the cause")
       setLeaving(machine, true)
       do throws(NodeGroupError) {
         try await delete(Member(machine: machine, node: nil))
       } catch {
-        log("could not delete \(machine.name): \(error.message)")
+        log("failed to delete \(machine.name): \(error.message)")
       }
     }
   }
@@ -143,9 +145,9 @@ extension LinodePools {
     for name in withoutMachine.overdue(lost.map(\.name)) {
       do throws(NodeGroupError) {
         try await cluster.deleteNode(name)
-        log("deleted the node \(name), whose machine is gone")
+        log("deleted node \(name), whose instance no longer exists")
       } catch {
-        log("could not delete the node \(name): \(error.message)")
+        log("failed to delete node \(name): \(error.message)")
       }
     }
   }

@@ -8,7 +8,7 @@ extension LinodePools {
     do throws(NodeGroupError) {
       try await savePriorities()
     } catch {
-      log("could not save the pools' prices for cluster-autoscaler: \(error.message)")
+      log("failed to save the pool priorities for cluster-autoscaler: \(error.message)")
     }
     for pool in configuration.pools { create(for: pool) }
   }
@@ -60,7 +60,8 @@ extension LinodePools {
       let size = try pools.machines().target(pool) + count
       guard count > 0, size <= pool.maximum else {
         throw NodeGroupError(
-          .refused, "\(group) would have \(size) machines, and may have \(pool.maximum)")
+          .refused,
+          "cannot scale pool \(group) to \(size) instances: the maximum is \(pool.maximum)")
       }
       try await pools.saveSize(size, of: pool)
     }
@@ -75,7 +76,9 @@ extension LinodePools {
       let known = try pools.machines()
       let size = known.target(pool) - count
       guard count > 0, size >= known.count(of: group) else {
-        throw NodeGroupError(.refused, "\(group) would lose machines that are there")
+        throw NodeGroupError(
+          .refused,
+          "cannot decrease the target size of pool \(group) below its number of existing instances")
       }
       try await pools.saveSize(size, of: pool)
     }

@@ -82,7 +82,7 @@ public actor LinodePools {
 extension LinodePools {
   func pool(_ name: String) throws(NodeGroupError) -> PoolConfiguration.Pool {
     for pool in configuration.pools where pool.template.pool == name { return pool }
-    throw NodeGroupError(.unknownGroup, "there is no pool \(name)")
+    throw NodeGroupError(.unknownGroup, "unknown pool \"\(name)\"")
   }
 
   /// Waits for the first read after a start, because cluster-autoscaler 1.29 exits if a node has no group.
@@ -94,7 +94,9 @@ extension LinodePools {
   }
 
   func machines() throws(NodeGroupError) -> KnownMachines {
-    guard let known else { throw NodeGroupError(.unavailable, "the machines are not read yet") }
+    guard let known else {
+      throw NodeGroupError(.unavailable, "the instance list has not been loaded yet")
+    }
     return known
   }
 
@@ -168,7 +170,7 @@ extension LinodePools {
   static func unlistedNode(_ node: KnownMachines.PoolNode) -> NodeGroupError {
     NodeGroupError(
       .unavailable,
-      "no machine is created or deleted while Linode lists none for the node \(node.name): it was deleted there, or the"
-        + " token is of another account")
+      "scaling is paused because Linode lists no instance for node \(node.name): the"
+        + " instance was deleted, or the API token belongs to another account")
   }
 }

@@ -39,8 +39,10 @@ extension MachineTemplate {
   package static func check(userDataSize size: Int, of pool: String) throws(Diagnostic) {
     guard size > maximumUserDataSize else { return }
     throw Diagnostic(
-      "the user data of \(pool) has \(size) bytes", reason: "Linode takes \(maximumUserDataSize)",
-      remedy: "make the file that linode.yaml names as user-data shorter, or let it download")
+      "the user data of pool \(pool) is too large (\(size) bytes)",
+      reason: "Linode allows at most \(maximumUserDataSize) bytes",
+      remedy:
+        "shorten the user-data file named in linode.yaml, or have it download the rest at boot")
   }
 
   /// Returns machine names made of the pool's name and the lowest free numbers.

@@ -73,7 +73,7 @@ struct PoolCluster: Sendable {
     // One line, with nothing around it (k3s's pkg/cli/token). It becomes a part of a script.
     let form = /([A-Za-z0-9:.]+)\n?/.matchingSemantics(.unicodeScalar)
     guard let token = output.wholeMatch(of: form)?.1 else {
-      throw NodeGroupError(.unavailable, "k3s token create: the answer is no token")
+      throw NodeGroupError(.unavailable, "k3s token create: the output is not a valid token")
     }
     return String(token)
   }
@@ -90,7 +90,7 @@ struct PoolCluster: Sendable {
     } catch {
       // Without the error, which may quote a secret.
       let call = arguments.joined(separator: " ")
-      throw NodeGroupError(.unavailable, "k3s kubectl get \(call): the answer cannot be read")
+      throw NodeGroupError(.unavailable, "k3s kubectl get \(call): cannot parse the output")
     }
   }
 
@@ -124,7 +124,8 @@ struct PoolCluster: Sendable {
     case .success(let result) where result.status == 0:
       return String(decoding: result.output, as: UTF8.self)
     case .success(let result):
-      let last = plainLines(String(decoding: result.errors, as: UTF8.self)).last ?? "no message"
+      let last =
+        plainLines(String(decoding: result.errors, as: UTF8.self)).last ?? "no error output"
       throw NodeGroupError(.unavailable, "\(call): exit status \(result.status): \(last)")
     case .failure(let failure): throw NodeGroupError(.unavailable, "\(call): \(failure)")
     }
@@ -208,7 +209,7 @@ extension PoolCluster {
     guard let secret else { return nil }
     guard let certificate = secret.data?["tls.crt"], let key = secret.data?["tls.key"] else {
       throw NodeGroupError(
-        .unavailable, "the Secret kube-system/\(name) has no tls.crt or no tls.key")
+        .unavailable, "Secret kube-system/\(name) is missing tls.crt or tls.key")
     }
     return TLSKeyPair(
       certificate: String(decoding: certificate, as: UTF8.self),

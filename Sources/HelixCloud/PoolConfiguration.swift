@@ -23,7 +23,7 @@ struct PoolConfiguration: Decodable {
     do {
       return try JSONDecoder().decode(PoolConfiguration.self, from: data)
     } catch {
-      throw NodeGroupError(.unavailable, "\(folder)/pools.json cannot be read: \(error)")
+      throw NodeGroupError(.unavailable, "cannot parse \(folder)/pools.json: \(error)")
     }
   }
 
@@ -36,10 +36,10 @@ struct PoolConfiguration: Decodable {
     do throws(SystemError) {
       if let bytes = try LocalFile.read(path) { return bytes }
     } catch {
-      throw NodeGroupError(.unavailable, "\(path) cannot be read: \(error)")
+      throw NodeGroupError(.unavailable, "cannot read \(path): \(error)")
     }
     throw NodeGroupError(
-      .unavailable, "there is no \(path); helix-infra apply writes it")
+      .unavailable, "\(path) does not exist; run helix-infra apply to create it")
   }
 }
 

@@ -37,17 +37,18 @@ package struct Failover {
 
   static func noVersion(_ target: FailoverTarget) -> Diagnostic {
     Diagnostic(
-      "aws.yaml has no version",
-      reason: "an older helix-infra would move the cluster without the record of where it lives",
-      remedy: "when everybody has this release, add a line: version: 2",
+      "failover requires \"version: 2\" in aws.yaml",
+      reason:
+        "without it, an older helix-infra could move the cluster without updating the cluster record",
+      remedy: "upgrade helix-infra for all operators, then add \"version: 2\" to aws.yaml",
       at: target.target.name.location)
   }
 
   private static func targetInventoryRefusal(_ site: String, _ path: String) -> Diagnostic {
     Diagnostic(
-      "\(path) has the machines of \(site)",
-      reason: "a failover is decided from the inventory of the hosts at home",
-      remedy: "leave out --inventory, or name the folder of hosts.yaml")
+      "\(path) is the inventory of failover target \(site)",
+      reason: "failover commands need the inventory of the primary site",
+      remedy: "omit --inventory, or set it to the directory that contains hosts.yaml")
   }
 
   // MARK: - Commands
@@ -88,8 +89,9 @@ package struct Failover {
     if case .snapshot(let snapshot) = origin { try snapshots.requireUsable(snapshot) }
     ui.show(.moveOutline(target, destination: destination, situation, origin))
     let name = self.name
-    let way = destination == ClusterRecord.home ? "home from \(name)" : "to \(name)"
-    let phases = try await holding(situation.stored, "Move \(cluster) \(way)?") {
+    let way =
+      destination == ClusterRecord.home ? "from \(name) back to the primary site" : "to \(name)"
+    let phases = try await holding(situation.stored, "Move cluster \(cluster) \(way)?") {
       $0.destination = destination
       $0.target = name
       $0.isPlanned = isPlanned ? true : nil
@@ -123,7 +125,8 @@ package struct Failover {
     ui.show(.drillSnapshot(snapshot))
     let name = self.name
     let phases = try await holding(
-      situation.stored, "Start a copy of \(cluster) on \(name), and delete it again?"
+      situation.stored,
+      "Start a temporary copy of cluster \(cluster) at \(name), and delete it after the drill?"
     ) {
       $0.drill = name
     } _: { move in
@@ -143,7 +146,7 @@ package struct Failover {
       try writeHostsFile(of: target, survey)
     }
     _ = try await holding(
-      repair.replacement, "Make \(site) the active site of \(cluster)?",
+      repair.replacement, "Make \(site) the active site of cluster \(cluster)?",
       confirming: repair.confirmationReason
     ) { _ in
     } _: { move in

@@ -48,7 +48,7 @@ package struct AutoscalerService: Resource {
     }
     let isBinaryOutdated = installed.binary != program.sha256
     guard !writes.isEmpty || isBinaryOutdated || !installed.isActive else {
-      return .unchanged(reason: "running with these pools")
+      return .unchanged(reason: "running with the current pool configuration")
     }
     let fields =
       (isBinaryOutdated
@@ -58,13 +58,13 @@ package struct AutoscalerService: Resource {
         ] : [])
       + writes.map { file in
         FieldChange(
-          file.path, before: installed.files[file.path].map { _ in "other content" },
+          file.path, before: installed.files[file.path].map { _ in "old content" },
           after: "written anew")
       }
     return .change(
       ResourceChange(
         installed.binary == nil ? .create : .update, fields: fields,
-        reason: installed.isActive ? "its files differ" : "it does not run",
+        reason: installed.isActive ? "files have changed" : "service is not running",
         steps: [
           step(
             "install", "install and start helix-autoscaler on \(host)", on: host,
@@ -98,7 +98,7 @@ package struct AutoscalerService: Resource {
   private var waitUntilHealthy: Instruction {
     .wait(
       Wait(
-        "helix-autoscaler answers",
+        "helix-autoscaler is healthy",
         script: """
           \(ScriptLibrary.http)
           helix_http 127.0.0.1 8087 /healthz || {
@@ -234,12 +234,12 @@ struct AutoscalerRemoval: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let installed = try facts.read(InstalledAutoscaler.presence, on: host)
     guard installed.binary != nil || !installed.files.isEmpty else {
-      return .unchanged(reason: "it is not installed")
+      return .unchanged(reason: "not installed")
     }
     return .change(
       ResourceChange(
         .delete, fields: [FieldChange("helix-autoscaler", before: "installed")],
-        reason: "no pool may change its size by itself",
+        reason: "no node pool uses autoscaling",
         steps: [
           step(
             "remove", "remove the autoscaler on \(host)", on: host, run: AutoscalerService.removal)
@@ -273,7 +273,7 @@ struct InstalledAutoscaler: Sendable, Hashable {
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)
         guard lines.has("end") else {
-          throw Diagnostic("the files of helix-autoscaler cannot be read")
+          throw Diagnostic("cannot read the files of helix-autoscaler")
         }
         let pairs = lines.all("file").map(words).filter { $0.count == 2 }
         return InstalledAutoscaler(

@@ -41,9 +41,9 @@ extension LinodeChange: ProviderChange {
 
   package var summary: String {
     switch self {
-    case .create(let creation): "create \(creation.names.joined(separator: ", ")) at Linode"
-    case .delete(_, let name): "delete the machine \(name) at Linode"
-    case .write(let firewall): "write the firewall \(firewall.label) at Linode"
+    case .create(let creation): "create \(creation.names.joined(separator: ", ")) on Linode"
+    case .delete(_, let name): "delete Linode instance \(name)"
+    case .write(let firewall): "configure Linode firewall \(firewall.label)"
     }
   }
 }

@@ -97,12 +97,12 @@ package struct LinodePool: Resource {
 
   private func description(_ state: PoolState, _ type: LinodeType) -> String {
     let joining = state.joining.isEmpty ? "" : ", \(state.joining.count) still joining"
-    return "\(machineCount(state.members.count))\(joining); \(pool.minimum) to \(pool.maximum)"
-      + " are allowed; \(dollars(state.members.count * type.price)) an hour"
+    return "\(machineCount(state.members.count))\(joining); minimum \(pool.minimum), maximum"
+      + " \(pool.maximum); \(dollars(state.members.count * type.price)) per hour"
   }
 }
 
-func machineCount(_ count: Int) -> String { count == 1 ? "1 machine" : "\(count) machines" }
+func machineCount(_ count: Int) -> String { count == 1 ? "1 instance" : "\(count) instances" }
 
 /// Formats millionths of a dollar for display, for example `0.0225 USD`.
 package func dollars(_ millionths: Int) -> String {
@@ -128,8 +128,9 @@ extension LinodePool {
     for artifact in artifacts {
       guard let sha256 = facts.observation.checksums[artifact] else {
         throw Diagnostic(
-          "the checksum of \(artifact.file) in \(artifact.release) is not known",
-          reason: "nothing is installed that cannot be verified", at: cluster.version.location)
+          "the checksum of \(artifact.file) in release \(artifact.release) is unknown",
+          reason: "helix-infra only installs files that it can verify", at: cluster.version.location
+        )
       }
       let isK3s = artifact == artifacts[0]
       installs.append(
@@ -167,26 +168,28 @@ extension LinodePool {
 extension LinodePool {
   static func noNodes(of cluster: K3sCluster) -> Diagnostic {
     Diagnostic(
-      "no server of \(cluster.name) answers",
-      reason: "which machines are nodes is unknown", remedy: "bring the servers up, and apply again"
+      "no server of cluster \(cluster.name) is responding",
+      reason: "without the node list, helix-infra cannot determine which instances have joined",
+      remedy: "start the servers, then run apply again"
     )
   }
 
   private func otherAccount(_ nodes: [String]) -> Diagnostic {
     Diagnostic(
-      "Linode does not list the machines of \(nodes.joined(separator: ", "))",
-      reason: "these nodes run, so the token is probably one of another account",
-      remedy: "give the secret \(spec.token.value.rawValue) a token of the account that pays for"
-        + " them",
+      "Linode lists no instances for these nodes: \(nodes.joined(separator: ", "))",
+      reason: "the nodes are running, so the API token probably belongs to another account",
+      remedy:
+        "set secret \"\(spec.token.value.rawValue)\" to a token of the account that owns the instances",
       at: spec.token.location)
   }
 
   private func ofOtherCluster(_ machines: [LinodeMachine]) -> Diagnostic {
     Diagnostic(
-      "machines at Linode belong to another cluster named \(cluster.name): "
+      "Linode instances belong to another cluster that is also named \(cluster.name): "
         + machines.map(\.name).joined(separator: ", "),
-      reason: "they were made with another cluster CA, and cost money",
-      remedy: "delete them in the Cloud Manager if that cluster is gone", at: pool.name.location,
+      reason: "they were created with a different cluster CA, and are still billed",
+      remedy: "if that cluster no longer exists, delete them in Linode Cloud Manager",
+      at: pool.name.location,
       severity: .warning)
   }
 }
@@ -214,7 +217,7 @@ struct PoolMachines: Sendable, Hashable {
     let listed = found?["machines"]?.list
     let machines = (listed ?? []).compactMap { LinodeMachine($0) }
     guard let listed, machines.count == listed.count else {
-      throw Diagnostic("the list of machines at Linode cannot be read")
+      throw Diagnostic("cannot parse the list of Linode instances")
     }
     return PoolMachines(
       machines: machines, otherNames: (found?["otherNames"]?.list ?? []).compactMap(\.text))
@@ -228,7 +231,7 @@ extension LinodeType {
       command: LinodeQuery.type(type, region: region).description,
       parse: { (answer) throws(Diagnostic) in
         guard let found = LinodeType(try JSONReader.read(answer.output)) else {
-          throw Diagnostic("what Linode says of the type \(type) cannot be read")
+          throw Diagnostic("cannot parse the details of Linode type \(type)")
         }
         return found
       }, summary: \.description)

@@ -73,24 +73,27 @@ package enum LinodePoolRole: BuiltInRole {
 extension LinodePoolRole {
   private static func noPools(at location: SourceLocation) -> Diagnostic {
     Diagnostic(
-      "\(role.name) has no pools", reason: "there is no linode.yaml in the inventory",
-      remedy: "write one, as docs/linode.md shows, or take the role out", at: location)
+      "role \(role.name) has no node pools", reason: "the inventory has no linode.yaml",
+      remedy:
+        "create linode.yaml (see docs/guides/linode.md), or remove the role from the playbook",
+      at: location)
   }
 
   private static func noMirror(_ spec: LinodeSpec) -> Diagnostic {
     Diagnostic(
-      "machines at Linode cannot install k3s from a folder of this machine",
-      reason: "k3s.artifacts.folder in cluster.yaml is where its releases come from",
-      remedy: "serve that folder over HTTP, and name it as k3s.artifacts.mirror",
+      "Linode instances cannot install k3s from a directory on this machine",
+      reason: "cluster.yaml sets k3s.artifacts.folder, but pool instances download k3s themselves",
+      remedy: "serve the directory over HTTP, and set k3s.artifacts.mirror to its URL instead",
       at: spec.token.location)
   }
 
   private static func noProgram(_ pool: LinodePool) -> Diagnostic {
     Diagnostic(
-      "there is no helix-autoscaler beside helix-infra",
-      reason: "the pool \(pool.pool.name.value) may grow and shrink, and this program does it on"
-        + " the servers",
-      remedy: "install helix-infra from its package, or build the program (docs/linode.md); a pool"
-        + " whose minimum is its maximum does without", at: pool.pool.name.location)
+      "cannot find helix-autoscaler next to the helix-infra executable",
+      reason:
+        "pool \(pool.pool.name.value) uses autoscaling, which requires helix-autoscaler on the servers",
+      remedy: "install the helix-infra package, or build helix-autoscaler (see"
+        + " docs/guides/linode.md); or disable autoscaling by setting the pool's minimum"
+        + " equal to its maximum", at: pool.pool.name.location)
   }
 }

@@ -66,15 +66,17 @@ struct FormerPools: Resource {
     let former = try facts.read(machines, on: .linode).machines.filter {
       $0.cluster == mark && !pools.contains($0.pool) && !$0.isLeaving
     }
-    guard !former.isEmpty else { return .unchanged(reason: "no machine is of a former pool") }
+    guard !former.isEmpty else {
+      return .unchanged(reason: "no instances belong to a removed pool")
+    }
     guard case .available(let server) = try api.availability(&facts) else {
       return .deferred(LinodePool.noNodes(of: api.cluster))
     }
     let names = former.map(\.name).joined(separator: ", ")
     return .change(
       ResourceChange(
-        .delete, fields: [FieldChange(names, before: "a machine at Linode")],
-        reason: "linode.yaml does not name their pool", disruption: "drains \(names)",
+        .delete, fields: [FieldChange(names, before: "Linode instance")],
+        reason: "pool was removed from linode.yaml", disruption: "drains \(names)",
         steps: former.map { machine in
           MachineRemoval(machine, in: clusterState).step(of: address, on: server, after: [])
         }))
@@ -91,14 +93,14 @@ struct PoolEmptinessCheck: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let nodes = try ClusterState.read(cluster, &facts).nodes
       .filter { $0.value.pool != nil && $0.value.providerID?.hasPrefix("linode://") == true }
-    guard !nodes.isEmpty else { return .unchanged(reason: "no node is a machine of a pool") }
+    guard !nodes.isEmpty else { return .unchanged(reason: "no nodes belong to a Linode pool") }
     let pools = Set(nodes.values.compactMap(\.pool)).sorted()
     return .refused(
       Diagnostic(
-        "machines at Linode would go on costing money: "
+        "the cluster still has Linode instances, which would continue to be billed: "
           + nodes.keys.sorted().joined(separator: ", "),
-        reason: "without the cluster helix-infra does not know them",
-        remedy: "take \(pools.joined(separator: ", ")) out of linode.yaml and apply the role"
+        reason: "after a reset, helix-infra can no longer find or delete them",
+        remedy: "remove \(pools.joined(separator: ", ")) from linode.yaml and apply the role"
           + " \(LinodePoolRole.role.name) first"))
   }
 }

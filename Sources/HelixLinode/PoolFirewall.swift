@@ -36,7 +36,7 @@ struct PoolFirewall: Resource {
     if let failure = facts.observation.unreachableReason(of: .linode) { return .deferred(failure) }
     let current = try facts.read(fact, on: .linode)
     guard current?.sorted() != firewall.networks else {
-      return .unchanged(reason: "its rules are the same")
+      return .unchanged(reason: "rules are up to date")
     }
     let text = { (networks: [String]) in networks.map { "\($0)\n" }.joined() }
     let diff = unifiedDiff(from: text(current ?? []), to: text(firewall.networks))
@@ -44,10 +44,10 @@ struct PoolFirewall: Resource {
       ResourceChange(
         current == nil ? .create : .update,
         fields: [FieldChange("allowed networks", diff: diff)],
-        reason: current == nil ? "there is no firewall of this label" : "its rules differ",
+        reason: current == nil ? "firewall does not exist" : "rules have changed",
         steps: [
           step(
-            "write", "write the firewall \(firewall.label)", on: .controller,
+            "write", "configure Linode firewall \(firewall.label)", on: .controller,
             [.linode(.write(firewall))])
         ]))
   }

@@ -36,15 +36,15 @@ extension LinodePool {
     }
     let machines: [(names: [String], before: String?, after: String?)] = [
       (state.created, nil, "\(type.id) in \(pool.region.value)"),
-      (leaving(.outdated), "of an earlier template", nil),
-      (leaving(.surplus), "more than wanted", nil),
-      (leaving(.withoutNode), "a machine that is no node", nil),
-      (state.lostNodes, "a node without a machine", nil),
+      (leaving(.outdated), "instance with an outdated template", nil),
+      (leaving(.surplus), "surplus instance", nil),
+      (leaving(.withoutNode), "instance without a node", nil),
+      (state.lostNodes, "node without an instance", nil),
     ]
-    let cost = { (count: Int) in "\(dollars(count * type.price)) an hour" }
+    let cost = { (count: Int) in "\(dollars(count * type.price)) per hour" }
     let both =
       before == state.size && !leaving(.outdated).isEmpty
-      ? ", and twice that while old and new machines run" : ""
+      ? ", doubled while both old and new instances are running" : ""
     return [
       before == state.size
         ? nil : FieldChange("machines", before: String(before), after: String(state.size)),
@@ -57,14 +57,15 @@ extension LinodePool {
 
   private func reason(_ state: PoolState) -> String {
     if state.leaving.contains(where: { $0.why == .outdated }) {
-      return "its template has changed: new machines first, then the old ones are drained"
+      return
+        "instance template has changed; new instances are created before the old ones are drained"
     }
-    if let size { return "\(machineCount(size)) \(size == 1 ? "is" : "are") asked for" }
-    if !state.created.isEmpty { return "the minimum is \(pool.minimum)" }
+    if let size { return "\(machineCount(size)) \(size == 1 ? "is" : "are") requested" }
+    if !state.created.isEmpty { return "pool minimum is \(pool.minimum)" }
     if state.leaving.contains(where: { $0.why == .surplus }) {
-      return "the maximum is \(pool.maximum)"
+      return "pool maximum is \(pool.maximum)"
     }
-    return "machines and nodes do not match"
+    return "Linode instances do not match the cluster's nodes"
   }
 }
 
@@ -97,7 +98,7 @@ package struct PoolSteps {
       script: "\(K3sPaths.binary) token create --ttl 1h --description \(shellQuoted(name))"
         + " | tail -n 1")
     return Step(
-      id("size"), title: "save the size of \(name), on \(server)", on: server,
+      id("size"), title: "save the desired size of pool \(name), on \(server)", on: server,
       [.run(script: PoolSizes.script(pool: name, size: state.size))]
         + (state.created.isEmpty ? [] : [token]))
   }
@@ -134,7 +135,8 @@ package struct PoolSteps {
 
   private func deleteNode(_ name: String) -> Step {
     Step(
-      id("delete-\(name)"), title: "delete the node \(name), whose machine is gone", on: server,
+      id("delete-\(name)"), title: "delete node \(name), whose instance no longer exists",
+      on: server,
       after: [id("size")],
       NodeDeletion(name: name).deletion(machineID: clusterState.nodes[name]?.machineID ?? ""))
   }
@@ -150,9 +152,9 @@ package struct PoolSteps {
       """,
     knownErrors: [
       TimeoutDiagnosis.KnownError(
-        "no node", cause: "a new machine has not joined the cluster",
-        remedy: "look at its console in Linode's Cloud Manager (Launch LISH Console): it says what"
-          + " it waits for; without a public endpoint, user-data in linode.yaml must set up the way"
-          + " to it")
+        "no node", cause: "a new instance has not joined the cluster",
+        remedy: "check the instance's boot log in Linode Cloud Manager (Launch LISH Console);"
+          + " if the cluster has no public endpoint, user-data in linode.yaml must set up a"
+          + " route to it, such as a VPN")
     ])
 }

@@ -25,17 +25,18 @@ package struct ScalePool: ClusterOperation {
     guard var pool = pools.first(where: { $0.pool.name.value == name }) else {
       throw Diagnostics(
         Diagnostic(
-          "linode.yaml has no pool \"\(name)\"",
+          "unknown pool \"\(name)\" in linode.yaml",
           remedy: suggestion(for: name, among: pools.map(\.pool.name.value))
-            ?? "see the pools with: helix-infra pool list"))
+            ?? "list the pools: helix-infra pool list"))
     }
     let limits = pool.pool.minimum...pool.pool.maximum
     guard limits.contains(size) else {
       throw Diagnostics(
         Diagnostic(
-          "the pool \(name) cannot have \(machineCount(size))",
-          reason: "linode.yaml allows \(limits.lowerBound) to \(limits.upperBound)",
-          remedy: "change minimum or maximum there", at: pool.pool.name.location))
+          "cannot scale pool \(name) to \(machineCount(size))",
+          reason: "linode.yaml allows \(limits.lowerBound) to \(limits.upperBound) instances",
+          remedy: "change the pool's minimum or maximum in linode.yaml", at: pool.pool.name.location
+        ))
     }
     pool.size = size
     return pool

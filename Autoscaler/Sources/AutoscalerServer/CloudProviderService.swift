@@ -45,7 +45,7 @@ struct CloudProviderService: ProtoCloudProvider.SimpleServiceProtocol {
     request: ProtoNodeGroupIncreaseSizeRequest, context: ServerContext
   ) async throws -> ProtoNodeGroupIncreaseSizeResponse {
     guard request.delta > 0 else {
-      throw RPCError(code: .invalidArgument, message: "delta has to be positive")
+      throw RPCError(code: .invalidArgument, message: "delta must be positive")
     }
     log("\(request.id): increase the size by \(request.delta)")
     try await provider.increase(request.id, by: Int(request.delta))
@@ -56,7 +56,7 @@ struct CloudProviderService: ProtoCloudProvider.SimpleServiceProtocol {
     request: ProtoNodeGroupDecreaseTargetSizeRequest, context: ServerContext
   ) async throws -> ProtoNodeGroupDecreaseTargetSizeResponse {
     guard request.delta < 0 else {
-      throw RPCError(code: .invalidArgument, message: "delta has to be negative")
+      throw RPCError(code: .invalidArgument, message: "delta must be negative")
     }
     log("\(request.id): decrease the target size by \(-Int(request.delta))")
     try await provider.decreaseTarget(of: request.id, by: -Int(request.delta))

@@ -23,7 +23,7 @@ struct LoopbackAddress: CustomStringConvertible {
     else {
       throw ValidationError(
         """
-        it has to be a loopback address, which other hosts cannot reach, such as 127.0.0.1:8086
+        must be a loopback address and port, such as 127.0.0.1:8086
         """)
     }
     host = parts[0]

@@ -48,7 +48,7 @@ final class MetricsServer: ChannelInboundHandler, Sendable {
     switch path {
     case "/healthz": (.ok, "ok\n")
     case "/metrics": (.ok, await provider.metrics().map(\.prometheusText).joined())
-    default: (.notFound, "there are /healthz and /metrics\n")
+    default: (.notFound, "not found; use /healthz or /metrics\n")
     }
   }
 }

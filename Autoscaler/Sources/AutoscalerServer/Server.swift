@@ -8,12 +8,12 @@ package import HelixCloud
 /// The server for cluster-autoscaler, with its options.
 package struct AutoscalerServer: ParsableArguments {
   @Option(
-    help: "The address for cluster-autoscaler. (default: 127.0.0.1:8086)",
+    help: "The loopback address to listen on for cluster-autoscaler. (default: 127.0.0.1:8086)",
     transform: LoopbackAddress.init)
   var address = LoopbackAddress(port: 8086)
 
   @Option(
-    help: "The address of /healthz and /metrics. (default: 127.0.0.1:8087)",
+    help: "The loopback address to serve /healthz and /metrics on. (default: 127.0.0.1:8087)",
     transform: LoopbackAddress.init)
   var metricsAddress = LoopbackAddress(port: 8087)
 
@@ -107,7 +107,7 @@ private func endWhenReplaced(
     try await Task.sleep(for: .seconds(30))
     // A cluster that does not answer says nothing.
     guard let current = try? await certificate(), current != pair else { continue }
-    log("the cluster has another certificate now")
+    log("the TLS certificate in the cluster has changed; exiting to reload it")
     _exit(EXIT_FAILURE)
   }
 }

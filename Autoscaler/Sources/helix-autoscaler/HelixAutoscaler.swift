@@ -6,9 +6,9 @@ internal import HelixCloud
 struct HelixAutoscaler: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "helix-autoscaler",
-    abstract: "Let Kubernetes' cluster-autoscaler change the size of Linode pools.")
+    abstract: "Scale Linode node pools for the Kubernetes cluster-autoscaler.")
 
-  @Option(help: "The folder that helix-infra apply writes.")
+  @Option(help: "The configuration directory, written by helix-infra apply.")
   var config = "/etc/helix-infra/autoscaler"
 
   @OptionGroup var server: AutoscalerServer

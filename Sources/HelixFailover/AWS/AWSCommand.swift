@@ -26,7 +26,8 @@ enum AWSCommand {
         words(of: message).joined(separator: " "), profile: mapping["profile"]?.text ?? "default")
     }
     guard answer.status == 0, answers.count >= count else {
-      throw Diagnostic("AWS has not answered", reason: "exit status \(answer.status)")
+      throw Diagnostic(
+        "the aws CLI did not return a complete response", reason: "exit status \(answer.status)")
     }
     return answers
   }
@@ -37,38 +38,38 @@ enum AWSCommand {
     let call =
       message.firstRange(of: "when calling the ").map { range in
         String(message[range.upperBound...].prefix { $0 != " " })
-      } ?? "the call"
+      } ?? "the request"
     if mentions("aws: not found", "aws: command not found") {
       return Diagnostic(
-        "the aws CLI is not installed", reason: "AWS is reached through it",
+        "the aws CLI is not installed", reason: "helix-infra uses it for all AWS requests",
         remedy:
-          "install it: https://docs.aws.amazon.com/cli/latest/userguide/getting-started-install.html"
+          "install it from https://docs.aws.amazon.com/cli/latest/userguide/getting-started-install.html"
       )
     }
     if mentions("Unable to locate credentials", "could not be found") {
       return Diagnostic(
-        "there are no credentials for AWS", reason: message,
-        remedy: "run: aws configure --profile \(profile); or set AWS_PROFILE to another profile")
+        "no AWS credentials were found", reason: message,
+        remedy: "run aws configure --profile \(profile), or set AWS_PROFILE to another profile")
     }
     // Clock skew is also reported as an expiry (aws/aws-cli#6676).
     if mentions("Signature expired", "Signature not yet current", "RequestTimeTooSkewed") {
       return Diagnostic(
-        "AWS and the clock of this machine do not agree", reason: message,
-        remedy: "set the clock: timedatectl set-ntp true")
+        "the clock of this machine is out of sync with AWS", reason: message,
+        remedy: "synchronize the clock: timedatectl set-ntp true")
     }
     if mentions("Expired", "expired") {
       return Diagnostic(
-        "the credentials of the profile \(profile) have expired", reason: message,
-        remedy: "run: aws sso login --profile \(profile); or get new ones as you got these")
+        "the credentials of AWS profile \(profile) have expired", reason: message,
+        remedy: "renew the credentials; with SSO, run: aws sso login --profile \(profile)")
     }
     if mentions("AccessDenied", "not authorized", "UnauthorizedOperation") {
       return Diagnostic(
-        "AWS denies \(call) to the profile \(profile)", reason: message,
-        remedy: "allow it in IAM, or set AWS_PROFILE to another profile")
+        "AWS denied \(call) for profile \(profile)", reason: message,
+        remedy: "grant the permission in IAM, or set AWS_PROFILE to another profile")
     }
     return Diagnostic(
-      "AWS has refused \(call)", reason: message,
-      remedy: "profile \(profile): aws sts get-caller-identity shows who it is")
+      "the aws CLI reported an error for \(call)", reason: message,
+      remedy: "check the identity of profile \(profile): aws sts get-caller-identity")
   }
 }
 
@@ -99,8 +100,8 @@ enum AWSAccount {
   static func refusal(_ account: String, wanted: Located<String>?) -> Diagnostic? {
     guard let wanted, wanted.value != account else { return nil }
     return Diagnostic(
-      "the credentials belong to the account \(account), not to \(wanted.value)",
-      reason: "aws.yaml allows changes in that account alone",
-      remedy: "set AWS_PROFILE to a profile of \(wanted.value)", at: wanted.location)
+      "the AWS credentials are for account \(account), but aws.yaml specifies account \(wanted.value)",
+      reason: "helix-infra only changes the account that aws.yaml specifies",
+      remedy: "set AWS_PROFILE to a profile for account \(wanted.value)", at: wanted.location)
   }
 }

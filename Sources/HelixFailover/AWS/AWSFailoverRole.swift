@@ -54,22 +54,23 @@ package enum AWSFailoverRole: BuiltInRole {
   ) throws(Diagnostics) {
     let missing =
       (spec.authorizedKeys.isEmpty
-        ? [("authorized-keys", "[\"ssh-ed25519 AAAA…\"], your public SSH keys")] : [])
+        ? [("authorized-keys", "[\"ssh-ed25519 AAAA…\"] (your public SSH keys)")] : [])
       + (spec.allowedNetworks.isEmpty
-        ? [("allow", "[203.0.113.0/24], the networks that you work from")] : [])
+        ? [("allow", "[203.0.113.0/24] (the networks that you connect from)")] : [])
     guard !missing.isEmpty else { return }
     throw Diagnostics(
       missing.map { key, example in
         Diagnostic(
-          "aws.yaml has no \(key)",
-          reason: "the machines of \(target.name.value) are set up over SSH",
+          "missing key \"\(key)\" in aws.yaml",
+          reason: "helix-infra configures the instances of target \(target.name.value) over SSH",
           remedy: "add \(key): \(example)", at: target.name.location)
       })
   }
 
   private static func noTargets(_ call: RoleCall) -> Diagnostic {
     Diagnostic(
-      "\(role.name) has no targets", reason: "there is no aws.yaml in the inventory",
-      remedy: "write one, as docs/failover.md shows, or take the role out", at: call.location)
+      "role \(role.name) has no failover targets", reason: "the inventory has no aws.yaml",
+      remedy: "create aws.yaml (see docs/guides/failover.md), or remove the role from the playbook",
+      at: call.location)
   }
 }

@@ -35,35 +35,37 @@ struct CloudStack: Resource {
       if sizes[.server, default: 0] > servers || sizes[.agent, default: 0] > agents {
         return .deferred(
           Diagnostic(
-            "cannot update the stack of \(template.name): it has more machines than aws.yaml specifies",
-            reason: "smaller groups would terminate some of them",
-            remedy: "apply again when the cluster runs at its primary site"))
+            "cannot update stack \(template.name): it has more instances than aws.yaml specifies",
+            reason: "shrinking its Auto Scaling groups would terminate instances",
+            remedy: "run apply again when the cluster is back at its primary site"))
       }
     }
     switch try facts.read(state, on: .aws) {
-    case .current: return .unchanged(reason: "it is as its template says")
+    case .current: return .unchanged(reason: "stack matches its template")
     case .absent, .failed:
       return .change(
         change(
-          .create, "there is no stack of this name",
+          .create, "stack does not exist",
           template.resources.map { FieldChange($0.name, after: plain($0.type)) }))
     case .changed(let changes):
       let replaced = changes.filter(\.isReplaced).map(\.resource)
-      var update = change(.update, "its template has changed", changes.map(field))
+      var update = change(.update, "template has changed", changes.map(field))
       update.disruption =
-        replaced.isEmpty ? nil : "replaces \(replaced.joined(separator: ", ")) by new ones"
+        replaced.isEmpty ? nil : "replaces \(replaced.joined(separator: ", "))"
       return .change(update)
     case .impossible(let why):
       return .refused(
         Diagnostic(
-          "CloudFormation would refuse the change of \(template.name)", reason: why,
-          remedy: "correct what it names in aws.yaml", at: location.map { .source($0) }))
+          "CloudFormation would reject the update of stack \(template.name)", reason: why,
+          remedy: "correct the reported setting in aws.yaml", at: location.map { .source($0) }))
     case .unavailable(let status):
       return .refused(
         Diagnostic(
-          "the stack \(template.name) cannot be changed now", reason: "its status is \(status)",
+          "cannot update stack \(template.name) in its current state",
+          reason: "the stack status is \(status)",
           remedy: status.hasSuffix("_IN_PROGRESS")
-            ? "wait until CloudFormation is done" : "see its events in CloudFormation's console"))
+            ? "wait for the CloudFormation operation to finish, then run the command again"
+            : "check the stack's events in the CloudFormation console"))
     }
   }
 
@@ -90,7 +92,7 @@ struct CloudStack: Resource {
       action, fields: fields, reason: reason,
       steps: [
         step(
-          "deploy", "deploy the stack \(template.name)", on: .aws,
+          "deploy", "deploy CloudFormation stack \(template.name)", on: .aws,
           [
             .feed(
               StdinScript(
@@ -157,20 +159,22 @@ struct FormerStacks: Resource {
     if let busy = former.first(where: { $0.machines > 0 }) {
       return .refused(
         Diagnostic(
-          "machines or tasks run in \(busy.name), which aws.yaml names no more",
-          reason: "users may be served there",
+          "cannot delete stack \(busy.name): its target was removed from aws.yaml, but"
+            + " it still has instances or ECS tasks",
+          reason: "they may be serving traffic",
           remedy:
-            "bring the target back into aws.yaml; then go home with helix-infra failover back, or"
-            + " bring its services to 0"))
+            "add the target to aws.yaml again, then fail back with helix-infra failover"
+            + " back, or scale its services to 0"))
     }
-    guard !former.isEmpty else { return .unchanged(reason: "there are no others") }
+    guard !former.isEmpty else { return .unchanged(reason: "no stacks to delete") }
     return .change(
       ResourceChange(
-        .delete, fields: former.map { FieldChange($0.name, before: "a stack") },
-        reason: "aws.yaml does not name them", disruption: "deletes all that is in them",
+        .delete, fields: former.map { FieldChange($0.name, before: "CloudFormation stack") },
+        reason: "targets were removed from aws.yaml",
+        disruption: "deletes all resources in these stacks",
         steps: former.map { stack in
           step(
-            "delete-\(stack.name)", "delete the stack \(stack.name)", on: .aws,
+            "delete-\(stack.name)", "delete CloudFormation stack \(stack.name)", on: .aws,
             run: """
               \(ScriptLibrary.awsCLI(region: region))
               aws cloudformation delete-stack --stack-name \(stack.name)

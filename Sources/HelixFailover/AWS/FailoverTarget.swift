@@ -13,16 +13,17 @@ package struct FailoverTarget: Sendable {
     guard let spec = inventory.aws, let cluster = inventory.cluster else {
       throw Diagnostics(
         Diagnostic(
-          "there are no failover targets",
+          "no failover targets are configured",
           reason: "the inventory has no \(inventory.cluster == nil ? "cluster" : "aws").yaml",
-          remedy: "docs/failover.md shows how to write one"))
+          remedy: "create the file; see docs/guides/failover.md"))
     }
     guard let target = spec.targets.first(where: { $0.name.value == name }) else {
       throw Diagnostics(
         Diagnostic(
-          "aws.yaml has no target \"\(name)\"",
+          "unknown target \"\(name)\" in aws.yaml",
           remedy: suggestion(for: name, among: spec.targets.map(\.name.value))
-            ?? "its targets: \(spec.targets.map(\.name.value).joined(separator: ", "))"))
+            ?? "use one of these targets: \(spec.targets.map(\.name.value).joined(separator: ", "))"
+        ))
     }
     self.target = target
     template = TargetTemplate(target: target, spec: spec, cluster: cluster.name.value)
@@ -50,9 +51,10 @@ package struct FailoverTarget: Sendable {
     guard target.platform != .ec2 else { return }
     throw Diagnostics(
       Diagnostic(
-        "\(target.name.value) cannot take the cluster over by itself",
-        reason: "only targets of the platform ec2 start from a snapshot of etcd",
-        remedy: "docs/failover.md shows what to do for \(target.platform.rawValue)",
+        "helix-infra cannot fail over to target \(target.name.value)",
+        reason: "only targets with platform ec2 can restore an etcd snapshot",
+        remedy:
+          "follow the manual steps for \(target.platform.rawValue) in docs/guides/failover.md",
         at: target.name.location))
   }
 
@@ -85,15 +87,18 @@ package struct FailoverTarget: Sendable {
     else { return problems }
     // k3s exits if the interface is missing. host-gw needs all nodes in one subnet, and the stack has two.
     if settings["flannel-iface"] != nil {
-      problems.append(unsupportedSetting("flannel-iface", "machines at AWS have other interfaces"))
+      problems.append(
+        unsupportedSetting("flannel-iface", "EC2 instances have different network interfaces"))
     }
     if settings["flannel-backend"]?.texts == ["host-gw"] {
       problems.append(
-        unsupportedSetting("flannel-backend: host-gw", "machines at AWS are in several subnets"))
+        unsupportedSetting(
+          "flannel-backend: host-gw",
+          "host-gw needs a single subnet, but the EC2 instances are in several"))
     }
     if !target.ports.isEmpty, settings["disable"]?.texts.contains("servicelb") == true {
       var problem = unsupportedSetting(
-        "disable: servicelb", "nothing may answer on the machines' ports there")
+        "disable: servicelb", "without ServiceLB, the target's ports may have no listener")
       problem.severity = .warning
       problems.append(problem)
     }
@@ -102,8 +107,8 @@ package struct FailoverTarget: Sendable {
 
   private func unsupportedSetting(_ setting: String, _ reason: String) -> Diagnostic {
     Diagnostic(
-      "\(target.name.value) would get \(setting) from cluster.yaml", reason: reason,
-      remedy: "move it to k3s_config in the variables of the hosts at home",
+      "target \(target.name.value) would inherit \"\(setting)\" from cluster.yaml", reason: reason,
+      remedy: "move the setting to k3s_config in the host variables of the primary site",
       at: .source(target.name.location))
   }
 
@@ -118,7 +123,8 @@ package struct FailoverTarget: Sendable {
     return (
       "\(template.name) \(summary)",
       Diagnostic(
-        "the stack of \(target.name.value) is not as aws.yaml says", reason: "\(state)",
+        "the CloudFormation stack of target \(target.name.value) does not match aws.yaml",
+        reason: "stack state: \(state)",
         remedy: "apply a playbook with the role \(AWSFailoverRole.role.name)",
         at: .source(target.name.location))
     )

@@ -67,25 +67,26 @@ struct MachineGroup: Resource {
     switch purpose {
     case .run(let size):
       guard now?.wanted != size || running != size else {
-        return .unchanged(reason: "\(size) machines run")
+        return .unchanged(reason: "running instances: \(size)")
       }
       return .change(
         change(
-          running, size, "its machines are needed", [start(size), waitUntilRunning(size)])
+          running, size, "instances are needed to run the cluster",
+          [start(size), waitUntilRunning(size)])
       )
     case .stop:
       guard let now, now.states.contains(where: { $0 != "stopped" }) else {
-        return .unchanged(reason: "no machine runs")
+        return .unchanged(reason: "no instances are running")
       }
       return .change(
-        change(running, 0, "the cluster goes on elsewhere", [stop, waitUntilStopped]))
+        change(running, 0, "cluster must not run at this site", [stop, waitUntilStopped]))
     case .terminate:
       guard let now, now.wanted > 0 || !now.states.isEmpty else {
-        return .unchanged(reason: "it has no machines")
+        return .unchanged(reason: "group has no instances")
       }
       return .change(
         change(
-          now.states.count, 0, "its machines are no longer needed",
+          now.states.count, 0, "instances are no longer needed",
           [terminate, waitUntilTerminated]))
     }
   }
@@ -97,15 +98,17 @@ struct MachineGroup: Resource {
       .update, fields: [FieldChange("machines", before: "\(before)", after: "\(after)")],
       reason: reason,
       disruption: purpose == .terminate
-        ? "deletes its machines, with the volumes on their disks" : nil,
+        ? "terminates the instances and deletes the volumes on their disks" : nil,
       steps: [
-        step("resize", "bring \(name) to \(after) running machines", on: .aws, instructions)
+        step(
+          "resize", "set the number of running instances in \(name) to \(after)", on: .aws,
+          instructions)
       ])
   }
 
   private func start(_ size: Int) -> Instruction {
     .run(
-      titled: "start the machines of \(name)",
+      titled: "start the instances of \(name)",
       renderScript(
         PackageResources.aws_start_machines_sh, ["group": name, "size": size],
         using: [.awsCLI(region: region)]))
@@ -113,14 +116,14 @@ struct MachineGroup: Resource {
 
   private var stop: Instruction {
     .run(
-      titled: "stop the machines of \(name)",
+      titled: "stop the instances of \(name)",
       renderScript(
         PackageResources.aws_stop_machines_sh, ["group": name], using: [.awsCLI(region: region)]))
   }
 
   private var terminate: Instruction {
     .run(
-      titled: "terminate the machines of \(name)",
+      titled: "terminate the instances of \(name)",
       """
       \(ScriptLibrary.awsCLI(region: region))
       aws autoscaling set-desired-capacity --auto-scaling-group-name \(name) --desired-capacity 0
@@ -128,15 +131,17 @@ struct MachineGroup: Resource {
   }
 
   private func waitUntilRunning(_ size: Int) -> Instruction {
-    count("running", size, "\(name) has \(size) running machines", diagnosis: Self.diagnosis.name)
+    count(
+      "running", size, "the number of running instances in \(name) is \(size)",
+      diagnosis: Self.diagnosis.name)
   }
 
   private var waitUntilStopped: Instruction {
-    count("pending,running,stopping", 0, "the machines of \(name) stand still")
+    count("pending,running,stopping", 0, "the instances of \(name) are stopped")
   }
 
   private var waitUntilTerminated: Instruction {
-    count("pending,running,stopping,stopped,shutting-down", 0, "\(name) has no machines")
+    count("pending,running,stopping,stopped,shutting-down", 0, "\(name) has no instances")
   }
 
   private func count(
@@ -170,17 +175,19 @@ struct MachineGroup: Resource {
       """,
     knownErrors: [
       .init(
-        "do not have sufficient", cause: "AWS has no such machine left in the target's zones",
-        remedy: "name another instance-type in aws.yaml, and run the same command again",
+        "do not have sufficient",
+        cause: "AWS has no capacity for this instance type in the target's availability zones",
+        remedy: "set another instance-type in aws.yaml, then run the command again",
         fatal: true),
       .init(
-        "vCPU capacity", cause: "the account may not have so many machines of this type",
+        "vCPU capacity", cause: "the account's vCPU quota for this instance type is too low",
         remedy:
-          "have the quota raised, or name a smaller instance-type in aws.yaml; then run the same"
-          + " command again", fatal: true),
+          "request a quota increase, or set a smaller instance-type in aws.yaml; then"
+          + " run the command again", fatal: true),
       .init(
-        "not supported", cause: "the target's zones do not have this instance type",
-        remedy: "name another instance-type in aws.yaml, and run the same command again",
+        "not supported",
+        cause: "this instance type is not supported in the target's availability zones",
+        remedy: "set another instance-type in aws.yaml, then run the command again",
         fatal: true),
     ])
 }

@@ -14,15 +14,15 @@ struct ConsoleHostKeys: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let booting = try facts.read(target.machinesFact, on: .aws).all.filter { $0.hostKey == nil }
-    guard !booting.isEmpty else { return .unchanged(reason: "every host key is known") }
+    guard !booting.isEmpty else { return .unchanged(reason: "all SSH host keys are known") }
     let wait = Wait(
-      "the machines of \(name) have printed their SSH host keys",
+      "the instances of \(name) have printed their SSH host keys",
       script: TargetMachines.haveKeys(target.template), timeout: 900, interval: 5)
     return .change(
       ResourceChange(
         .create, fields: booting.map { FieldChange("machine", after: $0.id) },
-        reason: "their consoles show no host keys yet",
-        steps: [step("wait", "wait for the host keys of \(name)", on: .aws, [.wait(wait)])]))
+        reason: "SSH host keys are not in the console output yet",
+        steps: [step("wait", "wait for the SSH host keys of \(name)", on: .aws, [.wait(wait)])]))
   }
 }
 
@@ -37,18 +37,20 @@ struct MachineNames: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     var machines = try facts.read(target.machinesFact, on: .aws)
     guard let naming = try machines.naming(name, region: target.target.region.value) else {
-      return .unchanged(reason: "every machine has its name")
+      return .unchanged(reason: "all instances have node names")
     }
     let names = machines.all.filter { !$0.isSetUp }.compactMap(\.node)
     let listed = Wait(
-      "EC2 lists the machines of \(name) with their tags",
+      "EC2 lists the new tags on the instances of \(name)",
       script: TargetMachines.haveTags(target.template), timeout: 300, interval: 2)
     return .change(
       ResourceChange(
-        .create, fields: names.map { FieldChange("node", after: $0) }, reason: "machines are new",
+        .create, fields: names.map { FieldChange("node", after: $0) },
+        reason: "new instances have no node names yet",
         steps: [
           step(
-            "tag", "name the machines of \(name)", on: .aws, [.run(script: naming), .wait(listed)])
+            "tag", "assign node names to the instances of \(name)", on: .aws,
+            [.run(script: naming), .wait(listed)])
         ]))
   }
 }

@@ -48,7 +48,7 @@ enum StackState: Sendable, Hashable {
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> StackState {
     let answers = try AWSCommand.answers(answer, count: 1)
     switch answers[0].text {
-    case nil: throw Diagnostic("CloudFormation's answer cannot be read")
+    case nil: throw Diagnostic("cannot parse the response from CloudFormation")
     case "absent", "REVIEW_IN_PROGRESS": return .absent
     case "ROLLBACK_COMPLETE", "CREATE_FAILED": return .failed
     case let status? where status.hasSuffix("_FAILED") || status.hasSuffix("_IN_PROGRESS"):
@@ -66,11 +66,11 @@ extension StackState: CustomStringConvertible {
   var description: String {
     switch self {
     case .absent: "absent"
-    case .failed: "not created"
+    case .failed: "creation failed"
     case .current: "current"
     case .changed(let changes):
       changes.map { "\($0.action) \($0.resource)" }.joined(separator: ", ")
-    case .impossible: "cannot be changed"
+    case .impossible: "cannot be updated"
     case .unavailable(let status): status
     }
   }

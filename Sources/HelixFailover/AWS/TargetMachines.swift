@@ -136,9 +136,9 @@ package struct TargetMachines: Sendable, Hashable {
 
   private static func missingPublicName(_ id: String) -> Diagnostic {
     Diagnostic(
-      "the machine \(id) has no public name",
-      reason: "its VPC gives none, and nodes find each other by them",
-      remedy: "turn on DNS hostnames for the VPC, and public addresses for its subnets")
+      "instance \(id) has no public DNS name",
+      reason: "nodes connect to each other by public DNS name, but the VPC does not assign one",
+      remedy: "enable DNS hostnames for the VPC, and public IP addresses for its subnets")
   }
 
   /// Returns the validated value of a helix-infra tag, which any authorized user of the account can edit.
@@ -148,9 +148,11 @@ package struct TargetMachines: Sendable, Hashable {
     guard let value = tags[key], !value.isEmpty else { return nil }
     guard !isValid(value) else { return value }
     throw Diagnostic(
-      "the tag \(key) of the machine \(id) has a value that helix-infra does not write",
-      reason: "\(quoted(value))",
-      remedy: "find out who has changed it; without the tag the machine is set up anew")
+      "invalid value in tag \(key) of instance \(id)",
+      reason: "helix-infra did not write the value \(quoted(value))",
+      remedy:
+        "find out who changed the tag, then remove it so that helix-infra sets up the instance again"
+    )
   }
 
   private static func isHostKey(_ text: String) -> Bool { hostKey(in: text) == text }
@@ -201,9 +203,10 @@ extension TargetMachine {
   package func requiredHostKey() throws(Diagnostic) -> String {
     if let hostKey { return hostKey }
     throw Diagnostic(
-      "the SSH host key of the machine \(id) is not known",
-      reason: "neither its tag \(TargetMachines.keyTag) nor its console output has the key",
-      remedy: "if the machine is still booting, run the command again; otherwise set the tag to the"
-        + " key in its /etc/ssh/ssh_host_ed25519_key.pub, without the comment")
+      "the SSH host key of instance \(id) is unknown",
+      reason:
+        "the key is in neither the instance's \(TargetMachines.keyTag) tag nor its console output",
+      remedy: "if the instance is still booting, run the command again; otherwise set the tag"
+        + " to the key in its /etc/ssh/ssh_host_ed25519_key.pub, without the comment")
   }
 }

@@ -53,8 +53,8 @@ private struct ServiceCheck: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     .change(
       ResourceChange(
-        .update, fields: [FieldChange("must succeed", after: command.value)],
-        reason: "aws.yaml asks for it",
+        .update, fields: [FieldChange("command", after: command.value)],
+        reason: "health check is configured in aws.yaml",
         steps: [
           step(
             "check", "check: \(command.value)", on: .aws,
@@ -85,7 +85,8 @@ private struct TrafficCommand: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     .change(
       ResourceChange(
-        .update, fields: [FieldChange("users", after: site)], reason: "the cluster is there",
+        .update, fields: [FieldChange("traffic", after: site)],
+        reason: "traffic must go to the active site",
         steps: [
           step(
             "send", command, on: .aws,
@@ -136,9 +137,9 @@ struct DNSRecord: Resource {
         for record in all {
           let type = record["Type"]?.text ?? ""
           if type == "CNAME" || type == "A" && record["AliasTarget"] != nil {
-            current.obstacle = type == "CNAME" ? "it is a CNAME" : "it is an alias"
+            current.obstacle = type == "CNAME" ? "the record is a CNAME" : "the record is an alias"
           } else if type == "A", record["SetIdentifier"] != nil {
-            current.obstacle = "it is one of several by weight or place"
+            current.obstacle = "the record uses a routing policy (such as weighted)"
           } else if type == "A" {
             current.addresses = (record["ResourceRecords"]?.list ?? []).compactMap {
               $0.mapping?["Value"]?.text
@@ -154,14 +155,16 @@ struct DNSRecord: Resource {
   func problem(_ current: Current) -> Diagnostic? {
     if let obstacle = current.obstacle {
       return Diagnostic(
-        "\(name) cannot be pointed at other addresses", reason: "\(obstacle) in Route 53",
-        remedy: "make it a plain A record, or write dns: { command: … }",
+        "cannot update DNS record \(name)", reason: "\(obstacle) in Route 53",
+        remedy: "change it to a simple A record, or set dns: { command: … } in aws.yaml",
         at: location.map { .source($0) })
     }
     guard current.seconds > 300 else { return nil }
     return Diagnostic(
-      "users would go on to \(name)'s old addresses for up to \(current.seconds / 60) minutes",
-      reason: "its TTL in Route 53 is \(current.seconds) s", remedy: "set it to 60",
+      "after a failover, clients may use the old addresses of \(name) for up to"
+        + " \(current.seconds / 60) minutes",
+      reason: "the record's TTL in Route 53 is \(current.seconds) s",
+      remedy: "lower the TTL to 60 s",
       at: location.map { .source($0) }, severity: .warning)
   }
 
@@ -169,7 +172,7 @@ struct DNSRecord: Resource {
     let current = try facts.read(current, on: .aws)
     if let problem = problem(current), problem.severity == .error { return .refused(problem) }
     guard Set(current.addresses) != Set(addresses) else {
-      return .unchanged(reason: "it leads there")
+      return .unchanged(reason: "DNS record is up to date")
     }
     return .change(
       ResourceChange(
@@ -179,7 +182,7 @@ struct DNSRecord: Resource {
             "addresses",
             before: current.addresses.isEmpty ? nil : current.addresses.joined(separator: " "),
             after: addresses.joined(separator: " "))
-        ], reason: "the cluster is there",
+        ], reason: "traffic must go to the active site",
         steps: [
           step(
             "point", "point \(name) at \(addresses.joined(separator: ", "))", on: .aws, run: change,

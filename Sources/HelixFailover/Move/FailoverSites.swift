@@ -70,14 +70,14 @@ final class FailoverSites: ClusterSites {
   ) async throws {
     let wereStopped = try await home.machines(of: site).stopped > 0
     try await apply(
-      "start the machines of \(site)", StartMachines(target: failoverTarget(site)), at: home)
+      "start the instances of \(site)", StartMachines(target: failoverTarget(site)), at: home)
     var machines = try await home.machines(of: site).all
     if !machines.allSatisfy(\.isSetUp) {
       try await apply(
-        "wait for the host keys of \(site)", AwaitHostKeys(target: failoverTarget(site)),
+        "wait for the SSH host keys of \(site)", AwaitHostKeys(target: failoverTarget(site)),
         at: home)
       try await apply(
-        "name the machines of \(site)", NameMachines(target: failoverTarget(site)),
+        "assign node names to the instances of \(site)", NameMachines(target: failoverTarget(site)),
         at: home)
       machines = try await home.machines(of: site).all
     }
@@ -96,11 +96,12 @@ final class FailoverSites: ClusterSites {
     }
     guard !failures.isEmpty else { return }
     let advice = Diagnostic(
-      "cannot log in to the servers of \(site), so nothing was stopped",
-      reason: "they accept SSH only from allow in aws.yaml, with the authorized-keys that it had"
-        + " when they were created",
-      remedy: "add this network to allow, or load one of those keys with ssh-add; then run the"
-        + " same command again")
+      "cannot log in to the servers of \(site); nothing was stopped",
+      reason: "the servers accept SSH only from the networks under \"allow\" in aws.yaml, and"
+        + " only with the authorized-keys that were set when they were created",
+      remedy:
+        "add your network to \"allow\", or load one of those keys with ssh-add; then run the command again"
+    )
     throw Failure(.refused, failures + (site == ClusterRecord.home ? [] : [advice]))
   }
 
@@ -117,28 +118,28 @@ final class FailoverSites: ClusterSites {
   }
 
   func install(at site: String) async throws {
-    try await apply("install k3s at \(site)", InstallFirstServer(), at: loadSite(site))
+    try await apply("install k3s at site \(site)", InstallFirstServer(), at: loadSite(site))
   }
 
   func verify(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws {
     guard try !snapshots.requireUsable(snapshot) else { return }
     try await apply(
-      "check \(snapshot.name)", VerifySnapshot(snapshot: snapshot), at: loadSite(site))
+      "verify snapshot \(snapshot.name)", VerifySnapshot(snapshot: snapshot), at: loadSite(site))
   }
 
   func saveLastSnapshot(at site: String) async throws -> ClusterRecord.Snapshot {
     let before = try snapshots.newest(of: site)
     let name = site == ClusterRecord.home ? "failover" : "back"
     try await apply(
-      "save a last snapshot", SaveSnapshot(name: name, copyDirectory: nil),
+      "save a final snapshot", SaveSnapshot(name: name, copyDirectory: nil),
       at: loadSite(site))
     guard let newest = try snapshots.newest(of: site), newest != before,
       newest.name.hasPrefix("\(name)-")
     else {
       throw Diagnostic(
-        "the last snapshot was saved, but k3s has not copied it to S3",
-        reason: "the newest there is \(before?.name ?? "none")",
-        remedy: "see why in the server's journal: journalctl -u k3s; nothing was stopped yet")
+        "k3s saved the final snapshot but did not upload it to S3; nothing was stopped",
+        reason: "newest snapshot in S3: \(before?.name ?? "none")",
+        remedy: "check the k3s log on the server: journalctl -u k3s")
     }
     return newest
   }
@@ -150,37 +151,40 @@ final class FailoverSites: ClusterSites {
   func stop(_ site: String, movedTo destination: String) async throws {
     if site == ClusterRecord.home {
       try await apply(
-        "stop k3s at home", FenceSite(movedTo: destination, generation: held.record.number),
+        "stop k3s at the primary site",
+        FenceSite(movedTo: destination, generation: held.record.number),
         at: home,
         skipsUnreachableHosts: true)
     } else {
       try await apply(
-        "stop the machines of \(site)", StopMachines(target: failoverTarget(site)), at: home)
+        "stop the instances of \(site)", StopMachines(target: failoverTarget(site)), at: home)
     }
   }
 
   func restore(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws {
     try await apply(
-      "restore \(snapshot.name)", RestoreSiteData(snapshot: snapshot), at: loadSite(site))
+      "restore snapshot \(snapshot.name)", RestoreSiteData(snapshot: snapshot), at: loadSite(site))
   }
 
   func start(_ site: String) async throws {
     try await apply(
-      "let k3s run at \(site)", FenceSite(movedTo: nil, generation: held.record.number),
+      "allow k3s to start at site \(site)", FenceSite(movedTo: nil, generation: held.record.number),
       at: loadSite(site),
       skipsUnreachableHosts: true)
     try await apply("start k3s", StartRestoredServer(), at: loadSite(site))
   }
 
   func join(_ site: String) async throws {
-    try await apply("let all nodes join", nil, at: loadSite(site), skipsUnreachableHosts: true)
+    try await apply(
+      "join the remaining nodes", nil, at: loadSite(site), skipsUnreachableHosts: true)
   }
 
   func switchTraffic(to site: String) async throws {
     let isHome = site == ClusterRecord.home
     let addresses = try await isHome ? homeAddresses : addresses(of: site)
     try await apply(
-      "send users to \(site)", SwitchTraffic(target: target, addresses: addresses, isHome: isHome),
+      "switch traffic to site \(site)",
+      SwitchTraffic(target: target, addresses: addresses, isHome: isHome),
       at: home)
   }
 
@@ -189,7 +193,8 @@ final class FailoverSites: ClusterSites {
     where other.platform == .ec2 && other.name.value != site {
       let name = other.name.value
       try await apply(
-        "end the machines of \(name)", TerminateMachines(target: failoverTarget(name)), at: home)
+        "terminate the instances of \(name)", TerminateMachines(target: failoverTarget(name)),
+        at: home)
       home.hostsFile(of: name).remove()
     }
   }
@@ -203,12 +208,14 @@ final class FailoverSites: ClusterSites {
     try await restore(snapshot, at: site)
     try await apply("start k3s", StartRestoredServer(), at: loadSite(site))
     try await apply(
-      "stop what would act on production", IsolateCopy(others: target.target.quiet.map(\.value)),
+      "stop workloads that could affect production",
+      IsolateCopy(others: target.target.quiet.map(\.value)),
       at: loadSite(site))
     try await home.hostsFile(of: site).write(home.machines(of: site).all, for: .drill)
     try await join(site)
     try await apply(
-      "check the copy", CheckTarget(target: failoverTarget(site), addresses: addresses(of: site)),
+      "run health checks on the drill cluster",
+      CheckTarget(target: failoverTarget(site), addresses: addresses(of: site)),
       at: home)
   }
 

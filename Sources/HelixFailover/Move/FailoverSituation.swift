@@ -122,33 +122,35 @@ extension Failover {
 
   private func healthyRefusal(_ record: ClusterRecord) -> Diagnostic {
     Diagnostic(
-      "\(cluster) runs at home", reason: "there would be two of it",
-      remedy: "to move it all the same, after a last snapshot: --planned; "
+      "cluster \(cluster) is still running at the primary site",
+      reason: "a failover would start a second copy of the cluster",
+      remedy: "to save a final snapshot and move the cluster anyway, add --planned; "
         + (record.destination == nil
-          ? "to rehearse: helix-infra failover drill \(name)"
-          : "to end the failover that has begun: \(record.endCommand)"))
+          ? "to test a failover, run: helix-infra failover drill \(name)"
+          : "to abort the failover in progress, run: \(record.endCommand)"))
   }
 
   private var cannotBePlanned: Diagnostic {
     Diagnostic(
-      "\(cluster) does not answer at home, so no last snapshot can be saved",
-      reason: "--planned moves a healthy cluster",
+      "cannot save a final snapshot: cluster \(cluster) is not responding at the primary site",
+      reason: "--planned requires a healthy cluster",
       remedy:
-        "see helix-infra status; if the site is lost, leave out --planned: the newest snapshot"
-        + " is restored")
+        "run helix-infra status; if the site is lost, omit --planned to restore the newest snapshot"
+    )
   }
 
   private var notThereRefusal: Diagnostic {
     Diagnostic(
-      "\(cluster) lives at home", reason: "no failover from there is on its way",
-      remedy: "see where it is with: helix-infra failover status")
+      "cluster \(cluster) is already at the primary site",
+      reason: "no failover is in progress, so there is nothing to fail back",
+      remedy: "check the active site: helix-infra failover status")
   }
 
   private func elsewhereRefusal(_ site: String) -> Diagnostic {
     Diagnostic(
-      "\(cluster) does not come home from \(name)",
-      reason: "it is at \(site), or on its way there",
-      remedy: "helix-infra failover back \(site)")
+      "cannot fail back cluster \(cluster) from \(name)",
+      reason: "the cluster is at site \(site), or is being moved there",
+      remedy: "run: helix-infra failover back \(site)")
   }
 
   private func unreachableRefusal(
@@ -156,38 +158,43 @@ extension Failover {
   ) -> Diagnostic {
     let remedy =
       situation.hasUnreachableServers
-      ? "see that aws.yaml allows your network, and apply playbooks/failover.yaml"
-      : "see why: helix-infra status -i \(home.hostsFile(of: site).path)"
+      ? "check that \"allow\" in aws.yaml has your network, and apply playbooks/failover.yaml"
+      : "find the cause with helix-infra status -i \(home.hostsFile(of: site).path)"
     return Diagnostic(
       situation.hasUnreachableServers
-        ? "\(cluster) lives at \(site), whose servers run and do not answer SSH"
-        : "\(cluster) lives at \(site), where k3s does not answer",
-      reason: "so no last snapshot can be saved",
+        ? "the servers of cluster \(cluster) at active site \(site) are running but unreachable over SSH"
+        : "k3s is not responding in cluster \(cluster) at active site \(site)",
+      reason: "a final snapshot cannot be saved",
       remedy: remedy
-        + "; to lose what was written in the last \(span(max(0, Int(Date().timeIntervalSince1970) - newest.saved))):"
+        + "; or, to discard all changes of the last"
+        + " \(span(max(0, Int(Date().timeIntervalSince1970) - newest.saved))), add"
         + " --snapshot \(newest.name)")
   }
 
   func heldRefusal(by run: RunIdentity) -> Diagnostic {
     Diagnostic(
-      "\(run.who) decides where \(cluster) lives", reason: "that run may still be at work",
-      remedy: "wait until it has ended; or if it never will, add --take-over")
+      "\(run.who) holds the failover lock of cluster \(cluster)",
+      reason: "the lock holder may still be running",
+      remedy: "wait for that run to finish; if it is no longer running, add --take-over")
   }
 
   func inUseRefusal(_ record: ClusterRecord) -> Diagnostic {
     Diagnostic(
-      "\(cluster) lives at \(record.place)\(record.destination.map { ", on its way to \($0)" } ?? "")",
-      reason: "a drill would delete machines that it may need",
-      remedy: record.nextCommand.map { "end that first: \($0)" }
-        ?? "bring it home first: helix-infra failover back \(record.place)")
+      "cannot run a drill: cluster \(cluster) is at site"
+        + " \(record.place)\(record.destination.map { " and is being moved to \($0)" } ?? "")",
+      reason: "a drill would terminate instances that the cluster may need",
+      remedy: record.nextCommand.map { "finish the move first: \($0)" }
+        ?? "fail back first: helix-infra failover back \(record.place)")
   }
 
   func noSnapshot(_ site: String) -> Diagnostic {
     let token = snapshots.cluster.k3s.token.value.rawValue
     return Diagnostic(
-      "there is no snapshot of \(site) in \(snapshots.bucket.name) that the secret \"\(token)\" opens",
-      reason: "a snapshot is worthless without the token that was in force when it was saved",
-      remedy: "check that the secret holds the cluster's token; if it does, save a snapshot:"
+      "site \(site) has no snapshot in bucket \(snapshots.bucket.name) that the token"
+        + " in secret \"\(token)\" can decrypt",
+      reason:
+        "a snapshot can only be restored with the token that the cluster had when it was saved",
+      remedy: "check that the secret contains the cluster's token; if it does, save a snapshot:"
         + " helix-infra etcd save"
         + (site == ClusterRecord.home ? "" : " -i \(home.hostsFile(of: site).path)"))
   }

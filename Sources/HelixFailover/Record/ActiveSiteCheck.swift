@@ -51,9 +51,10 @@ extension ClusterRecord {
       place == Self.home
       ? "helix-infra failover back \(site)" : "helix-infra failover apply \(place)"
     return Diagnostic(
-      "k3s runs at \(site), but the active site of \(cluster) is \(place)",
-      reason: "its servers have not read the cluster record, so there may be two live clusters",
-      remedy: "stop it with: \(nextCommand ?? command)")
+      "k3s is running at site \(site), but the active site of cluster \(cluster) is \(place)",
+      reason:
+        "the servers there have not read the cluster record, so two copies of the cluster may be running",
+      remedy: "stop k3s at the inactive site: \(nextCommand ?? command)")
   }
 
   /// Returns the warnings for an apply at a site.
@@ -61,31 +62,34 @@ extension ClusterRecord {
   /// - Throws: a `Failure` when the site is not active, or another run is moving the cluster.
   fileprivate func warnings(at here: String, of cluster: String) throws -> [Diagnostic] {
     guard place == here, stage == .serving else {
-      let way = stage == .moving ? "is on its way from \(place)" : "lives at \(place)"
+      let way =
+        stage == .moving ? "is being moved from site \(place)" : "is active at site \(place)"
       throw Failure(
         .refused,
         Diagnostic(
-          "\(cluster) \(way) and not \(here == Self.home ? "on these hosts" : "at \(here)")",
-          reason: "started here, old data would act beside it",
-          remedy: nextCommand.map { "go on with: \($0)" }
+          "cluster \(cluster) \(way), so it must not run"
+            + " \(here == Self.home ? "on these hosts" : "at site \(here)")",
+          reason: "starting k3s here would run a second copy of the cluster with stale data",
+          remedy: nextCommand.map { "resume the move: \($0)" }
             ?? (place == Self.home
-              ? "leave out --inventory"
-              : "work with it there: -i inventory/hosts-\(place).yaml; to bring it home: helix-infra"
-                + " failover back \(place)")))
+              ? "omit --inventory to use the primary site"
+              : "add -i inventory/hosts-\(place).yaml to manage the active site, or fail"
+                + " back: helix-infra failover back \(place)")))
     }
     guard let destination, destination != here else { return [] }
     guard let run, !run.isGone else {
       return [
         Diagnostic(
-          "a failover to \(destination) has begun and not ended",
-          remedy: "go on with it: \(nextCommand ?? ""); or end it: \(endCommand)",
+          "the move to site \(destination) did not finish",
+          remedy: "to resume it, run: \(nextCommand ?? ""); to abort it, run: \(endCommand)",
           severity: .warning)
       ]
     }
     throw Failure(
       .locked,
       Diagnostic(
-        "\(run.who) is moving \(cluster) to \(destination)", reason: "since \(run.started)",
-        remedy: "wait until that has ended: helix-infra failover status"))
+        "\(run.who) is moving cluster \(cluster) to site \(destination)",
+        reason: "that run started at \(run.started)",
+        remedy: "wait for the move to finish; check it with: helix-infra failover status"))
   }
 }

@@ -42,8 +42,8 @@ struct ClusterRecordFile: ClusterRecordStore {
     guard skeleton.status == 0, !skeleton.output.contains("IfMatch") else { return }
     throw Diagnostic(
       "the aws CLI is too old for failovers",
-      reason: "it does not know put-object --if-match, by which one of two runs is refused",
-      remedy: "install a release of December 2024 or later")
+      reason: "it does not support put-object --if-match, which prevents concurrent failovers",
+      remedy: "install an aws CLI version from December 2024 or later")
   }
 
   /// - Throws: a `Diagnostic` only when the record cannot be reached.
@@ -57,7 +57,7 @@ struct ClusterRecordFile: ClusterRecordStore {
     }
     guard let version = try JSONReader.read(answer.output).mapping?["ETag"]?.text,
       let body = FileManager.default.contents(atPath: file.path)
-    else { throw unreachable("the answer of aws cannot be read") }
+    else { throw unreachable("cannot parse the output of the aws CLI") }
     return Self.decode(body, version: version)
   }
 
@@ -142,9 +142,9 @@ struct ClusterRecordFile: ClusterRecordStore {
   func unreachable(_ reason: String) -> Diagnostic {
     let credentials =
       bucket.hasKeys
-      ? "the keys etcd-s3-access-key and etcd-s3-secret-key of cluster.yaml" : "its credentials"
+      ? "etcd-s3-access-key and etcd-s3-secret-key in cluster.yaml" : "its credentials"
     return Diagnostic(
-      "the record of where \(cluster) lives cannot be reached", reason: reason,
+      "cannot access the cluster record of \(cluster)", reason: reason,
       remedy: "check that the aws CLI is installed, and that \(credentials) can read and write"
         + " s3://\(bucket.name)/\(key)")
   }
@@ -157,31 +157,35 @@ struct ClusterRecordFile: ClusterRecordStore {
       case .missing:
         (
           "is missing",
-          "\(address) does not exist, but it has existed, or a failover target is in use"
+          "\(address) does not exist, although it existed before or a failover target is in use"
         )
       case .undecodable(let reason): ("cannot be decoded", "\(address): \(reason)")
       case .outdated(let generation, let seen):
-        ("is outdated", "\(address) has generation \(generation), but there has been \(seen)")
+        (
+          "is outdated",
+          "\(address) has generation \(generation), but generation \(seen) has already been seen"
+        )
       case .unexplainedMachines(let targets):
         (
-          "does not explain the machines of \(targets.joined(separator: " and "))",
-          "\(address) names no failover or drill there, so it may be outdated"
+          "does not account for the instances at \(targets.joined(separator: " and "))",
+          "\(address) lists no failover or drill there, so it may be outdated"
         )
       }
     let commands =
-      ["if it is at home: helix-infra failover back \(targets[0]) --place home"]
-      + targets.map { "if it is at \($0): helix-infra failover apply \($0) --place \($0)" }
+      ["for the primary site: helix-infra failover back \(targets[0]) --place home"]
+      + targets.map { "for \($0): helix-infra failover apply \($0) --place \($0)" }
     return Diagnostic(
       "the cluster record of \(cluster) \(summary)", reason: reason,
-      remedy: "find out where the current data is now, and repair the record; "
+      remedy:
+        "find out which site has the current data, then repair the record with that site's command; "
         + commands.joined(separator: "; "))
   }
 
   func newer(_ version: Int) -> Diagnostic {
     Diagnostic(
-      "the record of where \(cluster) lives has version \(version)",
-      reason: "this helix-infra reads version \(ClusterRecord.currentVersion)",
-      remedy: "use the release that wrote it, or a later one")
+      "the cluster record of \(cluster) has unsupported format version \(version)",
+      reason: "this helix-infra supports format version \(ClusterRecord.currentVersion)",
+      remedy: "upgrade helix-infra to the version that wrote the record, or newer")
   }
 }
 

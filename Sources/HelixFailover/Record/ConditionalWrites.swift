@@ -36,8 +36,8 @@ extension ClusterRecordFile {
 
   var unenforcedConditions: Diagnostic {
     Diagnostic(
-      "the store of s3://\(bucket.name) does not enforce conditional writes",
-      reason: "two operators who start at the same time could both move \(cluster)",
+      "the object store for s3://\(bucket.name) does not enforce conditional writes",
+      reason: "two operators who start at the same time could both move cluster \(cluster)",
       remedy: "make sure that no other failover is running, and approve this one in a terminal",
       severity: .warning)
   }

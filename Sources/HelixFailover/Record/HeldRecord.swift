@@ -94,10 +94,10 @@ package actor HeldRecord {
   }
 
   private static func lost(to record: ClusterRecord?) -> Diagnostic {
-    let who = record?.run.map { "\($0.who) has taken over with \"\($0.command)\"" }
+    let who = record?.run.map { "\($0.who) took over the lock with \"\($0.command)\"" }
     return Diagnostic(
-      "another run decides where the cluster lives now",
-      reason: who ?? "the record in S3 has changed since this run read it",
-      remedy: "see where it is with: helix-infra failover status")
+      "this run no longer holds the failover lock",
+      reason: who ?? "the cluster record in S3 has changed since this run read it",
+      remedy: "check the active site: helix-infra failover status")
   }
 }

@@ -33,7 +33,7 @@ package struct RecordRepair {
     case .failure(let problem): self.problem = problem
     case .success(let record) where record.place == site: return nil
     case .success where survey.version == nil:
-      problem = Diagnostic("\(request.cluster) has no cluster record")
+      problem = Diagnostic("the cluster record of \(request.cluster) does not exist")
     case .success(let record): throw Failure(.refused, Self.validRecordRefusal(record))
     }
     let state = try survey.state(of: site)
@@ -47,33 +47,36 @@ package struct RecordRepair {
       throw Failure(
         .refused,
         Diagnostic(
-          "\(site) has no data of \(request.cluster)", reason: reason,
-          remedy: "give --place the site that had the cluster last, not the destination"))
+          "site \(site) has no data for cluster \(request.cluster)", reason: reason,
+          remedy: "set --place to the site that was last active, not to the destination"))
     }
     confirmationReason =
       state == .running || sitesToStop.isEmpty
       ? nil
       : Diagnostic(
-        "\(request.cluster) runs at \(running), and not at \(site)",
-        reason: "with --place \(site), it continues from the data at \(site), which may be older",
-        remedy: "--place names where the current data is, not the destination; if that is \(site),"
-          + " approve the repair in a terminal", severity: .warning)
+        "cluster \(request.cluster) is running at site \(running), not at \(site)",
+        reason:
+          "with --place \(site), the cluster continues from the data at site \(site), which may be older",
+        remedy: "set --place to the site that has the current data, not to the destination; if"
+          + " that site is \(site), approve the repair in a terminal", severity: .warning)
   }
 
   /// A target without machines can have been active last only if it saved the newest snapshot.
   private static func reasonAgainstEmptySite(_ request: Request, running: String) -> String? {
-    guard running.isEmpty else { return "the cluster runs at \(running), and would be stopped" }
+    guard running.isEmpty else {
+      return "the repair would stop the cluster that is running at site \(running)"
+    }
     let newest = request.snapshots.max { $0.saved < $1.saved }
     guard request.site != ClusterRecord.home, newest?.from != request.site else { return nil }
-    return newest.map { "the newest snapshot was saved at \($0.from)" }
-      ?? "it has saved no snapshot"
+    return newest.map { "the newest snapshot was saved at site \($0.from)" }
+      ?? "the site has never saved a snapshot"
   }
 
   private static func validRecordRefusal(_ record: ClusterRecord) -> Diagnostic {
     Diagnostic(
-      "\(record.cluster) lives at \(record.place)",
-      reason: "--place only repairs a record that is missing, outdated or undecodable",
-      remedy: "leave out --place; if an earlier repair named the wrong site, see \"Repair the"
-        + " record\" in docs/failover.md")
+      "the cluster record of \(record.cluster) is valid, and its active site is \(record.place)",
+      reason: "--place only repairs a record that is missing, outdated or corrupt",
+      remedy: "omit --place; if an earlier repair named the wrong site, see how to repair the"
+        + " record in docs/guides/failover.md")
   }
 }

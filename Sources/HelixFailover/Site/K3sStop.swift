@@ -15,16 +15,16 @@ struct K3sStop: Resource {
     let state = try facts.read(K3sHostState.fact, on: host)
     let runs = state.units.values.contains { $0.isActive || $0.isStarting || $0.isEnabled }
     guard state.movedTo != movedTo || movedTo != nil && runs else {
-      return .unchanged(reason: movedTo == nil ? "k3s may run here" : "k3s does not run")
+      return .unchanged(reason: movedTo == nil ? "k3s is allowed to start" : "k3s is not running")
     }
-    let title = movedTo == nil ? "let k3s run on \(host)" : "stop k3s on \(host)"
+    let title = movedTo == nil ? "allow k3s to start on \(host)" : "stop k3s on \(host)"
     return .change(
       ResourceChange(
         .update,
         fields: [
           FieldChange("cluster", before: state.movedTo ?? "here", after: movedTo ?? "here")
         ],
-        reason: movedTo.map { "the cluster goes on at \($0)" } ?? "the cluster is here again",
+        reason: movedTo.map { "cluster belongs at site \($0)" } ?? "this site is the active site",
         disruption: movedTo == nil ? nil : "stops k3s and all pods on \(host)",
         steps: [
           step(
@@ -39,10 +39,11 @@ struct K3sStop: Resource {
     guard movedTo != nil else { return .deferred(cause) }
     return .deferred(
       Diagnostic(
-        "\(host) cannot be reached, so k3s may still run there",
+        "\(host) is unreachable, so k3s may still be running on it",
         reason: cause.summary,
         remedy:
-          "a server that reads where the cluster lives stops by itself; switch off any other",
+          "power off the host, unless it is a server that can read the cluster record;"
+          + " such a server stops k3s itself",
         at: .host(host, address: nil)))
   }
 
@@ -65,7 +66,9 @@ struct StoredGeneration: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let seen = try facts.read(InstalledSiteCheck.fact, on: host).generation
-    guard seen ?? -1 < generation else { return .unchanged(reason: "it has seen this generation") }
+    guard seen ?? -1 < generation else {
+      return .unchanged(reason: "stored generation is up to date")
+    }
     return .change(
       ResourceChange(
         .update,

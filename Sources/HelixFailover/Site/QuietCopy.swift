@@ -15,10 +15,11 @@ struct QuietCopy: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     .change(
       ResourceChange(
-        .update, fields: [FieldChange("what acts outside the cluster", after: "stopped")],
-        reason: "the cluster that it was copied from runs",
+        .update, fields: [FieldChange("workloads with external side effects", after: "stopped")],
+        reason: "production cluster is still running",
         steps: [
-          step("stop", "stop what would act on production", on: host, [stop], timeout: 600)
+          step(
+            "stop", "stop workloads that could affect production", on: host, [stop], timeout: 600)
         ]))
   }
 
@@ -33,7 +34,7 @@ struct QuietCopy: Resource {
 
   var stop: Instruction {
     .run(
-      titled: "stop the workloads that act outside the cluster",
+      titled: "stop workloads with external side effects",
       renderScript(
         PackageResources.quiet_copy_sh,
         ["actors": Self.actors.joined(separator: "|"), "others": others.joined(separator: " ")],

@@ -25,7 +25,7 @@ struct SiteCheck: Resource {
     let parts = files.flatMap(\.content.parts)
     let wanted = try facts.fingerprints.fingerprint(of: TemplateText(joining: parts))
     guard wanted != installed.fingerprint else {
-      return .unchanged(reason: "it reads where the cluster lives")
+      return .unchanged(reason: "active-site check is up to date")
     }
     return .change(
       ResourceChange(
@@ -33,10 +33,10 @@ struct SiteCheck: Resource {
         fields: [
           FieldChange("reads", after: "s3://\(bucket.name)/\(ClusterRecordPath.key(cluster))")
         ],
-        reason: "after a failover k3s must not start here by itself",
+        reason: "k3s must not start here after a failover to another site",
         steps: [
           step(
-            "write", "let \(host) read where the cluster lives", on: host,
+            "write", "install the active-site check on \(host)", on: host,
             files.map(Instruction.write) + [
               .run(
                 script: """

@@ -18,10 +18,10 @@ struct SiteSnapshots {
     }
     guard let bucket, wanted == nil else {
       throw Diagnostic(
-        "k3s does not copy its snapshots to \(wanted?.value ?? "S3")",
-        reason: "a failover starts from one there",
-        remedy: "set etcd-s3: true and etcd-s3-bucket below k3s.server-config in cluster.yaml, as"
-          + " docs/backup-and-restore.md shows", at: wanted.map { .source($0.location) })
+        "k3s is not configured to upload snapshots to \(wanted?.value ?? "S3")",
+        reason: "a failover restores the cluster from a snapshot in S3",
+        remedy: "set etcd-s3: true and etcd-s3-bucket under k3s.server-config in cluster.yaml;"
+          + " see docs/guides/backup-and-restore.md", at: wanted.map { .source($0.location) })
     }
     self.bucket = bucket
     self.cluster = cluster
@@ -62,17 +62,18 @@ struct SiteSnapshots {
     case .matches: nil
     case .other:
       Diagnostic(
-        "the secret \"\(cluster.k3s.token.value.rawValue)\" does not open the snapshot \(snapshot.name)",
-        reason: "k3s saved it with another token",
-        remedy: "recover the cluster's token into the secret; after a token rotation, save a new"
-          + " snapshot: helix-infra etcd save")
+        "the token in secret \"\(cluster.k3s.token.value.rawValue)\" cannot decrypt"
+          + " snapshot \(snapshot.name)",
+        reason: "the snapshot was saved with a different token",
+        remedy: "restore the cluster's token to the secret; or, if the token was rotated, save"
+          + " a new snapshot: helix-infra etcd save")
     case .unknown where bucket.hasKeys: nil
     case .unknown:
       Diagnostic(
-        "the token of the snapshot \(snapshot.name) cannot be checked",
-        reason: "it has no token hash, and the destination has no keys to download it",
-        remedy: "set etcd-s3-access-key and etcd-s3-secret-key below k3s.server-config, or name"
-          + " another snapshot with --snapshot")
+        "cannot verify the token of snapshot \(snapshot.name)",
+        reason: "the snapshot has no token hash, and the destination has no S3 keys to download it",
+        remedy: "set etcd-s3-access-key and etcd-s3-secret-key under k3s.server-config, or"
+          + " select another snapshot with --snapshot")
     }
   }
 
@@ -113,9 +114,9 @@ struct SiteSnapshots {
       all += list.map(\.name)
     }
     throw Diagnostic(
-      "there is no snapshot \"\(name)\" in \(bucket.name)",
+      "snapshot \"\(name)\" does not exist in bucket \(bucket.name)",
       remedy: suggestion(for: name, among: all)
-        ?? "list them with: aws s3 ls --recursive s3://\(bucket.name)")
+        ?? "list the snapshots: aws s3 ls --recursive s3://\(bucket.name)")
   }
 
   /// Copies a snapshot to a directory that k3s does not prune.

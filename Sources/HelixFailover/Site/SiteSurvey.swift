@@ -18,7 +18,8 @@ package struct SiteSurvey {
     guard let found = machines[target] else {
       throw Diagnostic(
         "aws.yaml has no ec2 target \"\(target)\"",
-        remedy: "name home, or a target: \(machines.keys.sorted().joined(separator: ", "))")
+        remedy: "use \"home\" for the primary site, or one of these targets:"
+          + " \(machines.keys.sorted().joined(separator: ", "))")
     }
     return try found.get()
   }

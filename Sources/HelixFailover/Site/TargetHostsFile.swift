@@ -39,10 +39,10 @@ struct TargetHostsFile {
       read.cluster?.k3s.agents.count == machines.count - servers
     else {
       throw Diagnostic(
-        "cluster.yaml does not take the machines of \(target) for its servers and agents",
+        "k3s.servers and k3s.agents in cluster.yaml do not select the instances of \(target)",
         reason:
-          "they are in the groups that all servers or all agents of hosts.yaml have in common",
-        remedy: "let k3s.servers and k3s.agents in cluster.yaml name groups",
+          "the instances only join the groups that all servers, or all agents, share in hosts.yaml",
+        remedy: "set k3s.servers and k3s.agents in cluster.yaml to group names",
         at: .source(cluster.k3s.version.location))
     }
   }

@@ -65,7 +65,7 @@ package struct TargetStatus {
     let site = record?.place ?? ClusterRecord.home
     guard let newest = try snapshots.newestOfEach([site]).first ?? record?.snapshot else {
       throw Diagnostic(
-        "there is no snapshot to start from", remedy: "save one: helix-infra etcd save",
+        "no snapshot is available for a failover", remedy: "save a snapshot: helix-infra etcd save",
         at: location)
     }
     let token = try snapshots.token(of: newest)
@@ -75,9 +75,10 @@ package struct TargetStatus {
     guard let limit = target.target.recoveryPoint, now - newest.saved > limit else { return }
     throw Diagnostic(
       "the newest snapshot for \(target.target.name.value) is \(span(now - newest.saved)) old",
-      reason: "aws.yaml allows \(span(limit))",
-      remedy: "save one with: helix-infra etcd save; or let k3s save more often:"
-        + " etcd-snapshot-schedule-cron", at: location)
+      reason: "aws.yaml allows a maximum age of \(span(limit))",
+      remedy:
+        "run helix-infra etcd save, or schedule more frequent snapshots with etcd-snapshot-schedule-cron",
+      at: location)
   }
 
   /// Resolves the SSH settings that a server of the target would get from the inventory and ssh's configuration.
@@ -88,10 +89,10 @@ package struct TargetStatus {
       try await !LoginKeys(of: server).mayBeAccepted(by: home.inventory.aws?.authorizedKeys ?? [])
     else { return }
     throw Diagnostic(
-      "no SSH key of this machine is in authorized-keys of aws.yaml",
-      reason: "the machines of \(name) accept only those keys",
-      remedy: "load one of them with ssh-add; or add your public key to authorized-keys, and apply"
-        + " a playbook with the role \(AWSFailoverRole.role.name)", at: location)
+      "none of this machine's SSH keys is listed under authorized-keys in aws.yaml",
+      reason: "the instances of \(name) accept only the listed keys",
+      remedy: "load a listed key with ssh-add; or add your public key to authorized-keys and"
+        + " apply a playbook with the role \(AWSFailoverRole.role.name)", at: location)
   }
 
   /// Downloads k3s unless it is cached, because a cached checksum list does not prove that the mirror works.
