@@ -19,8 +19,9 @@ extension RoleCall {
     if let spec = inventory.cluster { return spec }
     throw Diagnostics(
       Diagnostic(
-        "\(role.name) has no cluster to work on",
-        reason: "there is no cluster.yaml in the inventory",
-        remedy: "write one with cluster: and k3s:", at: location))
+        "role \(role.name) requires a cluster definition",
+        reason: "the inventory has no cluster.yaml",
+        remedy: "create cluster.yaml in the inventory, with the keys cluster and k3s", at: location)
+    )
   }
 }

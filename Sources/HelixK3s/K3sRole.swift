@@ -140,10 +140,11 @@ extension K3sCluster {
     guard !strangers.isEmpty else { return }
     throw Diagnostics(
       Diagnostic(
-        "\(shortList(strangers.map(\.rawValue))): neither server nor agent of \(name)",
+        "\(shortList(strangers.map(\.rawValue))): not a server or agent of cluster \(name)",
         reason:
-          "the play gives \(call.role) to them, and k3s.servers and k3s.agents select others",
-        remedy: "name in hosts: only what cluster.yaml selects, or add them to a group it selects",
+          "the play applies \(call.role) to hosts that neither k3s.servers nor k3s.agents selects",
+        remedy:
+          "remove these hosts from the play, or add them to a group that cluster.yaml selects",
         at: call.location))
   }
 }

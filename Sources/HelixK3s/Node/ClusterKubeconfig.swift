@@ -48,12 +48,13 @@ struct ClusterKubeconfig: Resource {
     let renews = [.certificates, .authorities].contains(cluster.rotation?.subject)
     let isRenewed = renews && facts.changing(ClusterState.service(source)) != nil
     if !isRenewed, let local, try isCurrent(local, rewrite, clusterState, &facts) {
-      return .unchanged(reason: "\(spec.path.value) leads to \(cluster.name)")
+      return .unchanged(reason: "\(spec.path.value) already points to cluster \(cluster.name)")
     }
     if clusterState.isStopped, local?.mode == "600" {
-      return .unchanged(reason: "no server runs that it could be compared with")
+      return .unchanged(reason: "not compared, because no server is running")
     }
-    var change = change(local, rewrite, source, isRenewed ? "its certificates are made anew" : nil)
+    var change = change(
+      local, rewrite, source, isRenewed ? "the certificates are being rotated" : nil)
     if let local, try replacesAnotherCluster(local, rewrite, source, &facts) {
       addBackup(to: &change, of: local)
     }
@@ -144,21 +145,22 @@ struct ClusterKubeconfig: Resource {
       local == nil ? .create : .update,
       fields: [
         FieldChange(
-          spec.path.value, before: local.map { _ in "another certificate, address or mode" },
+          spec.path.value, before: local.map { _ in "different certificate, address or file mode" },
           after: "\(cluster.name) at \(rewrite.server)")
       ],
       reason: reason
         ?? (local == nil
-          ? "there is no \(spec.path.value)" : "\(spec.path.value) holds other values"),
+          ? "\(spec.path.value) does not exist" : "\(spec.path.value) is out of date"),
       dependencies: Dependency.on(waits),
       steps: [step("fetch", "fetch the kubeconfig from \(source)", on: source, [.fetch(fetch)])])
   }
 
   private var containsOtherClusters: Diagnostic {
     Diagnostic(
-      "\(spec.path.value) holds other clusters",
-      reason: "it would be replaced by a file with \(cluster.name) alone",
-      remedy: "set merge: true under kubeconfig, or choose another path", at: spec.path.location)
+      "\(spec.path.value) contains other clusters",
+      reason: "the file would be overwritten with one that contains only \(cluster.name)",
+      remedy: "set kubeconfig.merge to true in cluster.yaml, or change kubeconfig.path",
+      at: spec.path.location)
   }
 }
 

@@ -25,7 +25,7 @@ struct K3sArtifact: ServicePart {
     if let outcome = try release.byController(&facts) { return PartOutcome(outcome) }
     guard let artifact = artifacts(&facts).first else {
       // `K3sPreflight` reports the unsupported architecture.
-      return PartOutcome(.deferred(Diagnostic("no k3s release runs on \(node.host)")))
+      return PartOutcome(.deferred(Diagnostic("the architecture of \(node.host) is not supported")))
     }
     let installed = try facts.read(InstalledBinary.fact, on: node.host)
     guard let sha256 = facts.observation.checksums[artifact] else {
@@ -55,7 +55,7 @@ struct K3sArtifact: ServicePart {
     _ install: Instruction, _ sha256: String, _ installed: InstalledBinary?, _ round: UpgradeRound
   ) -> ResourceChange {
     let wanted = round.target
-    let before = installed.map { $0.version?.description ?? "another file" }
+    let before = installed.map { $0.version?.description ?? "unrecognized file" }
     let isRelease = installed?.version != nil && installed?.version != wanted
     return ResourceChange(
       installed == nil ? .create : .update,
@@ -75,8 +75,8 @@ struct K3sArtifact: ServicePart {
   private func reason(_ installed: InstalledBinary?, _ round: UpgradeRound) -> String {
     switch installed?.version {
     case nil where installed == nil: return "k3s is not installed"
-    case nil: return "the file at \(K3sPaths.binary) is no k3s release"
-    case round.target: return "the file at \(K3sPaths.binary) is not the released one"
+    case nil: return "the file at \(K3sPaths.binary) is not a k3s binary"
+    case round.target: return "the file at \(K3sPaths.binary) does not match the release checksum"
     case .some(let version):
       let hop = round.hop.flatMap { $0.isLast ? nil : $0 }
       return "\(version) is installed" + (hop.map { "; \($0.description)" } ?? "")
@@ -95,9 +95,9 @@ struct K3sArtifact: ServicePart {
 extension K3sNode {
   func unknownChecksum(_ artifact: ArtifactReference) -> Diagnostic {
     Diagnostic(
-      "the checksum of \(artifact.file) in \(artifact.release) is not known",
-      reason: "nothing is installed that cannot be verified",
-      remedy: "see that \(artifact.checksums) of the release can be read",
+      "the checksum of \(artifact.file) in \(artifact.release) is unknown",
+      reason: "a file must be verified before it is installed",
+      remedy: "check that the release's \(artifact.checksums) is readable",
       at: cluster.version.location)
   }
 }

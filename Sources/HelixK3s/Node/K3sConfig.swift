@@ -113,7 +113,7 @@ struct K3sConfig: CorrectableResource {
     return ResourceChange(
       installed.text == nil ? .create : .update, fields: fields,
       reason: reason(installed, need) + overlaid, warnings: warnings, needsRestart: need == .other,
-      steps: [step("write", "write k3s's config on \(node.host)", on: node.host, instructions)])
+      steps: [step("write", "write the k3s config on \(node.host)", on: node.host, instructions)])
   }
 
   /// The keys that k3s reads only when a node joins: labels and taints, which `K3sLabelsAndTaints` updates on a running
@@ -135,10 +135,11 @@ struct K3sConfig: CorrectableResource {
 
   private func reason(_ installed: InstalledConfig, _ need: Need) -> String {
     switch need {
-    case .other: installed.text == nil ? "there is no config" : "the config differs"
-    case .joinConfig: "with cluster-init it would start a second cluster if its data were lost"
-    case .readOnceKeys: "only what k3s reads when it joins differs, so it is not restarted"
-    case .mode: "its mode differs"
+    case .other: installed.text == nil ? "config file does not exist" : "config file differs"
+    case .joinConfig:
+      "cluster-init would make this server start a second cluster if it lost its data"
+    case .readOnceKeys: "only join-time settings differ, so no restart is needed"
+    case .mode: "file mode differs"
     }
   }
 
@@ -158,15 +159,16 @@ struct K3sConfig: CorrectableResource {
   private static func displayText(_ text: String) -> String {
     text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
       guard let mark = line.firstRange(of: InstalledConfig.hiddenMark) else { return String(line) }
-      return line[..<mark.lowerBound] + "‹a value that stays on the host›"
+      return line[..<mark.lowerBound] + "‹redacted›"
     }.joined(separator: "\n")
   }
 
   private func unreadable() -> Diagnostic {
     Diagnostic(
-      "\(K3sPaths.config) on \(node.host) is written in a way that cannot be compared",
-      reason: "it is more than keys with values and lists, so its changes cannot be shown",
-      remedy: "write it as plain keys and lists, or move it away and apply again", at: node.place)
+      "\(K3sPaths.config) on \(node.host) uses unsupported YAML syntax",
+      reason: "only keys with scalar or list values can be compared",
+      remedy: "rewrite the file with plain keys and lists, or move it aside; then run apply again",
+      at: node.place)
   }
 }
 

@@ -24,12 +24,12 @@ struct K3sDrain: K3sResource {
   func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let round = try UpgradeRound.read(node.cluster, &facts)
     guard round.changes[node.host] != nil else {
-      return .unchanged(reason: "its release does not change")
+      return .unchanged(reason: "k3s version is unchanged")
     }
     if let obstacle = try obstacle(&facts) { return obstacle }
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       guard let kubectlHost = self.kubectlHost(context.clusterState) else {
-        return .unchanged(reason: "no server answers that could cordon it")
+        return .unchanged(reason: "no server is available to cordon the node")
       }
       if let blocked = try self.blocked(by: kubectlHost, &facts) { return .deferred(blocked) }
       return .change(self.change(kubectlHost, context))
@@ -58,14 +58,16 @@ struct K3sDrain: K3sResource {
 
   private func change(_ kubectlHost: HostName, _ context: NodeContext) -> ResourceChange {
     let verb = drain.drain == nil ? "cordon" : "drain"
-    let release = context.release.map { "\($0.from) goes to \($0.to)" } ?? "its release changes"
+    let release =
+      context.release.map { "upgrade from \($0.from) to \($0.to)" } ?? "k3s version changes"
     var change = ResourceChange(
       .update, fields: [drain.field(context.clusterState.nodes[node.name])], reason: release,
       disruption: drain.disruption,
       dependencies: Dependency.on([ClusterState.service(node.host)], .planned),
       steps: [
         step(
-          verb, "\(verb) \(node.name), on \(kubectlHost)", on: kubectlHost, drain.cordonAndDrain,
+          verb, "\(verb) \(node.name) using kubectl on \(kubectlHost)", on: kubectlHost,
+          drain.cordonAndDrain,
           undo: [drain.uncordon])
       ])
     change.wait(for: context.clusterState.rolloutDependencies(of: node))
@@ -104,7 +106,7 @@ struct K3sUncordon: K3sResource {
         return .unchanged(reason: "not cordoned by helix-infra")
       }
       guard live?.isCordonedByOthers != true else {
-        return .unchanged(reason: "cordoned by somebody else, left as it is")
+        return .unchanged(reason: "cordoned outside helix-infra, so it stays cordoned")
       }
       var change = self.change(kubectlHost, drains: drains)
       if drains {
@@ -122,11 +124,11 @@ struct K3sUncordon: K3sResource {
     ready.timeout = 60
     return ResourceChange(
       .update, fields: [FieldChange("node", before: "cordoned", after: "schedulable")],
-      reason: drains ? "the upgrade is over" : "an earlier run cordoned it and was interrupted",
+      reason: drains ? "after the node's upgrade" : "an interrupted run left the node cordoned",
       dependencies: Dependency.on(service, drains ? .finished : .succeeded),
       steps: [
         step(
-          "uncordon", "uncordon \(node.name), on \(kubectlHost)", on: kubectlHost,
+          "uncordon", "uncordon \(node.name) using kubectl on \(kubectlHost)", on: kubectlHost,
           [.wait(ready), drain.uncordon])
       ])
   }

@@ -42,7 +42,7 @@ struct K3sImages: ServicePart {
           mode: "0644"))
     }
     guard !installs.isEmpty else {
-      return PartOutcome(.unchanged(reason: "all archives are there"))
+      return PartOutcome(.unchanged(reason: "all image archives are present"))
     }
     return try node.compareInCluster(&facts) { (_, context) throws(Diagnostic) in
       PartOutcome(.change(self.change(installs, installed, context)))
@@ -59,10 +59,11 @@ struct K3sImages: ServicePart {
     }
     return ResourceChange(
       fields.allSatisfy { $0.before == nil } ? .create : .update, fields: fields,
-      reason: "image archives of \(context.round.target)", needsRestart: false,
+      reason: "image archives for \(context.round.target) are missing or differ",
+      needsRestart: false,
       steps: [
         step(
-          "write", "put image archives on \(node.host)", on: node.host,
+          "write", "install image archives on \(node.host)", on: node.host,
           [.run(script: "mkdir -p \(K3sPaths.images)")] + installs.map { .install($0) },
           timeout: 3600)
       ])
@@ -95,7 +96,7 @@ struct InstalledImages: Sendable, Hashable {
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> InstalledImages {
     let lines = FactLines(answer.output)
     guard lines.has("end") else {
-      throw Diagnostic("\(K3sPaths.images) cannot be read", reason: "incomplete answer")
+      throw Diagnostic("cannot read \(K3sPaths.images)", reason: "the output is incomplete")
     }
     var sums: [String: String] = [:]
     for line in lines.all("sum") {

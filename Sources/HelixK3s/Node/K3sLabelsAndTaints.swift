@@ -55,7 +55,7 @@ struct K3sLabelsAndTaints: Resource {
     case .available(let host):
       let context = try facts.shared(View.self) { (facts) throws(Diagnostic) in
         guard let nodes = try facts.read(fact, on: host) else {
-          throw Diagnostic("the cluster's API did not return its nodes")
+          throw Diagnostic("the Kubernetes API did not return the node list")
         }
         return View(nodes: nodes)
       }
@@ -64,10 +64,10 @@ struct K3sLabelsAndTaints: Resource {
       }
       let fields = fields(from: live, to: wanted)
       guard !fields.isEmpty else {
-        return wanted.isEmpty ? nothing : .unchanged(reason: "its labels and taints already match")
+        return wanted.isEmpty ? nothing : .unchanged(reason: "labels and taints are up to date")
       }
       return .change(
-        change(.update, fields, reason: "its labels or taints differ", live, wanted, on: host))
+        change(.update, fields, reason: "labels or taints differ", live, wanted, on: host))
     }
   }
 
@@ -91,8 +91,9 @@ struct K3sLabelsAndTaints: Resource {
 extension K3sLabelsAndTaints {
   private var comparedLater: Diagnostic {
     Diagnostic(
-      "the labels and taints of \(node.name) are compared when \(node.cluster.name) answers again",
-      reason: "its current ones are not known now", remedy: "apply this plan, then apply again",
+      "cannot compare the labels and taints of \(node.name) until cluster \(node.cluster.name) is running",
+      reason: "the current values must be read from the Kubernetes API",
+      remedy: "apply this plan, then run apply again",
       at: .resource(address))
   }
 

@@ -33,7 +33,8 @@ package struct K3sPreflight: K3sResource {
       isMember ? nil : node.obstacle(to: .install, on: machine), try portConflict(&facts),
     ]
     if let problem = problems.compactMap(\.self).first { return .refused(problem) }
-    return .unchanged(reason: "\(machine.machine), \(machine.system), in time, ports free")
+    return .unchanged(
+      reason: "\(machine.machine), \(machine.system), clock in sync, ports available")
   }
 
   /// Returns the undeclared nodes; only the first server reports them, since they are the same for all.
@@ -56,18 +57,19 @@ extension K3sPreflight {
   private func unsupportedMachine(_ machine: MachineFacts) -> Diagnostic? {
     if ArtifactReference.k3s(node.cluster.version.value, machine: machine.machine) == nil {
       return refusal(
-        "no k3s release runs on \(node.host)", "it is a \(machine.machine) machine",
-        "use a host with x86_64, aarch64, or 32-bit ARM from ARMv7 on")
+        "the architecture of \(node.host) is not supported",
+        "k3s has no build for \(machine.machine)",
+        "use a host with x86_64, aarch64, or 32-bit ARM (ARMv7 or later)")
     }
     if !machine.hasSystemd {
       return refusal(
-        "\(node.host) is not run by systemd", "k3s is kept running by a systemd unit",
+        "\(node.host) does not use systemd", "helix-infra runs k3s as a systemd service",
         "use a distribution with systemd")
     }
     if !machine.hasMemoryController {
       return refusal(
         "\(node.host) has no memory cgroup", "the kubelet cannot limit memory without it",
-        "add cgroup_memory=1 cgroup_enable=memory to the kernel's command line and reboot")
+        "add cgroup_memory=1 cgroup_enable=memory to the kernel command line and reboot")
     }
     let arguments = node.cluster.settings(of: node.host, node.role)["kubelet-arg"]?.texts ?? []
     if machine.hasOldCgroups, node.cluster.version.value.minor >= 35,
@@ -75,8 +77,8 @@ extension K3sPreflight {
     {
       return refusal(
         "\(node.host) uses cgroup v1",
-        "the kubelet of \(node.cluster.version.value) does not start there",
-        "boot it with systemd.unified_cgroup_hierarchy=1, or add fail-cgroupv1=false to kubelet-arg"
+        "the kubelet of \(node.cluster.version.value) does not start with cgroup v1",
+        "boot the host with systemd.unified_cgroup_hierarchy=1, or add fail-cgroupv1=false to kubelet-arg"
       )
     }
     return nil
@@ -87,8 +89,10 @@ extension K3sPreflight {
     guard !duplicates.isEmpty else { return nil }
     let all = ([node.host] + duplicates).sorted().map(\.rawValue).joined(separator: ", ")
     return Diagnostic(
-      "\(all) have one machine-id", reason: "they are clones: nodes and leases would be mixed up",
-      remedy: "on all but one: rm /etc/machine-id; systemd-machine-id-setup; reboot")
+      "\(all) have the same machine-id",
+      reason: "the hosts are clones, so their nodes and leases would conflict",
+      remedy:
+        "on all but one of these hosts, run: rm /etc/machine-id; systemd-machine-id-setup; reboot")
   }
 
   private func skew(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
@@ -98,16 +102,16 @@ extension K3sPreflight {
     guard abs(apart) > ClockReading.tolerance else { return nil }
     return refusal(
       "the clock of \(node.host) is \(abs(apart)) s \(apart > 0 ? "ahead" : "behind")",
-      "certificates made by other nodes would not be valid there",
-      "synchronise it with the others, for example with systemd-timesyncd")
+      "certificates issued by other nodes would not be valid on this host",
+      "synchronize the clocks of all hosts, for example with systemd-timesyncd")
   }
 
   private func portConflict(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     guard let ports, let port = try facts.read(ports, on: node.host).first else { return nil }
     return refusal(
-      "port \(port.port) is taken on \(node.host)",
-      "\(port.process ?? "a process") listens there, so k3s cannot",
-      "stop \(port.process ?? "it") on \(node.host)")
+      "port \(port.port) is already in use on \(node.host)",
+      "\(port.process ?? "a process") is listening on this port, which k3s requires",
+      "stop \(port.process ?? "that process") on \(node.host)")
   }
 }
 
@@ -115,32 +119,35 @@ extension K3sPreflight {
 
 extension K3sPreflight {
   /// Returns an error if the k3s installation on the host has another role or belongs to another cluster.
-  private func membershipConflict(
-    _ state: K3sHostState, _ clusterState: ClusterState
-  ) -> Diagnostic? {
+  private func membershipConflict(_ state: K3sHostState, _ clusterState: ClusterState)
+    -> Diagnostic?
+  {
     let otherRole: K3sNodeRole = node.role == .server ? .agent : .server
     let other = state.unit(otherRole)
     if other.isActive || other.isStarting || other.isEnabled {
       return refusal(
         "\(node.host) runs k3s as \(otherRole.rawValue), not as \(node.role.rawValue)",
-        "a node does not change its role in place",
-        "drain it, delete its node, and \(NodeScripts.uninstalling(otherRole))")
+        "the role of an existing node cannot be changed",
+        "drain and delete the node, then \(NodeScripts.uninstalling(otherRole))")
     }
     guard node.role == .agent, let own = state.agentCA else { return nil }
     guard !clusterState.isOurs(own) else { return nil }
     switch clusterState.status {
     case .unseen: return nil
     case .running(let ca), .stopped(let ca):
-      return foreign("its CA hash is \(short(own)), that of \(node.cluster.name) is \(short(ca))")
+      return foreign(
+        "its CA hash is \(short(own)), but cluster \(node.cluster.name) has \(short(ca))")
     case .new, .unclear:
-      return foreign("its CA hash is \(short(own)), and \(node.cluster.name) does not exist yet")
+      return foreign(
+        "its CA hash is \(short(own)), and cluster \(node.cluster.name) does not exist yet")
     }
   }
 
   private func foreign(_ reason: String) -> Diagnostic {
     refusal(
       "\(node.host) belongs to another cluster", reason,
-      "check the inventory; if it may leave, \(NodeScripts.uninstalling(.agent))")
+      "check the inventory; to remove the host from the other cluster, \(NodeScripts.uninstalling(.agent))"
+    )
   }
 }
 
@@ -162,11 +169,12 @@ struct UndeclaredNodes: Resource {
     let list = shortList(names)
     let are = names.count == 1 ? "is" : "are"
     return .unchanged(
-      reason: "plans leave \(list) alone",
+      reason: "not managed: \(list)",
       warning: Diagnostic(
-        "\(list) \(are) in \(cluster.name) and in no inventory",
-        reason: "nothing of it is compared or changed",
-        remedy: "add it to the inventory, or remove it: helix-infra node remove \(names[0])",
+        "\(list) \(are) in cluster \(cluster.name) but not in the inventory",
+        reason: "helix-infra does not compare or change nodes that are not in the inventory",
+        remedy:
+          "add the host to the inventory, or remove the node: helix-infra node remove \(names[0])",
         severity: .warning))
   }
 }

@@ -17,7 +17,7 @@ struct K3sRegistries: ServicePart {
   func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     let installed = try facts.read(InstalledRegistries.fact, on: node.host)
     guard let wanted = node.cluster.registries else {
-      return PartOutcome(.unchanged(reason: "the file is not ours"))
+      return PartOutcome(.unchanged(reason: "not managed by helix-infra"))
     }
     let fingerprint = try facts.fingerprints.fingerprint(of: wanted.content)
     let isSame = installed != nil && installed?.fingerprint == fingerprint
@@ -37,7 +37,7 @@ struct K3sRegistries: ServicePart {
     _ instruction: Instruction, _ installed: InstalledRegistries?, _ wanted: RegistriesFile,
     isSame: Bool
   ) -> ResourceChange {
-    let title = "write k3s's registries on \(node.host)"
+    let title = "write registries.yaml on \(node.host)"
     return ResourceChange(
       installed == nil ? .create : .update, fields: fields(installed, wanted, isSame: isSame),
       reason: reason(installed, isSame: isSame), needsRestart: !isSame,
@@ -59,8 +59,8 @@ struct K3sRegistries: ServicePart {
   }
 
   private func reason(_ installed: InstalledRegistries?, isSame: Bool) -> String {
-    if isSame { return "its mode differs" }
-    return installed == nil ? "there is no registries.yaml" : "the file differs"
+    if isSame { return "file mode differs" }
+    return installed == nil ? "registries.yaml does not exist" : "registries.yaml differs"
   }
 }
 
@@ -71,7 +71,7 @@ struct InstalledRegistries: Sendable, Hashable {
   /// The lines without comments; values are redacted except for a few keys.
   var shown: String
 
-  static let hidden = "‹a value that stays on the host›"
+  static let hidden = "‹redacted›"
 
   static let fact = Fact<InstalledRegistries?>(
     "k3s-registries",
@@ -91,7 +91,7 @@ struct InstalledRegistries: Sendable, Hashable {
     guard !lines.has("absent") else { return nil }
     guard lines.has("end"), let mode = lines["mode"], let fingerprint = lines["fingerprint"] else {
       throw Diagnostic(
-        "\(K3sPaths.registries) cannot be read", reason: "incomplete answer")
+        "cannot read \(K3sPaths.registries)", reason: "the output is incomplete")
     }
     let shown = lines.all("line").map { "\($0)\n" }.joined()
     return InstalledRegistries(mode: mode, fingerprint: fingerprint, shown: shown)

@@ -50,7 +50,7 @@ package struct K3sService: K3sResource {
     let changing = changes.map(\.reason) + (try maintenance(&facts))
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       guard let need = RestartDecision(self.node, context, changing: changing) else {
-        return .unchanged(reason: "running, and part of the cluster")
+        return .unchanged(reason: "running and joined to the cluster")
       }
       if let why = self.upgradeWhileStopped(context) { return .deferred(why) }
       if need.isRestart, let why = context.clusterState.runningUpgradeJob(on: self.node) {
@@ -101,7 +101,7 @@ package struct K3sService: K3sResource {
       // A k3s that started within those 90 days did not renew them, and another restart would not either.
       started < first.ends - 90 * day
     else { return [] }
-    return ["its certificates end on \(first.day), and k3s renews them when it starts"]
+    return ["certificates expire on \(first.day), and k3s renews them at startup"]
   }
 
   /// Defers the restart with a version that an interrupted run installed, while no server responds.
@@ -110,18 +110,20 @@ package struct K3sService: K3sResource {
       context.state.newerFiles.contains(K3sPaths.binary)
     else { return nil }
     return Diagnostic(
-      "\(node.host) would change its release while no server of \(node.cluster.name) answers",
-      reason: "a run that was interrupted installed another one, and k3s still runs with the old",
-      remedy: "bring the servers back, then apply again; or restart \(node.role.service) yourself",
+      "cannot change the k3s version on \(node.host) while no server of \(node.cluster.name) is responding",
+      reason:
+        "an interrupted run installed a different version, and k3s is still running the old one",
+      remedy: "start the servers, then run apply again; or restart \(node.role.service) manually",
       at: node.place)
   }
 
   private func irreversibleUpgradeWarning(_ context: NodeContext) -> Diagnostic? {
     guard let release = context.release, context.isPointOfNoReturn(for: node) else { return nil }
     return Diagnostic(
-      "\(release.to) on \(node.host) is not taken back to \(release.from)",
-      reason: "it is the last server to get a new etcd, which then converts the data",
-      remedy: "the way back is the snapshot that this run saves first: helix-infra etcd restore",
+      "\(release.to) on \(node.host) cannot be rolled back automatically to \(release.from)",
+      reason: "etcd converts its data once this last server runs the new etcd version",
+      remedy:
+        "to roll back, restore the snapshot that this run saves before the upgrade: helix-infra etcd restore",
       severity: .warning)
   }
 

@@ -25,7 +25,7 @@ struct K3sStaleNode: K3sResource {
       guard let stale = context.clusterState.nodes[self.node.name] else {
         guard context.clusterState.orphans.contains(self.node.name),
           let apiServer = context.clusterState.apiServer(for: self.node)
-        else { return .unchanged(reason: "the cluster knows no node of this name") }
+        else { return .unchanged(reason: "the cluster has no node with this name") }
         return .change(self.removalOfMember(apiServer, context))
       }
       if stale.isReporting, !stale.machineID.isEmpty, stale.machineID != machine.machineID {
@@ -38,7 +38,7 @@ struct K3sStaleNode: K3sResource {
         return .refused(self.runsWithoutData)
       }
       guard let apiServer = context.clusterState.apiServer(for: self.node) else {
-        return .deferred(Diagnostic("no server answers for \(self.node.cluster.name)"))
+        return .deferred(Diagnostic("no server of \(self.node.cluster.name) is responding"))
       }
       return .change(self.change(stale, apiServer, context))
     }
@@ -52,16 +52,16 @@ struct K3sStaleNode: K3sResource {
     guard context.state.passwordIsRejected, !isKnown,
       let apiServer = context.clusterState.apiServer(for: node)
     else {
-      return .unchanged(reason: "a member of the cluster")
+      return .unchanged(reason: "already a member of the cluster")
     }
-    let title = "remove the old password of \(node.name) from the cluster, on \(apiServer.host)"
+    let title = "delete the stale node password of \(node.name) using kubectl on \(apiServer.host)"
     return .change(
       ResourceChange(
         .replace,
         fields: [
-          FieldChange("\(node.name).node-password.k3s", before: "of another machine")
+          FieldChange("\(node.name).node-password.k3s", before: "password of another machine")
         ],
-        reason: "the cluster knows \(node.name) with another password than the host has",
+        reason: "the node password of \(node.name) in the cluster differs from the one on the host",
         dependencies: Dependency.on(
           context.clusterState.waitsForRestart(of: apiServer, before: node), .succeededIfChanged),
         steps: [
@@ -77,18 +77,19 @@ struct K3sStaleNode: K3sResource {
     let votes = context.clusterState.votes(around: node)
     let arithmetic =
       isVoter
-      ? "; without it \(votes.voters - 1) voters are left, \(votes.wellOthers) of them healthy" : ""
-    let title = "remove the old \(node.name) from the cluster, on \(apiServer.host)"
+      ? "; voting members after its removal: \(votes.voters - 1) (\(votes.wellOthers) healthy)" : ""
+    let title = "delete the stale node \(node.name) using kubectl on \(apiServer.host)"
     let waits = context.clusterState.waitsForService(of: node, context.membership)
     return ResourceChange(
       .replace,
       fields: [
-        FieldChange("node", before: "of machine \(short(stale.machineID))", after: "rejoins"),
-        FieldChange("\(node.name).node-password.k3s", before: "of the old machine"),
+        FieldChange(
+          "node", before: "registered by machine \(short(stale.machineID))", after: "rejoins"),
+        FieldChange("\(node.name).node-password.k3s", before: "password of the old machine"),
       ],
-      reason: "\(node.host) has no data of the cluster, which still has a node \(node.name)"
+      reason: "\(node.host) has no cluster data, but node \(node.name) is still registered"
         + arithmetic,
-      disruption: isVoter ? "removes the etcd member of the old \(node.name)" : nil,
+      disruption: isVoter ? "removes the stale etcd member of \(node.name)" : nil,
       dependencies: waits.dependencies
         + Dependency.on(
           context.clusterState.waitsForRestart(of: apiServer, before: node), .succeededIfChanged),
@@ -105,14 +106,16 @@ struct K3sStaleNode: K3sResource {
     _ apiServer: K3sCluster.Member, _ context: NodeContext
   ) -> ResourceChange {
     ResourceChange(
-      .replace, fields: [FieldChange("etcd", before: "voter without a node", after: "rejoins")],
-      reason: "etcd still counts the old \(node.name), which is no node of the cluster any more",
-      disruption: "removes the etcd member of the old \(node.name)",
+      .replace,
+      fields: [FieldChange("etcd", before: "voting member without a node", after: "rejoins")],
+      reason: "\(node.name) is still an etcd member, but its node no longer exists",
+      disruption: "removes the stale etcd member of \(node.name)",
       dependencies: Dependency.on(
         context.clusterState.waitsForRestart(of: apiServer, before: node), .succeededIfChanged),
       steps: [
         step(
-          "forget", "remove the old member of \(node.name) from etcd, on \(apiServer.host)",
+          "forget",
+          "remove the stale etcd member of \(node.name) using the etcd API on \(apiServer.host)",
           on: apiServer.host, [.run(script: EtcdAPI.removal(ofMember: node.name))], spends: .removal
         )
       ])
@@ -121,20 +124,23 @@ struct K3sStaleNode: K3sResource {
   private var runsWithoutData: Diagnostic {
     let data = node.role == .server ? K3sPaths.database : K3sPaths.nodePassword
     return Diagnostic(
-      "k3s runs on \(node.host) as the node \(node.name), but its data was not found",
-      reason: "\(data) or the cluster's CA is missing there, and rejoining would delete the Node"
+      "k3s is running on \(node.host) as node \(node.name), but its data was not found",
+      reason:
+        "\(data) or the cluster's CA is missing on the host, and rejoining would delete the Node"
         + " of a running host",
       remedy: "if the data is in another directory, mount it at the default path; if it is lost,"
-        + " run systemctl stop \(node.role.service) there and apply again", at: node.place)
+        + " run systemctl stop \(node.role.service) on the host, then run apply again",
+      at: node.place)
   }
 
   private func nameIsTaken(_ stale: LiveNode) -> Diagnostic {
     Diagnostic(
-      "a running node \(node.name) runs on another machine",
+      "node name \"\(node.name)\" is in use by another machine",
       reason:
-        "the cluster still gets status from \(node.name), whose machine-id begins with \(short(stale.machineID)); two nodes cannot have one name",
+        "node names must be unique, and \(node.name) is still reporting status from machine-id"
+        + " \(short(stale.machineID))",
       remedy:
-        "rename one of them; if it is the same host, reinstalled, wait a minute until the old one is unreachable",
+        "rename one of the hosts; if this host was reinstalled, wait a minute until the old node is marked unreachable",
       at: node.place)
   }
 }
@@ -151,7 +157,7 @@ package struct NodeDeletion {
   package func deletion(machineID: String) -> [Instruction] {
     [
       .run(script: delete(machineID)),
-      .wait(Wait("\(name) is gone", script: absenceCheck, timeout: 120, interval: 2)),
+      .wait(Wait("node \(name) is deleted", script: absenceCheck, timeout: 120, interval: 2)),
     ]
   }
 
@@ -170,7 +176,7 @@ package struct NodeDeletion {
     \(shellQuoted(machineID)))
       timeout 100 \(K3sPaths.binary) kubectl delete node \(shellQuoted(name)) --ignore-not-found ;;
     '') ;;
-    *) echo \(shellQuoted("another machine is \(name) now")) >&2; exit 1 ;;
+    *) echo \(shellQuoted("node \(name) now belongs to another machine")) >&2; exit 1 ;;
     esac
     \(deletePassword)
     """

@@ -61,7 +61,8 @@ package struct K3sToken: CorrectableResource {
         ?? [FieldChange("token", after: content.shown.trimmingBlanks)]
       guard !fields.isEmpty else {
         let reason =
-          keepsPassword ? "it gets the agent token at its next restart" : "the token is the same"
+          keepsPassword
+          ? "the agent token will be written at the next restart" : "token is up to date"
         return PartOutcome(.unchanged(reason: reason))
       }
       let file = StartupFile.text(FileWrite(path: K3sPaths.token, content: content, mode: "0600"))
@@ -156,7 +157,7 @@ package struct K3sToken: CorrectableResource {
       let instruction = isSame ? restrictToRoot(K3sPaths.token) : file.instruction(placement)
       return ResourceChange(
         isNew ? .create : .update, fields: fields,
-        reason: isNew ? "there is no token file" : "the token file differs",
+        reason: isNew ? "token file does not exist" : "token file differs",
         dependencies: Dependency.on(after ?? []), needsRestart: !isSame,
         steps: [step("write", "write the token on \(node.host)", on: node.host, [instruction])])
     }
@@ -179,8 +180,8 @@ extension K3sToken {
   {
     let exists =
       holder == nil
-      ? "a newly generated value would not open an existing \(node.cluster.name) or its snapshots"
-      : "\(node.cluster.name) has its token already"
+      ? "a newly generated value would not work with an existing cluster \(node.cluster.name) or its snapshots"
+      : "cluster \(node.cluster.name) already has a token"
     let server = holder?.host.rawValue ?? "a server, or restore the secret from your backup"
     return Diagnostic(
       why.summary, reason: [why.reason, exists].compactMap(\.self).joined(separator: "; "),
@@ -189,7 +190,7 @@ extension K3sToken {
 
   private func valueOfCluster(user: String) -> String {
     let file = user == "server" ? K3sPaths.serverToken : K3sPaths.agentToken
-    return "give the secret the value in \(file) after \"::\(user):\""
+    return "set the secret to the text after \"::\(user):\" in \(file)"
   }
 
   /// The refusal for a new agent that the servers would reject.
@@ -209,7 +210,7 @@ extension K3sToken {
     }
     return holder.map { holder in
       Diagnostic(
-        "\(holder.host) requires an agent token that cluster.yaml does not name",
+        "\(holder.host) requires an agent token that is not set in cluster.yaml",
         reason: "new agents cannot join with the cluster's token",
         remedy: "add agent-token: { secret: agent-token } to k3s.server-config, and "
           + valueOfCluster(user: "node"), at: holder.place)
@@ -219,18 +220,20 @@ extension K3sToken {
   /// The refusal during a token rotation; only `token rotate` writes all files before it restarts any node.
   private var unfinishedRotation: Diagnostic {
     Diagnostic(
-      "the token of \(node.cluster.name) has changed, and \(node.host) does not have the new one yet",
-      reason: "k3s would not start there any more", remedy: "go on with: helix-infra token rotate",
+      "the token of \(node.cluster.name) was rotated, but \(node.host) still has the old token",
+      reason: "k3s fails to start with the old token",
+      remedy: "resume the rotation: helix-infra token rotate",
       at: node.place)
   }
 
   private func anotherToken(_ holder: K3sCluster.Member) -> Diagnostic {
     Diagnostic(
-      "\(node.cluster.name) uses another token than the secret \"\(node.cluster.token.rawValue)\"",
+      "the token of cluster \(node.cluster.name) does not match the secret \"\(node.cluster.token.rawValue)\"",
       reason:
-        "\(holder.host) holds it; the token also encrypts the cluster's own keys, so a new one in a file locks servers out",
+        "\(holder.host) has a different token; the token encrypts the cluster's keys, so"
+        + " replacing only the token file would lock servers out",
       remedy: valueOfCluster(user: "server")
-        + "; or give the cluster the new one: helix-infra token rotate",
+        + "; or rotate the cluster to the new token: helix-infra token rotate",
       at: holder.place)
   }
 }

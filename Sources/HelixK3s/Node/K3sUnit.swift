@@ -28,7 +28,9 @@ package struct K3sUnit: ServicePart {
       if let lost = self.lostFlags(installed, wanted) { return PartOutcome(.refused(lost)) }
       let pieces = self.pieces(installed, digest)
       guard !pieces.isEmpty else {
-        let reason = installed.isOurs ? "the unit is in place" : "another tool's unit does the same"
+        let reason =
+          installed.isOurs
+          ? "unit is up to date" : "an equivalent unit from another tool is installed"
         return PartOutcome(.unchanged(reason: reason))
       }
       guard !installed.runsK3s(self.node.role) else {
@@ -46,11 +48,12 @@ package struct K3sUnit: ServicePart {
   ) -> ResourceChange {
     ResourceChange(
       installed.text == nil ? .create : .update, fields: pieces.map(\.field),
-      reason: installed.text == nil ? "there is no unit" : "the unit or what belongs to it differs",
+      reason: installed.text == nil
+        ? "unit file does not exist" : "unit file or related files differ",
       needsRestart: !installed.runsK3s(node.role),
       steps: [
         step(
-          "write", "write \(node.role.service)'s unit on \(node.host)", on: node.host,
+          "write", "write the \(node.role.service) systemd unit on \(node.host)", on: node.host,
           pieces.map { $0.instruction(placement) })
       ])
   }
@@ -151,10 +154,11 @@ extension K3sUnit {
     let settings = lost.sorted { $0.key < $1.key }.map { key, value in "\(key): \(value.plain)" }
     let unsupported = lost.keys.filter { K3sFlags.refused[$0] != nil }.sorted()
     return Diagnostic(
-      "the unit on \(node.host) sets \(settings.joined(separator: ", ")), which cluster.yaml does not",
+      "the systemd unit on \(node.host) has settings that are not in cluster.yaml: "
+        + settings.joined(separator: ", "),
       reason: "helix-infra keeps all settings in \(K3sPaths.config), so these would be lost",
       remedy: unsupported.isEmpty
-        ? "put them into k3s.\(node.role.rawValue)-config, or take them out of the unit"
+        ? "add them to k3s.\(node.role.rawValue)-config, or remove them from the unit"
         : "remove \(unsupported.joined(separator: ", ")) from the unit: cluster.yaml does not"
           + " support such settings",
       at: node.location)

@@ -64,7 +64,7 @@ struct KubeconfigContent: Sendable, Hashable {
     let lines = FactLines(answer.output)
     if lines.has("absent") { return nil }
     guard lines.has("end") else {
-      throw Diagnostic("the kubeconfig cannot be read", reason: "incomplete answer")
+      throw Diagnostic("cannot read the kubeconfig", reason: "the output is incomplete")
     }
     return KubeconfigContent(
       values: Set(lines.all("value")), mode: lines["mode"] ?? "",

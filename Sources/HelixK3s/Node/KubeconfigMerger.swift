@@ -53,8 +53,8 @@ package struct KubeconfigMerger: KubeconfigMerging {
       mapping["kind"]?.text == "Config"
     else {
       throw Diagnostic(
-        "\(name) is not a kubeconfig", reason: "it is not a YAML mapping of kind Config",
-        remedy: "move the file away, or name another one under kubeconfig.path")
+        "\(name) is invalid", reason: "a kubeconfig must be a YAML mapping with kind: Config",
+        remedy: "move the file aside, or change kubeconfig.path in cluster.yaml")
     }
     return mapping
   }

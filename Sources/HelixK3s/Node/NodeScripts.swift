@@ -66,9 +66,9 @@ package enum NodeScripts {
   package static func uninstalling(_ role: K3sNodeRole) -> String {
     let data =
       role == .server
-      ? "the cluster's data, the snapshots and the local volumes" : "the local volumes"
+      ? "cluster data, snapshots and local volumes" : "local volumes"
     return
-      "run \(K3sPaths.uninstallScript(role)) there, which deletes \(data) on it: save them first"
+      "run \(K3sPaths.uninstallScript(role)) on the host (this deletes its \(data), so back them up first)"
   }
 
   /// Returns the instruction that uninstalls k3s and deletes its data.
@@ -78,9 +78,9 @@ package enum NodeScripts {
       using: [.killK3s, ScriptLibrary("k3s-uninstall.sh", Array(uninstall(role).utf8))])
     let stillMounted = Diagnostic(
       "k3s was stopped but not uninstalled",
-      reason: "the contents of a mount below its directories would be deleted",
+      reason: "uninstalling would delete the contents of a mount under the k3s directories",
       remedy: "unmount the listed paths on the host, then run the same command again; for"
-        + " reset, add --no-snapshot, since its first run has saved the last snapshot")
+        + " reset, add --no-snapshot, because the first run already saved the final snapshot")
     return .launch(
       BackgroundScript("uninstall k3s", script: script, timeout: 600, failures: [78: stillMounted]))
   }

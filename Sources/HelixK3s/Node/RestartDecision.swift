@@ -37,8 +37,8 @@ struct RestartDecision {
         self.init(.wait, pendingCondition, FieldChange("node", before: "not ready", after: "ready"))
       } else if context.state.hasUnverifiedFiles {
         self.init(
-          .wait, "a run was interrupted before it was seen healthy with its new files",
-          FieldChange("files", before: "on trial", after: "proven"))
+          .wait, "a run was interrupted before the node passed its health check with the new files",
+          FieldChange("files", before: "unverified", after: "verified"))
       } else {
         return nil
       }
@@ -57,24 +57,24 @@ struct RestartDecision {
     // Without registries in cluster.yaml, the user manages the file and the restart that it needs.
     let newer = state.newerFiles
       .filter { $0 != K3sPaths.registries || node.cluster.registries != nil }
-      .map { "\($0) is newer than the process" }
+      .map { "\($0) was modified after k3s started" }
     let reasons = changing + newer
     guard state.hasUnverifiedFiles, reasons.isEmpty, !clusterState.isHealthy(node, state) else {
       return reasons
     }
-    return ["a run was interrupted that has changed it, and it is unhealthy"]
+    return ["the node is unhealthy after a change by an interrupted run"]
   }
 
   private static func startReason(
     _ unit: K3sHostState.Unit, _ node: K3sNode, _ context: NodeContext
   ) -> String {
     switch context.membership {
-    case .initialise: "no server has a cluster, so this one starts it"
-    case .join(let point): "joins through \(point.server)"
+    case .initialise: "no cluster exists yet, so this server initializes it"
+    case .join(let point): "joins the cluster through \(point.server)"
     case .member:
-      "a member of the cluster, and \(node.role.service) is \(unit.activity)"
+      "the node is a cluster member, but \(node.role.service) is \(unit.activity)"
         + (context.clusterState.runningServers.isEmpty
-          ? "; no server answers, so members are only started" : "")
+          ? "; no server is responding, so existing members are only started" : "")
     }
   }
 
@@ -84,20 +84,20 @@ struct RestartDecision {
   ) -> String? {
     if unit.isStarting { return "\(node.role.service) is still starting" }
     if !unit.isEnabled {
-      return "\(node.role.service) is not enabled, so it would not survive a reboot"
+      return "\(node.role.service) is not enabled, so it would not start after a reboot"
     }
-    if context.state.etcdIsLearner { return "its etcd is not a voter yet" }
+    if context.state.etcdIsLearner { return "the server is not a voting etcd member yet" }
     if node.role == .server,
       context.clusterState.runningServers.first(where: { $0.host == node.host }) == nil
     {
-      return "k3s runs, and its API or etcd does not answer"
+      return "k3s is running, but its API or etcd is not responding"
     }
     guard !context.clusterState.runningServers.isEmpty else { return nil }
     guard let live = context.clusterState.nodes[node.name] else {
-      return "the cluster has no such node yet"
+      return "the node is not registered yet"
     }
-    if live.isVoter == false { return "its etcd is not a voter yet" }
-    return live.isReady || !node.cluster.providesNetwork ? nil : "its node is not ready"
+    if live.isVoter == false { return "the server is not a voting etcd member yet" }
+    return live.isReady || !node.cluster.providesNetwork ? nil : "the node is not ready"
   }
 
   var isRestart: Bool { kind == .restart }

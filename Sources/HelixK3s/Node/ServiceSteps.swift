@@ -95,7 +95,7 @@ extension ServiceSteps {
 
   private var title: String {
     switch (need.kind, context.membership) {
-    case (.start, .initialise): "start the cluster on \(node.host)"
+    case (.start, .initialise): "initialize the cluster on \(node.host)"
     case (.start, _): "join \(node.host) as a server"
     case (.resume, _): "start k3s on \(node.host)"
     case (.restart, _): "restart k3s on \(node.host)"
@@ -108,7 +108,8 @@ extension ServiceSteps {
   private var joinConfigStep: Step? {
     guard let firstConfig, let server = node.cluster.managedServers.first else { return nil }
     return service.step(
-      "tie", "let \(server.host) rejoin the cluster through \(node.host)", on: server.host,
+      "tie", "replace cluster-init on \(server.host) with the join address of \(node.host)",
+      on: server.host,
       after: [StepID(service.address, verb)],
       K3sConfig.writeWithoutRestart(firstConfig, on: .server))
   }
@@ -141,7 +142,8 @@ extension ServiceSteps {
 extension ServiceSteps {
   private var agentStep: Step {
     service.step(
-      verb, "\(need.isRestart ? "restart" : "start") k3s on \(node.host) and wait until it runs",
+      verb,
+      "\(need.isRestart ? "restart" : "start") k3s on \(node.host) and wait until it is running",
       on: node.host, start)
   }
 

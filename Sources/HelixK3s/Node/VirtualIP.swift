@@ -34,17 +34,18 @@ struct VirtualIP: Resource {
       holders[server.host] = try facts.read(fact, on: server.host)
     }
     guard let own = holders[member.host] else {
-      return .unchanged(reason: "the host was not asked")
+      return .unchanged(reason: "the host was not queried")
     }
     if let obstacle = obstacle(own, holders) { return .refused(obstacle) }
     if own.isActive, holders.count < cluster.servers.count {
-      return .unchanged(reason: "not every server answers, so its peers stay as they are")
+      return .unchanged(
+        reason: "a server is unreachable, so the keepalived peer list is not updated")
     }
     let text = text(own, holders)
     guard own.config != text || own.check != Self.checkText || !own.isActive else {
       let two = holders.filter(\.value.holds).keys.sorted()
       return .unchanged(
-        reason: own.holds ? "it holds \(value)" : "it is ready to take \(value)",
+        reason: own.holds ? "holds virtual IP \(value)" : "on standby for virtual IP \(value)",
         warning: two.count > 1 ? heldTwice(two) : nil)
     }
     var change = ResourceChange(
@@ -52,7 +53,7 @@ struct VirtualIP: Resource {
       fields: [
         FieldChange(Self.config, before: own.config.isEmpty ? nil : own.config, after: text)
       ],
-      reason: own.isActive ? "its configuration differs" : "keepalived does not run",
+      reason: own.isActive ? "keepalived configuration differs" : "keepalived is not running",
       steps: [step(text)])
     // Active peers must list a new server before it sends VRRP advertisements.
     change.dependencies = Dependency.on(
@@ -65,38 +66,42 @@ struct VirtualIP: Resource {
   {
     if own.isBehindRouter {
       return refusal(
-        "\(value) is in another network than \(member.host)",
-        "the servers can hold an address only in their own layer-2 network",
-        "choose a free address of that network")
+        "virtual IP \(value) is not on the same network as \(member.host)",
+        "a virtual IP must be on the servers' layer 2 network",
+        "choose an unused address on that network")
     }
     guard own.config.isEmpty || own.config.hasPrefix(Self.mark) else {
       return refusal(
-        "\(member.host) has a keepalived of its own",
+        "\(member.host) has an unmanaged keepalived configuration",
         "helix-infra did not write \(Self.config), and would overwrite it",
-        "write endpoint: \(value) if that keepalived holds the address; otherwise move the file away"
+        "if that keepalived manages the address, set k3s.endpoint to \(value) in cluster.yaml;"
+          + " otherwise move the file aside"
       )
     }
     if let other = holders.sorted(by: { $0.key < $1.key }).first(where: {
       $0.value.holds && !$0.value.isActive
     }) {
       return refusal(
-        "\(value) is held by \(other.key) already", "kube-vip or another program there holds it",
-        "take it away there first: ip address show to \(value)")
+        "virtual IP \(value) is already assigned to \(other.key)",
+        "kube-vip or another program on that host manages the address",
+        "remove the address from that host first; to find it, run: ip address show to \(value)")
     }
     // An unreachable server may be the one that has the address.
     guard own.isAnswered, !holders.values.contains(where: \.holds),
       holders.count == cluster.servers.count
     else { return nil }
     return refusal(
-      "another machine holds \(value)", "something in the network answers for it",
-      "choose a free address, or write endpoint: \(value) if it leads to the servers")
+      "virtual IP \(value) is in use by another machine",
+      "another device on the network responds at that address",
+      "choose an unused address, or set k3s.endpoint to \(value) in cluster.yaml if it forwards to the servers"
+    )
   }
 
   private func heldTwice(_ holders: [HostName]) -> Diagnostic {
     Diagnostic(
-      "\(holders.map(\.rawValue).joined(separator: " and ")) hold \(value) at once",
-      reason: "they do not hear each other: a firewall drops VRRP, which is IP protocol 112",
-      remedy: "let protocol 112 pass between the servers", at: .source(location), severity: .warning
+      "\(holders.map(\.rawValue).joined(separator: " and ")) hold virtual IP \(value) at the same time",
+      reason: "a firewall is dropping VRRP (IP protocol 112) between the servers",
+      remedy: "allow IP protocol 112 between the servers", at: .source(location), severity: .warning
     )
   }
 
@@ -159,7 +164,7 @@ extension VirtualIP {
 
   private func step(_ text: String) -> Step {
     step(
-      "keepalived", "let \(member.host) hold \(value) when it is its turn", on: member.host,
+      "keepalived", "set up keepalived for virtual IP \(value) on \(member.host)", on: member.host,
       [
         .run(
           script: """
@@ -199,7 +204,7 @@ struct VirtualIPState: Sendable, Hashable {
         let lines = FactLines(answer.output)
         func text(_ word: String) -> String { lines.all(word).map { "\($0)\n" }.joined() }
         guard lines.has("whole") else {
-          throw Diagnostic("the host did not say who holds \(address)")
+          throw Diagnostic("cannot read the state of virtual IP \(address)")
         }
         return VirtualIPState(
           source: lines["source"] ?? "", interface: lines["interface"] ?? "",

@@ -71,13 +71,14 @@ package struct OSUpdate: K3sResource {
     _ context: NodeContext, _ kubectlHost: HostName?, _ packages: PendingPackages
   ) -> ComparisonOutcome {
     let words =
-      packages.asksForReboot ? "up to date; a reboot is required, but disabled" : "up to date"
+      packages.asksForReboot
+      ? "up to date; a reboot is required, but reboots are disabled" : "up to date"
     guard context.clusterState.nodes[node.name]?.cordonedFor == drain.purpose, let kubectlHost
     else { return .unchanged(reason: words) }
     return .change(
       ResourceChange(
         .update, fields: [FieldChange("node", before: "cordoned", after: "schedulable")],
-        reason: "an earlier run cordoned it and was interrupted",
+        reason: "an interrupted run left the node cordoned",
         steps: [uncordon(on: kubectlHost, after: [])]))
   }
 }
@@ -123,7 +124,7 @@ extension OSUpdate {
     if packages.wasInterrupted { reasons.append("an earlier update was interrupted") }
     if count > 0 { reasons.append("\(count) package\(count == 1 ? "" : "s") to update") }
     if packages.rebootIsRequired { reasons.append("the system requires a reboot") }
-    if packages.newerKernel != nil { reasons.append("a newer kernel is installed than runs") }
+    if packages.newerKernel != nil { reasons.append("a newer kernel is installed but not running") }
     return reasons.joined(separator: "; ")
   }
 
@@ -132,7 +133,8 @@ extension OSUpdate {
   ) -> [Step] {
     var sequence = [
       step(
-        "drain", "\(spec.drain == nil ? "cordon" : "drain") \(node.name), on \(kubectlHost)",
+        "drain",
+        "\(spec.drain == nil ? "cordon" : "drain") \(node.name) using kubectl on \(kubectlHost)",
         on: kubectlHost, drain.cordonAndDrain, undo: [drain.uncordon])
     ]
     let health = HealthGate(node: node)
@@ -152,7 +154,7 @@ extension OSUpdate {
     }
     if need.updates {
       add(
-        "update", "update the packages of \(node.host)", on: node.host,
+        "update", "update packages on \(node.host)", on: node.host,
         before + [.launch(update)] + (need.reboots ? [] : gate))
     }
     if need.reboots {
@@ -173,7 +175,7 @@ extension OSUpdate {
     var ready = HealthGate(node: node).nodeReady
     ready.timeout = 180
     var uncordon = step(
-      "uncordon", "uncordon \(node.name), on \(kubectlHost)", on: kubectlHost,
+      "uncordon", "uncordon \(node.name) using kubectl on \(kubectlHost)", on: kubectlHost,
       after: sequence.prefix(1).map(\.id), [.wait(ready), drain.uncordon])
     uncordon.follows = sequence.dropFirst().suffix(1).map(\.id)
     return uncordon
@@ -182,7 +184,7 @@ extension OSUpdate {
   // needrestart is suspended because it would restart k3s; existing configuration files are kept.
   private var update: BackgroundScript {
     BackgroundScript(
-      "update the packages of \(node.host)",
+      "update packages on \(node.host)",
       script: """
         set -e
         export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
@@ -201,22 +203,22 @@ extension OSUpdate {
 
   private var withoutApt: Diagnostic {
     Diagnostic(
-      "there is no apt on \(node.host)",
-      reason: "\(RolloutUpdateRole.role.name) updates Debian, Ubuntu and Raspberry Pi OS",
+      "apt is not installed on \(node.host)",
+      reason: "\(RolloutUpdateRole.role.name) supports only Debian, Ubuntu and Raspberry Pi OS",
       remedy: "limit the play to hosts that have apt", at: place)
   }
 
   private func aptFailure(_ trouble: String) -> Diagnostic {
     Diagnostic(
-      "apt cannot work out an update of \(node.host)", reason: trouble,
-      remedy: "fix it there: apt-get -f install", at: place)
+      "apt cannot resolve the package updates on \(node.host)", reason: trouble,
+      remedy: "repair the packages on the host: apt-get -f install", at: place)
   }
 
   private var untilListsAreFresh: Diagnostic {
     Diagnostic(
-      "what is to be updated on \(node.host) is not known yet",
+      "the pending updates on \(node.host) are not known yet",
       reason: "its package lists are older than a day; this plan refreshes them",
-      remedy: "apply this plan, then apply again", at: place)
+      remedy: "apply this plan, then run apply again", at: place)
   }
 
   /// Returns a reason to defer a server while another one is down, since this role starts no server.
@@ -225,18 +227,18 @@ extension OSUpdate {
     let missing = others.first { clusterState.states[$0.host]?.unit(.server).isActive != true }
     guard node.role == .server, let missing else { return nil }
     return Diagnostic(
-      "\(node.host) is not updated while k3s does not run on \(missing.host)",
-      reason: "a member of etcd is already missing",
+      "cannot update \(node.host) while k3s is not running on \(missing.host)",
+      reason: "an etcd member is already down",
       remedy: Self.clusterFirst, at: place)
   }
 
   private var notRunning: Diagnostic {
     Diagnostic(
-      "\(node.host) is not part of \(node.cluster.name) now",
-      reason: "it could not be checked whether the node is healthy again after the update",
+      "\(node.host) is not a running member of cluster \(node.cluster.name)",
+      reason: "the health check after the update requires a running node",
       remedy: Self.clusterFirst, at: place)
   }
 
   private static let clusterFirst =
-    "apply the playbook with the role \(K3sRole.role.name) first, such as playbooks/k3s.yaml"
+    "first apply a playbook with the role \(K3sRole.role.name), such as playbooks/k3s.yaml"
 }

@@ -12,9 +12,11 @@ package struct PackageLists: Resource {
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     guard let packages = try facts.read(PendingPackages.fact, on: node.host) else {
-      return .unchanged(reason: "there is no apt")
+      return .unchanged(reason: "apt is not installed")
     }
-    guard !packages.listsAreFresh else { return .unchanged(reason: "less than a day old") }
+    guard !packages.listsAreFresh else {
+      return .unchanged(reason: "package lists are less than a day old")
+    }
     let refresh = BackgroundScript(
       "refresh the package lists",
       script: """
@@ -27,7 +29,7 @@ package struct PackageLists: Resource {
     return .change(
       ResourceChange(
         .update, fields: [FieldChange("lists", before: "older than a day", after: "current")],
-        reason: "pending updates are read from them",
+        reason: "current package lists are needed to find pending updates",
         steps: [
           step(
             "refresh", "refresh the package lists on \(node.host)", on: node.host,

@@ -58,7 +58,7 @@ extension PendingPackages {
     let lines = FactLines(answer.output)
     guard !lines.has("none") else { return nil }
     guard lines.has("end"), let age = lines.number("age") else {
-      throw Diagnostic("apt cannot be queried", reason: "incomplete answer")
+      throw Diagnostic("cannot query apt", reason: "the output is incomplete")
     }
     let updates = lines.all("update").map { line in
       let cells = words(of: line)
@@ -74,9 +74,9 @@ extension PendingPackages {
   }
 
   private var summary: String {
-    var parts = [listsAreFresh ? "lists of the last day" : "old lists"]
-    parts += updates.map { "\($0.name) \($0.after)" } + removals.map { "\($0) goes" }
-    if wasInterrupted { parts.append("half done") }
+    var parts = [listsAreFresh ? "package lists current" : "package lists stale"]
+    parts += updates.map { "\($0.name) \($0.after)" } + removals.map { "remove \($0)" }
+    if wasInterrupted { parts.append("update interrupted") }
     if let trouble { parts.append(trouble) }
     if rebootIsRequired { parts.append("reboot required") }
     if let newerKernel { parts.append("kernel \(newerKernel)") }

@@ -22,7 +22,7 @@ package struct HealthGate: Sendable {
   private var unit: String { "\(role.service).service" }
 
   var runs: Wait {
-    wait("\(role.service) runs on \(node.host)", calling: ["helix_service_is_active", unit])
+    wait("\(role.service) is running on \(node.host)", calling: ["helix_service_is_active", unit])
   }
 
   /// The checks that run on the node itself, in the order in which they pass.
@@ -80,7 +80,7 @@ extension HealthGate {
         && (role == .agent || earlier.contains(name))
     }.keys.sorted()
     return Wait(
-      "no other node has become unhealthy",
+      "the other nodes are still ready",
       script: """
         nodes=$(timeout 15 \(K3sPaths.binary) kubectl get nodes -o jsonpath=\
         '{range .items[*]}{.metadata.name} {.status.conditions[?(@.type=="Ready")].status}{"\\n"}{end}') || exit 1
@@ -94,7 +94,7 @@ extension HealthGate {
 
 extension HealthGate {
   package var apiReady: Wait {
-    wait("the API on \(node.host) answers", calling: ["helix_api_is_ready"])
+    wait("the API on \(node.host) is ready", calling: ["helix_api_is_ready"])
   }
 
   /// The check that etcd is healthy, which a server with SQLite always passes.
@@ -104,7 +104,7 @@ extension HealthGate {
 
   var serverReady: Wait {
     wait(
-      "\(node.name) is \(readyWord) and votes\(versionSuffix)",
+      "\(node.name) is \(readyWord)\(versionSuffix) and is a voting etcd member",
       calling: ["helix_server_is_ready"] + readinessArguments, using: [.kubectl])
   }
 }
@@ -114,7 +114,7 @@ extension HealthGate {
 extension HealthGate {
   var readyWord: String { node.cluster.providesNetwork ? "ready" : "registered" }
 
-  private var versionSuffix: String { release.map { ", with \($0)" } ?? "" }
+  private var versionSuffix: String { release.map { " at version \($0)" } ?? "" }
 
   private var readinessArguments: [String] {
     [node.name, node.cluster.providesNetwork.scriptText, release?.description ?? ""]

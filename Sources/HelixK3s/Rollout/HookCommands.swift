@@ -128,12 +128,12 @@ package struct BeforeAllHook: Resource {
     let commands = cluster.rollout.beforeAll
     guard let server = clusterState.runningServers.first?.host,
       !commands.isEmpty || !cluster.rollout.afterAll.isEmpty
-    else { return .unchanged(reason: "there is nothing to run") }
+    else { return .unchanged(reason: "no hooks to run") }
     let mark = Step(
-      Self.mark, title: "note on \(server) that after-all has yet to run", on: server,
+      Self.mark, title: "mark the after-all hook as pending using kubectl on \(server)", on: server,
       [HookMark.all.set("owed", on: cluster.servers.map(\.nodeName))])
     var change = ResourceChange(
-      .update, fields: commands.fields, reason: "ahead of the first node's turn",
+      .update, fields: commands.fields, reason: "hook runs before the rollout",
       steps: [mark] + commands.steps(of: address, in: cluster, after: [mark.id]))
     change.hook = .around(resourceType: BeforeHook.kind)
     return .change(change)
@@ -157,19 +157,21 @@ package struct AfterAllHook: Resource {
     let isPending = !marked.isEmpty
     guard let server = clusterState.runningServers.first?.host,
       isPending || !commands.isEmpty || !cluster.rollout.beforeAll.isEmpty
-    else { return .unchanged(reason: "there is nothing to run") }
+    else { return .unchanged(reason: "no hooks to run") }
     let check = Step(
-      StepID(address, "back"), title: "check on \(server) that no node is away", on: server,
+      StepID(address, "back"),
+      title: "check on \(server) that all changed nodes are back in service", on: server,
       after: isPending ? [] : [BeforeAllHook.mark], [.wait(Self.allNodesInService)])
     let steps = [check] + commands.steps(of: address, in: cluster, after: [check.id])
     let done = Step(
-      StepID(address, "done"), title: "note on \(server) that after-all has run", on: server,
+      StepID(address, "done"),
+      title: "mark the after-all hook as complete using kubectl on \(server)", on: server,
       after: steps.suffix(1).map(\.id),
       [HookMark.all.remove(from: Set(cluster.servers.map(\.nodeName)).union(marked).sorted())])
     var change = ResourceChange(
       .update, fields: commands.fields,
       reason: isPending
-        ? "a run that was interrupted has not run them" : "behind the last node's turn",
+        ? "an interrupted run left this hook pending" : "hook runs after the rollout",
       dependencies: Dependency.on(follows, .finished), steps: steps + [done])
     change.hook = isPending ? nil : .around(resourceType: BeforeHook.kind)
     return .change(change)
@@ -182,7 +184,7 @@ package struct AfterAllHook: Resource {
       + #"{.status.conditions[?(@.type=="Ready")].status} {.metadata.name} "#
       + #"{.metadata.annotations.\#(NodeDrain.annotationPath)}{"\n"}{end}"#
     return Wait(
-      "no node is away",
+      "all changed nodes are back in service",
       script: """
         \(ScriptLibrary.kubectl)
         helix_nodes=$(helix_kubectl get nodes -o jsonpath=\(shellQuoted(row))) || exit 1

@@ -16,8 +16,8 @@ package enum JoinDiagnosis {
     script: "\(ScriptLibrary.k3sJournal)\nhelix_report_crash_loop\nhelix_k3s_journal",
     knownErrors: knownErrors + [
       TimeoutDiagnosis.KnownError(
-        crashLoop, cause: "k3s keeps exiting on this node",
-        remedy: "see its last messages: journalctl -u k3s -u k3s-agent", fatal: true)
+        crashLoop, cause: "k3s is in a crash loop on this node",
+        remedy: "check the logs: journalctl -u k3s -u k3s-agent", fatal: true)
     ])
 
   fileprivate static let crashLoop = "helix-infra: k3s has ended again and again"
@@ -38,79 +38,82 @@ package enum JoinDiagnosis {
   private static let identity: [[TimeoutDiagnosis.KnownError]] = [
     known(
       "token CA hash does not match the Cluster CA certificate hash",
-      cause: "the server belongs to another cluster than the token",
+      cause: "the token and the server belong to different clusters",
       remedy:
-        "see which cluster answers at the join address; plan again if this cluster was rebuilt",
+        "check which cluster responds at the join address; if this cluster was rebuilt, run plan again",
       fatal: true),
     known(
       "bootstrap data already found and encrypted with different token",
-      cause: "the cluster's data was encrypted with another token",
-      remedy: "give k3s.token the value that the cluster's other servers have", fatal: true),
+      cause: "the cluster's data was encrypted with a different token",
+      remedy: "set k3s.token to the token that the other servers use", fatal: true),
     known(
       "must be in format K10<CA-HASH>", "invalid token format",
       cause: "the token has an invalid format", remedy: tokenFormatRemedy, fatal: true),
     // The rejected node logs this; the server logs "unable to verify password for node".
     known(
       "Node password rejected",
-      cause: "the cluster knows a node of this name with another password",
+      cause: "a node with this name is registered with a different node password",
       remedy:
-        "if no other machine has the name, plan again: the old node and its password are then removed",
+        "if no other machine uses the name, run apply again to remove the old node and its password",
       fatal: true),
     known(
-      "duplicate node name found", cause: "another member of etcd has this node's name",
-      remedy: "give the host a name of its own; if it is the same host, reinstalled, plan again:"
-        + " its old node is then removed",
+      "duplicate node name found", cause: "another etcd member has this node's name",
+      remedy:
+        "give the host a unique name; if the host was reinstalled, run apply again to remove its old node",
       fatal: true),
     known(
-      "401 Unauthorized", "not authorized", cause: "the server does not accept the token",
+      "401 Unauthorized", "not authorized", cause: "the server rejected the token",
       remedy:
-        "compare k3s.token with the token of the cluster, and apply again; if the servers have"
-        + " agent-token, an agent needs that token instead"),
+        "check that k3s.token matches the cluster's token, then run apply again; if the servers"
+        + " set agent-token, agents need that token instead"
+    ),
   ]
 
   /// The fix for a malformed token; `k3s token generate` prints a join token, which cannot initialize a server.
   private static let tokenFormatRemedy =
-    "write the secret as one word without \"::\", such as openssl rand -hex 32 prints, and not k3s token"
-    + " generate"
+    "set the secret to a single word without \"::\"; generate it with openssl rand -hex 32, not with k3s token generate"
 
   /// The fix for a server with unusable data: it rejoins, and the other servers' data is not touched.
   private static let rejoinRemedy =
-    "stop k3s there, move \(K3sPaths.etcd) to another place and apply again; only where"
-    + " other servers hold the majority, otherwise it is the cluster's only data"
+    "stop k3s on this server, move \(K3sPaths.etcd) aside and run apply again (only if the"
+    + " other servers have quorum; otherwise this is the cluster's only data)"
 
   // k3s pkg/cluster/bootstrap.go, pkg/etcd/etcd.go, pkg/daemons/executor; etcd api and server/storage/wal.
   private static let data: [[TimeoutDiagnosis.KnownError]] = [
     known(
       "newer than datastore and could cause a cluster outage",
       cause: "files on this server's disk are newer than the copies in its datastore",
-      remedy: "move the files that the line names to another place, and start k3s: it writes them"
-        + " anew; the cluster's data is good, so uninstall nothing",
+      remedy:
+        "move the files named in the log aside and start k3s, which recreates them; the"
+        + " cluster's data is intact, so do not uninstall k3s",
       fatal: true),
     // The words before these differ between versions (k3s commit cc1c20fdc).
     known(
       "not a member of the etcd cluster. Found",
-      cause: "etcd does not know this server by the address that it has now",
-      remedy: "give it back the address that the line names after \"Found\"; its data is good, so"
-        + " uninstall nothing. If that address is gone: k3s server --cluster-reset keeps the data of the"
-        + " only server; never run it while other servers run: it splits this one from them",
+      cause: "this server's current address differs from the one registered in etcd",
+      remedy:
+        "restore the address shown after \"Found\" in the log; the data is intact, so do not"
+        + " uninstall k3s. If that address is unavailable and this is the only server, run"
+        + " k3s server --cluster-reset, which keeps the data. Never run it while other"
+        + " servers are running: it splits this server from them",
       fatal: true),
     // Up to v1.32 a restart is enough, and systemd performs it (k3s issue 13498).
     known(
       "his node has been removed from the cluster",
       "the member has been permanently removed from the cluster",
       cause: "this server was removed from etcd",
-      remedy: "it rejoins by itself when k3s restarts; if it does not, \(rejoinRemedy)"),
+      remedy: "the server rejoins automatically when k3s restarts; if it does not, \(rejoinRemedy)"),
     known(
       "walpb: crc mismatch", "panic: freepages",
-      cause: "etcd's data on this server is damaged",
-      remedy: "\(rejoinRemedy). A single server needs a snapshot, and loses what came after it",
+      cause: "the etcd data on this server is corrupt",
+      remedy:
+        "\(rejoinRemedy). In a single-server cluster, restore a snapshot, which loses all later writes",
       fatal: true),
     known(
       "invalid downgrade; server version is lower than determined cluster version",
-      cause: "the data was written by a newer release",
+      cause: "the data was written by a newer k3s version",
       remedy:
-        "install that release again; a snapshot of before the upgrade works too, and loses what"
-        + " came after it",
+        "reinstall the newer version, or restore a snapshot from before the upgrade, which loses all later writes",
       fatal: true),
   ]
 
@@ -118,56 +121,60 @@ package enum JoinDiagnosis {
   private static let agreement: [[TimeoutDiagnosis.KnownError]] = [
     known(
       "critical configuration value mismatch",
-      cause: "this server's config differs from the others' where all must agree",
+      cause: "a setting that must match on all servers differs on this server",
       remedy:
-        "make config and server-config what the running servers have; the line before names the"
-        + " key", fatal: true),
+        "set k3s.config and k3s.server-config to match the running servers; the preceding log line names the key",
+      fatal: true),
     known(
       "critical configuration mismatch",
-      cause: "this server's config differs from the others' where all must agree",
-      remedy: "make config and server-config what the running servers have", fatal: true),
+      cause: "a setting that must match on all servers differs on this server",
+      remedy: "set k3s.config and k3s.server-config to match the running servers", fatal: true),
     known(
       "too many learner members in cluster",
       cause: "another server is joining at the same time",
-      remedy: "wait until it votes; if it is gone for good, delete its node, then apply again"),
+      remedy:
+        "wait until that server is a voting member, or delete its node if it is permanently lost; then run apply again"
+    ),
     known(
       "flag provided but not defined",
-      cause: "a key in \(K3sPaths.config) is unknown to this release",
-      remedy: "correct it in config, server-config or agent-config", fatal: true),
+      cause: "a key in \(K3sPaths.config) is unknown to this k3s version",
+      remedy: "correct the key in k3s.config, k3s.server-config or k3s.agent-config", fatal: true),
     known(
       "found in config.yaml, skipping",
-      cause: "k3s left out a setting that this release does not know, so it is not in force",
-      remedy: "correct it in config or server-config, or in \(K3sPaths.configDirectory)"),
+      cause: "k3s ignored a setting that is unknown to this version",
+      remedy: "correct the key in k3s.config, k3s.server-config or \(K3sPaths.configDirectory)"),
   ]
 
   private static let wrongArgument =
-    "correct kube-apiserver-arg, kube-controller-manager-arg, kube-scheduler-arg or kube-proxy-arg; the line"
-    + " names the part and the argument"
+    "correct kube-apiserver-arg, kube-controller-manager-arg, kube-scheduler-arg or"
+    + " kube-proxy-arg; the log names the component and the argument"
 
   // What the kubelet logs before k3s exits with it (kubernetes cmd/kubelet/app/server.go), and what k3s logs for any
   // component that exits (pkg/daemons/executor/embed.go).
   private static let kubelet: [[TimeoutDiagnosis.KnownError]] = [
     known(
-      "arse kubelet flag", cause: "the kubelet does not take an argument of kubelet-arg",
-      remedy: "correct kubelet-arg; the line names the flag", fatal: true),
+      "arse kubelet flag", cause: "the kubelet rejected a flag in kubelet-arg",
+      remedy: "correct kubelet-arg; the log names the flag", fatal: true),
     known(
-      "failed to validate kubelet", cause: "the kubelet does not take a value of kubelet-arg",
-      remedy: "correct kubelet-arg; the line says what is wrong", fatal: true),
+      "failed to validate kubelet", cause: "the kubelet rejected a value in kubelet-arg",
+      remedy: "correct kubelet-arg; the log shows the validation error", fatal: true),
     known(
-      " exited: unknown flag", cause: "a part of k3s does not know an argument that it is given",
+      " exited: unknown flag", cause: "a k3s component was given an unknown flag",
       remedy: wrongArgument, fatal: true),
     known(
-      " exited: invalid argument", cause: "a part of k3s does not take the value of an argument",
+      " exited: invalid argument", cause: "a k3s component was given an invalid flag value",
       remedy: wrongArgument, fatal: true),
     known(
       "kubelet is configured to not run on a host using cgroup v1",
-      cause: "the host uses cgroup v1, which Kubernetes 1.35 and later refuse",
-      remedy: "boot it with systemd.unified_cgroup_hierarchy=1, or add fail-cgroupv1=false to"
+      cause: "the host uses cgroup v1, which Kubernetes 1.35 and later reject by default",
+      remedy: "boot the host with systemd.unified_cgroup_hierarchy=1, or add fail-cgroupv1=false to"
         + " kubelet-arg",
       fatal: true),
     known(
-      "failed to get sandbox image", cause: "the node cannot pull an image of k3s itself",
-      remedy: "let it reach its registry, or bring k3s's images with it: k3s.artifacts.images"),
+      "failed to get sandbox image", cause: "the node cannot pull a k3s system image",
+      remedy:
+        "allow the node to reach its registry, or set k3s.artifacts.images in cluster.yaml to preload the images"
+    ),
   ]
 
   // k3s pkg/cgroups/cgroups_linux.go and cmd/k3s/main.go. systemd capitalizes "Exec format error"; the error for a
@@ -175,77 +182,80 @@ package enum JoinDiagnosis {
   private static let machine: [[TimeoutDiagnosis.KnownError]] = [
     known(
       "certificate has expired or is not yet valid",
-      cause: "the clocks differ, or the certificate is out of date",
-      remedy: "set the clock; certificates of a server are renewed when it restarts"),
+      cause: "the clocks are out of sync, or a certificate has expired",
+      remedy: "synchronize the clock, or restart k3s on the server to renew its certificates"),
     known(
       "no space left on device", cause: "the disk is full",
-      remedy: "free space in /var/lib and apply again"),
+      remedy: "free up space in /var/lib, then run apply again"),
     known(
-      "address already in use", cause: "another process has one of k3s's ports",
-      remedy: "see with ss -ltnp which one, and stop it"),
+      "address already in use", cause: "another process is using a port that k3s requires",
+      remedy: "find the process with ss -ltnp and stop it"),
     known(
       "failed to find memory cgroup", cause: "the kernel has no memory cgroup",
-      remedy: "add cgroup_memory=1 cgroup_enable=memory to its command line and reboot",
+      remedy: "add cgroup_memory=1 cgroup_enable=memory to the kernel command line and reboot",
       fatal: true),
     known(
       "failed to find cpuset cgroup", cause: "the kernel has no cpuset cgroup",
       remedy: "use a kernel with CONFIG_CPUSETS", fatal: true),
     known(
-      "failed to find cpu cgroup", cause: "the kernel or the container offers no cpu cgroup",
-      remedy: "let the machine that runs the container delegate the cpu controller, or use a kernel"
+      "failed to find cpu cgroup", cause: "the kernel or the container has no cpu cgroup",
+      remedy: "delegate the cpu controller on the container's host, or use a kernel"
         + " with CONFIG_CGROUP_SCHED", fatal: true),
     known(
       "running with swap on is not supported", cause: "the kubelet is configured to fail on swap",
-      remedy: "turn swap off, or take fail-swap-on out of kubelet-arg", fatal: true),
+      remedy: "disable swap, or remove fail-swap-on from kubelet-arg", fatal: true),
     known(
       "\(K3sPaths.binary): Exec format error", cause: "the binary is for another architecture",
-      remedy: "plan again, so that it is replaced", fatal: true),
+      remedy: "run apply again to replace the binary", fatal: true),
     known(
-      #"exec: \"k3s-"#, cause: "the programs that k3s has unpacked are missing",
+      #"exec: \"k3s-"#, cause: "the binaries that k3s extracts at startup are missing",
       remedy:
-        "move \(K3sPaths.data)/data to another place and start k3s: it unpacks them again, and no"
-        + " data of the cluster is in it", fatal: true),
+        "move \(K3sPaths.data)/data aside (it contains no cluster data) and start k3s, which extracts them again",
+      fatal: true),
   ]
 
   private static let network: [[TimeoutDiagnosis.KnownError]] = [
     // A member without a leader requests votes from the others with MsgPreVote.
     known(
-      "etcdserver: no leader", "sent MsgPreVote request to", cause: "etcd has no majority",
-      remedy: "start the other servers; if most are gone for good, recover etcd with helix-infra"
-        + " apply --lost HOST for each, which loses the writes that this server has not received"),
+      "etcdserver: no leader", "sent MsgPreVote request to", cause: "etcd has lost quorum",
+      remedy:
+        "start the other servers; if most are permanently lost, run helix-infra apply with"
+        + " --lost HOST for each of them (writes that this server has not received are lost)"
+    ),
     known(
-      "prober detected unhealthy status", cause: "another member of etcd does not answer",
-      remedy: "see that k3s runs on the server that the line names, and that 2380/tcp is open"),
+      "prober detected unhealthy status", cause: "another etcd member is unreachable",
+      remedy: "check that k3s is running on the server named in the log, and that 2380/tcp is open"),
     known(
-      "etcdserver: request timed out", cause: "etcd is slow or has no majority",
-      remedy: "see that the other servers run and that the disks are fast"),
+      "etcdserver: request timed out", cause: "etcd is slow or has lost quorum",
+      remedy: "check that the other servers are running, and check disk latency"),
     known(
       "etcdserver: re-configuration failed due to not enough started members",
-      cause: "a member of etcd is down, and another may not join before it is back",
-      remedy: "start it, or delete its node if it is gone for good"),
+      cause: "an etcd member is down, and no new member can join until it recovers",
+      remedy: "start that server, or delete its node if it is permanently lost"),
     known(
-      "etcdserver: unhealthy cluster", cause: "a member of etcd is down or slow",
-      remedy: "bring it back before another one joins"),
+      "etcdserver: unhealthy cluster", cause: "an etcd member is down or slow",
+      remedy: "recover that member before adding another server"),
     known(
-      "failed to get CA certs", cause: "no server answers at the join address",
-      remedy: "see that 6443/tcp is open between the nodes"),
+      "failed to get CA certs", cause: "no server responds at the join address",
+      remedy: "check that 6443/tcp is open between the nodes"),
     known(
-      "no route to host", cause: "a server cannot be reached from here",
-      remedy: "see that 6443/tcp, 2379-2380/tcp and 10250/tcp are open between the nodes"),
+      "no route to host", cause: "a server is unreachable from this node",
+      remedy: "check that 6443/tcp, 2379-2380/tcp and 10250/tcp are open between the nodes"),
     known(
-      "connection refused", cause: "a server it needs does not answer",
-      remedy: "see that k3s runs there and that 6443/tcp is open"),
+      "connection refused", cause: "a server that this node needs is not responding",
+      remedy: "check that k3s is running on that server and that 6443/tcp is open"),
     known(
-      "i/o timeout", cause: "a server it needs does not answer",
-      remedy: "see that 6443/tcp and 2379-2380/tcp are open between the nodes"),
+      "i/o timeout", cause: "a server that this node needs is not responding",
+      remedy: "check that 6443/tcp and 2379-2380/tcp are open between the nodes"),
     // k3s pkg/clientaccess/token.go, `getCACerts`. It also wraps the errors above, and is not fatal.
     known(
       "CA cert validation failed",
       cause: "the server's certificate does not include the join address",
-      remedy: "add the address in the line to tls-san in k3s.server-config, then apply again"),
+      remedy:
+        "add the address shown in the log to tls-san in k3s.server-config, then run apply again"),
     known(
       "cni plugin not initialized", cause: "no network plugin is installed",
-      remedy: "install one, or take flannel-backend: none out of server-config"),
+      remedy: "install a CNI plugin, or remove flannel-backend: none from k3s.server-config"),
   ]
 }
 

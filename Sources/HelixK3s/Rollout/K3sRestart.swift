@@ -30,7 +30,9 @@ struct K3sRestart {
   /// Returns the instruction that completes an interrupted restart, for a node that is healthy.
   static func commit(on node: K3sNode) -> Instruction {
     let restart = K3sRestart(node: node, release: nil, files: [], canRollBack: false, watch: 0)
-    return .run(titled: "keep the files of k3s on \(node.host)", restart.script(commitOnly: true))
+    return .run(
+      titled: "finalize the interrupted k3s restart on \(node.host)",
+      restart.script(commitOnly: true))
   }
 
   private func script(commitOnly: Bool) -> String {
@@ -77,20 +79,21 @@ extension K3sRestart {
   }
 
   private var failures: [Int: Diagnostic] {
-    let again = "see why with: journalctl -u \(node.role.service); then run apply again"
+    let again = "check the logs with journalctl -u \(node.role.service), then run apply again"
     return [
       Failure.rolledBack.rawValue: Diagnostic(
-        "\(node.host) was not healthy with the change, which was taken back",
-        reason: "it is healthy again with its old files", remedy: again),
+        "\(node.host) failed its health check; the change was rolled back",
+        reason: "the node is healthy again with its previous files", remedy: again),
       Failure.unhealthyAfterRollback.rawValue: Diagnostic(
-        "\(node.host) is not healthy, and was not with its old files either",
-        reason: "the cause is the host, not the change, which was taken back", remedy: again),
+        "\(node.host) failed its health check and is still unhealthy after the rollback",
+        reason: "the previous files also fail, so the cause is the host, not the change",
+        remedy: again),
       Failure.kept.rawValue: Diagnostic(
-        "\(node.host) is not healthy with the change, and keeps it",
-        reason: "its etcd is healthy, and going back would take its vote away once more",
+        "\(node.host) failed its health check; the change was not rolled back",
+        reason: "its etcd member is healthy, and a rollback would take that member offline again",
         remedy: again),
       Failure.nothingToRollBack.rawValue: Diagnostic(
-        "\(node.host) is not healthy after its restart", remedy: again),
+        "\(node.host) failed its health check after the restart", remedy: again),
     ]
   }
 }
@@ -117,10 +120,10 @@ struct RolledBackChange: Sendable, Hashable {
     guard !files.isEmpty, digest == Self.digest(of: files) else { return nil }
     let known = JoinDiagnosis.afterRestart.knownErrors.first { $0.pattern == error }
     return Diagnostic(
-      "this change of k3s was taken back on \(node.host) before",
-      reason: known?.cause ?? "\(node.host) was not healthy with it",
+      "this k3s change was previously rolled back on \(node.host)",
+      reason: known?.cause ?? "\(node.host) failed its health check with this change",
       remedy: (known.map { "\($0.remedy); " } ?? "")
-        + "to try it again as it is, apply without --auto-approve, or apply a saved plan",
+        + "to retry the same change, run apply without --auto-approve, or apply a saved plan",
       at: node.place, severity: .warning)
   }
 }

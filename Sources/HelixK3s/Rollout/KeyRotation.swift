@@ -50,7 +50,7 @@ extension K3sNode {
     let clusterState = try ClusterState.read(cluster, &facts)
     let state = try facts.read(K3sHostState.fact, on: host)
     if clusterState.isFormer(role == .server ? state.serverCA : state.agentCA) {
-      return "it has the certificate authorities of before"
+      return "the node still uses the previous certificate authorities"
     }
     return try cluster.rotation?.restartReason(of: self, &facts)
   }

@@ -37,7 +37,7 @@ package struct NodeDrain: Sendable {
   package var uncordon: Instruction {
     .run(
       script: """
-        # uncordon \(node.name), if it was us who cordoned it
+        # uncordon \(node.name), if helix-infra cordoned it
         set -e
         \(ScriptLibrary.kubectl)
         helix_for=$(helix_kubectl get node \(name) --ignore-not-found \\
@@ -111,11 +111,12 @@ extension NodeDrain {
     else { return nil }
     let budgets = names.map { "\($0.budget) (\($0.pods.joined(separator: ", ")))" }
     return Diagnostic(
-      "\(node) cannot be drained: \(budgets.joined(separator: "; ")) allows no eviction",
-      reason: "a PodDisruptionBudget that allows no disruption blocks a drain until its time is up",
+      "cannot drain \(node): eviction is blocked by \(budgets.joined(separator: "; "))",
+      reason:
+        "a PodDisruptionBudget that allows no disruptions blocks the drain until it times out",
       remedy:
-        "let more of the pods run or relax the budget, and apply again; the last resort is"
-        + " disable-eviction: true, which deletes pods regardless of budgets, even an only replica",
+        "add healthy replicas or relax the budget, then run apply again; as a last resort, set"
+        + " disable-eviction: true, which ignores budgets and deletes even a sole replica",
       at: place)
   }
 
@@ -125,8 +126,8 @@ extension NodeDrain {
     let after = drain == nil ? "cordoned" : "cordoned and drained"
     let before = live?.isCordoned == true ? "cordoned" : "schedulable"
     return FieldChange(
-      "node", before: isOthers ? "cordoned by somebody else" : before,
-      after: isOthers ? after + ", and stays cordoned" : after + " for a while")
+      "node", before: isOthers ? "cordoned outside helix-infra" : before,
+      after: isOthers ? after + ", and stays cordoned" : after + " temporarily")
   }
 
   package var disruption: String? { drain == nil ? nil : "drains \(node.name)" }

@@ -86,12 +86,13 @@ package struct BeforeHook: K3sResource {
     guard let nodeChange = try hooks.change(&facts), let server = kubectlHost(clusterState) else {
       guard case .change(let change) = try hooks.resource.compare(&facts),
         change.rollout?.isHealthy == false, clusterState.nodes[node.name] != nil
-      else { return .unchanged(reason: "the node stays where it is") }
-      return .unchanged(reason: "the node is repaired", warning: notForRepair)
+      else { return .unchanged(reason: "no disruptive change to the node") }
+      return .unchanged(reason: "skipped while the node is being repaired", warning: notForRepair)
     }
     let commands = node.cluster.rollout.before.filter { $0.isFor(node.host) }
     let mark = Step(
-      Self.mark(node.host, hooks.purpose), title: "note on \(server) that \(node.name) is away",
+      Self.mark(node.host, hooks.purpose),
+      title: "mark the after hook of \(node.name) as pending using kubectl on \(server)",
       on: server, [HookMark.node.set(hooks.purpose.rawValue, on: [node.name])])
     var change = ResourceChange(
       .update, fields: commands.fields, reason: nodeChange.reason,
@@ -107,9 +108,10 @@ package struct BeforeHook: K3sResource {
 
   private var notForRepair: Diagnostic {
     Diagnostic(
-      "the commands of turns do not run around the repair of \(node.name)",
-      reason: "it is unhealthy, and a command that waits for a healthy cluster would keep it so",
-      remedy: "run them yourself if the node needs them", severity: .warning)
+      "rollout hooks are skipped for the repair of \(node.name)",
+      reason:
+        "the node is unhealthy, and a hook that waits for a healthy cluster would block the repair",
+      remedy: "run the hooks manually if the node needs them", severity: .warning)
   }
 }
 
@@ -130,21 +132,24 @@ package struct AfterHook: K3sResource {
     let nodeChange = try hooks.change(&facts)
     let isPending = hooks.isPending(clusterState)
     guard nodeChange != nil || isPending, let server = kubectlHost(clusterState) else {
-      return .unchanged(reason: "the node has not been away")
+      return .unchanged(reason: "no disruptive change to the node")
     }
     let commands = node.cluster.rollout.after.filter { $0.isFor(node.host) }
     // If the before hook did not start, there is nothing to undo.
     let begin = isPending ? [] : [BeforeHook.mark(node.host, hooks.purpose)]
     let check = step(
-      "back", "check on \(server) that \(node.name) is back", on: server, after: begin,
+      "back", "check on \(server) that \(node.name) is back in service", on: server, after: begin,
       [.wait(nodeInService)])
     let steps = [check] + commands.steps(of: address, on: node, in: node.cluster, after: [check.id])
     let done = step(
-      "done", "note on \(server) that \(node.name) is back", on: server,
+      "done", "mark the after hook of \(node.name) as complete using kubectl on \(server)",
+      on: server,
       after: steps.suffix(1).map(\.id), [HookMark.node.remove(from: [node.name])])
     var change = ResourceChange(
       .update, fields: commands.fields,
-      reason: isPending ? "a run that was interrupted has not run them" : "when the node is back",
+      reason: isPending
+        ? "an interrupted run left this hook pending"
+        : "hook runs when the node is back in service",
       dependencies: Dependency.on(isPending ? [] : [hooks.resource.address], .planned)
         + Dependency.on([NodeHooks.before(node.host, hooks.purpose)] + hooks.ends, .finished),
       steps: steps + [done])

@@ -146,10 +146,11 @@ extension ClusterState {
     let words = "restarts k3s on \(node.host)"
     guard node.role == .server else { return words }
     let voters = tracker.votes.voters.count
-    let away = "so the API is unavailable until it is back"
+    let away = "so the API is unavailable during the restart"
     return switch voters > 0 ? voters : cluster.servers.count {
-    case 1: "\(words): the only \(cluster.servers.count == 1 ? "server" : "voter"), \(away)"
-    case 2: "\(words): one of two voters, \(away)"
+    case 1:
+      "\(words): it is the only \(cluster.servers.count == 1 ? "server" : "voting member"), \(away)"
+    case 2: "\(words): it is one of two voting members, \(away)"
     default: words
     }
   }

@@ -10,7 +10,7 @@ set -e
 state=$(helix_kubectl get node "$node" \
   -o jsonpath='cordoned={.spec.unschedulable} for={.metadata.annotations.helix\.infra/cordoned}')
 case $state in
-'cordoned=true for=') echo "$node is already cordoned, and stays so" ;;
+'cordoned=true for=') echo "$node is already cordoned and will stay cordoned" ;;
 'cordoned=true for='*) ;;
 *)
   # One patch, so that an interrupted run leaves no cordon without its annotation.

@@ -18,5 +18,5 @@ function bare(text) { gsub(/["\047 ]/, "", text); return text }
   if (value == "") print "line " line key ":"
   else if (bare(key) ~ /^(endpoint|insecure_skip_verify|override_path|(ca|cert|key)_file)$/) {
     gsub(/\/\/[^\/@]*@/, "//…@", value); print "line " line key ": " value
-  } else print "line " line key ": ‹a value that stays on the host›"
+  } else print "line " line key ": ‹redacted›"
 }

@@ -10,16 +10,16 @@ node_pattern=${node_pattern?}
 
 . etcd-members.sh
 
-list() { helix_members || { echo 'etcd did not list its members; see: journalctl -u k3s' >&2; exit 1; }; }
+list() { helix_members || { echo 'cannot list the etcd members; see: journalctl -u k3s' >&2; exit 1; }; }
 named() { printf '%s\n' "$members" | grep "^[0-9]* $node_pattern-[0-9a-f]\{8\} "; }
 list
-peers=$(helix_http 127.0.0.1 2381 /metrics) || { echo 'etcd does not tell whom it hears' >&2; exit 1; }
-if named | grep -q ' true$'; then echo 'it is a learner, which k3s itself removes' >&2; exit 1; fi
+peers=$(helix_http 127.0.0.1 2381 /metrics) || { echo 'cannot read the etcd peer metrics' >&2; exit 1; }
+if named | grep -q ' true$'; then echo 'the etcd member is a learner, which k3s removes automatically' >&2; exit 1; fi
 for member in $(named | cut -d ' ' -f 1); do
   if [ "$member" = "$own" ] || printf '%s\n' "$peers" |
     grep -q "^etcd_network_active_peers{.*Remote=\"$(printf %x "$member")\".*} [1-9]"
   then
-    echo 'it answers: k3s still runs on its machine' >&2
+    echo 'the etcd member is still active: k3s is running on its host' >&2
     exit 1
   fi
   # A request that times out can still take effect, so the list decides.
@@ -27,6 +27,6 @@ for member in $(named | cut -d ' ' -f 1); do
 done
 list
 if named >/dev/null; then
-  echo "$node is still a member of etcd; see: journalctl -u k3s" >&2
+  echo "$node is still an etcd member; see: journalctl -u k3s" >&2
   exit 1
 fi

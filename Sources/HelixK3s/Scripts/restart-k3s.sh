@@ -67,21 +67,21 @@ lease_is_renewed() {
 # `is_healthy VERSION` runs the checks in the order in which they pass, and sets `missing` to the first that fails.
 is_healthy() {
   if $has_network; then ready=ready; else ready=registered; fi
-  missing="$service runs on $host"
+  missing="$service is running on $host"
   helix_service_is_active "$unit" >/dev/null 2>&1 || return 1
   since=${since:-$(date +%s)}
   if [ "$role" = server ]; then
-    missing="the API on $host answers"
+    missing="the API on $host is ready"
     helix_api_is_ready >/dev/null 2>&1 || return 1
     missing="etcd on $host is healthy"
     helix_datastore_is_healthy >/dev/null 2>&1 || return 1
-    missing="$node is $ready and votes${1:+, with $1}"
+    missing="$node is $ready${1:+ at version $1} and is a voting etcd member"
     helix_server_is_ready "$node" "$has_network" "$1" >/dev/null 2>&1 || return 1
   else
-    missing="$node is $ready${1:+, with $1}, according to its own kubelet"
+    missing="$node is $ready${1:+ at version $1}, according to its own kubelet"
     helix_agent_is_ready "$node" "$has_network" "$1" "$kubeconfig" >/dev/null 2>&1 || return 1
   fi
-  missing="$node sends heartbeats"
+  missing="the kubelet on $node has renewed its lease"
   lease_is_renewed >/dev/null 2>&1
 }
 
@@ -226,7 +226,7 @@ before=$(cat "$rolled_back" 2>/dev/null || :)
 waited=${helix_waited_for_earlier_launch:-false}
 exec 9>>"$rollback_log.lock"
 if ! flock -n 9; then
-  echo 'an earlier run is restarting it'
+  echo 'waiting for an earlier run to finish restarting k3s'
   flock 9
   now=$(cat "$rolled_back" 2>/dev/null || :)
   [ -z "$now" ] || [ "$now" = "$before" ] || exit 81
@@ -277,7 +277,7 @@ fi
 
 # 5. Roll back.
 echo back >>"$rollback_log"
-echo 'it is not healthy: taking the old files back'
+echo 'health check failed: rolling back to the previous files'
 status=82
 if roll_back; then
   status=81

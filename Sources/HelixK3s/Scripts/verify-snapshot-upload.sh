@@ -10,7 +10,7 @@ file=$(helix_newest_snapshot "$prefix")
 rows=$(helix_s3_snapshots | name=${file##*/} awk '$4 == ENVIRON["name"]')
 if ! printf '%s\n' "$rows" | grep -q '^true '; then
   error=$(printf '%s\n' "$rows" | tail -n 1 | cut -d ' ' -f 6-)
-  echo "the snapshot is saved as $file, but k3s did not upload it to S3: ${error:-no upload is recorded}"
-  echo 'check the etcd-s3 settings in cluster.yaml and that they are applied; see: journalctl -u k3s'
+  echo "the snapshot was saved as $file, but k3s did not upload it to S3: ${error:-no upload is recorded}"
+  echo 'check that the etcd-s3 settings in cluster.yaml are correct and applied; see: journalctl -u k3s'
   exit 1
 fi >&2

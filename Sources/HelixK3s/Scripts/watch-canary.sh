@@ -4,14 +4,14 @@
 # KUBECONFIG is empty on a server. On an agent it is that of the kubelet, which may read its own lease (kubernetes
 # plugin/pkg/auth/authorizer/node/node_authorizer.go).
 helix_watch_canary() (
-  echo "watching $1 for $3 s, as the first with this change"
+  echo "watching canary $1 for $3 s"
   now() { cut -d . -f 1 /proc/uptime; }
   restarts=$(systemctl show -p NRestarts "$2")
   end=$(($(now) + $3))
   while [ "$(now)" -lt "$end" ]; do
     sleep 2
     if [ "$(systemctl show -p NRestarts "$2")" != "$restarts" ] || ! systemctl is-active --quiet "$2"; then
-      echo 'k3s has ended meanwhile'
+      echo 'k3s exited on the canary'
       exit 1
     fi
   done
@@ -20,7 +20,7 @@ helix_watch_canary() (
     -o 'jsonpath={.spec.renewTime}') && [ "$(date -d "$heartbeat" +%s)" -ge "$recently" ]
   do
     if [ "$(now)" -ge "$((end + 20))" ]; then
-      echo 'its kubelet is not heard any more'
+      echo 'the kubelet on the canary stopped renewing its lease'
       exit 1
     fi
     sleep 2

@@ -25,18 +25,18 @@ package struct ClusterSnapshot: Resource {
     let clusterState = try ClusterState.read(cluster, &facts)
     let releases = cluster.managedServers.compactMap { round.changes[$0.host] }
     guard let from = releases.min() else {
-      return .unchanged(reason: "no server changes its release")
+      return .unchanged(reason: "no server changes its k3s version")
     }
     guard clusterState.unreachableServers.isEmpty else {
       let names = clusterState.unreachableServers.keys.sorted().map(\.rawValue).joined(
         separator: ", ")
-      return .unchanged(reason: "no server is changed while \(names) cannot be reached")
+      return .unchanged(reason: "no server is upgraded while servers are unreachable: \(names)")
     }
     guard
       let apiServer = clusterState.runningServers.first(where: {
         clusterState.states[$0.host]?.datastore == .etcd
       })
-    else { return .unchanged(reason: "no etcd answers, so none can be saved") }
+    else { return .unchanged(reason: "no etcd member is responding, so no snapshot can be saved") }
     let warning = try DeprecatedAPIs.warning(
       cluster, from: from, to: round.target, &facts)
     let name = Self.name(for: round.target, hasBegun: round.hasBegun)
@@ -45,7 +45,7 @@ package struct ClusterSnapshot: Resource {
     return .change(
       ResourceChange(
         .create, fields: [FieldChange("snapshot", after: "\(name)-… on \(apiServer.host)")],
-        reason: "servers go from \(from) to \(round.target)",
+        reason: "servers will be upgraded from \(from) to \(round.target)",
         warnings: [warning].compactMap(\.self), steps: [step]))
   }
 
@@ -71,10 +71,10 @@ struct StoppedClusterRelease: Resource {
     let round = try UpgradeRound.read(cluster, &facts)
     return .deferred(
       Diagnostic(
-        "\(round.target) waits until a server of \(cluster.name) answers",
-        reason: "no snapshot can be saved and no node drained, so the release stays on"
+        "the upgrade to \(round.target) is deferred until a server of \(cluster.name) is responding",
+        reason: "snapshots and drains need a running server, so the k3s version is unchanged on"
           + " \(shortList(round.staying.map(\.rawValue)))",
-        remedy: "start the cluster first: apply this plan, then apply again",
+        remedy: "apply this plan to start the cluster, then run apply again",
         at: cluster.version.location))
   }
 }

@@ -18,10 +18,10 @@ struct ReleaseObstacles {
   private func downgrade(from installed: K3sVersion) -> Diagnostic {
     let wanted = node.cluster.version.value
     return Diagnostic(
-      "k3s on \(node.host) is \(installed), newer than \(wanted)",
-      reason: "an older release cannot read data that a newer one has written",
+      "cannot downgrade k3s on \(node.host) from \(installed) to \(wanted)",
+      reason: "an older k3s version cannot read data written by a newer one",
       remedy: node.role == .server
-        ? "keep \(installed), or restore an etcd snapshot that \(wanted) has made"
+        ? "keep \(installed), or restore an etcd snapshot saved by \(wanted)"
         : "keep \(installed), or reinstall the node",
       at: node.cluster.version.location)
   }
@@ -37,9 +37,9 @@ struct ReleaseObstacles {
     }
     guard let behind, let version = clusterState.versions[behind.host] else { return nil }
     return Diagnostic(
-      "\(node.host) would be newer than \(behind.host)",
-      reason: "\(behind.host) runs \(version), and an agent is never newer than its servers",
-      remedy: "upgrade the servers first, or apply without a limit",
+      "\(node.host) would run a newer k3s version than \(behind.host)",
+      reason: "\(behind.host) runs \(version), and an agent must not be newer than its servers",
+      remedy: "upgrade the servers first, or run apply without --limit",
       at: node.cluster.version.location)
   }
 }
@@ -58,7 +58,9 @@ extension ReleaseObstacles {
       return nil
     }
     let wanted = cluster.version.value
-    if upgrade.channel != nil { return .unchanged(reason: "\(installed) runs, by the channel") }
+    if upgrade.channel != nil {
+      return .unchanged(reason: "running \(installed); the release channel determines the version")
+    }
     let round = try UpgradeRound.read(cluster, &facts)
     if installed == wanted {
       return round.target == wanted ? nil : .unchanged(reason: "already \(wanted)")
@@ -66,7 +68,7 @@ extension ReleaseObstacles {
     if wanted < installed { return .refused(downgrade(from: installed)) }
     if let why = waitsForRole(from: installed) { return .deferred(why) }
     return .unchanged(
-      reason: "\(installed) runs; system-upgrade-controller upgrades it to \(wanted)")
+      reason: "running \(installed); system-upgrade-controller upgrades it to \(wanted)")
   }
 
   /// Returns why a member's changes wait for the controller's upgrade: a file would be written for a deferred restart,
@@ -79,11 +81,13 @@ extension ReleaseObstacles {
   private func waitsForRole(from installed: K3sVersion) -> Diagnostic? {
     guard !node.cluster.givenRoles.contains(RoleSpec.systemUpgrade.name) else { return nil }
     return Diagnostic(
-      "\(node.host) runs \(installed), and cluster.yaml says \(node.cluster.version.value)",
-      reason: "upgrade.strategy is controller, and this run does not give"
+      "\(node.host) runs \(installed), but cluster.yaml specifies \(node.cluster.version.value)",
+      reason: "upgrade.strategy is controller, but this run does not include the role"
         + " \(RoleSpec.systemUpgrade.name)",
-      remedy: "apply the playbook that has the role as well, such as playbooks/upgrade.yaml; both"
-        + " may go in one run. Or write strategy: ssh", at: node.cluster.version.location)
+      remedy:
+        "also apply a playbook with that role, such as playbooks/upgrade.yaml (both can be in"
+        + " one run), or set upgrade.strategy to ssh in cluster.yaml",
+      at: node.cluster.version.location)
   }
 
   /// Returns the outcome while no server responds; nil if the binary must be installed anyway, because the node has
@@ -93,7 +97,7 @@ extension ReleaseObstacles {
     let target = context.round.target
     if context.membership.isMember {
       guard let version = installed?.version, version != target else { return nil }
-      return .unchanged(reason: "\(version) stays, since no server answers")
+      return .unchanged(reason: "keeping \(version), because no server is responding")
     }
     guard
       let holder = context.clusterState.serversWithData.first(where: {
@@ -102,8 +106,8 @@ extension ReleaseObstacles {
     else { return nil }
     return .deferred(
       Diagnostic(
-        "\(node.host) joins when \(node.cluster.name) answers again",
-        reason: "\(holder.host) has \(version), and no node joins with another release",
-        remedy: "start the cluster first: apply this plan, then apply again", at: node.place))
+        "\(node.host) cannot join until cluster \(node.cluster.name) is running",
+        reason: "\(holder.host) has \(version), and a new node must join with the same k3s version",
+        remedy: "apply this plan to start the cluster, then run apply again", at: node.place))
   }
 }

@@ -12,16 +12,16 @@ struct RemainingUpgrades: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let round = try UpgradeRound.read(cluster, &facts)
     guard let hop = round.hop, !hop.isLast else {
-      return .unchanged(reason: "no upgrade is left for a later run")
+      return .unchanged(reason: "no further upgrades are pending")
     }
     let clusterState = try ClusterState.read(cluster, &facts)
     var why = hop.later(at: cluster.version.location)
     let left = left(behind: hop, round, clusterState)
     guard !left.isEmpty else { return .deferred(why) }
-    let reasons = left.map { "\($0.name) runs \($0.version) and stays there in this run" }
+    let reasons = left.map { "\($0.name) runs \($0.version) and is not upgraded in this run" }
     why.reason = reasons.joined(separator: "; ")
     why.remedy =
-      "bring \(left.map(\.name).joined(separator: ", ")) back, or take it out of the"
+      "bring \(left.map(\.name).joined(separator: ", ")) back online, or remove each from the"
       + " inventory and delete its node"
     return .deferred(why)
   }

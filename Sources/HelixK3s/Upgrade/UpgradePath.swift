@@ -33,10 +33,11 @@ package enum UpgradePath {
     package func later(at location: SourceLocation) -> Diagnostic {
       let rest = then.map(\.description).joined(separator: ", then ")
       return Diagnostic(
-        "\(rest) follows when every node runs \(to)",
+        "the upgrade to \(rest) is deferred until every node runs \(to)",
         reason:
-          "\(description): one run upgrades by one minor release, and checks what nodes run before the next",
-        remedy: "apply this plan, then apply again", at: location)
+          "\(description): each run upgrades by at most one minor version, and the next run"
+          + " first checks the version of every node",
+        remedy: "apply this plan, then run apply again", at: location)
     }
   }
 
@@ -92,13 +93,10 @@ package enum UpgradePath {
 // MARK: - Refusals
 
 extension UpgradePath.Source {
-  /// The clause that attributes a version to the channel, for the end of a sentence.
+  /// The clause that attributes a version to the channel.
   fileprivate var ending: String {
-    if case .channel = self { ", to which the channel leads" } else { "" }
+    if case .channel = self { " (from the release channel)" } else { "" }
   }
-
-  /// The same clause for the middle of a sentence.
-  fileprivate var description: String { ending.isEmpty ? "" : "\(ending)," }
 }
 
 extension UpgradePath {
@@ -107,13 +105,13 @@ extension UpgradePath {
   ) -> Diagnostic {
     let newer =
       switch source {
-      case .inventory: "write k3s.version: \(node.version) or newer"
-      case .channel: "choose a channel that leads to \(node.version) or newer"
+      case .inventory: "set k3s.version to \(node.version) or newer"
+      case .channel: "choose a channel that resolves to \(node.version) or newer"
       }
     return Diagnostic(
-      "\(node.node) runs \(node.version), newer than \(wanted.value)\(source.ending)",
-      reason: "an older release cannot read data that a newer one has written",
-      remedy: "\(newer), or restore an etcd snapshot that \(wanted.value) has made",
+      "cannot downgrade \(node.node) from \(node.version) to \(wanted.value)\(source.ending)",
+      reason: "an older k3s version cannot read data written by a newer one",
+      remedy: "\(newer), or restore an etcd snapshot saved by \(wanted.value)",
       at: wanted.location)
   }
 
@@ -153,18 +151,19 @@ extension UpgradePath {
       running.flatMap { $0.minor == release.minor && $0 > version ? $0 : nil }?.description
         ?? release.description
     }
-    let start = version == node.version ? "\(node.node) runs" : "the way there stops at"
+    let start =
+      version == node.version ? "\(node.node) runs" : "the previous version on the upgrade path is"
     let next = "v\(version.major).\(version.minor + 1)"
     let remedy =
       switch source {
-      case .channel: "choose a channel of \(next) first"
-      case .inventory where releases.isEmpty: "go to a release of \(next) first"
+      case .channel: "upgrade with a \(next) channel first"
+      case .inventory where releases.isEmpty: "upgrade to a \(next) version first"
       case .inventory:
-        "write upgrade: { through: [\(releases.joined(separator: ", "))] } in cluster.yaml"
+        "set upgrade: { through: [\(releases.joined(separator: ", "))] } in cluster.yaml"
       }
     return Diagnostic(
-      "\(stop)\(source.description) is more than one minor release after \(version)",
-      reason: "\(start) \(version), and Kubernetes is upgraded one minor release at a time",
+      "\(stop)\(source.ending) is more than one minor version ahead of \(version)",
+      reason: "\(start) \(version), and Kubernetes must be upgraded one minor version at a time",
       remedy: remedy,
       at: wanted.location)
   }
@@ -189,13 +188,14 @@ extension UpgradePath {
         let releases = path.map(\.description).joined(separator: ", ")
         let remedy =
           switch source {
-          case .channel: "go there by \(releases) first"
-          case .inventory: "write upgrade: { through: [\(releases)] } in cluster.yaml"
+          case .channel: "upgrade through \(releases) first"
+          case .inventory: "set upgrade: { through: [\(releases)] } in cluster.yaml"
           }
         return Diagnostic(
-          "\(stop)\(source.description) must not follow \(version): it brings etcd 3.\(minor)",
-          reason: "every server has to run etcd \(KnownReleases.etcd(neededBefore: minor)) or later"
-            + " before: else members that were removed can come back, and etcd loses its quorum",
+          "\(stop)\(source.ending) includes etcd 3.\(minor) and cannot be installed directly over \(version)",
+          reason:
+            "every server must first run etcd \(KnownReleases.etcd(neededBefore: minor)) or"
+            + " later; otherwise removed members can reappear and etcd loses quorum",
           remedy: remedy, at: wanted.location)
       }
       version = stop
@@ -208,10 +208,11 @@ extension UpgradePath {
     _ node: NodeRelease, _ stop: K3sVersion, _ wanted: Located<K3sVersion>
   ) -> Diagnostic {
     Diagnostic(
-      "\(node.node) runs \(node.version), more than one minor release behind the servers",
-      reason: "a node is upgraded one minor release at a time, and its servers are past the next",
+      "\(node.node) runs \(node.version), more than one minor version behind the servers",
+      reason:
+        "a node must be upgraded one minor version at a time, and the servers are already past its next minor version",
       remedy:
-        "drain it, delete its node, and \(NodeScripts.uninstalling(.agent)); it rejoins with \(stop)",
+        "drain and delete the node, then \(NodeScripts.uninstalling(.agent)); the next apply rejoins it with \(stop)",
       at: wanted.location)
   }
 }
