@@ -98,8 +98,9 @@ private final class Loss: Sendable {
       Failure(
         .failed,
         Diagnostic(
-          "could not write all of standard output",
-          reason: String(cString: strerror(number)), remedy: "write it somewhere else"))
+          "failed to write to standard output",
+          reason: String(cString: strerror(number)),
+          remedy: "redirect the output to another file or device"))
     }
   }
 }
@@ -146,9 +147,9 @@ extension Console {
       throw Failure(
         .failed,
         Diagnostic(
-          "cannot ask \"\(question)\"",
+          "cannot prompt for approval: \"\(question)\"",
           reason: "standard input is not a terminal",
-          remedy: "\(otherwise), or run it in a terminal"))
+          remedy: "\(otherwise), or run the command in a terminal"))
     }
     note("\n\(question) Only \"\(word)\" is accepted: ")
   }

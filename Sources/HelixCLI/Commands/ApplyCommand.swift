@@ -5,15 +5,21 @@ import HelixModel
 /// Plans, shows the changes, asks for approval and applies them.
 struct ApplyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "apply", abstract: "Plan, ask for approval, and apply the changes.",
+    commandName: "apply", abstract: "Create a plan, ask for approval, and apply it.",
     discussion: """
-      Given a saved plan, applies exactly that plan, or refuses and names the fact that has \
-      changed since. Ctrl-C lets running steps finish; a second one stops them. Run apply again \
-      to continue where the last run ended.
+      With a saved plan, applies exactly that plan. If the saved plan is stale, apply refuses it \
+      and reports what has changed.
+
+      Press Ctrl-C once to stop after the running steps finish, or twice to stop them \
+      immediately. Run apply again to resume.
+
+      Examples:
+        helix-infra apply
+        helix-infra apply next.plan --auto-approve
       """)
 
   @Argument(
-    help: "A saved plan, or playbooks in order (default: \(ProjectOptions.defaultPlaybook)).",
+    help: "A saved plan, or playbooks in run order (default: \(ProjectOptions.defaultPlaybook)).",
     completion: .file())
   var plans: [String] = []
 
@@ -21,7 +27,8 @@ struct ApplyCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard let role = plans.first(where: Catalogue.all.hasRole) else { return }
-    throw ValidationError("\(role) is a role: name it in a playbook, under roles:")
+    throw ValidationError(
+      "\(role) is a role, not a playbook; list it under \"roles:\" in a playbook")
   }
 
   func run() async throws {
@@ -40,9 +47,9 @@ struct ApplyCommand: AsyncParsableCommand {
       throw Failure(
         .invalidInput,
         Diagnostic(
-          "a saved plan takes none of --inventory, --limit, --target, --tags, --skip-tags and -e",
-          reason: "it is applied exactly, with the options it was made with",
-          remedy: "leave them out, or plan again with them"))
+          "cannot use --inventory, --limit, --target, --tags, --skip-tags, --lost or -e with a saved plan",
+          reason: "a saved plan is applied with the options it was created with",
+          remedy: "remove these options, or create a new plan with them"))
     }
   }
 }

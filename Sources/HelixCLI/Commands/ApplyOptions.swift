@@ -5,18 +5,18 @@ import HelixK3s
 
 /// Options of every command that applies a plan.
 struct ApplyOptions: ParsableArguments {
-  @OptionGroup(title: "What") var project: ProjectOptions
-  @OptionGroup(title: "Hosts") var connection: ConnectionOptions
+  @OptionGroup var project: ProjectOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
   @OptionGroup var parallelism: ParallelismOptions
   @OptionGroup var secrets: SecretsOptions
   @OptionGroup var common: CommonOptions
 
-  @Flag(help: "Do not ask before applying.")
+  @Flag(help: "Apply without asking for approval.")
   var autoApprove = false
 
   @OptionGroup var detail: PlanDetailOptions
 
-  @Flag(help: "Print every event as a line of JSON; `helix-infra schema events` describes them.")
+  @Flag(help: "Print each event as one line of JSON; see `helix-infra schema events`.")
   var json = false
 }
 
@@ -54,7 +54,7 @@ extension ApplyOptions {
       project.skipTags.isEmpty
     else {
       throw ValidationError(
-        "\(command) is done as a whole: it takes no \(project.limit == nil ? "" : "--limit, ")--target or tags"
+        "\(command) does not accept \(project.limit == nil ? "" : "--limit, ")--target, --tags or --skip-tags"
       )
     }
   }

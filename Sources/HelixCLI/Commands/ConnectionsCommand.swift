@@ -4,13 +4,18 @@ import HelixSSH
 /// Lists persistent connections, or closes them.
 struct ConnectionsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "connections", abstract: "List persistent SSH connections, or close them.",
+    commandName: "connections", abstract: "List or close persistent SSH connections.",
     discussion: """
-      A run with --keep-connections leaves an ssh process for each host (OpenSSH's \
-      ControlPersist), so that the next run with the option does not have to log in.
+      A run with --keep-connections leaves one background ssh process per host (OpenSSH \
+      ControlPersist). Later runs with that option reuse these connections instead of logging in \
+      again.
+
+      Examples:
+        helix-infra connections
+        helix-infra connections --close
       """)
 
-  @Flag(help: "Close them all, and stop the background processes.")
+  @Flag(help: "Close all persistent connections and stop their background processes.")
   var close = false
 
   @OptionGroup var common: CommonOptions

@@ -9,51 +9,61 @@ struct ExecCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "exec", abstract: "Run a command on all hosts that match a pattern.",
     discussion: """
-      The words after -- are joined with spaces and run by each host's shell, as ssh does: \
-      helix-infra exec worker -- 'df -h / | tail -1'. The command runs as the login user, unless \
-      --become is given, and at most once on each host.
+      As with ssh, the arguments after -- are joined with spaces and run by the shell on each \
+      host. The command runs at most once per host, as the login user unless you pass --become.
 
-      Each line of output is prefixed with its host; the command's stderr goes to stderr. \
-      Control characters are escaped.
+      Each output line is prefixed with its host name, and control characters are escaped. The \
+      command's stderr goes to stderr. Ctrl-C stops the command on hosts where it is still \
+      running.
 
-      Exit status: the highest exit status of all hosts; 255 when a host is unreachable or it is \
-      unknown how its command ended; 64 for invalid input, 130 when interrupted. Ctrl-C stops \
-      the command where it still runs.
+      Exit status: the highest exit status of any host; 255 if a host is unreachable or its \
+      result is unknown; 64 for invalid input; 130 if interrupted.
+
+      Examples:
+        helix-infra exec all -- uptime
+        helix-infra exec worker --become -- systemctl is-active k3s-agent
       """)
 
-  @Argument(help: "Which hosts, as an Ansible host pattern.")
+  @Argument(help: "Ansible host pattern that selects the hosts.")
   var pattern: String
 
-  @Argument(parsing: .postTerminator, help: "The command, after --.")
+  @Argument(parsing: .postTerminator, help: "Command to run, after --.")
   var command: [String] = []
 
-  @Flag(name: .shortAndLong, help: "Run it as root, or as the inventory's ansible_become_user.")
+  @Flag(
+    name: .shortAndLong,
+    help: "Run the command as root, or as ansible_become_user if the inventory sets it.")
   var become = false
 
-  @Option(help: "Run it as this user; implies --become.")
+  @Option(
+    help: ArgumentHelp(
+      "Run the command as this user; implies --become.", valueName: "user"))
   var becomeUser: String?
 
-  @Option(help: "Timeout on each host, in seconds.")
+  @Option(
+    help: ArgumentHelp(
+      "Timeout per host, in seconds.", valueName: "seconds"))
   var timeout = 3600
 
-  @Flag(help: "Send standard input to every host; without it, the command gets no input.")
+  @Flag(
+    help: "Send standard input (up to 16 MiB) to every host. By default the command gets no input.")
   var stdin = false
 
-  @Flag(help: "Print a line of JSON for each host; `helix-infra schema exec` describes it.")
+  @Flag(help: "Print one line of JSON per host; see `helix-infra schema exec`.")
   var json = false
 
   @OptionGroup var inventory: InventoryOptions
-  @OptionGroup(title: "Hosts") var connection: ConnectionOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
   @OptionGroup var parallelism: ParallelismOptions
   @OptionGroup var common: CommonOptions
 
   func validate() throws {
     guard command.contains(where: { !$0.allSatisfy(\.isWhitespace) }) else {
       throw ValidationError(
-        "there is no command; write it after --, as in: helix-infra exec all -- uptime")
+        "missing command; specify it after --, for example: helix-infra exec all -- uptime")
     }
     guard (1...1_000_000).contains(timeout) else {
-      throw ValidationError("--timeout takes a number of seconds from 1 to 1000000")
+      throw ValidationError("--timeout must be between 1 and 1000000 seconds")
     }
   }
 
@@ -132,15 +142,15 @@ enum StandardInput {
       guard count >= 0 else {
         throw Diagnostic(
           "cannot read standard input", reason: String(cString: strerror(errno)),
-          remedy: "leave out --stdin, or give it something to read")
+          remedy: "remove --stdin, or redirect a file or pipe to standard input")
       }
       guard count > 0 else { return SecretValue(bytes) }
       bytes += chunk[..<count]
       guard bytes.count <= limit else {
         throw Diagnostic(
           "standard input is larger than \(limit >> 20) MiB",
-          reason: "it is kept in memory until the last host has it",
-          remedy: "bring the hosts a file in another way")
+          reason: "the input is held in memory until every host has received it",
+          remedy: "copy the file to the hosts another way, such as with scp")
       }
     }
   }

@@ -7,21 +7,25 @@ import HelixStatus
 /// Shows facts about hosts, in the cluster or not.
 struct FactsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "facts", abstract: "Show facts about hosts: system, hardware, network, k3s.",
+    commandName: "facts", abstract: "Show facts about hosts: OS, hardware, network and k3s.",
     discussion: """
-      Queries all hosts in parallel, as plan does, and changes nothing. Needs no playbook. Exits \
-      with 1 when a host does not answer; the others are still shown.
+      Queries the hosts in parallel and changes nothing. Does not need a playbook. If a host is \
+      unreachable, shows the other hosts and exits with 1.
+
+      Examples:
+        helix-infra facts
+        helix-infra facts worker --json
       """)
 
-  @Argument(help: "Which hosts, as an Ansible host pattern.")
+  @Argument(help: "Ansible host pattern that selects the hosts.")
   var pattern = "all"
 
-  @OptionGroup var inventory: InventoryOptions
-  @OptionGroup(title: "Hosts") var connection: ConnectionOptions
-  @OptionGroup var common: CommonOptions
-
-  @Flag(help: "Print them as JSON; `helix-infra schema facts` describes it.")
+  @Flag(help: "Print the facts as JSON; see `helix-infra schema facts`.")
   var json = false
+
+  @OptionGroup var inventory: InventoryOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
+  @OptionGroup var common: CommonOptions
 
   func run() async throws {
     try await Console(common).reportingErrors { console in
@@ -61,7 +65,7 @@ struct FactsReport {
     entries = hosts.map { host in
       do throws(Diagnostic) {
         guard case .answered(let answers)? = observation.hosts[host] else {
-          throw observation.unreachableReason(of: host) ?? Diagnostic("\(host) was not asked")
+          throw observation.unreachableReason(of: host) ?? Diagnostic("\(host) was not queried")
         }
         do throws(Diagnostic) {
           return (host, .known(try HostFacts(answers)))

@@ -4,7 +4,16 @@ import HelixFailover
 /// Another site for the cluster.
 struct FailoverCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "failover", abstract: "Move the cluster to AWS, rehearse that, and come back.",
+    commandName: "failover", abstract: "Fail over to AWS, run failover drills, and fail back.",
+    discussion: """
+      The cluster normally runs at the primary site, which is named home and consists of the \
+      hosts in the inventory. Failover targets are defined in aws.yaml; see \
+      docs/guides/failover.md.
+
+      Examples:
+        helix-infra failover status
+        helix-infra failover drill pilot-light
+      """,
     subcommands: [
       FailoverStatusCommand.self, FailoverPlanCommand.self, FailoverApplyCommand.self,
       FailoverDrillCommand.self, FailoverBackCommand.self, FailoverTemplateCommand.self,
@@ -15,14 +24,19 @@ struct FailoverCommand: AsyncParsableCommand {
 struct FailoverStatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status",
-    abstract: "Show whether the targets are ready; exits with 1 when one is not.",
+    abstract: "Check whether the failover targets are ready.",
     discussion: """
-      Checks the cluster record, the AWS credentials, the stack, the cluster's secrets, the token \
-      of the newest snapshot, an SSH key in authorized-keys, and the source of k3s. It starts no \
-      machine, and lists what only a drill can prove.
+      Checks the cluster record, the AWS credentials, the CloudFormation stack, the secrets of \
+      the cluster, the token of the newest snapshot, the SSH key in authorized-keys, and the k3s \
+      download source. Starts no instances, and lists what only a drill can verify. Exits with 1 \
+      if a target is not ready.
+
+      Examples:
+        helix-infra failover status
+        helix-infra failover status pilot-light
       """)
 
-  @Argument(help: "A target of aws.yaml (default: all).")
+  @Argument(help: "Name of a target in aws.yaml (default: all targets).")
   var name: String?
 
   @OptionGroup var options: ApplyOptions
@@ -36,16 +50,22 @@ struct FailoverStatusCommand: AsyncParsableCommand {
 
 /// What an operator may decide beside the target of a move.
 struct FailoverOptions: ParsableArguments {
-  @Option(help: "Restore this snapshot, by its name; what was written after it is lost.")
+  @Option(
+    help: ArgumentHelp(
+      "Restore this snapshot instead of the newest. Data written after it is lost.",
+      valueName: "name"))
   var snapshot: String?
 
   @Option(
-    help:
-      "Repair a missing, outdated or undecodable cluster record: the site with the current data, home or a target."
+    help: ArgumentHelp(
+      """
+      Repair a missing, outdated or unreadable cluster record by naming the site that has the \
+      current data: home or a target.
+      """, valueName: "site")
   )
   var place: String?
 
-  @Flag(help: "With --auto-approve: go on in the place of a run that may still be at work.")
+  @Flag(help: "With --auto-approve, take over from another run that may still be active.")
   var takeOver = false
 
   var choices: FailoverChoices {
@@ -56,12 +76,21 @@ struct FailoverOptions: ParsableArguments {
 /// Shows what a failover would do.
 struct FailoverPlanCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "plan", abstract: "Show what a failover would do; changes nothing.")
+    commandName: "plan", abstract: "Show what a failover would do.",
+    discussion: """
+      Changes nothing.
 
-  @Argument(help: "A target of aws.yaml.")
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra failover plan pilot-light
+        helix-infra failover plan pilot-light --planned
+      """)
+
+  @Argument(help: "Name of a target in aws.yaml.")
   var name: String
 
-  @Flag(help: "Of a cluster that runs at home.")
+  @Flag(help: "Show a planned failover, for a cluster that is still running at the primary site.")
   var planned = false
 
   @OptionGroup var failover: FailoverOptions
@@ -79,19 +108,31 @@ struct FailoverPlanCommand: AsyncParsableCommand {
 /// Moves the cluster to a target.
 struct FailoverApplyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "apply", abstract: "Move the cluster to a target.",
+    commandName: "apply", abstract: "Fail over the cluster to a target.",
     discussion: """
-      Starts the target's machines, stops what is left of the cluster where it lived, restores its \
-      newest snapshot of etcd, runs the checks of aws.yaml, and sends users there. To approve, type \
-      the target's name. If it is interrupted or fails, run it again: it goes on, on any machine.
+      Starts the target's instances, stops what remains of the cluster at the active site, \
+      restores the newest etcd snapshot, runs the checks in aws.yaml, and switches traffic to the \
+      target. To approve, type the name of the target. If the failover is interrupted or fails, \
+      run it again from any machine to resume.
 
-      Refused while the cluster runs at home.
+      Without --planned, the failover is refused while the cluster is running at the primary \
+      site.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra failover apply pilot-light
+        helix-infra failover apply pilot-light --planned
       """)
 
-  @Argument(help: "A target of aws.yaml.")
+  @Argument(help: "Name of a target in aws.yaml.")
   var name: String
 
-  @Flag(help: "Move it although it runs at home, after a last snapshot.")
+  @Flag(
+    help: """
+      Fail over even though the cluster is running at the primary site, after saving a final \
+      snapshot.
+      """)
   var planned = false
 
   @OptionGroup var failover: FailoverOptions
@@ -110,15 +151,22 @@ struct FailoverApplyCommand: AsyncParsableCommand {
 /// Rehearses a failover.
 struct FailoverDrillCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "drill", abstract: "Rehearse a failover beside the running cluster.",
+    commandName: "drill", abstract: "Test a failover on a temporary copy of the cluster.",
     discussion: """
-      Restores the newest snapshot on the target's machines, runs the checks of aws.yaml, deletes the \
-      machines again, and says how long it took and how old the data was. Before any pod of the copy \
-      starts, what would act on production is stopped: Flux, Argo CD, external-dns, tunnels, \
-      autoscalers, Velero, all Jobs and CronJobs, and what the target's key quiet names.
+      Restores the newest snapshot on the target's instances, runs the checks in aws.yaml, \
+      deletes the instances, and reports the recovery time and the age of the data.
+
+      Before any pod starts in the copy, the drill disables workloads that could affect \
+      production: Flux, Argo CD, external-dns, tunnels, autoscalers, Velero, all Jobs and \
+      CronJobs, and the Deployments listed under `quiet` in aws.yaml.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra failover drill pilot-light
       """)
 
-  @Argument(help: "A target of aws.yaml.")
+  @Argument(help: "Name of a target in aws.yaml.")
   var name: String
 
   @OptionGroup var failover: FailoverOptions
@@ -136,16 +184,23 @@ struct FailoverDrillCommand: AsyncParsableCommand {
 /// Brings the cluster home.
 struct FailoverBackCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "back", abstract: "Bring the cluster home from a target.",
+    commandName: "back", abstract: "Fail back from a target to the primary site.",
     discussion: """
-      Saves a last snapshot on the target, stops its machines, restores the snapshot on the hosts of \
-      the inventory, sends users home, and deletes the target's machines. All servers at home must \
-      be reachable; they may be new. If it is interrupted or fails, run it again: it goes on, on any \
-      machine. While nothing has served on the target yet, the cluster at home goes on with its own \
-      data.
+      Saves a final snapshot on the target, stops its instances, restores the snapshot on the \
+      hosts in the inventory, switches traffic to the primary site, and deletes the target's \
+      instances. If the target has not served traffic yet, the primary site resumes with its own \
+      data instead.
+
+      All servers at the primary site must be reachable; they may be new hosts. If the failback \
+      is interrupted or fails, run it again from any machine to resume.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra failover back pilot-light
       """)
 
-  @Argument(help: "The target of aws.yaml on which the cluster runs.")
+  @Argument(help: "Name of the target in aws.yaml where the cluster is running.")
   var name: String
 
   @OptionGroup var failover: FailoverOptions
@@ -164,9 +219,13 @@ struct FailoverBackCommand: AsyncParsableCommand {
 /// Prints what CloudFormation gets.
 struct FailoverTemplateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "template", abstract: "Print the CloudFormation template of a target.")
+    commandName: "template", abstract: "Print the CloudFormation template of a target.",
+    discussion: """
+      Examples:
+        helix-infra failover template pilot-light
+      """)
 
-  @Argument(help: "A target of aws.yaml.")
+  @Argument(help: "Name of a target in aws.yaml.")
   var name: String
 
   @OptionGroup var inventory: InventoryOptions

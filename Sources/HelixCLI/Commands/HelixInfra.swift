@@ -12,12 +12,16 @@ package struct HelixInfra: AsyncParsableCommand {
     commandName: "helix-infra",
     abstract: "Plan and apply k3s clusters over SSH.",
     discussion: """
-      Compares an Ansible inventory and playbooks with the current state of every host, shows \
-      the exact difference, and applies it as a dependency graph of steps.
+      Compares an Ansible inventory and playbooks with the current state of every host, shows the \
+      differences as a plan, and applies the plan as a dependency graph of steps.
 
-      Exit status: 0 success, 1 failed, 2 changes pending (--detailed-exitcode), 3 partly \
-      applied, 4 refused as unsafe, 5 another run holds the lock, 64 usage or invalid input, \
-      130 interrupted.
+      Exit status: 0 success, 1 failure, 2 changes pending (plan --detailed-exitcode, drift, \
+      upgrade status), 3 partially applied, 4 refused as unsafe, 5 another run holds the lock, 64 \
+      usage error or invalid input, 130 interrupted.
+
+      Examples:
+        helix-infra plan
+        helix-infra apply
       """,
     version: version,
     groupedSubcommands: [
@@ -28,7 +32,7 @@ package struct HelixInfra: AsyncParsableCommand {
           DriftCommand.self, ShowCommand.self, HistoryCommand.self,
         ]),
       CommandGroup(
-        name: "Clusters",
+        name: "Cluster",
         subcommands: [
           StatusCommand.self, UpgradeCommand.self, NodeCommand.self, EtcdCommand.self,
           TokenCommand.self, SecretsEncryptCommand.self, CertificateCommand.self, PoolCommand.self,
@@ -36,13 +40,13 @@ package struct HelixInfra: AsyncParsableCommand {
           UnlockCommand.self,
         ]),
       CommandGroup(
-        name: "Hosts",
+        name: "Host",
         subcommands: [
           InventoryCommand.self, FactsCommand.self, ExecCommand.self, ConnectionsCommand.self,
         ]),
       CommandGroup(name: "Secrets", subcommands: [SecretsCommand.self]),
       CommandGroup(
-        name: "More",
+        name: "Other",
         subcommands: [GraphCommand.self, SimulateCommand.self, SchemaCommand.self]),
     ])
 
@@ -64,7 +68,7 @@ package struct HelixInfra: AsyncParsableCommand {
       }
     } catch {
       status = exitCode(for: error)
-      let text = fullMessage(for: error)
+      let text = HelpSections.movingSharedLast(in: fullMessage(for: error))
       let stream = status.isSuccess ? FileHandle.standardOutput : FileHandle.standardError
       if !text.isEmpty { try? stream.write(contentsOf: Data("\(text)\n".utf8)) }
     }

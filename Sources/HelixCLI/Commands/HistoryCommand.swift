@@ -5,10 +5,17 @@ import HelixRun
 /// Lists earlier runs, or shows one.
 struct HistoryCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "history", abstract: "List earlier runs, or show what happened in one.")
+    commandName: "history", abstract: "List previous runs, or show the events of one run.",
+    discussion: """
+      The list shows the start time, result, duration, command, user and hosts of each run.
+
+      Examples:
+        helix-infra history
+        helix-infra history 20261121T054532Z
+      """)
 
   @Argument(
-    help: "A run: its start time or its record, as listed.", completion: .file())
+    help: "Run to show: its start time as listed, or its run record file.", completion: .file())
   var record: String?
 
   @OptionGroup var common: CommonOptions
@@ -40,7 +47,7 @@ struct HistoryCommand: AsyncParsableCommand {
     let rest = RunText.rest(
       leftOut: end?.leftOut ?? [], rolledBackHosts: end?.rolledBackHosts ?? [])
     return [
-      entry.started, end?.verdict.rawValue ?? (isRunning ? "running" : "cut off"),
+      entry.started, end?.verdict.rawValue ?? (isRunning ? "running" : "aborted"),
       end.map { "\(Int($0.seconds.rounded())) s" } ?? "", start?.command ?? "", start?.user ?? "",
       [start?.hosts.map { nameRanges($0, most: 4) }, rest].compactMap(\.self)
         .joined(separator: "; "),
@@ -57,6 +64,7 @@ struct HistoryCommand: AsyncParsableCommand {
       if let shown = text.line(line.event) { console.answer("\(line.time)  \(shown)\n") }
     }
     guard !reading.isComplete else { return }
-    console.answer(isRunning ? "the run is still going\n" : "the run was cut off here\n")
+    console.answer(
+      isRunning ? "the run is still in progress\n" : "the run was aborted at this point\n")
   }
 }

@@ -9,17 +9,23 @@ import HelixSpec
 /// Describes a cluster that runs already.
 struct InitCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "init", abstract: "Write cluster.yaml and a playbook for a running cluster.",
+    commandName: "init",
+    abstract: "Generate cluster.yaml and a playbook to adopt a running cluster.",
     discussion: """
-      Asks every host of the inventory for its k3s, changes nothing on them, and lists what could \
-      not be taken over. The next plan shows what apply would change.
+      Reads the k3s configuration of every host in the inventory, and warns about settings that \
+      cannot be adopted. Does not change any host or overwrite any file. Run plan afterwards to \
+      see what apply would change.
+
+      Examples:
+        helix-infra init production
+        helix-infra init production -i inventory/production
       """)
 
-  @Argument(help: "What to call the cluster.")
+  @Argument(help: "Name of the cluster.")
   var name = "k3s"
 
   @OptionGroup var inventory: InventoryOptions
-  @OptionGroup(title: "Hosts") var connection: ConnectionOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
   @OptionGroup var common: CommonOptions
 
   func run() async throws {
@@ -31,8 +37,9 @@ struct InitCommand: AsyncParsableCommand {
       let clusterFile = "\(folder.flatMap { $0.isEmpty ? nil : $0 } ?? ".")/cluster.yaml"
       guard selection.inventory.cluster == nil else {
         throw Diagnostic(
-          "\(clusterFile) is there already", reason: "it describes the cluster",
-          remedy: "see what differs with: helix-infra plan")
+          "\(clusterFile) already exists",
+          reason: "init does not overwrite an existing cluster configuration",
+          remedy: "compare the file with the running cluster: helix-infra plan")
       }
       var cluster = try await observe(selection.inventory, Progress(console))
       let site = ProjectOptions.defaultPlaybook
@@ -43,8 +50,8 @@ struct InitCommand: AsyncParsableCommand {
       if !isNew {
         notes.append(
           Diagnostic(
-            "\(site) is there already, so the role stands in playbooks/k3s.yaml",
-            remedy: "import it there: - import_playbook: k3s.yaml"))
+            "\(site) already exists, so the playbook was written to playbooks/k3s.yaml",
+            remedy: "add this line to \(site): - import_playbook: k3s.yaml"))
       }
       console.report(notes.map(\.asWarning))
       console.answer("Next: helix-infra plan\n")
@@ -77,7 +84,9 @@ struct InitCommand: AsyncParsableCommand {
       try Data(text.utf8).write(to: url, options: .withoutOverwriting)
     } catch CocoaError.fileWriteFileExists {
       throw Diagnostic(
-        "\(path) is there already", remedy: "move it away, or write the cluster's part by hand")
+        "\(path) already exists",
+        remedy:
+          "rename the file and run init again, or add the cluster configuration to it manually")
     }
     console.answer("Wrote \(path).\n")
   }

@@ -7,23 +7,29 @@ import HelixSpec
 /// Shows the inventory as Ansible would.
 struct InventoryCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "inventory", abstract: "Show hosts, groups and variables.",
-    discussion: "--list and --host print what ansible-inventory prints.")
+    commandName: "inventory", abstract: "Show the hosts, groups and variables of the inventory.",
+    discussion: """
+      --list and --host print the same output as ansible-inventory.
+
+      Examples:
+        helix-infra inventory
+        helix-infra inventory --host master-1
+      """)
 
   enum Form: EnumerableFlag {
     case list, graph
 
     static func help(for form: Form) -> ArgumentHelp? {
       switch form {
-      case .list: "All groups, hosts and their variables as JSON."
-      case .graph: "The groups and hosts as a tree (the default)."
+      case .list: "Print all groups, hosts and variables as JSON."
+      case .graph: "Print groups and hosts as a tree."
       }
     }
   }
 
   @Flag var form: Form = .graph
 
-  @Option(help: "One host's variables as JSON.")
+  @Option(help: "Print the variables of this host as JSON.")
   var host: String?
 
   @OptionGroup var inventory: InventoryOptions

@@ -5,6 +5,12 @@ import HelixK3sOps
 struct NodeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "node", abstract: "Remove nodes from the cluster.",
+    discussion: """
+      To add a node, add its host to the inventory and run apply.
+
+      Examples:
+        helix-infra node remove worker-3
+      """,
     subcommands: [NodeRemoveCommand.self])
 }
 
@@ -13,13 +19,21 @@ struct NodeRemoveCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "remove", abstract: "Drain nodes, delete them from the cluster and uninstall k3s.",
     discussion: """
-      Plans, asks for approval and applies. Each node is drained, k3s is stopped on it, the node and \
-      its member of etcd are deleted, and k3s is uninstalled with its data. A machine that is gone \
-      for good is only deleted from the cluster. Take the hosts out of the inventory afterwards, or \
-      the next apply lets them join again.
+      Shows a plan and asks for approval. Then, for each node, drains it, stops k3s, deletes the \
+      node and its etcd member, and uninstalls k3s with its data. A permanently lost node is only \
+      deleted from the cluster.
+
+      Remove the hosts from the inventory afterwards, or the next apply joins them to the cluster \
+      again.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra node remove worker-3
+        helix-infra node remove worker-3 worker-4 --auto-approve
       """)
 
-  @Argument(help: "Nodes, by their names in the inventory or in the cluster.")
+  @Argument(help: "Nodes to remove, by inventory host name or Kubernetes node name.")
   var names: [String]
 
   @OptionGroup var options: ApplyOptions

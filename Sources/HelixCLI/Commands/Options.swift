@@ -13,7 +13,9 @@ enum ColourChoice: String, ExpressibleByArgument, CaseIterable {
 
 /// What every command understands.
 struct CommonOptions: ParsableArguments {
-  @Option(help: "Colours: auto, always or never. NO_COLOR counts as never.")
+  @Option(
+    help: ArgumentHelp(
+      "When to use color. With auto, setting NO_COLOR disables it.", valueName: "when"))
   var color: ColourChoice = .auto
 
   /// The style for text on a stream: colours only where a person reads.
@@ -34,15 +36,19 @@ struct CommonOptions: ParsableArguments {
 struct InventoryOptions: ParsableArguments {
   @Option(
     name: [.customShort("i"), .customLong("inventory")],
-    help: "The inventory: a folder, or the hosts file in it.", completion: .file())
+    help: ArgumentHelp(
+      "Inventory directory, or the hosts file in it.", valueName: "path"), completion: .file())
   var folder = ProjectOptions.defaultInventory
 
   @Option(
     name: [.customShort("e"), .long],
-    help: "An extra variable, as key=value; overrides all others; repeatable.")
+    help: ArgumentHelp(
+      """
+      Extra variables as key=value, JSON or @FILE; repeatable. They override all other variables.
+      """, valueName: "vars"))
   var extraVars: [String] = []
 
-  @OptionGroup var vault: VaultOptions
+  @OptionGroup(title: HelpSections.vault) var vault: VaultOptions
 
   /// The inventory; commands that reach no host do without decrypted values.
   func read(isLocked: Bool = false) throws(Diagnostics) -> Inventory {
@@ -53,33 +59,48 @@ struct InventoryOptions: ParsableArguments {
 
 /// Which inventory and playbooks, and how much of them.
 struct ProjectOptions: ParsableArguments {
-  @Option(name: .shortAndLong, help: "The inventory: a folder, or the hosts file in it.")
+  @Option(
+    name: .shortAndLong,
+    help: ArgumentHelp(
+      "Inventory directory, or the hosts file in it.", valueName: "path"))
   var inventory = Self.defaultInventory
 
-  @Option(help: "Only these hosts, as an Ansible host pattern.")
+  @Option(
+    help: ArgumentHelp(
+      "Limit the run to hosts that match this Ansible host pattern.", valueName: "pattern"))
   var limit: String?
 
-  @Option(help: "Only resources whose address matches, for example 'worker-*/k3s-*'; repeatable.")
+  @Option(
+    help: ArgumentHelp(
+      "Limit the run to resources whose address matches, such as 'worker-*/k3s-*'; repeatable.",
+      valueName: "address"))
   var target: [String] = []
 
-  @Option(help: "Only tasks and roles with one of these tags, comma separated; repeatable.")
+  @Option(help: "Run only tasks and roles with one of these comma-separated tags; repeatable.")
   var tags: [String] = []
 
-  @Option(help: "Skip tasks and roles with one of these tags, comma separated; repeatable.")
+  @Option(
+    help: ArgumentHelp(
+      "Skip tasks and roles with one of these comma-separated tags; repeatable.", valueName: "tags")
+  )
   var skipTags: [String] = []
 
   @Option(
     name: [.customShort("e"), .long],
-    help: "An extra variable, as key=value; overrides all others; repeatable.")
+    help: ArgumentHelp(
+      """
+      Extra variables as key=value, JSON or @FILE; repeatable. They override all other variables.
+      """, valueName: "vars"))
   var extraVars: [String] = []
 
   @Option(
     help: ArgumentHelp(
-      "A node whose machine is gone for good; repeatable.",
-      discussion: "It is not waited for, and deleted from the cluster."))
+      "Treat this node as permanently lost; repeatable.",
+      discussion: "The run does not wait for its host, and deletes the node from the cluster.",
+      valueName: "node"))
   var lost: [String] = []
 
-  @OptionGroup var vault: VaultOptions
+  @OptionGroup(title: HelpSections.vault) var vault: VaultOptions
 
   static let defaultInventory = "inventory"
   static let defaultPlaybook = "playbooks/site.yaml"
@@ -107,8 +128,8 @@ struct ProjectOptions: ParsableArguments {
 
 /// From what a plan is made.
 struct PlanOptions: ParsableArguments {
-  @OptionGroup(title: "What") var project: ProjectOptions
-  @OptionGroup(title: "Hosts") var connection: ConnectionOptions
+  @OptionGroup var project: ProjectOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
   @OptionGroup var secrets: SecretsOptions
   @OptionGroup var common: CommonOptions
 
@@ -124,19 +145,19 @@ struct PlanOptions: ParsableArguments {
 /// How a plan is shown.
 struct PlanDetailOptions: ParsableArguments {
   @Flag(
-    name: .shortAndLong, help: "Show each host in full, with its steps and what stays as it is.")
+    name: .shortAndLong, help: "Show every host in full, including steps and unchanged resources.")
   var verbose = false
 
   @Flag(
-    help: "Show only what is created, replaced or deleted, what restarts, and what is left out.")
+    help: "Show only what is created, replaced, deleted, restarted or deferred.")
   var summary = false
 
-  @Flag(help: "Print Markdown for a comment on a pull request, with the details folded.")
+  @Flag(help: "Print the plan as Markdown for a pull request comment, with details collapsed.")
   var markdown = false
 
   func validate() throws {
     guard [verbose, summary, markdown].count(where: \.self) < 2 else {
-      throw ValidationError("give one of --verbose, --summary and --markdown")
+      throw ValidationError("--verbose, --summary and --markdown are mutually exclusive")
     }
   }
 
@@ -150,26 +171,31 @@ struct PlanDetailOptions: ParsableArguments {
 /// How hosts are reached.
 struct ConnectionOptions: ParsableArguments {
   @Flag(
-    help: "Add the keys of unknown hosts to known_hosts. Changed keys are refused.")
+    help: "Add the keys of unknown hosts to known_hosts. Changed keys are still refused.")
   var acceptNewHostKeys = false
 
   @Flag(
     name: [.customShort("k"), .long],
-    help: "Ask once for the login password, for hosts without one in the inventory.")
+    help: "Prompt once for the SSH password of hosts that have none in the inventory.")
   var askPass = false
 
   @Flag(
     name: [.customShort("K"), .long],
-    help: "Ask once for the sudo password, for hosts without one in the inventory.")
+    help: "Prompt once for the sudo password of hosts that have none in the inventory.")
   var askBecomePass = false
 
-  @Option(help: "Log level of SSH connections, on stderr; debug logs every command sent.")
+  @Option(
+    help: ArgumentHelp(
+      "SSH log level. Logs go to stderr; debug logs every remote command.", valueName: "level"))
   var logLevel: LogLevel = .warning
 
   @Option(
     help: ArgumentHelp(
-      "Keep SSH connections open for this long after the run, such as 10m; 0 closes all.",
-      discussion: "Default: the environment variable HELIX_KEEP_CONNECTIONS."))
+      "Keep SSH connections open for this long after the run, such as 90s, 10m or 1h.",
+      discussion: """
+        The maximum is 24h; 0 closes all connections. Defaults to the environment variable \
+        HELIX_KEEP_CONNECTIONS.
+        """, valueName: "duration"))
   var keepConnections: PersistDuration?
 
   func validate() throws { _ = try persistDuration }
@@ -194,7 +220,7 @@ struct ConnectionOptions: ParsableArguments {
       }
       guard let time = PersistDuration(argument: text) else {
         throw ValidationError(
-          "\(PersistDuration.variable) is \"\(text)\", and \(PersistDuration.form)")
+          "invalid \(PersistDuration.variable) \"\(text)\": \(PersistDuration.form)")
       }
       return time
     }
@@ -205,18 +231,24 @@ extension LogLevel: ExpressibleByArgument {}
 
 /// Where the secrets of a plan are.
 struct SecretsOptions: ParsableArguments {
-  @Option(help: "The folder of secrets, one file each, readable by you alone.")
+  @Option(
+    help: ArgumentHelp(
+      "Directory of plaintext secrets: one file per secret, readable only by you.",
+      valueName: "directory"))
   var secrets = "secrets"
 }
 
 /// How much is done at once; asking is not bounded by it.
 struct ParallelismOptions: ParsableArguments {
-  @Option(help: "How many steps, or hosts with exec, run in parallel.")
+  @Option(
+    help: ArgumentHelp(
+      "Maximum number of steps (for exec, hosts) to run in parallel, from 1 to 1000.",
+      valueName: "n"))
   var parallelism = 10
 
   func validate() throws {
     guard (1...1000).contains(parallelism) else {
-      throw ValidationError("--parallelism takes a number from 1 to 1000")
+      throw ValidationError("--parallelism must be between 1 and 1000")
     }
   }
 }
@@ -225,7 +257,7 @@ struct ParallelismOptions: ParsableArguments {
 struct PersistDuration: ExpressibleByArgument, Hashable {
   /// The environment variable that is the option's default.
   static let variable = "HELIX_KEEP_CONNECTIONS"
-  static let form = "a time is written as 90s, 10m or 1h, up to 24h; 0 keeps no connection"
+  static let form = "use a duration such as 90s, 10m or 1h, up to 24h, or 0 to close connections"
 
   private static let longest = 24 * 3600
 

@@ -8,33 +8,43 @@ import HelixRun
 /// Shows what apply would change; changes nothing.
 struct PlanCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "plan", abstract: "Show what apply would change.",
+    commandName: "plan", abstract: "Show the changes that apply would make.",
     discussion: """
-      Compares inventory and playbooks with the current state of every host, and prints the \
-      difference. Changes nothing on any host.
+      Compares the inventory and playbooks with the current state of every host, and prints the \
+      differences. Does not change any host.
+
+      Examples:
+        helix-infra plan
+        helix-infra plan --out next.plan --detailed-exitcode
       """)
 
   @Argument(
-    help: "Playbooks, in order (default: \(ProjectOptions.defaultPlaybook)).",
+    help: "Playbooks, in run order (default: \(ProjectOptions.defaultPlaybook)).",
     completion: .file(extensions: ["yaml", "yml"]))
   var playbooks: [String] = []
 
-  @OptionGroup var options: PlanOptions
-
-  @Option(help: "Save the plan to a file, to apply exactly that plan.", completion: .file())
+  @Option(
+    help: ArgumentHelp(
+      "Save the plan to this file, so that apply can run exactly this plan.", valueName: "file"),
+    completion: .file())
   var out: String?
 
   @Option(
-    help: "Save the hosts' answers to a file, for a bug report; it never contains secrets.",
+    help: ArgumentHelp(
+      """
+      Save the facts gathered from the hosts to this file, for a bug report. The file contains no \
+      secrets.
+      """, valueName: "file"),
     completion: .file())
   var keepAnswers: String?
 
-  @Flag(help: "Print the plan as JSON; `helix-infra schema plan` describes it.")
+  @Flag(help: "Print the plan as JSON; see `helix-infra schema plan`.")
   var json = false
 
-  @Flag(help: "Exit with 2 when there are changes, 0 when there are none.")
+  @Flag(help: "Exit with 2 if there are changes, and with 0 if there are none.")
   var detailedExitcode = false
 
+  @OptionGroup var options: PlanOptions
   @OptionGroup var detail: PlanDetailOptions
 
   func run() async throws {
@@ -84,20 +94,27 @@ private actor AnswerCount: EventSink {
     return Diagnostic(
       silent == 1
         ? "the host could not be queried" : "none of the \(silent) hosts could be queried",
-      reason: "so it is unknown what apply would change",
-      remedy: "resolve the errors above, then plan again")
+      reason: "a plan requires the current state of at least one host",
+      remedy: "fix the errors above, then run plan again")
   }
 }
 
 /// Shows a saved plan.
 struct ShowCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "show", abstract: "Show a saved plan.")
+    commandName: "show", abstract: "Show a saved plan.",
+    discussion: """
+      Does not connect to any host.
 
-  @Argument(help: "A file that plan --out wrote.", completion: .file())
+      Examples:
+        helix-infra show next.plan
+        helix-infra show next.plan --markdown
+      """)
+
+  @Argument(help: "Plan file written by plan --out.", completion: .file())
   var plan: String
 
-  @Flag(help: "Print it as JSON.")
+  @Flag(help: "Print the plan as JSON; see `helix-infra schema plan`.")
   var json = false
 
   @OptionGroup var detail: PlanDetailOptions
@@ -118,14 +135,19 @@ struct ShowCommand: AsyncParsableCommand {
 /// Shows what is different from the playbooks, and who has changed it.
 struct DriftCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "drift", abstract: "Show what differs, and whether the files or the host changed.",
+    commandName: "drift", abstract: "Detect drift between the hosts and the configuration files.",
     discussion: """
-      Changes nothing. Exits with 0 when everything matches, and with 2 when something differs; \
-      plan shows the differences themselves.
+      Lists each resource that differs, and whether it changed in the files or on the host. Run \
+      plan to see the differences in full. Does not change any host. Exits with 0 if there is no \
+      drift, and with 2 if there is.
+
+      Examples:
+        helix-infra drift
+        helix-infra drift --limit worker
       """)
 
   @Argument(
-    help: "Playbooks, in order (default: \(ProjectOptions.defaultPlaybook)).",
+    help: "Playbooks, in run order (default: \(ProjectOptions.defaultPlaybook)).",
     completion: .file(extensions: ["yaml", "yml"]))
   var playbooks: [String] = []
 
@@ -138,9 +160,9 @@ struct DriftCommand: AsyncParsableCommand {
       let lines = plan.changes.filter { $0.action != .none || $0.status != .planned }.map {
         change in
         if case .deferred(let why) = change.status {
-          return "\(change.address)  not known: \(printable(why.summary))\n"
+          return "\(change.address)  unknown: \(printable(why.summary))\n"
         }
-        let who = change.origin.map(ChangeText.description) ?? "not known who changed it"
+        let who = change.origin.map(ChangeText.description) ?? "source of the change unknown"
         return "\(change.address)  \(printable(change.reason))  (\(who))\n"
       }
       console.answer(lines.isEmpty ? "No drift.\n" : lines.joined())
@@ -152,16 +174,22 @@ struct DriftCommand: AsyncParsableCommand {
 /// Prints the dependencies between a plan's steps.
 struct GraphCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "graph", abstract: "Print a plan's steps and what each waits for, as a graph.",
+    commandName: "graph", abstract: "Print the dependency graph of a plan's steps.",
     discussion: """
-      Takes a saved plan, or makes a new plan from playbooks. To draw it: \
-      helix-infra graph | dot -Tsvg > graph.svg. GitHub and GitLab draw Mermaid in Markdown.
+      Reads a saved plan, or creates a plan from playbooks. To render DOT output, pipe it to `dot \
+      -Tsvg`. GitHub and GitLab render Mermaid output in Markdown.
+
+      Examples:
+        helix-infra graph
+        helix-infra graph next.plan --format mermaid
       """)
 
-  @Argument(help: "A saved plan, or playbooks in order.", completion: .file())
+  @Argument(
+    help: "A saved plan, or playbooks in run order (default: \(ProjectOptions.defaultPlaybook)).",
+    completion: .file())
   var plans: [String] = []
 
-  @Option(help: "The language of the graph: dot (Graphviz) or mermaid.")
+  @Option(help: "Output format; dot is the Graphviz language.")
   var format: GraphText.Format = .dot
 
   @OptionGroup var options: PlanOptions
@@ -174,10 +202,11 @@ struct GraphCommand: AsyncParsableCommand {
       if format == .mermaid, lines > GraphText.mostMermaidLines {
         console.report([
           Diagnostic(
-            "the graph has \(lines) lines between steps",
+            "the graph has \(lines) edges",
             reason:
-              "Mermaid draws no more than \(GraphText.mostMermaidLines) unless told otherwise",
-            remedy: "use --format dot, or plan less: --limit, --tags", severity: .warning)
+              "Mermaid renders at most \(GraphText.mostMermaidLines) edges by default",
+            remedy: "use --format dot, or narrow the plan with --limit or --tags",
+            severity: .warning)
         ])
       }
     }
@@ -187,13 +216,19 @@ struct GraphCommand: AsyncParsableCommand {
 /// Checks inventory and playbooks without connecting to any host.
 struct ValidateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "validate", abstract: "Check inventory and playbooks for errors.",
-    discussion: "Connects to no host. Exits with 64 when there are errors.")
+    commandName: "validate", abstract: "Check the inventory and playbooks for errors.",
+    discussion: """
+      Does not connect to any host. Exits with 64 if there are errors.
 
-  @Argument(help: "Playbooks, in order (default: \(ProjectOptions.defaultPlaybook)).")
+      Examples:
+        helix-infra validate
+        helix-infra validate -i inventory/production playbooks/k3s.yaml
+      """)
+
+  @Argument(help: "Playbooks, in run order (default: \(ProjectOptions.defaultPlaybook)).")
   var playbooks: [String] = []
 
-  @OptionGroup(title: "What") var project: ProjectOptions
+  @OptionGroup var project: ProjectOptions
   @OptionGroup var common: CommonOptions
 
   func run() async throws {

@@ -7,22 +7,36 @@ import HelixModel
 /// The pools of machines that come and go.
 struct PoolCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "pool", abstract: "List the pools of Linodes, and set their sizes.",
+    commandName: "pool", abstract: "List and scale Linode node pools.",
+    discussion: """
+      Node pools are defined in linode.yaml; see docs/guides/linode.md.
+
+      Examples:
+        helix-infra pool list
+        helix-infra pool scale burst 3
+      """,
     subcommands: [PoolListCommand.self, PoolScaleCommand.self])
 }
 
 /// Shows the machines of all pools.
 struct PoolListCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "list", abstract: "List the pools with their machines, and what they cost.")
+    commandName: "list", abstract: "List node pools with their Linodes and cost.",
+    discussion: """
+      Queries the Linode API and the servers, and changes nothing.
+
+      Examples:
+        helix-infra pool list
+        helix-infra pool list --json
+      """)
+
+  @Flag(help: "Print the node pools as JSON; see `helix-infra schema pools`.")
+  var json = false
 
   @OptionGroup var inventory: InventoryOptions
-  @OptionGroup(title: "Hosts") var connection: ConnectionOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
   @OptionGroup var secrets: SecretsOptions
   @OptionGroup var common: CommonOptions
-
-  @Flag(help: "Print it as JSON; `helix-infra schema pools` describes it.")
-  var json = false
 
   func run() async throws {
     try await Console(common).reportingErrors { console in
@@ -30,9 +44,9 @@ struct PoolListCommand: AsyncParsableCommand {
       guard let cluster = inventory.cluster, let spec = inventory.linode else {
         throw Diagnostics(
           Diagnostic(
-            "there are no pools",
+            "no node pools are defined",
             reason: "the inventory has no \(inventory.cluster == nil ? "cluster" : "linode").yaml",
-            remedy: "docs/linode.md shows how to write one"))
+            remedy: "create the file; see docs/guides/linode.md"))
       }
       let query = try PoolQuery(cluster, spec, inventory: inventory)
       let store = SecretsContext(inventory).store(directory: secrets.secrets)
@@ -55,17 +69,22 @@ struct PoolListCommand: AsyncParsableCommand {
 /// Gives a pool another number of machines.
 struct PoolScaleCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "scale", abstract: "Set the number of machines of a pool.",
+    commandName: "scale", abstract: "Set the number of Linodes in a node pool.",
     discussion: """
-      Plans, asks for approval and applies. New machines are waited for until their nodes are ready; \
-      others are drained before they are deleted. Where cluster-autoscaler runs, it goes on from \
-      this size, and takes away again what is not needed.
+      Shows a plan and asks for approval. When scaling up, waits until the new nodes are ready. \
+      When scaling down, drains nodes before deleting their Linodes. If cluster-autoscaler is \
+      running, it continues from the new size and removes nodes that are not needed.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra pool scale burst 3
       """)
 
-  @Argument(help: "The pool, by its name in linode.yaml.")
+  @Argument(help: "Name of the node pool in linode.yaml.")
   var name: String
 
-  @Argument(help: "How many machines it is to have.")
+  @Argument(help: "Desired number of Linodes.")
   var count: Int
 
   @OptionGroup var options: ApplyOptions

@@ -6,18 +6,27 @@ import HelixLinode
 /// Uninstalls k3s from all hosts and deletes the cluster.
 struct ResetCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "reset", abstract: "Uninstall k3s from all hosts, and delete the cluster.",
+    commandName: "reset", abstract: "Uninstall k3s from all hosts and delete the cluster.",
     discussion: """
-      Saves a last snapshot of etcd and copies it here, then uninstalls k3s from the agents, and at \
-      last from the servers. All data of the cluster on them is deleted, local volumes too. To \
-      approve, type the name of the cluster. With --limit only these nodes are removed, as by node \
-      remove.
+      Saves a final etcd snapshot and copies it to this machine, then uninstalls k3s from the \
+      agents and finally from the servers. All cluster data on the hosts is deleted, including \
+      local volumes. To approve, type the name of the cluster.
+
+      With --limit, removes only the matching nodes, like node remove. Does not accept --target, \
+      --tags or --skip-tags.
+
+      Examples:
+        helix-infra reset
+        helix-infra reset --copy /srv/backups
       """)
 
-  @Option(help: "The folder of this machine for the last snapshot.", completion: .directory)
+  @Option(
+    help: ArgumentHelp(
+      "Directory on this machine to copy the final snapshot to.", valueName: "directory"),
+    completion: .directory)
   var copy = "backups"
 
-  @Flag(help: "Do not save a snapshot: the cluster cannot be restored.")
+  @Flag(help: "Skip the final snapshot. Without a snapshot, the cluster cannot be restored.")
   var noSnapshot = false
 
   @OptionGroup var options: ApplyOptions

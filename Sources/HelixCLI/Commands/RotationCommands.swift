@@ -5,19 +5,32 @@ import HelixK3sOps
 /// The token that servers and agents join the cluster with.
 struct TokenCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "token", abstract: "Change the cluster's token.",
+    commandName: "token", abstract: "Rotate the cluster token.",
+    discussion: """
+      See docs/guides/rotate-credentials.md.
+
+      Examples:
+        helix-infra token rotate
+      """,
     subcommands: [TokenRotateCommand.self])
 }
 
 /// Gives the cluster the token that its secret has now.
 struct TokenRotateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "rotate", abstract: "Give the cluster the token that its secret has now.",
+    commandName: "rotate", abstract: "Rotate the cluster token to the current value of its secret.",
     discussion: """
-      First give the secret that k3s.token names its new value. Plans, asks for approval and applies: \
-      keeps the old and the new token on every server, changes the token of the cluster, restarts the \
-      servers and then the agents one by one, and saves a snapshot. Needs all servers running. If it is \
-      interrupted, run it again.
+      First store the new token in the secret that k3s.token refers to.
+
+      Shows a plan and asks for approval. Then saves the old and new tokens on every server, \
+      rotates the cluster token, performs a rolling restart of the servers and then the agents, \
+      and saves an etcd snapshot. All servers must be running. If the rotation is interrupted, \
+      run it again to resume.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra token rotate
       """)
 
   @OptionGroup var options: ApplyOptions
@@ -33,18 +46,29 @@ struct TokenRotateCommand: AsyncParsableCommand {
 struct SecretsEncryptCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "secrets-encrypt",
-    abstract: "Change the key that encrypts Secrets in the cluster.",
+    abstract: "Rotate the key that encrypts Kubernetes Secrets at rest.",
+    discussion: """
+      See docs/guides/rotate-credentials.md.
+
+      Examples:
+        helix-infra secrets-encrypt rotate-keys
+      """,
     subcommands: [SecretsEncryptRotateKeysCommand.self])
 }
 
 /// Encrypts all Secrets of the cluster with a new key.
 struct SecretsEncryptRotateKeysCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "rotate-keys", abstract: "Encrypt all Secrets of the cluster with a new key.",
+    commandName: "rotate-keys", abstract: "Re-encrypt all Kubernetes Secrets with a new key.",
     discussion: """
-      Plans, asks for approval and applies: saves a snapshot, then does what k3s calls prepare, rotate \
-      and reencrypt, and restarts the servers one by one after each. Needs all servers running. If it is \
-      interrupted, run it again: it goes on where the servers are.
+      Shows a plan and asks for approval. Then saves an etcd snapshot and runs the k3s stages \
+      prepare, rotate and reencrypt, with a rolling restart of the servers after each stage. All \
+      servers must be running. If the rotation is interrupted, run it again to resume.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra secrets-encrypt rotate-keys
       """)
 
   @OptionGroup var options: ApplyOptions
@@ -62,18 +86,31 @@ struct SecretsEncryptRotateKeysCommand: AsyncParsableCommand {
 /// The certificates of the cluster, and the authorities that sign them.
 struct CertificateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "certificate", abstract: "Make certificates or certificate authorities anew.",
+    commandName: "certificate", abstract: "Rotate certificates or certificate authorities (CAs).",
+    discussion: """
+      See docs/guides/rotate-credentials.md.
+
+      Examples:
+        helix-infra certificate rotate
+        helix-infra certificate rotate-ca
+      """,
     subcommands: [CertificateRotateCommand.self, CertificateRotateCACommand.self])
 }
 
 /// Makes the certificates of all nodes anew.
 struct CertificateRotateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "rotate", abstract: "Make the certificates of all nodes anew.",
+    commandName: "rotate", abstract: "Rotate the certificates of all nodes.",
     discussion: """
-      Plans, asks for approval and applies: saves a snapshot, then restarts k3s on one node after the \
-      other with new certificates, signed by the same authorities. Nodes that it has done within \
-      the last hour are left alone, so an interrupted run goes on where it was.
+      Shows a plan and asks for approval. Then saves an etcd snapshot and restarts k3s on one \
+      node at a time with new certificates, signed by the existing CAs. Nodes that were rotated \
+      within the last hour are skipped, so you can run the command again to resume an interrupted \
+      rotation.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra certificate rotate
       """)
 
   @OptionGroup var options: ApplyOptions
@@ -88,12 +125,18 @@ struct CertificateRotateCommand: AsyncParsableCommand {
 /// Replaces the cluster's certificate authorities.
 struct CertificateRotateCACommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "rotate-ca", abstract: "Replace the cluster's certificate authorities.",
+    commandName: "rotate-ca", abstract: "Rotate the cluster's certificate authorities (CAs).",
     discussion: """
-      Plans, asks for approval and applies: saves a snapshot, makes new authorities that the old ones vouch \
-      for, and restarts the servers and then the agents one by one, each with a token that names the new \
-      ones. Certificates of the old authorities stay good. Needs all servers running. If it is interrupted, \
-      run it again.
+      Shows a plan and asks for approval. Then saves an etcd snapshot, generates new CAs that are \
+      cross-signed by the old ones, and performs a rolling restart of the servers and then the \
+      agents. Each node restarts with a token that identifies the new CAs. Certificates issued by \
+      the old CAs remain valid. All servers must be running. If the rotation is interrupted, run \
+      it again to resume.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra certificate rotate-ca
       """)
 
   @OptionGroup var options: ApplyOptions

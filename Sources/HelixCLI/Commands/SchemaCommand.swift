@@ -4,10 +4,17 @@ import HelixInventory
 /// Prints the JSON Schema of a document.
 struct SchemaCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "schema", abstract: "Print the JSON Schema of a document, for editors and tools.",
+    commandName: "schema",
+    abstract: "Print the JSON Schema of a configuration file or of JSON output.",
     discussion: """
-      For an editor: helix-infra schema cluster > .schemas/cluster.json, and in cluster.yaml the \
-      first line  # yaml-language-server: $schema=../.schemas/cluster.json
+      To validate cluster.yaml in an editor, save its schema as .schemas/cluster.json and make \
+      this the first line of cluster.yaml:
+
+      # yaml-language-server: $schema=../.schemas/cluster.json
+
+      Examples:
+        helix-infra schema cluster
+        helix-infra schema plan
       """)
 
   enum Document: String, ExpressibleByArgument, CaseIterable {
@@ -17,11 +24,14 @@ struct SchemaCommand: AsyncParsableCommand {
   }
 
   @Argument(
-    help: """
-      cluster, linode, aws (inventory files), plan (--json), events (apply --json), facts (--json), \
-      exec (--json), status (--json), lock (unlock --json), simulate (--json), snapshots \
-      (etcd list --json), pools (pool list --json), upgrade-status (upgrade status --json).
-      """)
+    help: ArgumentHelp(
+      "Schema to print.",
+      discussion: """
+        cluster, linode and aws describe the inventory files of those names. plan, facts, exec, \
+        status and simulate describe the --json output of those commands. The others describe the \
+        --json output of apply (events), unlock (lock), etcd list (snapshots), pool list (pools) \
+        and upgrade status (upgrade-status).
+        """))
   var document: Document
 
   @OptionGroup var common: CommonOptions

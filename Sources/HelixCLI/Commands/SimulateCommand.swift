@@ -9,35 +9,43 @@ struct SimulateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "simulate", abstract: "Simulate applying a plan, with injected faults.",
     discussion: """
-      Uses the scheduler and the etcd quorum checks of apply; only hosts and time are simulated. \
-      Takes a saved plan, or makes a new plan from playbooks. Changes nothing on any host. Exits \
-      with 1 when a run violated a safety rule.
+      Uses the same scheduler and etcd quorum checks as apply; only hosts and time are simulated. \
+      Reads a saved plan, or creates a plan from playbooks. Does not change any host. Exits with \
+      1 if a simulated run violates a safety rule.
+
+      Examples:
+        helix-infra simulate next.plan
+        helix-infra simulate next.plan --fault kind=lost,host=master-2
       """)
 
-  @Argument(help: "A saved plan, or playbooks in order.", completion: .file())
+  @Argument(
+    help: "A saved plan, or playbooks in run order (default: \(ProjectOptions.defaultPlaybook)).",
+    completion: .file())
   var plans: [String] = []
 
   @Option(
     name: .customLong("fault"),
     help: ArgumentHelp(
-      "A fault to inject: kind=KIND[,host=HOST][,step=GLOB]; repeatable.",
+      "Fault to inject, as kind=KIND[,host=HOST][,step=GLOB]; repeatable.",
       discussion: """
-        Kinds: \(SimulatedFault.Kind.allCases.map(\.rawValue).joined(separator: ", ")). The glob is \
-        matched against a step's whole name, as in 'master-2/k3s-service#*'. Without --fault, \
-        every run gets random faults.
-        """))
+        KIND is one of: \(SimulatedFault.Kind.allCases.map(\.rawValue).joined(separator: ", ")). \
+        GLOB must match the full step ID, for example 'master-2/k3s-service#*'. Without --fault, \
+        each run gets random faults.
+        """, valueName: "fault"))
   var faults: [String] = []
 
-  @Option(help: "How many runs; default 1 with a fault, 1000 without.")
+  @Option(
+    help: ArgumentHelp(
+      "Number of runs to simulate (default: 1 with --fault, otherwise 1000).", valueName: "n"))
   var runs: Int?
 
-  @Option(help: "Random seed of the first run; the same seed repeats the same run.")
+  @Option(help: "Random seed of the first run. The same seed reproduces the same run.")
   var seed: UInt64 = 1
 
-  @Flag(name: .shortAndLong, help: "Tell the worst run from its beginning to its end.")
+  @Flag(name: .shortAndLong, help: "Show the full timeline of the worst run.")
   var verbose = false
 
-  @Flag(help: "Print the outcome as JSON; `helix-infra schema simulate` describes it.")
+  @Flag(help: "Print the result as JSON; see `helix-infra schema simulate`.")
   var json = false
 
   @OptionGroup var parallelism: ParallelismOptions
@@ -45,7 +53,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard (runs ?? 1) >= 1, (runs ?? 1) <= 1_000_000 else {
-      throw ValidationError("--runs takes a number from 1 to 1000000")
+      throw ValidationError("--runs must be between 1 and 1000000")
     }
   }
 

@@ -9,26 +9,31 @@ import HelixStatus
 struct StatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status",
-    abstract: "Show the health of the cluster; exits with 1 when unhealthy.",
+    abstract: "Show the health of the cluster.",
     discussion: """
-      Queries all hosts in parallel and changes nothing. Needs no playbook. Also works when the \
-      cluster is down: disks, services and etcd are read on the hosts themselves.
+      Queries all hosts in parallel and changes nothing. Does not need a playbook. Also works \
+      when the cluster is down, because the state of disks, services and etcd is read directly \
+      from the hosts.
 
-      Exits with 0 when the cluster is healthy, even with warnings, and with 1 when it is \
-      unhealthy.
+      Exits with 0 if the cluster is healthy, even with warnings, and with 1 if it is unhealthy.
+
+      Examples:
+        helix-infra status
+        helix-infra status --limit worker --json
       """)
 
-  @OptionGroup var inventory: InventoryOptions
-
   @Option(
-    help: "Show only these hosts, as an Ansible host pattern; servers are always queried.")
+    help: ArgumentHelp(
+      "Show only hosts that match this Ansible host pattern. Servers are always queried.",
+      valueName: "pattern"))
   var limit = "all"
 
-  @OptionGroup(title: "Hosts") var connection: ConnectionOptions
-  @OptionGroup var common: CommonOptions
-
-  @Flag(help: "Print it as JSON; `helix-infra schema status` describes it.")
+  @Flag(help: "Print the status as JSON; see `helix-infra schema status`.")
   var json = false
+
+  @OptionGroup var inventory: InventoryOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
+  @OptionGroup var common: CommonOptions
 
   func run() async throws {
     try await Console(common).reportingErrors { console in
@@ -55,8 +60,9 @@ struct StatusCommand: AsyncParsableCommand {
 
   private var noCluster: Diagnostic {
     Diagnostic(
-      "there is no cluster to show", reason: "the inventory has no cluster.yaml",
-      remedy: "write one with cluster: and k3s:, or show the hosts with: helix-infra facts",
+      "no cluster is defined", reason: "the inventory has no cluster.yaml",
+      remedy:
+        "create cluster.yaml with the keys cluster and k3s, or inspect the hosts with: helix-infra facts",
       at: SourceLocation(file: "\(inventory.folder)/cluster.yaml", line: 1, column: 1))
   }
 }

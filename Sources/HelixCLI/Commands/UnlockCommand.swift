@@ -9,27 +9,32 @@ import HelixRun
 struct UnlockCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "unlock",
-    abstract: "Show who holds the cluster's lock, and remove it.",
+    abstract: "Show the holder of the cluster lock, and remove the lock.",
     discussion: """
-      Shows for every server who holds the lock, since when, and whether that run is still \
-      alive. Removes expired locks. The lock of a run that is alive is only removed after you \
-      answer "yes", or with --force; that run can then change nothing more on any host that \
-      answers. The lock of a killed run expires by itself.
+      Shows, for each server, the lock holder, when it acquired the lock, and whether its run is \
+      still active. Removes expired locks. The lock of a killed run expires automatically.
 
-      Exit status: 0 the lock is free, 5 a run that is alive still holds it, 1 servers could not \
-      be queried.
+      The lock of an active run is removed only if you answer "yes" or pass --force. That run can \
+      then make no further changes on any reachable host.
+
+      Exit status: 0 the lock is free, 5 an active run still holds it, 1 servers could not be \
+      queried.
+
+      Examples:
+        helix-infra unlock
+        helix-infra unlock --force
       """)
 
-  @OptionGroup var inventory: InventoryOptions
-  @OptionGroup(title: "Hosts") var connection: ConnectionOptions
-  @OptionGroup var secrets: SecretsOptions
-  @OptionGroup var common: CommonOptions
-
-  @Flag(help: "Also remove the lock of a run that is alive, without asking.")
+  @Flag(help: "Remove the lock of an active run without asking for approval.")
   var force = false
 
-  @Flag(help: "Print it as JSON; `helix-infra schema lock` describes it.")
+  @Flag(help: "Print the lock state as JSON; see `helix-infra schema lock`.")
   var json = false
+
+  @OptionGroup var inventory: InventoryOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
+  @OptionGroup var secrets: SecretsOptions
+  @OptionGroup var common: CommonOptions
 
   func run() async throws {
     try await Console(common).reportingErrors { console in
@@ -39,9 +44,9 @@ struct UnlockCommand: AsyncParsableCommand {
         throw Failure(
           .invalidInput,
           Diagnostic(
-            "the inventory has no cluster, so there is no lock on hosts",
+            "no cluster lock exists, because the inventory defines no cluster",
             reason:
-              "a run without a cluster only locks its working folder, until it ends"))
+              "without a cluster, a run locks only its working directory, and only until it exits"))
       }
       let connections = try await HostConnections(
         inventory.hosts, connection.settings(),
@@ -82,7 +87,7 @@ struct UnlockCommand: AsyncParsableCommand {
     guard console.canAsk else { return false }
     do {
       try await console.awaitApproval(
-        of: "Remove the lock of a run that is alive?", otherwise: "use --force")
+        of: "The lock holder is still running. Remove its lock?", otherwise: "use --force")
       return true
     } catch is Failure {
       return false
@@ -92,8 +97,8 @@ struct UnlockCommand: AsyncParsableCommand {
   private func alive(_ holder: LockHolder) -> Diagnostic {
     Diagnostic(
       "the lock is still held by \(holder.description)",
-      reason: "that run is alive: it renewed the lock \(holder.renewed) s ago",
-      remedy: "wait until it has ended, or remove the lock with --force")
+      reason: "that run is still active: it renewed the lock \(holder.renewed) s ago",
+      remedy: "wait for that run to finish, or remove the lock with --force")
   }
 }
 

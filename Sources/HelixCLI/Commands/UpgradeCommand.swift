@@ -11,28 +11,33 @@ struct UpgradeStatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status", abstract: "Show the upgrade status of every node.",
     discussion: """
-      Queries the servers and changes nothing. Exits with 0 when every node is healthy and runs \
-      the desired release, with 2 when nodes still have to be upgraded, and with 1 when \
-      something is stuck or wrong. --watch continues until the upgrade is done, even while \
-      something is stuck or no server answers.
+      Queries the servers and changes nothing. With --watch, keeps polling until the upgrade \
+      completes, even if it is stuck or no server is reachable.
+
+      Exit status: 0 every node is healthy and runs the desired k3s version, 2 some nodes still \
+      need to be upgraded, 1 the upgrade is stuck or an error occurred.
+
+      Examples:
+        helix-infra upgrade status
+        helix-infra upgrade status --watch
       """)
 
-  @OptionGroup var inventory: InventoryOptions
-  @OptionGroup(title: "Hosts") var connection: ConnectionOptions
-  @OptionGroup var common: CommonOptions
-
-  @Flag(help: "Refresh every few seconds until the upgrade is done; Ctrl-C stops it.")
+  @Flag(help: "Refresh every 5 seconds until the upgrade completes or you press Ctrl-C.")
   var watch = false
 
-  @Flag(help: "Print it as JSON; `helix-infra schema upgrade-status` describes it.")
+  @Flag(help: "Print the status as JSON; see `helix-infra schema upgrade-status`.")
   var json = false
+
+  @OptionGroup var inventory: InventoryOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
+  @OptionGroup var common: CommonOptions
 
   private static let pause: Duration = .seconds(5)
   private static let patience: Duration = .seconds(60)
 
   func validate() throws {
     guard !(watch && json) else {
-      throw ValidationError("--json prints one document; leave --watch out")
+      throw ValidationError("--json and --watch are mutually exclusive")
     }
   }
 
@@ -133,7 +138,13 @@ private struct UpgradeStatusDocument: Encodable {
 /// Everything about upgrades that is no plan.
 struct UpgradeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "upgrade", abstract: "Show the progress of a cluster upgrade.",
+    commandName: "upgrade", abstract: "Monitor a cluster upgrade.",
+    discussion: """
+      To start an upgrade, see docs/guides/upgrade.md.
+
+      Examples:
+        helix-infra upgrade status --watch
+      """,
     subcommands: [UpgradeStatusCommand.self])
 }
 

@@ -7,19 +7,21 @@ struct VaultOptions: ParsableArguments {
   @Option(
     name: .customLong("vault-id"),
     help: ArgumentHelp(
-      "A password of ansible-vault, as LABEL@FILE or LABEL@prompt; repeatable.",
-      discussion: "A file that is executable is run, and prints the password."))
+      "Ansible Vault identity, as LABEL@FILE or LABEL@prompt; repeatable.",
+      discussion: "An executable FILE is run and must print the password.", valueName: "identity"))
   var identities: [String] = []
 
   @Option(
     name: [.customLong("vault-password-file"), .customLong("vault-pass-file")],
-    help: "A file or program with a password of ansible-vault; repeatable.",
+    help: ArgumentHelp(
+      "File that contains the Ansible Vault password, or a program that prints it; repeatable.",
+      valueName: "file"),
     completion: .file())
   var passwordFiles: [String] = []
 
   @Flag(
     name: [.customShort("J"), .customLong("ask-vault-pass"), .customLong("ask-vault-password")],
-    help: "Ask for a password of ansible-vault.")
+    help: "Prompt for the Ansible Vault password.")
   var asks = false
 
   var isGiven: Bool { !identities.isEmpty || !passwordFiles.isEmpty || asks }

@@ -7,7 +7,14 @@ import HelixSystem
 struct EtcdCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "etcd",
-    abstract: "Save, list, restore and prune snapshots of etcd; defragment it.",
+    abstract: "Manage etcd snapshots, and defragment etcd.",
+    discussion: """
+      See docs/guides/backup-and-restore.md.
+
+      Examples:
+        helix-infra etcd save
+        helix-infra etcd list
+      """,
     subcommands: [
       EtcdSaveCommand.self, EtcdListCommand.self, EtcdRestoreCommand.self, EtcdPruneCommand.self,
       EtcdDefragmentCommand.self,
@@ -17,16 +24,29 @@ struct EtcdCommand: AsyncParsableCommand {
 /// Saves a snapshot now.
 struct EtcdSaveCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "save", abstract: "Save a snapshot of etcd.",
+    commandName: "save", abstract: "Save an etcd snapshot.",
     discussion: """
-      A running server saves it where it keeps its scheduled ones, and in S3 if k3s is configured \
-      for it. It can only be restored with the token that is in force now.
+      A running server saves the snapshot in the directory of its scheduled snapshots, and \
+      uploads it to S3 if k3s is configured to. Does not ask for approval. Restoring the snapshot \
+      requires the cluster token that was in use when it was saved.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra etcd save
+        helix-infra etcd save --name before-upgrade --copy backups
       """)
 
-  @Option(help: "What its name begins with; k3s adds the node's name and the time.")
+  @Option(
+    help: ArgumentHelp(
+      "Prefix of the snapshot name. k3s appends the node name and a timestamp.", valueName: "prefix"
+    ))
   var name = "on-demand"
 
-  @Option(help: "Also copy the snapshot to this folder of this machine.", completion: .directory)
+  @Option(
+    help: ArgumentHelp(
+      "Also copy the snapshot to this directory on this machine.", valueName: "directory"),
+    completion: .directory)
   var copy: String?
 
   @OptionGroup var options: ApplyOptions
@@ -34,7 +54,7 @@ struct EtcdSaveCommand: AsyncParsableCommand {
   func validate() throws {
     try options.rejectFilters("etcd save")
     guard EtcdPruneCommand.isName(name) else {
-      throw ValidationError("--name takes letters, digits, dots and hyphens")
+      throw ValidationError("--name must contain only letters, digits, dots and hyphens")
     }
   }
 
@@ -49,22 +69,31 @@ struct EtcdSaveCommand: AsyncParsableCommand {
 /// Goes back to a snapshot.
 struct EtcdRestoreCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "restore", abstract: "Restore the cluster from a snapshot of etcd.",
+    commandName: "restore", abstract: "Restore the cluster from an etcd snapshot.",
     discussion: """
-      Checks the snapshot and its token, stops k3s on all servers, restores the snapshot on one and \
-      starts it. Then run apply: the other servers join again. Everything that was written since \
-      the snapshot is lost to the cluster. If the run is interrupted, run it again.
+      Verifies the snapshot and its token, stops k3s on all servers, then restores the snapshot \
+      on one server and starts it. Run apply afterwards to rejoin the other servers. All changes \
+      to the cluster since the snapshot are lost. If the restore is interrupted, run it again.
 
-      On new machines run apply first, which starts an empty cluster with the same token, then \
-      restore the snapshot, then run apply again.
+      To restore onto new hosts, first run apply to start an empty cluster with the same token. \
+      Then restore the snapshot and run apply again.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra etcd restore on-demand-master-1-1795239932
+        helix-infra etcd restore backups/on-demand-master-1-1795239932
       """)
 
   @Argument(
-    help: "A snapshot's name, as etcd list shows it, or the path of a file on this machine.",
+    help: """
+      Snapshot name as shown by etcd list, or the path of a file on this machine. A path must \
+      contain a slash.
+      """,
     completion: .file())
   var snapshot: String
 
-  @Flag(help: "Also restore a snapshot to which a newer k3s has written.")
+  @Flag(help: "Allow restoring a snapshot that contains data written by a newer k3s version.")
   var anyRelease = false
 
   @OptionGroup var options: ApplyOptions
@@ -77,7 +106,7 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
     try await options.apply("etcd restore", restore) {
       $0.nextStep = { inventory in
         (inventory.cluster?.k3s.servers.count ?? 0) > 1
-          ? "The other servers are stopped. Let them join again with: helix-infra apply" : nil
+          ? "The other servers are stopped. To rejoin them, run: helix-infra apply" : nil
       }
     }
   }
@@ -87,11 +116,11 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
     guard snapshot.contains("/") else { return nil }
     do {
       guard let bytes = try LocalFile.read(snapshot) else {
-        throw ValidationError("there is no file \"\(snapshot)\"")
+        throw ValidationError("file \"\(snapshot)\" does not exist")
       }
       return sha256(of: bytes)
     } catch let error as SystemError {
-      throw ValidationError("\"\(snapshot)\" cannot be read: \(error.reason)")
+      throw ValidationError("cannot read \"\(snapshot)\": \(error.reason)")
     }
   }
 }
@@ -99,10 +128,15 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
 /// Gives back the space of deleted data.
 struct EtcdDefragmentCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "defragment", abstract: "Give the disk back what etcd keeps of deleted data.",
+    commandName: "defragment", abstract: "Defragment etcd to reclaim disk space.",
     discussion: """
-      Server by server, for each answers nobody meanwhile, and etcd's leader last. k3s does it by \
-      itself when it starts.
+      Defragments one server at a time, and the etcd leader last, because a member does not serve \
+      requests while it is being defragmented. k3s also defragments etcd at startup.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra etcd defragment
       """)
 
   @OptionGroup var options: ApplyOptions
@@ -117,13 +151,25 @@ struct EtcdDefragmentCommand: AsyncParsableCommand {
 /// Deletes old snapshots.
 struct EtcdPruneCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "prune", abstract: "Delete the oldest snapshots on every server.",
-    discussion: "k3s prunes its scheduled snapshots by itself, and no others.")
+    commandName: "prune", abstract: "Delete the oldest etcd snapshots on every server.",
+    discussion: """
+      k3s prunes only its scheduled snapshots automatically. Use this command for the others.
 
-  @Option(help: "How many to keep on each server.")
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra etcd prune --keep 5
+        helix-infra etcd prune --keep 1 --name before-upgrade
+      """)
+
+  @Option(
+    help: ArgumentHelp(
+      "Number of snapshots to keep on each server.", valueName: "n"))
   var keep: Int
 
-  @Option(help: "What their names begin with.")
+  @Option(
+    help: ArgumentHelp(
+      "Name prefix of the snapshots to prune.", valueName: "prefix"))
   var name = "on-demand"
 
   @OptionGroup var options: ApplyOptions
@@ -131,7 +177,8 @@ struct EtcdPruneCommand: AsyncParsableCommand {
   func validate() throws {
     try options.rejectFilters("etcd prune")
     guard keep >= 0, Self.isName(name) else {
-      throw ValidationError("--keep takes a number, and --name letters, digits, dots and hyphens")
+      throw ValidationError(
+        "--keep must be 0 or more, and --name must contain only letters, digits, dots and hyphens")
     }
   }
 

@@ -7,19 +7,24 @@ import HelixModel
 /// Shows the snapshots that could be restored.
 struct EtcdListCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "list", abstract: "List the snapshots of etcd, newest first.",
+    commandName: "list", abstract: "List etcd snapshots, newest first.",
     discussion: """
-      Also works while the cluster is down; those in S3 are then listed by the aws CLI. The last \
-      column says whether the token in force opens the snapshot, as far as that can be told.
+      Also works when the cluster is down; snapshots in S3 are then listed with the aws CLI. The \
+      last column shows whether the current cluster token decrypts the snapshot, if that can be \
+      determined.
+
+      Examples:
+        helix-infra etcd list
+        helix-infra etcd list --json
       """)
 
+  @Flag(help: "Print the snapshots as JSON; see `helix-infra schema snapshots`.")
+  var json = false
+
   @OptionGroup var inventory: InventoryOptions
-  @OptionGroup(title: "Hosts") var connection: ConnectionOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
   @OptionGroup var secrets: SecretsOptions
   @OptionGroup var common: CommonOptions
-
-  @Flag(help: "Print it as JSON; `helix-infra schema snapshots` describes it.")
-  var json = false
 
   func run() async throws {
     try await Console(common).reportingErrors { console in
@@ -27,8 +32,8 @@ struct EtcdListCommand: AsyncParsableCommand {
       guard let spec = inventory.cluster else {
         throw Diagnostics(
           Diagnostic(
-            "there is no cluster", reason: "the inventory has no cluster.yaml",
-            remedy: "name another inventory with --inventory"))
+            "no cluster is defined", reason: "the inventory has no cluster.yaml",
+            remedy: "select another inventory with --inventory"))
       }
       let requests = try EtcdSnapshot.requests(spec, inventory)
       let secrets = SecretsContext(inventory).store(directory: self.secrets.secrets)

@@ -4,13 +4,20 @@ import HelixManifests
 /// Creates the Secrets that Flux needs for decryption.
 struct BootstrapCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "bootstrap", abstract: "Create the Secrets that Flux needs for decryption.",
+    commandName: "bootstrap",
+    abstract: "Create the Kubernetes Secrets that Flux needs for decryption.",
     discussion: """
-      Plans, asks for approval and applies what the role helix.infra.sops_age does in a \
-      playbook: the namespace, the Secret with the age identities, and the Secrets of \
-      secrets.bootstrap.secrets. Creates nothing until the identities' public keys are found in \
-      the rules and in every file they should decrypt, and one file of every rule was decrypted \
-      with them.
+      Shows a plan and asks for approval. Then applies the role helix.infra.sops_age, which \
+      creates the namespace, the Secret with the age identities, and the Secrets listed under \
+      secrets.bootstrap.secrets in cluster.yaml.
+
+      Nothing is created unless the public keys of the identities appear in the rules and in \
+      every file that they must decrypt, and a test decryption of one file per rule succeeds.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra secrets bootstrap
       """)
 
   @OptionGroup var options: ApplyOptions

@@ -7,15 +7,22 @@ struct CheckCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "check", abstract: "Find secrets that must not be committed.",
     discussion: """
-      For pre-commit hooks and CI; needs no key. Fails on plaintext where a rule in .sops.yaml \
-      requires encryption, on plaintext secrets, age identities and the fingerprint key if git \
-      would commit them, on files whose recipients or encrypted values differ from their rule, \
-      and on values added to an encrypted file without SOPS. List false positives, such as test \
-      keys, in .gitleaksignore: PATH:age-secret-key:LINE, and PATH:sops:LINE for all others.
+      Intended for pre-commit hooks and CI; does not need a key. Fails if a file is in plaintext \
+      although a rule in .sops.yaml requires encryption, if a file's recipients or encrypted \
+      values do not match its rule, or if values were added to an encrypted file without SOPS. \
+      Also fails if git would commit a plaintext secret, an age identity or the fingerprint key.
+
+      List false positives, such as test keys, in .gitleaksignore: PATH:age-secret-key:LINE for \
+      an age identity, and PATH:sops:LINE for any other finding.
+
+      Examples:
+        helix-infra secrets check
+        helix-infra secrets check secrets/db.sops.yaml
       """)
 
   @Argument(
-    help: "The files. Default: every file here that git would commit.", completion: .file())
+    help: "Files to check (default: every file under the current directory that git would commit).",
+    completion: .file())
   var files: [String] = []
 
   @OptionGroup var plain: SecretsOptions
@@ -36,7 +43,8 @@ struct CheckCommand: AsyncParsableCommand {
       console.report(findings)
       console.answer(
         "\(scan.count) files, \(scan.sealed.count) encrypted: "
-          + (findings.isEmpty ? "nothing found.\n" : "\(findings.count) found.\n"))
+          + (findings.isEmpty
+            ? "no problems found.\n" : "\(counted(findings.count, "problem")) found.\n"))
       guard findings.isEmpty else { throw Failure(.failed) }
     }
   }

@@ -6,21 +6,29 @@ import HelixSecrets
 /// Decrypts a file.
 struct DecryptCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "decrypt", abstract: "Decrypt a file, and print it.",
+    commandName: "decrypt", abstract: "Decrypt a file and print the plaintext.",
     discussion: """
-      Verifies the MAC, then prints only the plaintext to stdout. Keeps comments, order and \
-      blank lines. Exit statuses are those of sops: 128 when no key can decrypt the file, 51 \
-      when its MAC does not match, 25 when a value cannot be decrypted, 91 when there is nothing \
-      at the path.
+      Verifies the MAC, then prints only the plaintext to stdout. Preserves comments, key order \
+      and blank lines.
+
+      Exit status, as in sops: 128 no key can decrypt the file, 51 the MAC does not match, 25 a \
+      value cannot be decrypted, 91 the --extract path does not exist, 100 the file does not \
+      exist.
+
+      Examples:
+        helix-infra secrets decrypt secrets/db.sops.yaml
+        helix-infra secrets decrypt db.sops.yaml --extract '["db"]["password"]'
       """)
 
-  @Argument(help: "The file.", completion: .file())
+  @Argument(help: "File to decrypt.", completion: .file())
   var file: String
 
-  @Flag(name: [.customShort("i"), .long], help: "Replace the file with its plain text.")
+  @Flag(name: [.customShort("i"), .long], help: "Overwrite the file with its plaintext.")
   var inPlace = false
 
-  @Option(help: "Print only the value at a path, such as '[\"db\"][\"password\"]'.")
+  @Option(
+    help: ArgumentHelp(
+      "Print only the value at this path, such as '[\"db\"][\"password\"]'.", valueName: "path"))
   var extract: String?
 
   @OptionGroup var format: FormatOptions
@@ -28,9 +36,11 @@ struct DecryptCommand: AsyncParsableCommand {
   @OptionGroup var common: CommonOptions
 
   func validate() throws {
-    if inPlace, extract != nil { throw ValidationError("--in-place takes no --extract") }
+    if inPlace, extract != nil {
+      throw ValidationError("--in-place and --extract are mutually exclusive")
+    }
     if let extract, [PathStep](sopsPath: extract) == nil {
-      throw ValidationError("a path is written as '[\"key\"][0]'")
+      throw ValidationError("invalid path; use the form '[\"key\"][0]'")
     }
   }
 

@@ -10,22 +10,28 @@ import HelixSpec
 /// Finds out why something cannot be decrypted, here or in the cluster.
 struct DoctorCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "doctor", abstract: "Compare keys, rules, files and the cluster's Secret.",
+    commandName: "doctor",
+    abstract: "Diagnose problems with age keys, SOPS rules and encrypted files.",
     discussion: """
-      Shows this machine's identities and their sources, the rules, how many files the \
-      identities can decrypt, and the public keys of the identities in the cluster's Secret; \
-      then every mismatch, with its fix. Changes nothing. Exits with 1 when something is wrong.
+      Shows the age identities on this machine and their sources, the rules in .sops.yaml, how \
+      many files the identities can decrypt, and the public keys of the identities in the \
+      cluster's Secret. Then reports every mismatch and how to fix it. Changes nothing. Exits \
+      with 1 if it finds an error.
+
+      Examples:
+        helix-infra secrets doctor
+        helix-infra secrets doctor --offline secrets/db.sops.yaml
       """)
 
-  @Argument(help: "Explain which rule applies to these files.", completion: .file())
+  @Argument(help: "Files for which to show the matching rule.", completion: .file())
   var files: [String] = []
 
   @Flag(help: "Do not connect to the cluster.")
   var offline = false
 
-  @OptionGroup(title: "Hosts") var connection: ConnectionOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
   @OptionGroup var inventory: InventoryFolderOptions
-  @OptionGroup var vault: VaultOptions
+  @OptionGroup(title: HelpSections.vault) var vault: VaultOptions
   @OptionGroup var common: CommonOptions
 
   func run() async throws {
@@ -94,7 +100,9 @@ struct DoctorCommand: AsyncParsableCommand {
 
   private func unasked(_ silences: [Diagnostic]) -> Diagnostic {
     Diagnostic(
-      "the cluster could not be queried", reason: silences.first?.summary ?? "no server answers",
-      remedy: "bring a server back, or skip the cluster with --offline", severity: .warning)
+      "the cluster could not be queried",
+      reason: silences.first?.summary ?? "no server is reachable",
+      remedy: "make sure that a server is running and reachable, or skip this check with --offline",
+      severity: .warning)
   }
 }

@@ -10,12 +10,16 @@ struct EditCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "edit", abstract: "Edit an encrypted file in $SOPS_EDITOR or $EDITOR.",
     discussion: """
-      The plaintext is kept in memory (/dev/shm or $XDG_RUNTIME_DIR), readable only by you, and \
-      wiped afterwards. Values that you do not change keep their ciphertext. A missing file is \
-      created by its rule. Exit status 200 when nothing was changed.
+      The plaintext is kept in a memory-backed directory (/dev/shm or $XDG_RUNTIME_DIR), readable \
+      only by you, and is wiped afterwards. Unchanged values keep their ciphertext. If the file \
+      does not exist, it is created with the matching creation rule in .sops.yaml. Exits with 200 \
+      if nothing was changed.
+
+      Examples:
+        helix-infra secrets edit secrets/db.sops.yaml
       """)
 
-  @Argument(help: "The file.", completion: .file())
+  @Argument(help: "File to edit or create.", completion: .file())
   var file: String
 
   @OptionGroup var format: FormatOptions
@@ -78,7 +82,7 @@ struct EditCommand: AsyncParsableCommand {
   ) throws {
     guard isatty(STDIN_FILENO) == 1 else { throw problem }
     console.report(words)
-    console.note("Press Enter to return to the editor, Ctrl-D to give up: ")
+    console.note("Press Enter to return to the editor, or Ctrl-D to discard your changes: ")
     guard readLine() != nil else { throw Failure(.failed) }
   }
 

@@ -6,19 +6,27 @@ import HelixSecrets
 /// Encrypts a file by its rule.
 struct EncryptCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "encrypt", abstract: "Encrypt a file by its rule in .sops.yaml.",
+    commandName: "encrypt",
+    abstract: "Encrypt a file with the matching creation rule in .sops.yaml.",
     discussion: """
-      Only values change; comments, order, quotes and blank lines stay as they are. Refuses a \
-      file in which nothing would be encrypted.
+      Encrypts only values, and preserves comments, key order, quoting and blank lines. Fails if \
+      the rule would encrypt nothing in the file.
+
+      Examples:
+        helix-infra secrets encrypt --in-place secrets/db.sops.yaml
       """)
 
-  @Argument(help: "The file.", completion: .file())
+  @Argument(help: "File to encrypt.", completion: .file())
   var file: String
 
-  @Flag(name: [.customShort("i"), .long], help: "Replace the file, rather than print the result.")
+  @Flag(
+    name: [.customShort("i"), .long], help: "Overwrite the file instead of printing the result.")
   var inPlace = false
 
-  @Option(help: "Encrypt for these recipients instead of the rule's; repeatable.")
+  @Option(
+    help: ArgumentHelp(
+      "Encrypt for these age recipients instead of those in the creation rule; repeatable.",
+      valueName: "recipients"))
   var age: [String] = []
 
   @OptionGroup var format: FormatOptions

@@ -8,17 +8,24 @@ import HelixSecrets
 /// Generates a secret once, and stores it encrypted.
 struct GenerateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "generate", abstract: "Generate a random secret, and store it encrypted.",
+    commandName: "generate", abstract: "Generate a random secret and store it encrypted.",
     discussion: """
-      Writes 52 random letters and digits (260 bits) under this name to a SOPS file: the first \
-      of secrets.files in cluster.yaml, unless --file names another. Never replaces an existing \
-      secret, nor one whose file cannot be decrypted.
+      Stores 52 random letters and digits (260 bits) under the given name in a SOPS file. Never \
+      overwrites an existing secret, and fails if an existing secrets file cannot be decrypted.
+
+      Examples:
+        helix-infra secrets generate k3s-token
+        helix-infra secrets generate k3s-token --file secrets/cluster.sops.yaml
       """)
 
-  @Argument(help: "The secret's name, such as k3s-token.")
+  @Argument(help: "Name of the secret, such as k3s-token.")
   var name: String
 
-  @Option(help: "The file to store it in.", completion: .file())
+  @Option(
+    help: """
+      SOPS file to store the secret in (default: the first entry of secrets.files in \
+      cluster.yaml).
+      """, completion: .file())
   var file: String?
 
   @OptionGroup var plain: SecretsOptions
@@ -72,7 +79,7 @@ struct GenerateCommand: AsyncParsableCommand {
     guard format == .yaml else {
       throw Diagnostic(
         "\(path) does not exist, and only YAML files can be created",
-        remedy: "name a file that ends in .sops.yaml")
+        remedy: "use a file name that ends in .sops.yaml")
     }
     let options = try context.options(for: path, recipients: [])
     var random = SystemRandomNumberGenerator()
@@ -95,20 +102,22 @@ struct GenerateCommand: AsyncParsableCommand {
 
   private func alreadyExists(_ place: String) -> Diagnostic {
     Diagnostic(
-      "\(place) has a \(name) already", reason: "a new value would lock out whoever uses the old",
+      "\(place) already contains the secret \"\(name)\"",
+      reason: "a new value would lock out clients that use the current one",
       remedy: "to replace the value, use helix-infra secrets set")
   }
 
   private func wouldBePlain(_ path: String) -> Diagnostic {
     Diagnostic(
-      "\(name) would be stored in plain text in \(path)",
-      reason: "the file's SOPS settings do not encrypt it", remedy: "store it in another file")
+      "\(name) would be stored in plaintext in \(path)",
+      reason: "the SOPS settings of the file do not encrypt this key",
+      remedy: "choose another file with --file")
   }
 
   private var noFile: Diagnostic {
     Diagnostic(
       "no file is configured to store \(name)",
       reason: "cluster.yaml has no secrets.files",
-      remedy: "name one: --file secrets/cluster.sops.yaml")
+      remedy: "specify a file, for example: --file secrets/cluster.sops.yaml")
   }
 }

@@ -9,23 +9,32 @@ import HelixSecrets
 /// Generates an age identity.
 struct KeygenCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "keygen", abstract: "Generate an age identity, and print its public key.",
+    commandName: "keygen", abstract: "Generate an age identity and print its public key.",
     discussion: """
-      Writes a key file like age-keygen, readable only by you (mode 600), and never overwrites a \
-      file. Prints the public key to stdout: add it to .sops.yaml.
+      Writes a key file in the format of age-keygen, readable only by you (mode 600). Never \
+      overwrites a file. Prints the public key to stdout; add it to .sops.yaml.
+
+      Examples:
+        helix-infra secrets keygen
+        helix-infra secrets keygen --output ci.age.key
       """)
 
   @Option(
     name: [.customShort("o"), .long],
-    help: "The file to write. Default: the identity that cluster.yaml names, else .age.key.",
+    help: ArgumentHelp(
+      "File to write (default: secrets.identity in cluster.yaml, otherwise .age.key).",
+      valueName: "file"),
     completion: .file())
   var output: String?
 
-  @Flag(help: "Generate a post-quantum hybrid key (needs sops 3.12 or age 1.3).")
+  @Flag(
+    help: "Generate a post-quantum hybrid key (supported since sops 3.12 and age 1.3).")
   var pq = false
 
   @Option(
-    name: [.customShort("i"), .long], help: "The inventory: a folder, or the hosts file in it.",
+    name: [.customShort("i"), .long],
+    help: ArgumentHelp(
+      "Inventory directory, or the hosts file in it.", valueName: "path"),
     completion: .file())
   var inventory = ProjectOptions.defaultInventory
   @OptionGroup var common: CommonOptions
@@ -52,7 +61,9 @@ struct KeygenCommand: AsyncParsableCommand {
 
   private func notIgnored(_ path: String) -> Diagnostic {
     Diagnostic(
-      "git would commit \(path)", reason: "anyone with a clone could decrypt everything",
+      "git would commit \(path)",
+      reason:
+        "anyone with a clone of the repository could use this private key to decrypt your secrets",
       remedy: "echo \(shellQuoted(path)) >> .gitignore", severity: .warning)
   }
 }

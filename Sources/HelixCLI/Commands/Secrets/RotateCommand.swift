@@ -7,22 +7,30 @@ import HelixSecrets
 /// Gives encrypted files a new data key, and adds or removes recipients.
 struct RotateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "rotate", abstract: "Rotate the data key of files; add or remove recipients.",
+    commandName: "rotate", abstract: "Rotate the data key of files, and add or remove recipients.",
     discussion: """
-      Changes all files, or none. Removed recipients can still decrypt the current values from \
-      git history: those values are listed, so that you can replace them at their source.
+      Updates either all files or none. Removed recipients can still decrypt the current values \
+      from git history, so the command lists those values for you to replace at their source.
+
+      Examples:
+        helix-infra secrets rotate secrets/db.sops.yaml
+        helix-infra secrets rotate --dry-run secrets/cluster.sops.yaml
       """)
 
-  @Argument(help: "The files.", completion: .file())
+  @Argument(help: "Encrypted files to rotate.", completion: .file())
   var files: [String]
 
-  @Option(help: "A recipient to add; repeatable.")
+  @Option(
+    help: ArgumentHelp(
+      "Add this age recipient; repeatable.", valueName: "recipient"))
   var addAge: [String] = []
 
-  @Option(help: "A recipient to remove; repeatable.")
+  @Option(
+    help: ArgumentHelp(
+      "Remove this age recipient; repeatable.", valueName: "recipient"))
   var removeAge: [String] = []
 
-  @Flag(help: "Only show what would be done.")
+  @Flag(help: "Show the changes without writing any file.")
   var dryRun = false
 
   @OptionGroup var inventory: InventoryFolderOptions
@@ -72,14 +80,15 @@ struct RotateCommand: AsyncParsableCommand {
 
   private func nobodyOfThatName(_ key: MasterKey) -> Diagnostic {
     Diagnostic(
-      "none of the files is for \(key.name)", reason: "there is no recipient to remove",
-      remedy: "see their recipients with: helix-infra secrets doctor FILE")
+      "none of the files has the recipient \(key.name)",
+      reason: "--remove-age must name an existing recipient",
+      remedy: "list the recipients with: helix-infra secrets doctor FILE")
   }
 
   private func nobodyLeft(_ path: String) -> Diagnostic {
     Diagnostic(
-      "nobody would be left who can open \(path)",
-      reason: "all its recipients would be removed",
-      remedy: "add a recipient at the same time: --add-age age1…")
+      "cannot remove all recipients of \(path)",
+      reason: "no key could decrypt the file afterwards",
+      remedy: "add a recipient in the same command: --add-age age1…")
   }
 }

@@ -9,11 +9,15 @@ import HelixSecrets
 struct SecretsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "secrets",
-    abstract: "Manage age keys and files encrypted with SOPS.",
+    abstract: "Manage age keys and SOPS-encrypted files.",
     discussion: """
-      Reads and writes age and SOPS files itself; neither program is needed. Identities are looked \
-      for where sops looks: SOPS_AGE_KEY, SOPS_AGE_KEY_FILE, SOPS_AGE_KEY_CMD, \
-      ~/.config/sops/age/keys.txt, SSH keys, and first in the file that cluster.yaml names.
+      Does not require the age or sops programs. Looks for age identities first in the file set \
+      by secrets.identity in cluster.yaml, then in the same places as sops: SOPS_AGE_KEY, \
+      SOPS_AGE_KEY_FILE, SOPS_AGE_KEY_CMD, ~/.config/sops/age/keys.txt and SSH keys.
+
+      Examples:
+        helix-infra secrets keygen
+        helix-infra secrets edit secrets/db.sops.yaml
       """,
     subcommands: [
       KeygenCommand.self, EncryptCommand.self, DecryptCommand.self, EditCommand.self,
@@ -25,7 +29,8 @@ struct SecretsCommand: AsyncParsableCommand {
 /// How a file is read.
 struct FormatOptions: ParsableArguments {
   @Option(
-    help: "The format, if the file name does not show it: yaml, json, dotenv, ini, binary.")
+    help: ArgumentHelp(
+      "File format. By default it is detected from the file name.", valueName: "format"))
   var inputType: SOPSFormat?
 
   func format(of path: String) -> SOPSFormat { inputType ?? SOPSFormat(path: path) }
@@ -36,7 +41,9 @@ extension SOPSFormat: ExpressibleByArgument {}
 /// The inventory folder, for commands that use `-i` for something else.
 struct InventoryFolderOptions: ParsableArguments {
   @Option(
-    name: .customLong("inventory"), help: "The inventory folder.", completion: .directory)
+    name: .customLong("inventory"),
+    help: ArgumentHelp(
+      "Inventory directory.", valueName: "directory"), completion: .directory)
   var folder = ProjectOptions.defaultInventory
 }
 
@@ -76,7 +83,7 @@ private struct MissingFile: Error {
   let path: String
 
   var diagnostic: Diagnostic {
-    Diagnostic("there is no file \"\(path)\"", remedy: "correct the path")
+    Diagnostic("file \"\(path)\" does not exist", remedy: "correct the path")
   }
 }
 

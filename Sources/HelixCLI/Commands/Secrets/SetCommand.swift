@@ -10,19 +10,22 @@ struct SetCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "set", abstract: "Set a value in an encrypted file.",
     discussion: """
-      Reads the value from stdin, never from the command line, where every user of the machine \
-      could see it. The value is text, without its trailing newline; with --json it is one JSON \
-      value, so that numbers and booleans keep their type. All other values keep their \
-      ciphertext.
+      Reads the value from stdin, because other users of this machine can see command-line \
+      arguments. The value is stored as a string, without its trailing newline. Use --json to \
+      store a number, Boolean or null. All other values keep their ciphertext.
+
+      Examples:
+        helix-infra secrets set secrets/db.sops.yaml '["db"]["password"]'
+        helix-infra secrets set secrets/db.sops.yaml '["db"]["port"]' --json
       """)
 
-  @Argument(help: "The file.", completion: .file())
+  @Argument(help: "Encrypted file to update.", completion: .file())
   var file: String
 
-  @Argument(help: "The path of the value, such as '[\"db\"][\"password\"]'.")
+  @Argument(help: "Path of the value, such as '[\"db\"][\"password\"]'.")
   var path: String
 
-  @Flag(help: "The value is JSON: \"text\", a number, true, false or null.")
+  @Flag(help: "Parse the value as JSON: a quoted string, a number, true, false or null.")
   var json = false
 
   @OptionGroup var format: FormatOptions
@@ -31,7 +34,7 @@ struct SetCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard [PathStep](sopsPath: path) != nil else {
-      throw ValidationError("a path is written as '[\"key\"][0]'")
+      throw ValidationError("invalid path; use the form '[\"key\"][0]'")
     }
   }
 
@@ -63,14 +66,14 @@ struct SetCommand: AsyncParsableCommand {
         throw Failure(
           .invalidInput,
           Diagnostic(
-            "only a single value can be set, but stdin has a map or list",
-            remedy: "set its values one by one, or write it with helix-infra secrets edit"))
+            "the value must be a scalar, but stdin contains a JSON object or array",
+            remedy: "set each value separately, or use helix-infra secrets edit"))
       }
       throw Failure(
         .invalidInput,
         Diagnostic(
           "stdin is not a JSON value",
-          remedy: "put text in quotes, or leave out --json for plain text"))
+          remedy: "put strings in double quotes, or remove --json to store the input as a string"))
     }
     return value
   }

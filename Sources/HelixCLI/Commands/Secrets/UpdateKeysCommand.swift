@@ -8,17 +8,20 @@ struct UpdateKeysCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "updatekeys", abstract: "Update the recipients of files to match .sops.yaml.",
     discussion: """
-      Keeps the data key, so only the recipients change. Removed recipients can still decrypt \
-      the file's old and future values; to give it a new data key, use rotate.
+      Changes only the recipients and keeps the data key, so removed recipients can still decrypt \
+      both old and future values. To replace the data key, use secrets rotate.
+
+      Examples:
+        helix-infra secrets updatekeys secrets/db.sops.yaml
       """)
 
-  @Argument(help: "The files.", completion: .file())
+  @Argument(help: "Encrypted files to update.", completion: .file())
   var files: [String]
 
-  @Flag(name: .shortAndLong, help: "Do not ask before writing.")
+  @Flag(name: .shortAndLong, help: "Write the files without asking for approval.")
   var yes = false
 
-  @Flag(help: "Only show what would be done.")
+  @Flag(help: "Show the changes without writing any file.")
   var dryRun = false
 
   @OptionGroup var inventory: InventoryFolderOptions
@@ -42,7 +45,7 @@ struct UpdateKeysCommand: AsyncParsableCommand {
       }
       guard !updates.isEmpty, !dryRun else { return }
       if !yes {
-        try await console.awaitApproval(of: "Write these recipients?", otherwise: "use --yes")
+        try await console.awaitApproval(of: "Update the recipients?", otherwise: "use --yes")
       }
       try AtomicFile.replaceAll(updates)
     }

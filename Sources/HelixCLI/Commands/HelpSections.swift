@@ -1,0 +1,20 @@
+import Foundation
+
+/// The help sections for options that many commands share.
+enum HelpSections {
+  // A title on an enclosing `@OptionGroup` overrides these, so enclosing groups have none.
+  static let ssh = "SSH options"
+  static let vault = "Vault options"
+
+  /// Moves the shared sections to the end of a help text; returns any other text unchanged.
+  ///
+  /// ArgumentParser always prints titled sections before a command's own options.
+  static func movingSharedLast(in help: String) -> String {
+    let paragraphs = help.trimmingCharacters(in: .newlines).components(separatedBy: "\n\n")
+    let shared = [ssh, vault].flatMap { title in
+      paragraphs.filter { $0.hasPrefix("\(title.uppercased()):\n") }
+    }
+    guard !shared.isEmpty else { return help }
+    return (paragraphs.filter { !shared.contains($0) } + shared).joined(separator: "\n\n") + "\n"
+  }
+}
