@@ -56,7 +56,7 @@ package struct Catalogue: Sendable {
 
   func resources(for call: RoleCall, inventory: Inventory) throws(Diagnostics) -> [any Resource] {
     guard let role = roles.first(where: { $0.role.name == call.role }) else {
-      throw Diagnostics(Diagnostic("no role \"\(call.role)\"", at: call.location))
+      throw Diagnostics(Diagnostic("unknown role \"\(call.role)\"", at: call.location))
     }
     let own = try role.resources(for: call, inventory: inventory)
     return role.role == K3sRole.role ? own + (try addOns(for: call.hosts, inventory)) : own
@@ -68,8 +68,9 @@ package struct Catalogue: Sendable {
     guard let spec = inventory.cluster else {
       throw Diagnostics(
         Diagnostic(
-          "there is no cluster to work on", reason: "there is no cluster.yaml in the inventory",
-          remedy: "write one with cluster: and k3s:"))
+          "the inventory does not define a cluster",
+          reason: "the inventory directory has no cluster.yaml",
+          remedy: "create cluster.yaml with the keys cluster and k3s"))
     }
     let own = try operation.resources(for: spec, in: inventory)
     // A rotation applies the k3s role.

@@ -26,15 +26,15 @@ package enum OwnerOnlyFile {
     let type = try? FileManager.default.attributesOfItem(atPath: path)[.type] as? FileAttributeType
     guard type == nil || type == .typeRegular else {
       throw Diagnostic(
-        "cannot write \"\(path)\"", reason: "it is there, and is not a regular file",
-        remedy: "name a file of its own")
+        "cannot write \"\(path)\"", reason: "the path exists and is not a regular file",
+        remedy: "specify a regular file or a new path")
     }
     do {
       try LocalFile.replace(path, with: data)
     } catch {
       throw Diagnostic(
         "cannot write \"\(path)\"", reason: error.reason,
-        remedy: "name a file in a folder you may write to")
+        remedy: "specify a path in a writable directory")
     }
   }
 }

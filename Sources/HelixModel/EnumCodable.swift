@@ -32,7 +32,7 @@ extension EnumCodable {
     else {
       throw DecodingError.dataCorrupted(
         DecodingError.Context(
-          codingPath: decoder.codingPath, debugDescription: "not one of the known choices"))
+          codingPath: decoder.codingPath, debugDescription: "unknown enumeration value"))
     }
     self = choice
   }

@@ -50,7 +50,7 @@ extension SecretStore {
       throw problem
     } catch {
       // The error is not quoted: nothing says that it keeps the value to itself.
-      throw Diagnostic("the secret \"\(name.rawValue)\" cannot be read")
+      throw Diagnostic("cannot read the secret \"\(name.rawValue)\"")
     }
   }
 
@@ -58,16 +58,17 @@ extension SecretStore {
     switch coding {
     case .decodedFromBase64:
       Diagnostic(
-        "\(shown) is not base64", reason: "it is to be decoded before it is written",
-        remedy: "store it in base64, or leave the decoding away; the data of a Kubernetes Secret"
+        "\(shown) is not valid base64",
+        reason: "the value is decoded from base64 before it is written",
+        remedy: "store it in base64, or remove the decoding; the data of a Kubernetes Secret"
           + " is base64, its stringData is not")
     case .asBoolean:
       Diagnostic(
-        "\(shown) is neither true nor false",
-        reason: "its file says that it is", remedy: "restore the file from git")
+        "\(shown) must be true or false",
+        reason: "its encrypted file declares it as a boolean", remedy: "restore the file from git")
     default:
       Diagnostic(
-        "\(shown) is not text", reason: "it is to be written with \(coding.rawValue)",
+        "\(shown) is not valid UTF-8", reason: "the \(coding.rawValue) filter requires text",
         remedy: "store it in base64")
     }
   }

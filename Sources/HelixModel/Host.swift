@@ -147,8 +147,10 @@ extension Host {
     let text = String(decoding: value.reveal(), as: UTF8.self)
     guard !text.isEmpty, !text.contains(where: \.isWhitespace), !text.hasPrefix("-") else {
       throw Diagnostic(
-        "the secret \(variable) of \(name) is not one word",
-        reason: "its value is not shown", remedy: "correct it: helix-infra secrets edit",
+        "the secret \(variable) of \(name) is invalid",
+        reason:
+          "the value (not shown) must be non-empty, contain no whitespace and not start with \"-\"",
+        remedy: "correct the value with helix-infra secrets edit",
         at: variables[variable]?.location ?? location)
     }
     return text

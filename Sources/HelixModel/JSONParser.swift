@@ -27,14 +27,14 @@ package struct JSONParser {
   }
 
   package enum Problem: String {
-    case controlCharacter = "there is a control character in quotes"
-    case invalidEscape = "there is no such escape"
-    case invalidNumber = "this is not a number"
-    case missingColon = "a \":\" is expected"
-    case missingComma = "a \",\" or the end of a map or list is expected"
-    case missingKey = "a key in double quotes is expected"
-    case missingValue = "a value is expected"
-    case openQuotes = "the quotes that open here are never closed"
+    case controlCharacter = "unescaped control character in a string"
+    case invalidEscape = "invalid escape sequence"
+    case invalidNumber = "invalid number"
+    case missingColon = "expected \":\""
+    case missingComma = "expected \",\" or the end of the map or list"
+    case missingKey = "expected a key in double quotes"
+    case missingValue = "expected a value"
+    case openQuotes = "unterminated string"
   }
 
   /// The input, followed by zeros so that looking ahead needs no bounds checks.

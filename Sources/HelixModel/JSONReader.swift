@@ -19,7 +19,9 @@ package struct JSONReader {
   ) throws(Diagnostic) -> YAMLNode {
     var reader = JSONReader(text, source: source)
     let node = try reader.node(startingWith: reader.next())
-    guard !reader.parser.hasMoreInput() else { throw invalid("something follows its end") }
+    guard !reader.parser.hasMoreInput() else {
+      throw invalid("unexpected data after the JSON value")
+    }
     return node
   }
 
@@ -40,7 +42,7 @@ extension JSONReader {
   private mutating func node(
     startingWith token: JSONParser.Token, depth: Int = 0
   ) throws(Diagnostic) -> YAMLNode {
-    guard depth < Self.maximumDepth else { throw Self.invalid("it is nested too deeply") }
+    guard depth < Self.maximumDepth else { throw Self.invalid("values are nested too deeply") }
     switch token.kind {
     case .mapStart:
       var mapping = Mapping()
@@ -82,23 +84,23 @@ extension JSONReader {
       return try parser.next()
     } catch {
       let isTruncated = error.problem == .missingValue && !parser.hasMoreInput()
-      throw Self.invalid(isTruncated ? "it breaks off" : reason(for: error.problem))
+      throw Self.invalid(isTruncated ? "unexpected end of input" : reason(for: error.problem))
     }
   }
 
   private func reason(for problem: JSONParser.Problem) -> String {
     switch problem {
-    case .controlCharacter: "a text holds a control character"
-    case .invalidEscape: "a text holds an escape that JSON does not have"
-    case .invalidNumber, .missingValue: "a value is none of JSON's"
+    case .controlCharacter: "unescaped control character in a string"
+    case .invalidEscape: "invalid escape sequence in a string"
+    case .invalidNumber, .missingValue: "invalid value"
     case .missingColon: "a colon is missing"
-    case .missingComma: "a comma is missing, or it breaks off"
-    case .missingKey: "a text is missing, or it breaks off"
-    case .openQuotes: "it breaks off in a text"
+    case .missingComma: "a comma is missing, or the input is truncated"
+    case .missingKey: "a key is missing, or the input is truncated"
+    case .openQuotes: "unterminated string"
     }
   }
 
   private static func invalid(_ reason: String) -> Diagnostic {
-    Diagnostic("the answer is no JSON", reason: reason)
+    Diagnostic("the response is not valid JSON", reason: reason)
   }
 }

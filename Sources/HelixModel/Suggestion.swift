@@ -27,7 +27,7 @@ package func correction(of name: String, among known: some Sequence<String>) -> 
 package func suggestion(for name: String, among known: some Collection<String>) -> String? {
   if let nearest = correction(of: name, among: known) { return nearest }
   guard !known.isEmpty, known.count <= 12 else { return nil }
-  return "known: " + known.sorted().joined(separator: ", ")
+  return "use one of: " + known.sorted().joined(separator: ", ")
 }
 
 /// Levenshtein's distance; anything above `mostEdits` once it is clear that it is above.

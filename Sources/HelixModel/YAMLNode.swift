@@ -45,11 +45,11 @@ extension Value {
   /// The word error messages use for the sort of value this is.
   package var typeName: String {
     switch self {
-    case .null: "nothing"
-    case .bool: "true or false"
-    case .integer: "a whole number"
+    case .null: "an empty value"
+    case .bool: "a boolean"
+    case .integer: "an integer"
     case .number: "a number"
-    case .text: "text"
+    case .text: "a string"
     case .sensitive: "a secret"
     case .list: "a list"
     case .mapping: "a mapping"

@@ -94,8 +94,8 @@ extension DesiredState {
   private func noMatch(_ glob: String, among names: [String]) -> Diagnostic {
     Diagnostic(
       "no resource matches --target \"\(glob)\"",
-      reason: "addresses look like \(names.first ?? "host/kind:name")",
+      reason: "addresses look like \(names.first ?? "host/type:name")",
       remedy: suggestion(for: glob, among: names)
-        ?? "plan without --target, and copy an address from there")
+        ?? "run plan without --target, and copy an address from its output")
   }
 }

@@ -144,7 +144,7 @@ extension PlanBuilder {
       let blockage = Blockage(blame: change.address, diagnostic: refusal)
       block(&change, .refused(refusal), blockage)
     } else if let blockage = blockage(among: waits) {
-      block(&change, .deferred(deferred("it waits for", blockage)), blockage)
+      block(&change, .deferred(deferred("it depends on", blockage)), blockage)
     } else if isUnattended, let reason = wanted.confirmationReason {
       block(&change, .deferred(reason), Blockage(blame: change.address, diagnostic: reason))
     } else if let next = wanted.dependencies.targets(.planned).first(where: { obstacles[$0] != nil }
@@ -152,10 +152,10 @@ extension PlanBuilder {
       let obstacle = obstacles[next]
     {
       let blockage = Blockage(blame: next, diagnostic: obstacle)
-      block(&change, .deferred(deferred("it needs", blockage)), blockage)
+      block(&change, .deferred(deferred("it requires", blockage)), blockage)
     } else if let blockage = blockage(among: wanted.steps.flatMap(\.after).map(\.address)) {
       // A step may wait for one step of another change, which is then not in the plan.
-      block(&change, .deferred(deferred("it waits for", blockage)), blockage)
+      block(&change, .deferred(deferred("it depends on", blockage)), blockage)
     } else {
       take(wanted, of: resource, into: &change, behind: barrier)
     }
@@ -201,7 +201,8 @@ extension PlanBuilder {
       guard let type = hooks[changes[place].address], !types.contains(type) else { continue }
       left.formUnion(changes[place].steps)
       changes[place] = Change(
-        address: changes[place].address, action: .none, reason: "there is nothing to do between",
+        address: changes[place].address, action: .none,
+        reason: "no planned change triggers this hook",
         relied: changes[place].relied)
     }
     guard !left.isEmpty else { return }
@@ -232,7 +233,7 @@ extension PlanBuilder {
     for address in after where ends[address] == nil {
       problems.append(
         Diagnostic(
-          "\(resource.address) waits for \(address), which is not declared before it",
+          "\(resource.address) depends on \(address), which is not declared before it",
           at: .resource(resource.address)))
     }
     return after
@@ -291,8 +292,8 @@ extension PlanBuilder {
   private func declaredTwice(_ resource: any Resource) -> Diagnostic {
     Diagnostic(
       "\(resource.address) is declared twice",
-      reason: "two declarations of one thing would undo each other on every run",
-      remedy: "keep one of them",
+      reason: "two declarations of the same resource would overwrite each other on every run",
+      remedy: "remove one of the declarations",
       at: resource.location.map { .source($0) } ?? .resource(resource.address))
   }
 }

@@ -91,9 +91,9 @@ extension Planner {
     guard quorum == nil else { return outcome }
     return .refused(
       Diagnostic(
-        "cannot check etcd's quorum for this step: \(step.title)",
+        "cannot check etcd quorum for this step: \(step.title)",
         reason: "\(resource.address.kind) does not report the cluster's quorum",
-        remedy: "report it: this is a bug in helix-infra", at: .resource(resource.address)))
+        remedy: "report this as a bug in helix-infra", at: .resource(resource.address)))
   }
 
   /// What cannot be read has been told by the resource's own verdict.

@@ -117,7 +117,9 @@ extension HealthChecks {
   var components: [Diagnostic] {
     (report.components?.causes ?? []).filter { $0.state == .failed || $0.isRetried }.map { cause in
       let hasFailed = cause.state == .failed
-      let others = cause.holdsUp == 0 ? "" : "; \(cause.holdsUp) others wait for it"
+      let others =
+        cause.holdsUp == 0
+        ? "" : "; it blocks \(cause.holdsUp) other component\(cause.holdsUp == 1 ? "" : "s")"
       return Diagnostic(
         "\(cause.title) \(hasFailed ? "has failed" : "is being retried")",
         reason: cause.message + others, remedy: remedy(cause),
@@ -130,15 +132,17 @@ extension HealthChecks {
     switch cause.kind {
     case "HelmRelease":
       return
-        "mend what it says, then: flux reconcile helmrelease \(cause.name) \(namespaceFlag) --reset"
+        "fix the reported error, then run: flux reconcile helmrelease \(cause.name) \(namespaceFlag) --reset"
     case "HelmChart" where cause.isK3sChart:
-      return "see what it says: kubectl \(namespaceFlag) logs job/helm-install-\(cause.name)"
+      return
+        "check the installer's logs: kubectl \(namespaceFlag) logs job/helm-install-\(cause.name)"
     case "HelmChart":
-      return "see its events: kubectl \(namespaceFlag) describe helmcharts.source.toolkit.fluxcd.io"
+      return
+        "check its events: kubectl \(namespaceFlag) describe helmcharts.source.toolkit.fluxcd.io"
         + " \(cause.name)"
     default:
       return
-        "see what it says: kubectl \(namespaceFlag) describe \(cause.kind.lowercased()) \(cause.name)"
+        "check its status and events: kubectl \(namespaceFlag) describe \(cause.kind.lowercased()) \(cause.name)"
     }
   }
 }

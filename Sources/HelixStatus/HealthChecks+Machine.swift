@@ -20,14 +20,14 @@ extension HealthChecks {
     let span = "\(days) \(days == 1 ? "day" : "days")"
     return Diagnostic(
       certificate.days < 0
-        ? "a certificate of \(node.name) has expired"
-        : "a certificate of \(node.name) expires in \(span)",
+        ? "a certificate on \(node.name) has expired"
+        : "a certificate on \(node.name) expires in \(span)",
       reason: certificate.days < 0
         ? "\(certificate.file) expired up to \(span) ago"
         : "\(certificate.file) expires first",
       remedy: isCA
-        ? "helix-infra certificate rotate-ca; k3s does not renew its CAs by itself"
-        : "restart k3s there: when it starts it renews what ends within 90 days",
+        ? "k3s does not renew its CAs automatically; run: helix-infra certificate rotate-ca"
+        : "restart k3s on the host; at startup it renews certificates that expire within 90 days",
       severity: certificate.days < 0 ? .error : .warning)
   }
 
@@ -36,9 +36,9 @@ extension HealthChecks {
       abs(offset) > StatusReport.clockWarning
     else { return nil }
     return Diagnostic(
-      "the clock of \(node.name) is \(abs(offset)) s \(offset > 0 ? "ahead" : "behind")",
-      reason: "certificates, leases and etcd depend on it",
-      remedy: "synchronise it: systemd-timesyncd or chrony",
+      "the clock on \(node.name) is \(abs(offset)) s \(offset > 0 ? "ahead" : "behind")",
+      reason: "certificates, leases and etcd require accurate clocks",
+      remedy: "synchronise the clock with systemd-timesyncd or chrony",
       severity: abs(offset) > StatusReport.clockTolerance ? .error : .warning)
   }
 
@@ -48,9 +48,9 @@ extension HealthChecks {
       return nil
     }
     return Diagnostic(
-      "the disk of \(node.name) is slow for etcd",
+      "the disk on \(node.name) is too slow for etcd",
       reason: "p99 fsync latency of its write-ahead log is above \(fsync) ms since etcd started",
-      remedy: "put /var/lib/rancher on a disk of its own, not on an SD card", severity: .warning)
+      remedy: "put /var/lib/rancher on a dedicated disk, not on an SD card", severity: .warning)
   }
 
   private func fullDisk(_ node: StatusReport.Node) -> Diagnostic? {
@@ -58,7 +58,7 @@ extension HealthChecks {
     return Diagnostic(
       "low disk space on \(node.name): \(disk.free >> 20) MiB are free for k3s",
       reason: "the kubelet evicts pods when its disk is full, and etcd stops",
-      remedy: "free space in /var/lib/rancher, or give it more", severity: .warning)
+      remedy: "free up space in /var/lib/rancher, or enlarge its file system", severity: .warning)
   }
 
   private func database(_ node: StatusReport.Node) -> Diagnostic? {
@@ -66,28 +66,30 @@ extension HealthChecks {
       quota > 0, size / 4 >= quota / 5
     else { return nil }
     return Diagnostic(
-      "etcd's database on \(node.name) is nearly full",
-      reason: "\(size >> 20) of \(quota >> 20) MiB; beyond that it accepts no writes",
-      remedy: "find what fills it, or raise quota-backend-bytes in etcd-arg", severity: .warning)
+      "the etcd database on \(node.name) is nearly full",
+      reason: "\(size >> 20) of \(quota >> 20) MiB are used; etcd rejects writes above the quota",
+      remedy: "delete unneeded objects, or raise quota-backend-bytes in etcd-arg",
+      severity: .warning)
   }
 
   private func cordon(_ node: StatusReport.Node) -> Diagnostic? {
     guard node.cordoned else { return nil }
     let isOurs = reading.clusterMessages?.conditions?[node.name]?.cordonNote != nil
     return Diagnostic(
-      "\(node.name) is cordoned", reason: "by \(node.cordonedBy ?? "somebody who left no note")",
+      "\(node.name) is cordoned",
+      reason: "it was cordoned by \(node.cordonedBy ?? "a user or another tool")",
       remedy: isOurs
         ? UpgradeStatusBuilder.remedyForCordon
-        : "k3s kubectl uncordon \(node.name), when its maintenance is over",
+        : "when maintenance is complete, run: k3s kubectl uncordon \(node.name)",
       severity: .warning)
   }
 
   private func pressure(_ node: StatusReport.Node) -> Diagnostic? {
     guard !node.pressures.isEmpty else { return nil }
     return Diagnostic(
-      "\(node.name) has \(node.pressures.joined(separator: ", "))",
-      reason: "new pods do not go there, and some may be evicted",
-      remedy: "helix-infra facts \(node.name)", severity: .warning)
+      "\(node.name) reports \(node.pressures.joined(separator: ", "))",
+      reason: "new pods are not scheduled on the node, and running pods may be evicted",
+      remedy: "check the host's resources: helix-infra facts \(node.name)", severity: .warning)
   }
 
   private func binary(_ node: StatusReport.Node) -> Diagnostic? {
@@ -95,8 +97,9 @@ extension HealthChecks {
       return nil
     }
     return Diagnostic(
-      "\(node.name) runs \(running), and \(installed) is installed",
-      reason: "k3s was not restarted since", remedy: "helix-infra plan, then helix-infra apply",
+      "\(node.name) is running \(running), but \(installed) is installed",
+      reason: "k3s has not been restarted since the binary changed",
+      remedy: "run helix-infra plan, then helix-infra apply",
       severity: .warning)
   }
 
@@ -106,8 +109,9 @@ extension HealthChecks {
     else { return nil }
     return Diagnostic(
       "\(service.unit) on \(node.name) exited unexpectedly \(restarts) times",
-      reason: "systemd started it again each time",
-      remedy: "helix-infra exec \(node.name) -- journalctl -u \(service.unit) -n 200",
+      reason: "systemd restarted it each time",
+      remedy:
+        "check the logs: helix-infra exec \(node.name) -- journalctl -u \(service.unit) -n 200",
       severity: .warning)
   }
 }

@@ -11,7 +11,7 @@ extension HealthChecks {
     else { return [] }
     return [
       Diagnostic(
-        "k3s failed to save or upload its newest snapshot", reason: newest.message,
+        "k3s failed to save or upload its latest snapshot", reason: newest.message,
         remedy:
           "check the servers' disks, the bucket and the etcd-s3 settings, then run: helix-infra"
           + " etcd save",

@@ -14,7 +14,7 @@ extension HealthChecks {
         Diagnostic(
           "cannot read the cluster's objects",
           reason: servers.compactMap { $0.clusterMessages?.listError }.first
-            ?? "no server returned them", remedy: check("get nodes,jobs -A"))
+            ?? "no server returned the list of nodes", remedy: check("get nodes,jobs -A"))
       ]
     }
     var problems: [Diagnostic] = []
@@ -36,7 +36,7 @@ extension HealthChecks {
     if reading.query.readsUploads, !reading.hasListedSnapshots {
       problems.append(
         Diagnostic(
-          "cannot list the snapshots in S3", reason: "the age of the newest one is unknown",
+          "cannot list the snapshots in S3", reason: "the age of the latest snapshot is unknown",
           remedy: check("get etcdsnapshotfiles"), severity: .warning))
     }
     return problems

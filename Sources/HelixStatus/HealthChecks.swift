@@ -34,25 +34,28 @@ extension HealthChecks {
     case .running: nil
     case .new:
       Diagnostic(
-        "there is no cluster yet", reason: "no server holds or serves one",
-        remedy: "helix-infra plan, then helix-infra apply")
+        "the cluster does not exist yet",
+        reason: "no server has cluster data or is running the API",
+        remedy: "run helix-infra plan, then helix-infra apply")
     case .stopped:
       reading.clusterState?.quorumLoss
         ?? Diagnostic(
-          "no server answers for the cluster",
-          reason: "it is on their disks, and no API answers with a majority of etcd behind it",
-          remedy: "start k3s where it does not run, as helix-infra apply does; else see its journal"
+          "the cluster is not running",
+          reason: "the servers have cluster data, but none has a responding API with etcd quorum",
+          remedy:
+            "run helix-infra apply to start k3s where it is stopped; if that fails, check the k3s journal"
         )
     case .unseen where reading.cluster.servers.allSatisfy { reading.unreachable[$0.host] != nil }:
       nil
     case .unseen:
       Diagnostic(
-        "no server that answers knows of a cluster",
-        reason: "\(unreachableServers) may hold it", remedy: "bring \(unreachableServers) back")
+        "no cluster was found on the reachable servers",
+        reason: "its data may be on unreachable servers: \(unreachableServers)",
+        remedy: "restore access to \(unreachableServers)")
     case .unclear(let diagnostic): diagnostic
     case nil:
       Diagnostic(
-        "the servers contradict each other about the cluster",
+        "the servers report conflicting cluster states",
         reason: reading.parseErrors.first?.summary)
     }
   }
@@ -66,10 +69,11 @@ extension HealthChecks {
     (reading.clusterState?.orphans ?? []).map { name in
       let isDeclared = reading.cluster.servers.contains { $0.nodeName == name }
       return Diagnostic(
-        "etcd has a member \(name), and the cluster no such node",
-        reason: "it counts as a voter that does not answer",
+        "etcd member \(name) has no matching node in the cluster",
+        reason: "etcd counts it as an unreachable voting member",
         remedy: isDeclared
-          ? "helix-infra apply lets it join again" : "helix-infra node remove \(name)")
+          ? "run helix-infra apply to rejoin the server"
+          : "remove the member: helix-infra node remove \(name)")
     }
   }
 
@@ -77,11 +81,13 @@ extension HealthChecks {
     guard let etcd = report.etcd else { return nil }
     if let quorum = reading.clusterState?.tracker, quorum.votes.isCorrupt {
       return Diagnostic(
-        "members of etcd hold different data",
-        reason: "etcd has raised its alarm CORRUPT, so helix-infra restarts and upgrades no server",
+        "the etcd members have inconsistent data",
+        reason:
+          "etcd raised the CORRUPT alarm, so helix-infra will not restart or upgrade any server",
         remedy: quorum.remedy)
     }
-    let counted = "\(etcd.well) of \(etcd.voters) voters \(etcd.well == 1 ? "is" : "are") healthy"
+    let counted =
+      "\(etcd.well) of \(etcd.voters) voting members \(etcd.well == 1 ? "is" : "are") healthy"
     let unreachable = reading.cluster.servers.filter { reading.unreachable[$0.host] != nil }
       .map(\.nodeName)
     if etcd.spare < 0 {
@@ -90,21 +96,22 @@ extension HealthChecks {
       // While a server serves the cluster, the others may only be unreachable over SSH.
       let isMajorityUnreachable = report.status != .running && unreachable.count * 2 >= etcd.voters
       return Diagnostic(
-        "etcd has no majority: \(counted)", reason: "nothing can be written without one",
+        "etcd has lost quorum: \(counted)", reason: "etcd rejects all writes without quorum",
         remedy: "start the servers that are down"
           + (isMajorityUnreachable ? "; \(LostServers.recovery(from: unreachable))" : ""))
     }
     if etcd.voters >= 3, etcd.spare == 0 {
       return Diagnostic(
-        "no voter can restart without losing quorum: \(counted)",
-        reason: "one less, and etcd loses its majority",
-        remedy: "bring the others back before anything else is done to a server"
+        "no etcd member can restart without losing quorum: \(counted)",
+        reason: "one more failure would stop etcd",
+        remedy: "recover the unhealthy members before you change any other server"
           + (unreachable.isEmpty ? "" : "; \(LostServers.removal(of: unreachable))"))
     }
     guard etcd.voters == 2, reading.cluster.servers.count == 2 else { return nil }
     return Diagnostic(
-      "two voters tolerate no failure", reason: "the majority of two is two",
-      remedy: "have one server or three", severity: .warning)
+      "an etcd cluster with two members cannot tolerate a failure",
+      reason: "quorum requires both members",
+      remedy: "use one server or three", severity: .warning)
   }
 
   private var clusterProblems: [Diagnostic] {
@@ -119,24 +126,28 @@ extension HealthChecks {
       let (reason, remedy): (String, String)
       if !check.canSign {
         (reason, remedy) = (
-          "its curl is older than 7.87, and cannot sign for S3", "update curl there"
+          "its curl is older than 7.87 and cannot sign S3 requests", "upgrade curl on the host"
         )
       } else if check.fingerprint == nil {
-        reason = "it was not told where that is written"
+        reason = "the location of the record is not configured on the host"
         remedy =
-          "apply playbooks with helix.infra.k3s; cluster.yaml must have etcd-s3-access-key and"
-          + " etcd-s3-secret-key"
+          "set etcd-s3-access-key and etcd-s3-secret-key in cluster.yaml, then apply a playbook"
+          + " with the role helix.infra.k3s"
       } else if check.isOutdated {
-        reason = "its check does not detect a missing or outdated cluster record"
-        remedy = "apply playbooks with helix.infra.k3s, which updates the check without a restart"
+        reason =
+          "its active-site check is an old version that does not detect a missing or outdated record"
+        remedy =
+          "apply a playbook with the role helix.infra.k3s to update the check without a restart"
       } else if let failure = check.failure {
-        (reason, remedy) = (failure, "see that it reaches S3, and that its clock is right")
+        (reason, remedy) = (
+          failure, "check that the host can reach S3 and that its clock is correct"
+        )
       } else {
         return nil
       }
       return Diagnostic(
-        "\(server.host) cannot read where the cluster lives",
-        reason: "\(reason); after a failover k3s would start there", remedy: remedy,
+        "\(server.host) cannot read the active site from the cluster record",
+        reason: "\(reason); k3s could start on this host even after a failover", remedy: remedy,
         at: .host(server.host, address: server.address), severity: .warning)
     }
   }
@@ -147,19 +158,20 @@ extension HealthChecks {
     return failedUploads
       + reading.query.targets.compactMap { target in
         let name = target.name.value
-        let remedy = "see whether k3s copies them there: helix-infra etcd list"
+        let remedy = "check that k3s uploads snapshots to S3: helix-infra etcd list"
         guard let age = report.snapshot?.age else {
           // If k3s is not configured to upload snapshots, the target is not enabled yet.
           guard reading.cluster.serverSettings["etcd-s3"] != nil else { return nil }
           return Diagnostic(
-            "there is no snapshot in S3 for \(name)",
-            reason: "a failover has nothing to start from",
+            "no snapshot found in S3 for target \(name)",
+            reason: "a failover needs a snapshot to restore",
             remedy: remedy, at: .source(target.name.location), severity: .warning)
         }
         guard let limit = target.recoveryPoint, age > limit else { return nil }
         return Diagnostic(
-          "the newest snapshot in S3 is older than the rpo of \(name)",
-          reason: "it is \(age / 60) minutes old, and \(limit / 60) are allowed", remedy: remedy,
+          "the latest snapshot in S3 is older than the rpo of target \(name)",
+          reason: "it is \(age / 60) minutes old, and the limit is \(limit / 60) minutes",
+          remedy: remedy,
           at: .source(target.name.location), severity: .warning)
       }
   }
@@ -167,8 +179,9 @@ extension HealthChecks {
   private var endpoint: Diagnostic? {
     guard let endpoint = report.endpoint, endpoint.answers == false else { return nil }
     return Diagnostic(
-      "the cluster does not answer at its endpoint \(endpoint.address)",
-      reason: "servers answer at their own addresses, but users and new agents use the endpoint",
+      "the cluster endpoint \(endpoint.address) is unreachable",
+      reason:
+        "the servers respond at their own addresses, but clients and new agents need the endpoint",
       remedy: "check the virtual IP, the DNS name or the load balancer")
   }
 
@@ -176,10 +189,11 @@ extension HealthChecks {
     let bad = (report.pods?.first ?? []).filter { $0.namespace == "kube-system" && !$0.isRecent }
     guard let first = bad.first else { return nil }
     return Diagnostic(
-      "\(count(bad.count, "pod")) of kube-system \(bad.count == 1 ? "is" : "are") not ready",
+      "\(count(bad.count, "pod")) in kube-system \(bad.count == 1 ? "is" : "are") not ready",
       reason: bad.prefix(3).map { "\($0.name) \($0.reason)" }.joined(separator: ", "),
       remedy:
-        "helix-infra exec \(apiServer) -- k3s kubectl -n kube-system describe pod \(first.name)")
+        "inspect the pod: helix-infra exec \(apiServer) -- k3s kubectl -n kube-system describe pod \(first.name)"
+    )
   }
 
   var apiServer: String {
@@ -191,8 +205,8 @@ extension HealthChecks {
     report.upgradePlans.compactMap { plan in
       plan.complaint.map { complaint in
         Diagnostic(
-          "UpgradePlan \(plan.namespace)/\(plan.name) cannot resolve its release",
-          reason: complaint, remedy: "helix-infra upgrade status", severity: .warning)
+          "UpgradePlan \(plan.namespace)/\(plan.name) cannot resolve its k3s version",
+          reason: complaint, remedy: "run helix-infra upgrade status", severity: .warning)
       }
     }
   }
@@ -203,15 +217,16 @@ extension HealthChecks {
     let listed = others.prefix(5).map { "\($0.name) \($0.version ?? "")" }.joined(separator: ", ")
     let rest = others.count > 5 ? " and \(others.count - 5) more" : ""
     return Diagnostic(
-      "\(count(others.count, "node")) \(others.count == 1 ? "does" : "do") not run \(report.release)",
-      reason: listed + rest, remedy: "helix-infra plan says what would be done", severity: .warning)
+      "\(count(others.count, "node")) \(others.count == 1 ? "is" : "are") not running \(report.release)",
+      reason: listed + rest, remedy: "run helix-infra plan to preview the upgrade",
+      severity: .warning)
   }
 
   private var ownClock: Diagnostic? {
     guard let common = report.clockReference else { return nil }
     return Diagnostic(
-      "the clock here is \(abs(common)) s \(common > 0 ? "behind" : "ahead of") the hosts'",
-      reason: "they agree with each other", remedy: "set the clock of this machine",
+      "this machine's clock is \(abs(common)) s \(common > 0 ? "behind" : "ahead of") the hosts' clocks",
+      reason: "most hosts agree on the time", remedy: "synchronise this machine's clock",
       severity: .warning)
   }
 
@@ -243,16 +258,16 @@ extension HealthChecks {
     if let service = node.service, service.state != "active" { return stopped(node, service) }
     if report.status == .running, node.ready == nil {
       return Diagnostic(
-        "\(node.name) is not a node of the cluster", reason: "the API does not list it",
-        remedy: "helix-infra plan says what it needs")
+        "\(node.name) has not joined the cluster", reason: "the API does not list it as a node",
+        remedy: "run helix-infra plan to see the changes that the host needs")
     }
     if let problem = vote(node) ?? api(node) { return problem }
     guard node.ready == false else { return nil }
     return Diagnostic(
       "node \(node.name) is not ready", reason: node.reason,
       remedy: node.declared
-        ? "helix-infra exec \(node.name) -- journalctl -u \(node.service?.unit ?? "k3s") -n 50"
-        : "k3s kubectl describe node \(node.name), or delete it if it is gone for good")
+        ? "check the logs: helix-infra exec \(node.name) -- journalctl -u \(node.service?.unit ?? "k3s") -n 50"
+        : "run k3s kubectl describe node \(node.name); delete the node if it is permanently lost")
   }
 
   private func stopped(
@@ -260,41 +275,49 @@ extension HealthChecks {
   ) -> Diagnostic {
     if service.state == "activating" {
       return Diagnostic(
-        "k3s is starting on \(node.name)", reason: "it is ready once it has joined its cluster",
+        "k3s is starting on \(node.name)",
+        reason: "the service becomes active after the node joins the cluster",
         remedy:
-          "wait a minute; helix-infra exec \(node.name) -- journalctl -u \(service.unit) -n 50")
+          "wait a minute, or check the logs: helix-infra exec \(node.name) -- journalctl -u \(service.unit) -n 50"
+      )
     }
     if node.installed == nil {
       return Diagnostic(
-        "\(node.name) has no k3s", reason: "the inventory lists it as a host of the cluster",
-        remedy: "helix-infra plan, then helix-infra apply")
+        "k3s is not installed on \(node.name)",
+        reason: "the inventory lists it as a host of the cluster",
+        remedy: "run helix-infra plan, then helix-infra apply")
     }
     return Diagnostic(
-      "k3s does not run on \(node.name)",
-      reason: "systemd says that \(service.unit) is \(service.state)",
-      remedy: "helix-infra exec \(node.name) -- journalctl -u \(service.unit) -n 50")
+      "k3s is not running on \(node.name)",
+      reason: "systemd reports that \(service.unit) is \(service.state)",
+      remedy: "check the logs: helix-infra exec \(node.name) -- journalctl -u \(service.unit) -n 50"
+    )
   }
 
   private func vote(_ node: StatusReport.Node) -> Diagnostic? {
     if let etcd = node.etcd, etcd.part == .learner {
       return Diagnostic(
-        "\(node.name) does not vote yet", reason: "its etcd is a learner until it has caught up",
-        remedy: "wait; its journal says when it cannot")
+        "\(node.name) is not a voting etcd member yet",
+        reason: "it is a learner until it catches up with the leader",
+        remedy: "wait for it to catch up; if it does not, check the k3s journal on the host")
     }
     if let etcd = node.etcd, !etcd.healthy {
       return Diagnostic(
         "etcd on \(node.name) is unhealthy",
         reason: etcd.part == nil
-          ? "it does not answer on port 2381 of the host itself"
-          : "it cannot read through a leader",
-        remedy: "see that most servers run and reach each other on 2379-2380/tcp")
+          ? "etcd does not respond on local port 2381"
+          : "the member cannot complete a read through the etcd leader",
+        remedy:
+          "check that a quorum of servers is running and that they can reach each other on 2379-2380/tcp"
+      )
     }
     guard node.role == .server, report.etcd != nil, let live = reading.liveNodes[node.name],
       live.isVoter != true
     else { return nil }
     return Diagnostic(
-      "\(node.name) does not vote", reason: "the cluster lists it as no voter of etcd",
-      remedy: "helix-infra exec \(node.name) -- journalctl -u k3s -n 50")
+      "\(node.name) is not a voting etcd member",
+      reason: "the API does not list the node as a voting member",
+      remedy: "check the logs: helix-infra exec \(node.name) -- journalctl -u k3s -n 50")
   }
 
   private func api(_ node: StatusReport.Node) -> Diagnostic? {
@@ -302,15 +325,15 @@ extension HealthChecks {
       let server = reading.cluster.servers.first(where: { $0.nodeName == node.name }),
       let state = reading.hosts[server.host]?.state, !state.apiIsReady
     else { return nil }
-    let remedy = "helix-infra exec \(node.name) -- journalctl -u k3s -n 50"
+    let remedy = "check the logs: helix-infra exec \(node.name) -- journalctl -u k3s -n 50"
     guard state.failingChecks.isEmpty else {
       return Diagnostic(
         "the API on \(node.name) is not ready",
         reason: "failing checks: \(state.failingChecks.joined(separator: ", "))", remedy: remedy)
     }
     return Diagnostic(
-      "the API on \(node.name) does not answer",
-      reason: "k3s runs there, and /readyz does not say ok", remedy: remedy)
+      "the API on \(node.name) is not responding",
+      reason: "k3s is running, but /readyz does not return ok", remedy: remedy)
   }
 
   private func place(_ node: StatusReport.Node) -> Diagnostic.Place? {
@@ -347,32 +370,33 @@ extension HealthChecks {
     }
     guard !agents.isEmpty else { return nil }
     return Diagnostic(
-      "\(agents.map(\.rawValue).joined(separator: ", ")) has the CA that was replaced",
-      reason: "k3s would not start there any more with the token that names it",
-      remedy: "helix-infra apply gives it the new one")
+      "the old CA is still in use on \(agents.map(\.rawValue).joined(separator: ", "))",
+      reason: "k3s would fail to restart there, because its token contains the hash of the old CA",
+      remedy: "run helix-infra apply to switch to the new CA")
   }
 
   private var pendingAfterHooks: Diagnostic? {
     let nodes = reading.liveNodes.filter { $0.value.pendingHooks != nil }.keys.sorted()
     guard !nodes.isEmpty else { return nil }
     return Diagnostic(
-      "turns.after has not run yet for \(nodes.joined(separator: ", "))",
-      reason: "a run has ended while it was away", remedy: remedy(.node, on: nodes))
+      "rollout.hooks.after has not run yet for \(nodes.joined(separator: ", "))",
+      reason: "a run was interrupted or failed while the node was out of service",
+      remedy: remedy(.node, on: nodes))
   }
 
   private var pendingAfterAllHook: Diagnostic? {
     let nodes = reading.liveNodes.filter(\.value.hasPendingAfterAll).keys.sorted()
     guard !nodes.isEmpty else { return nil }
     return Diagnostic(
-      "turns.after-all has not run yet",
-      reason: "a run has ended before it, or a node has not come back",
+      "rollout.hooks.after-all has not run yet",
+      reason: "a run ended before the hook, or a node has not become ready again",
       remedy: remedy(.all, on: nodes))
   }
 
   private func remedy(_ mark: HookMark, on nodes: [String]) -> String {
     reading.cluster.rollout.hasCommands
-      ? "apply the playbooks of that run again: it runs when all nodes are back"
-      : "cluster.yaml does not have it any more: do by hand what it did, then"
+      ? "run apply again with the same playbooks; the hook runs when all nodes are ready"
+      : "cluster.yaml no longer defines the hook; run its commands manually, then run:"
         + " k3s kubectl annotate node \(nodes.joined(separator: " ")) \(mark.rawValue)-"
   }
 }

@@ -111,7 +111,7 @@ package struct ApplyRun: Sendable {
     do {
       let held = try await lock?.acquire()
       for holder in held?.staleHolders ?? [] {
-        ui.note("took over the lock of \(holder.description), whose process is gone\n")
+        ui.note("replaced the stale lock of \(holder.description), whose process has exited\n")
       }
       return held
     } catch let refusal as ClusterLock.AcquireError {
@@ -147,16 +147,16 @@ package struct ApplyRun: Sendable {
       throw Failure(
         .refused,
         Diagnostic(
-          "this run asks \"\(question)\", and there is no terminal",
-          reason: "a pause without a duration waits for an answer",
-          remedy: "apply it in a terminal, or give the pause its seconds"))
+          "cannot prompt for \"\(question)\" without a terminal",
+          reason: "a pause task without a duration waits for input",
+          remedy: "run apply in a terminal, or set seconds on the pause task"))
     }
     let lost = (session.project.request.lost ?? []).joined(separator: ",")
     let name = asksForClusterName ? session.project.inventory.cluster?.name.value : nil
     if !plan.pending.isEmpty, !settings.autoApprove {
       try await ui.awaitApproval(
         of: lost.isEmpty
-          ? "Apply this plan?" : "Apply this plan? \(lost) must never start again.",
+          ? "Apply this plan?" : "Apply this plan? \(lost) must never be started again.",
         typing: name ?? (lost.isEmpty ? "yes" : lost),
         otherwise: "apply a saved plan with --auto-approve")
       // A failover may have begun while the question was open.
@@ -172,16 +172,16 @@ package struct ApplyRun: Sendable {
     // Other commands operate on the whole cluster, and a saved plan does not accept `--limit`.
     let canLimit = command == "apply" && !isSaved
     let limit = canLimit ? plan.limitWithoutRefusals(settings.request.limit) : nil
-    let advice = limit.map { " The other hosts can go on with: --limit '\($0)'" }
+    let advice = limit.map { " To apply the changes on the other hosts, add: --limit '\($0)'" }
     ui.note("Nothing was applied.\(advice ?? "")\n\n")
     throw Failure(.refused, plan.refusals)
   }
 
   private var filesHaveChanged: Diagnostic {
     Diagnostic(
-      "files of the inventory have changed since \(command) began",
-      reason: "what they change now was not approved",
-      remedy: "run it again: it goes on where it is")
+      "the inventory files have changed since \(command) started",
+      reason: "the new changes have not been approved",
+      remedy: "run the command again to resume")
   }
 
   private func execute(

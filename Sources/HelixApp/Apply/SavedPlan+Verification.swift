@@ -15,9 +15,9 @@ extension SavedPlan {
         .refused,
         addresses.map { address in
           Diagnostic(
-            "\(address) would now change differently than planned",
-            reason: "something that the plan is based on has changed since",
-            remedy: "plan again, review the new plan, and apply it", at: .resource(address))
+            "saved plan is stale: \(address) now needs a different change",
+            reason: "the state that the plan is based on has changed",
+            remedy: "run plan again, then review and apply the new plan", at: .resource(address))
         })
     }
   }
@@ -29,9 +29,9 @@ extension SavedPlan {
         .refused,
         changed.map { path in
           Diagnostic(
-            "\(path) has changed since the plan was made",
-            reason: "the plan is based on its earlier content",
-            remedy: "plan again, review the new plan, and apply it")
+            "saved plan is stale: \(path) has changed",
+            reason: "the plan was created from an earlier version of the file",
+            remedy: "run plan again, then review and apply the new plan")
         })
     }
   }
@@ -44,8 +44,8 @@ extension SavedPlan {
     throw Failure(
       .refused,
       Diagnostic(
-        "this plan has been applied already", reason: "nothing of it is left to do",
-        remedy: "see when: helix-infra history"))
+        "this plan has already been applied", reason: "none of its changes are still pending",
+        remedy: "list past runs: helix-infra history"))
   }
 
   func refuseChangedFacts(

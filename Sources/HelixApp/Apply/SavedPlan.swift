@@ -51,8 +51,9 @@ extension SavedPlan {
   package static func read(path: String) throws -> SavedPlan {
     guard let data = FileManager.default.contents(atPath: path) else {
       throw invalid(
-        "there is no plan at \"\(path)\"", reason: "the file is missing or cannot be read",
-        remedy: "make one with: helix-infra plan --out \(path)")
+        "cannot read the saved plan \"\(path)\"",
+        reason: "the file does not exist or is not readable",
+        remedy: "create a plan: helix-infra plan --out \(path)")
     }
     struct Head: Decodable {
       struct Inner: Decodable { var format: Int }
@@ -63,14 +64,14 @@ extension SavedPlan {
     guard let head, head.format == formatName else {
       throw invalid(
         "\"\(path)\" is not a saved plan",
-        reason: "it does not begin with the format \"\(formatName)\"",
-        remedy: "name a file that helix-infra plan --out wrote")
+        reason: "the file is not a JSON document with the format \"\(formatName)\"",
+        remedy: "pass a file written by helix-infra plan --out")
     }
     guard head.plan.format == Plan.currentFormat else {
       throw invalid(
-        "\"\(path)\" was made by another version of helix-infra",
+        "\"\(path)\" was created by a different version of helix-infra",
         reason: "its format is \(head.plan.format); this version reads \(Plan.currentFormat)",
-        remedy: "make the plan again")
+        remedy: "run plan again")
     }
     let decoder = JSONDecoder()
     decoder.userInfo = AnyProviderChange.userInfo(accepting: Catalogue.providerChanges)
@@ -78,8 +79,8 @@ extension SavedPlan {
       return try decoder.decode(SavedPlan.self, from: data)
     } catch {
       throw invalid(
-        "\"\(path)\" is damaged", reason: "parts of the saved plan are missing or malformed",
-        remedy: "make the plan again")
+        "\"\(path)\" is corrupt", reason: "parts of the saved plan are missing or malformed",
+        remedy: "run plan again")
     }
   }
 
@@ -101,10 +102,10 @@ extension SavedPlan {
       return nil
     }
     return Diagnostic(
-      "the plan was made with another fingerprint key",
-      reason: "so it is unknown here whether the secrets have changed since",
-      remedy: "give both machines the same key file by HELIX_FINGERPRINT_KEY_FILE and plan again,"
-        + " or plan and apply in one checkout")
+      "the plan was created with a different fingerprint key",
+      reason: "without that key, helix-infra cannot check whether the secrets have changed",
+      remedy: "set HELIX_FINGERPRINT_KEY_FILE to the same key on both machines and run plan again,"
+        + " or plan and apply in the same checkout")
   }
 
   /// Returns an identifier of the key that reveals nothing about its value.
@@ -183,9 +184,9 @@ struct ChangedFact: Equatable {
   var diagnostic: Diagnostic {
     let (position, then, present) = difference
     return Diagnostic(
-      "\(fact)\(position) was \(then) when the plan was made and is \(present) now",
+      "saved plan is stale: \(fact)\(position) changed from \(then) to \(present)",
       reason: "\(address) was planned with the earlier value",
-      remedy: "plan again, review the new plan, and apply it", at: .host(host, address: nil))
+      remedy: "run plan again, then review and apply the new plan", at: .host(host, address: nil))
   }
 
   /// The two values, or their first differing line if they have several lines.
@@ -200,6 +201,6 @@ struct ChangedFact: Equatable {
     }
     let same = zip(lines[0], lines[1]).prefix { $0 == $1 }.count
     let (then, present) = (lines[0].dropFirst(same).first, lines[1].dropFirst(same).first)
-    return (", line \(same + 1),", quoted(then) ?? "not there", quoted(present) ?? "not there")
+    return (", line \(same + 1),", quoted(then) ?? "(absent)", quoted(present) ?? "(absent)")
   }
 }

@@ -24,14 +24,14 @@ struct ConnectionLog: Sendable {
         metadata: ["host": "\(host)", "address": hidden.contains(host) ? "secret" : "\(address)"])
     case .acceptedHostKey(let host, let fingerprint, let file):
       logger.warning(
-        "trusting a new host key from now on",
+        "permanently added a new host key",
         metadata: ["host": "\(host)", "key": "\(fingerprint)", "file": "\(file)"])
     case .openSSHFallback(let host, let reason):
       logger.warning(
         "connecting with the system's ssh", metadata: ["host": "\(host)", "why": "\(reason)"])
     case .notPersistent(let host, let reason):
       logger.warning(
-        "connections that use libssh2 are not kept",
+        "persistent connections are not supported with libssh2",
         metadata: ["host": "\(host)", "why": "\(reason)"])
     case .touchNeeded(let host, let key):
       logger.warning("touch your security key", metadata: ["host": "\(host)", "key": "\(key)"])

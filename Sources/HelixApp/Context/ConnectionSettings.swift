@@ -21,7 +21,8 @@ extension ConnectionSettings {
     to hosts: [Host], asking prompter: any Prompter = TerminalPrompter()
   ) async throws(Diagnostic) -> [Host] {
     let login = askPass ? try await answer(to: "login password: ", from: prompter) : nil
-    let question = login == nil ? "sudo password: " : "sudo password (empty: the login's): "
+    let question =
+      login == nil ? "sudo password: " : "sudo password (defaults to the login password): "
     let becomePassword = askBecomePass ? try await answer(to: question, from: prompter) : nil
     return hosts.map { host in
       var host = host
@@ -44,9 +45,10 @@ extension ConnectionSettings {
       switch error {
       case .nobody:
         throw Diagnostic(
-          "cannot ask for a password", reason: "there is no terminal",
-          remedy: "run it in a terminal, or set up the hosts to need no password")
-      case .declined: throw Diagnostic("no password was given")
+          "cannot prompt for a password", reason: "no terminal is available",
+          remedy:
+            "run the command in a terminal, or configure passwordless login and sudo on the hosts")
+      case .declined: throw Diagnostic("no password was entered")
       }
     }
   }

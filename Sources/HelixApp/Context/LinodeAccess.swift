@@ -41,13 +41,13 @@ extension ProviderHandler {
     ProviderHandler(for: LinodeChange.self) { change, fill in
       guard let client else {
         throw Diagnostic(
-          "there is no access to Linode", reason: "the inventory has no linode.yaml any more",
-          remedy: "plan again")
+          "cannot access the Linode API", reason: "the inventory no longer has a linode.yaml",
+          remedy: "run plan again")
       }
       switch change {
       case .create(let creation):
-        let cluster = try await fill(creation.cluster, "the machines' tags")
-        let userData = try await fill(creation.userData, "the machines' user data")
+        let cluster = try await fill(creation.cluster, "the Linodes' tags")
+        let userData = try await fill(creation.userData, "the Linodes' user data")
         for name in creation.names {
           try await client.create(
             name, from: creation.template,
@@ -67,7 +67,7 @@ func autoscalerProgram() throws(Diagnostics) -> LocalProgram? {
   guard FileManager.default.fileExists(atPath: path) else { return nil }
   guard let data = FileManager.default.contents(atPath: path) else {
     throw Diagnostics(
-      Diagnostic("\(path) cannot be read", remedy: "let yourself read it: chmod a+r \(path)"))
+      Diagnostic("cannot read \(path)", remedy: "make the file readable: chmod a+r \(path)"))
   }
   return LocalProgram(path: path, sha256: sha256(of: Array(data)))
 }

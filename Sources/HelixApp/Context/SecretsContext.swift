@@ -61,9 +61,9 @@ package struct SecretsContext {
         program.words, environment: environment.map { "\($0.key)=\($0.value)" },
         outputLimit: 1 << 20
       ).run()
-    else { throw Diagnostic("the program of \(program.variable) cannot be started") }
+    else { throw Diagnostic("cannot start the command in \(program.variable)") }
     guard ran.status == 0 else {
-      throw Diagnostic("the program of \(program.variable) ended with status \(ran.status)")
+      throw Diagnostic("the command in \(program.variable) exited with status \(ran.status)")
     }
     return ran.output
   }
@@ -162,8 +162,8 @@ extension SecretsContext {
       return .age(text)
     } catch {
       throw Diagnostic(
-        "this is not an age recipient", reason: error.reason,
-        remedy: "a recipient is a public key such as age1… or ssh-ed25519 …")
+        "invalid age recipient", reason: error.reason,
+        remedy: "use a public key such as age1… or ssh-ed25519 …")
     }
   }
 
@@ -171,14 +171,16 @@ extension SecretsContext {
     Diagnostic(
       "no recipients are configured for \(path)",
       reason: (config.map { "\($0.file) has no creation_rules" }
-        ?? "there is no .sops.yaml here or above") + ", and no recipient was named",
-      remedy: "write creation_rules into .sops.yaml, or name a recipient: --age age1…")
+        ?? "no .sops.yaml was found in this directory or its parents")
+        + ", and no recipient was specified",
+      remedy: "add creation_rules to .sops.yaml, or pass a recipient: --age age1…")
   }
 
   private func noRule(_ path: String, _ config: SOPSConfig) -> Diagnostic {
     Diagnostic(
-      "no creation rule of \(config.file) matches \(path)",
-      reason: "rules are for paths below the folder of \(config.file), the first that matches",
+      "no creation rule in \(config.file) matches \(path)",
+      reason:
+        "rules match paths relative to the directory of \(config.file), and the first match applies",
       remedy: "add a rule whose path_regex matches the path, or move the file")
   }
 }

@@ -37,8 +37,8 @@ extension SnapshotBucket {
     let head = try ask(["head-object", "--key", key], secrets)
     guard head.status == 0 else {
       throw Diagnostic(
-        "the snapshot s3://\(name)/\(key) cannot be read", reason: head.errors,
-        remedy: "check access to the bucket, or name another snapshot with --snapshot")
+        "cannot read the snapshot s3://\(name)/\(key)", reason: head.errors,
+        remedy: "check access to the bucket, or select another snapshot with --snapshot")
     }
     // These are HTTP headers, whose case depends on the store.
     let metadata = try JSONReader.read(head.output).mapping?["Metadata"]?.mapping?.entries ?? []
@@ -128,14 +128,14 @@ extension SnapshotBucket {
         .trimmingCharacters(in: .whitespacesAndNewlines)
       // A second line would be parsed as a separate setting.
       guard !value.contains(where: \.isNewline) else {
-        throw listingFailure("\(key.shown) has several lines")
+        throw listingFailure("\(key.shown) must be a single line")
       }
       text += "\(name) = \(value)\n"
     }
     do throws(SystemError) {
       return try SecretFile(Array(text.utf8))
     } catch {
-      throw listingFailure("its keys cannot be handed to aws: \(error.reason)")
+      throw listingFailure("cannot pass the S3 credentials to the aws CLI: \(error.reason)")
     }
   }
 
@@ -154,16 +154,16 @@ extension SnapshotBucket {
 
   private static func reason(_ failure: Program.Failure) -> String {
     switch failure {
-    case .cannotStart(let error): "aws cannot be started: \(error.reason)"
-    case .timedOut: "aws has not answered within 60 s"
-    case .cannotRead, .cancelled: "aws was interrupted"
+    case .cannotStart(let error): "cannot start the aws CLI: \(error.reason)"
+    case .timedOut: "timed out after 60 s waiting for the aws CLI"
+    case .cannotRead, .cancelled: "the aws CLI was interrupted"
     }
   }
 
   private func listingFailure(_ reason: String) -> Diagnostic {
     Diagnostic(
-      "the snapshots in s3://\(name)/\(folder) cannot be listed", reason: reason,
-      remedy: "the aws CLI must be installed here and have access to the bucket",
+      "cannot list the snapshots in s3://\(name)/\(folder)", reason: reason,
+      remedy: "check that the aws CLI is installed on this machine and has access to the bucket",
       severity: .warning)
   }
 }

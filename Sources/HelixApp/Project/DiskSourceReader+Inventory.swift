@@ -40,10 +40,12 @@ extension DiskSourceReader {
     guard ran.status == 0 else {
       let culprit = files.first { file in lines.contains { $0.contains("/\(file)") } }
       throw Diagnostic(
-        "ansible-inventory fails, so it is unknown which hosts there are",
-        reason: Self.cause(in: lines) ?? "its exit status is \(ran.status)",
-        remedy: "correct it until this works: ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=1 \(call)"
-          + (culprit.map { "; if \($0) lists no hosts, move it out of the folder" } ?? ""),
+        "ansible-inventory failed to list the hosts",
+        reason: Self.cause(in: lines) ?? "it exited with status \(ran.status)",
+        remedy:
+          "fix the inventory until this command succeeds: ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=1 \(call)"
+          + (culprit.map { "; if \($0) is not an inventory source, move it out of the directory" }
+            ?? ""),
         at: culprit.map { .source(SourceLocation(file: $0, line: 1, column: 1)) })
     }
     let warnings = lines.filter { $0.hasPrefix("[WARNING]: ") }.map { String($0.dropFirst(11)) }
@@ -71,14 +73,15 @@ extension DiskSourceReader {
         .run(until: .now + .seconds(Self.timeoutMinutes * 60))
     } catch Program.Failure.timedOut {
       throw Diagnostic(
-        "ansible-inventory has not ended within \(Self.timeoutMinutes) minutes",
-        reason: "so it is unknown which hosts there are",
-        remedy: "see what it waits for: \(call)")
+        "timed out after \(Self.timeoutMinutes) minutes waiting for ansible-inventory",
+        reason: "the dynamic inventory did not return its hosts",
+        remedy: "run it manually to see where it hangs: \(call)")
     } catch {
       throw Diagnostic(
-        "ansible-inventory cannot be run", reason: "it reads inventories that are programs",
+        "cannot run ansible-inventory", reason: "it is required to read a dynamic inventory",
         remedy:
-          "install it, for example: pipx install --include-deps ansible; or: apt install ansible")
+          "install Ansible, for example: pipx install --include-deps ansible; or: apt install ansible"
+      )
     }
   }
 }

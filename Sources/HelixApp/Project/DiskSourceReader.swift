@@ -57,18 +57,19 @@ package final class DiskSourceReader: SourceReader {
         .run(until: .now + .seconds(120))
     } catch {
       throw Diagnostic(
-        "\(call) cannot be run", reason: "folders with a kustomization.yaml are built by kubectl",
-        remedy: "install kubectl on this machine, or list the files of the folder")
+        "cannot run \(call)",
+        reason: "kubectl is required to build a directory with a kustomization.yaml",
+        remedy: "install kubectl on this machine, or list the directory's files individually")
     }
     let errors = String(decoding: ran.errors, as: UTF8.self)
       .trimmingCharacters(in: .whitespacesAndNewlines)
-    guard ran.status == 0 else { throw Diagnostic("\(call) fails", reason: errors) }
+    guard ran.status == 0 else { throw Diagnostic("\(call) failed", reason: errors) }
     let text = String(decoding: ran.output, as: UTF8.self)
     guard text.contains(where: { !$0.isWhitespace }) else {
       throw Diagnostic(
-        "\(call) prints no object",
-        reason: "generators that are programs of their own do not run there",
-        remedy: "write what it should print into a file, and list that")
+        "\(call) produced no objects",
+        reason: "kubectl kustomize does not run external generator plugins",
+        remedy: "save the generated manifests to a file, and list that file instead")
     }
     // A remote base can change although no local file does.
     let sum = sha256(of: ran.output)
@@ -84,8 +85,8 @@ package final class DiskSourceReader: SourceReader {
     guard let bytes = try bytes(of: path) else { return nil }
     guard let text = String(validating: bytes, as: UTF8.self) else {
       throw Diagnostic(
-        "\"\(path)\" is not text", reason: "it is not valid UTF-8",
-        remedy: "save it as UTF-8, or name another file")
+        "\"\(path)\" is not a text file", reason: "it is not valid UTF-8",
+        remedy: "save it as UTF-8, or specify another file")
     }
     return text
   }
@@ -93,7 +94,8 @@ package final class DiskSourceReader: SourceReader {
   package func bytes(of path: String) throws(Diagnostic) -> [UInt8]? {
     guard let isDirectory = try isDirectory(path) else { return nil }
     guard !isDirectory else {
-      throw Diagnostic("\"\(path)\" is a folder", remedy: "name a file, or move the folder away")
+      throw Diagnostic(
+        "\"\(path)\" is a directory", remedy: "specify a file, or move the directory")
     }
     guard let data = FileManager.default.contents(atPath: path) else {
       throw Self.unreadable(path, code: access(path, R_OK) == 0 ? EIO : errno)
@@ -116,9 +118,9 @@ package final class DiskSourceReader: SourceReader {
       let bytes = withUnsafeBytes(of: &entry.pointee.d_name) { Array($0.prefix { $0 != 0 }) }
       guard let name = String(validating: bytes, as: UTF8.self) else {
         throw Diagnostic(
-          "a name in \"\(folder)\" is not UTF-8",
+          "a file name in \"\(folder)\" is not valid UTF-8",
           reason: "\(String(decoding: bytes, as: UTF8.self)) could not be read",
-          remedy: "rename it")
+          remedy: "rename the file")
       }
       if name != ".", name != ".." { names.append(name) }
       errno = 0
@@ -137,14 +139,14 @@ package final class DiskSourceReader: SourceReader {
     guard lstat(path, &status) == 0 else { return nil }
     let target = try? FileManager.default.destinationOfSymbolicLink(atPath: path)
     throw Diagnostic(
-      "\"\(path)\" cannot be read",
-      reason: "it is a link to \(target ?? "something"), which is not there",
+      "cannot read \"\(path)\"",
+      reason: "it is a symbolic link to \(target ?? "a path"), which does not exist",
       remedy: "restore that file, or remove the link")
   }
 
   private static func unreadable(_ path: String, code: Int32) -> Diagnostic {
     Diagnostic(
-      "\"\(path)\" cannot be read", reason: String(cString: strerror(code)).lowercased(),
-      remedy: "check who owns it and its mode: ls -ld \(shellQuoted(path))")
+      "cannot read \"\(path)\"", reason: String(cString: strerror(code)).lowercased(),
+      remedy: "check its owner and permissions: ls -ld \(shellQuoted(path))")
   }
 }

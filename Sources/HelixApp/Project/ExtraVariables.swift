@@ -41,7 +41,7 @@ enum ExtraVariables {
     }
     guard let text else {
       throw Diagnostics(
-        Diagnostic("there is no file \"\(file)\"", reason: "--extra-vars names it"))
+        Diagnostic("file \"\(file)\" does not exist", reason: "it was passed to --extra-vars"))
     }
     return try VariableFile.read(text, file: file, reader: reader)
   }
@@ -51,7 +51,7 @@ enum ExtraVariables {
     guard let mapping = documents.first?.mapping, documents.count == 1 else {
       throw Diagnostics(
         Diagnostic(
-          "\(file) does not hold one mapping of variables",
+          "\(file) must contain exactly one mapping of variables",
           remedy: "write key: value lines, or {key: value}"))
     }
     return mapping

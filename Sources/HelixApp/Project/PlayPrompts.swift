@@ -39,7 +39,7 @@ extension VariablePrompt {
       while true {
         let answer = try await prompter.ask("\(question): ", isHidden: isPrivate)
         if isConfirmed {
-          let again = try await prompter.ask("\(question), once more: ", isHidden: isPrivate)
+          let again = try await prompter.ask("confirm \(question): ", isHidden: isPrivate)
           guard answer == again else { continue }
         }
         let text = String(decoding: answer.reveal(), as: UTF8.self)
@@ -47,9 +47,9 @@ extension VariablePrompt {
       }
     } catch {
       throw Diagnostic(
-        "a play asks for \"\(name)\"",
-        reason: error == .nobody ? "there is no terminal" : "no answer was given",
-        remedy: "give it on the command line: -e \(name)=…")
+        "no value for the vars_prompt variable \"\(name)\"",
+        reason: error == .nobody ? "no terminal is available" : "no value was entered",
+        remedy: "set it on the command line: -e \(name)=…")
     }
   }
 }

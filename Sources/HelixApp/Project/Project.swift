@@ -146,7 +146,7 @@ package struct Project {
       throw Diagnostics(
         Diagnostic(
           "--tags \"\(request.tags.joined(separator: ","))\" matches no task or role of any play",
-          remedy: "correct the tags, or leave them out"))
+          remedy: "correct the tags, or omit --tags"))
     }
   }
 
@@ -226,8 +226,8 @@ extension Project {
       }
     } catch { throw Diagnostics(error) }
     return Diagnostic(
-      "the manifests of cluster.yaml are not applied",
-      reason: "no playbook names the role \(ManifestsRole.role.name)",
+      "the manifests in cluster.yaml will not be applied",
+      reason: "no playbook includes the role \(ManifestsRole.role.name)",
       remedy: "add it to the roles of a play, after \(K3sRole.role.name)",
       at: manifests.location, severity: .warning)
   }

@@ -55,16 +55,16 @@ package struct FaultRequest {
   private static func unknownKind(_ word: String) -> Diagnostic {
     let known = SimulatedFault.Kind.allCases.map(\.rawValue)
     return Diagnostic(
-      "there is no fault kind \"\(word)\"",
-      reason: "there are: \(known.joined(separator: ", "))",
+      "unknown fault kind \"\(word)\"",
+      reason: "the valid kinds are: \(known.joined(separator: ", "))",
       remedy: suggestion(for: word, among: known))
   }
 
   private static func unreadable(_ text: String, _ part: String?) -> Diagnostic {
     Diagnostic(
-      "--fault \"\(text)\" cannot be read",
-      reason: part.map { "\"\($0)\" is none of kind=, host= and step=" } ?? "it has no kind=",
-      remedy: "write, for example, kind=lost,host=master-2,step='*#restart'")
+      "invalid --fault \"\(text)\"",
+      reason: part.map { "\"\($0)\" must start with kind=, host= or step=" } ?? "kind= is required",
+      remedy: "use key=value pairs, for example kind=lost,host=master-2,step='*#restart'")
   }
 }
 
@@ -100,7 +100,7 @@ extension FaultRequest {
   ) throws(Diagnostic) -> HostName {
     guard setup.hosts.contains(HostName(name)) else {
       throw Diagnostic(
-        "no step of the plan and no voter is on a host \"\(name)\"",
+        "host \"\(name)\" has no step in the plan and is not an etcd member",
         remedy: suggestion(for: name, among: setup.hosts.map(\.rawValue)))
     }
     return HostName(name)
@@ -119,20 +119,21 @@ extension FaultRequest {
     guard found.isEmpty else { return found }
     let names = setup.graph.steps.map(\.id.description)
     throw Diagnostic(
-      "no step of the plan matches \"\(step)\"" + (host.map { " on \($0)" } ?? ""),
-      reason: names.first.map { "steps are called like \($0)" } ?? "the plan has no steps",
-      remedy: suggestion(for: step, among: names) ?? "see them with: helix-infra graph")
+      "no step in the plan matches \"\(step)\"" + (host.map { " on \($0)" } ?? ""),
+      reason: names.first.map { "step IDs look like \($0)" } ?? "the plan has no steps",
+      remedy: suggestion(for: step, among: names) ?? "list the steps: helix-infra graph")
   }
 
   private func noStep(on host: HostName?) -> Diagnostic {
     Diagnostic(
-      host.map { "no step of the plan runs on \($0)" } ?? "the plan has no steps",
-      remedy: "name a host or a step of the plan; see them with: helix-infra graph")
+      host.map { "no step in the plan runs on \($0)" } ?? "the plan has no steps",
+      remedy: "specify a host or a step in the plan; to list them, run: helix-infra graph")
   }
 
   private var missingHost: Diagnostic {
     Diagnostic(
-      "--fault \"\(text)\" does not say where", reason: "a \(kind.rawValue) needs a host",
-      remedy: "add host=NAME, or step=GLOB for the host of a step")
+      "--fault \"\(text)\" does not specify a host",
+      reason: "kind=\(kind.rawValue) requires a host",
+      remedy: "add host=NAME, or step=GLOB to use the host of that step")
   }
 }

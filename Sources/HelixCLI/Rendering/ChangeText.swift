@@ -97,8 +97,8 @@ extension ChangeText {
     let isNew = action == .create
     for field in fields {
       guard let diff = field.diff else {
-        let after = printable(field.after ?? "nothing")
-        let before = field.before.map(printable) ?? (isNew ? nil : "nothing")
+        let after = printable(field.after ?? "(none)")
+        let before = field.before.map(printable) ?? (isNew ? nil : "(none)")
         let text = "\(printable(field.name)): " + (before.map { "\($0) -> " } ?? "") + after
         values.append(PlanLine(text, role: .field))
         continue

@@ -76,10 +76,10 @@ struct FactsText {
     return [
       (
         "login",
-        login.through.map { "\(login.user), \(login.runsAs) through \($0)" } ?? login.user
+        login.through.map { "\(login.user), becomes \(login.runsAs) with \($0)" } ?? login.user
       ),
       ("hostname", facts.hostname), ("machine-id", facts.machineID), ("boot-id", facts.bootID),
-      ("up", facts.uptime.map(span) ?? "unknown"), ("clock", clock(facts.clock)),
+      ("uptime", facts.uptime.map(span) ?? "unknown"), ("clock", clock(facts.clock)),
       ("time zone", facts.timezone ?? "unknown"),
     ]
   }
@@ -120,7 +120,7 @@ extension FactsText {
     let time = "\(UTCTime(milliseconds: Int64(clock.time) * 1000).text.prefix(19))Z"
     guard let offset = clock.offset else { return time }
     // The question was some of that time on its way.
-    guard abs(offset) > 2 else { return "\(time), as here" }
-    return "\(time), \(abs(offset)) s \(offset > 0 ? "ahead of" : "behind") here"
+    guard abs(offset) > 2 else { return "\(time), in sync with this machine" }
+    return "\(time), \(abs(offset)) s \(offset > 0 ? "ahead of" : "behind") this machine"
   }
 }

@@ -20,32 +20,36 @@ struct FailoverText {
     let start =
       isHome
       ? nil
-      : "\(counted(spec.servers, "server")) and \(counted(spec.agents, "agent")) of"
-        + " \(spec.instanceType.value) start in \(spec.region.value)"
+      : "start \(counted(spec.servers, "server")) and \(counted(spec.agents, "agent")) of type"
+        + " \(spec.instanceType.value) in \(spec.region.value)"
     let strays: [String?] = situation.straySites(except: destination).map {
-      "k3s is stopped at \($0), which is not the active site"
+      "stop k3s at \($0), which is not the active site"
     }
     var steps = strays + [start]
     switch origin {
     case .neverLeft:
       return numbered(
-        strays + ["\(place) keeps the cluster, and the machines of other places are deleted"])
-    case .ownData: steps.append("the cluster goes on at \(destination) with the data that is there")
+        strays + ["keep \(place) as the active site, and delete the instances at other sites"])
+    case .ownData:
+      steps.append("resume the cluster at \(destination) with that site's existing data")
     case .lastSnapshot:
-      steps.append("a last snapshot is saved at \(place); what is written after it is lost")
+      steps.append("save a final snapshot at \(place); data written after it will be lost")
     case .snapshot(let snapshot):
-      steps.append("what was written after \(snapshot.name) is lost: \(lost(snapshot, situation))")
+      steps.append(
+        "discard data written after snapshot \(snapshot.name), \(lost(snapshot, situation))")
     }
     if origin != .ownData, place != destination { steps.append(stopping(situation)) }
-    if case .ownData = origin {} else { steps.append("the snapshot is restored at \(destination)") }
-    if !spec.checks.isEmpty { steps.append("\(counted(spec.checks.count, "check")) must succeed") }
+    if case .ownData = origin {} else { steps.append("restore the snapshot at \(destination)") }
+    if !spec.checks.isEmpty {
+      steps.append("wait for \(counted(spec.checks.count, "health check")) to pass")
+    }
     steps.append(users(of: spec, isHome: isHome))
     let survey = situation.survey
     for other in survey.evidence.targetsWithMachines where other != destination {
-      steps.append("the machines of \(other) are deleted, with the volumes on their disks")
+      steps.append("delete the instances of \(other), including the volumes on their disks")
     }
     for other in survey.unlistedTargets where other.name != destination {
-      steps.append("any machines of \(other.name) are deleted; they could not be listed")
+      steps.append("delete any instances of \(other.name) (they could not be listed)")
     }
     return numbered(steps)
   }
@@ -58,11 +62,13 @@ struct FailoverText {
   func outline(of repair: RecordRepair) -> String {
     let site = repair.replacement.record.place
     let stops = repair.sitesToStop.map {
-      "k3s is stopped at \($0), after a snapshot if it can save one"
+      "stop k3s at \($0), after saving a snapshot if possible"
     }
-    return "Repair, because \(repair.problem.summary):\n"
+    return "The cluster record must be repaired, because \(repair.problem.summary):\n"
       + numbered(
-        ["a new record names \(site) as the active site; servers elsewhere stop when they read it"]
+        [
+          "write a new record with \(site) as the active site; servers at other sites stop when they read it"
+        ]
           + stops + ["no data is overwritten or deleted"])
   }
 
@@ -72,32 +78,32 @@ struct FailoverText {
     let all = (situation.others + [situation.newest].compactMap(\.self)).uniqued()
     let younger = all.filter { $0.saved > snapshot.saved }
     let others = younger.map {
-      "; \($0.from) has a younger one, \($0.name), \(span(age(of: $0))) old"
+      "; \($0.from) has a newer snapshot, \($0.name), \(span(age(of: $0))) old"
     }
-    return "it was saved at \(snapshot.from) \(span(age(of: snapshot))) ago\(others.joined())"
+    return "saved at \(snapshot.from) \(span(age(of: snapshot))) ago\(others.joined())"
   }
 
   private func stopping(_ situation: FailoverSituation) -> String {
     guard situation.record.place == ClusterRecord.home else {
-      return "the machines of \(situation.record.place) are stopped"
+      return "stop the instances of \(situation.record.place)"
     }
     let silent = situation.survey.home.nodes.filter { $0.unreachable != nil }.map(\.name)
-    return "k3s is stopped on all hosts at home"
+    return "stop k3s on all hosts at the primary site"
       + (silent.isEmpty
-        ? "" : " but \(nameRanges(silent, most: 5)), which cannot be reached")
+        ? "" : " except \(nameRanges(silent, most: 5)) (unreachable)")
   }
 
   private func users(of spec: AWSSpec.Target, isHome: Bool) -> String {
-    let place = isHome ? "home" : spec.name.value
+    let place = isHome ? "the primary site" : spec.name.value
     return switch spec.dns {
-    case .route53(_, let name, _): "\(name) is pointed at \(place)"
-    case .command(let command): "\(command) sends users to \(place)"
-    case nil: "nobody is sent there: aws.yaml has no dns for \(spec.name.value)"
+    case .route53(_, let name, _): "point the DNS record \(name) at \(place)"
+    case .command(let command): "run \(command) to send traffic to \(place)"
+    case nil: "leave DNS unchanged: aws.yaml does not set dns for \(spec.name.value)"
     }
   }
 
   func holder(_ run: RunIdentity) -> String {
-    "  \(run.who) works on it since \(run.started) (process \(run.pid)), and is stopped by this\n"
+    "  a run by \(run.who) (started \(run.started), process \(run.pid)) is in progress and will be stopped\n"
   }
 
   func snapshot(_ snapshot: ClusterRecord.Snapshot) -> String {
@@ -109,41 +115,44 @@ struct FailoverText {
   /// How long each phase took.
   func end(_ message: String, _ phases: [(title: String, seconds: Int)]) -> String {
     let total = phases.reduce(0) { $0 + $1.seconds }
-    let rows = phases.map { ["  \($0.title)", span($0.seconds)] } + [["  in all", span(total)]]
+    let rows = phases.map { ["  \($0.title)", span($0.seconds)] } + [["  total", span(total)]]
     return "\n\(plainTable(rows))\n\(style.paint(message, .bold))\n"
   }
 
   func drill(
     of target: String, _ phases: [(title: String, seconds: Int)], dataAge: Int
   ) -> String {
-    end("\(target) would have served after this time, with data \(span(dataAge)) old.", phases)
+    end(
+      "A failover to \(target) would have taken this long, with data \(span(dataAge)) old.", phases)
   }
 
   /// Where the cluster lives, and who may change that.
   func place(_ record: ClusterRecord) -> String {
-    var lines = ["\(record.cluster) lives at \(style.paint(record.place, .bold))"]
+    var lines = ["The active site of \(record.cluster) is \(style.paint(record.place, .bold))"]
     if let destination = record.destination, let command = record.nextCommand {
       lines[0] +=
         record.place == destination
-        ? ", and has not all of it there yet" : ", and is on its way to \(destination)"
-      lines.append("  go on with: \(command)")
+        ? "; the move to it is incomplete" : "; a move to \(destination) is incomplete"
+      lines.append("  resume with: \(command)")
     }
-    if let drill = record.drill { lines.append("  a copy of it runs at \(drill): a drill") }
+    if let drill = record.drill {
+      lines.append("  a drill is running a copy of the cluster at \(drill)")
+    }
     if let run = record.run {
       lines.append(
-        "  \(run.who) works on it since \(run.started)"
-          + (run.isGone ? ", but that run was cut off" : ""))
+        "  locked by \(run.who) since \(run.started)"
+          + (run.isGone ? ", but that run was interrupted" : ""))
     }
     return lines.map { "\($0)\n" }.joined()
   }
 
   /// What `failover status` cannot check, since it starts no machine and writes nothing.
   private static let unproven = [
-    ("unproven", "only a drill proves that:"),
-    ("", "- AWS starts the machines (permissions, quota, capacity)"),
-    ("", "- allow in aws.yaml admits this network, and the SSH login succeeds"),
+    ("untested", "run a drill to verify that:"),
+    ("", "- AWS can launch the instances (permissions, quota, capacity)"),
+    ("", "- the allow list in aws.yaml includes this network, and the SSH login succeeds"),
     ("", "- the bucket enforces conditional writes"),
-    ("", "- k3s restores the snapshot there, and the checks pass"),
+    ("", "- k3s restores the snapshot at the target, and the health checks pass"),
   ]
 
   /// One target with its stack, machines and snapshot.
@@ -151,14 +160,14 @@ struct FailoverText {
     let spec = status.target.target
     let wanted = spec.platform == .ec2 ? spec.servers + spec.agents : 0
     var lines = [("stack", status.stack)]
-    if wanted > 0 { lines.append(("machines", "\(status.machines) of \(wanted)")) }
+    if wanted > 0 { lines.append(("instances", "\(status.machines) of \(wanted)")) }
     if let snapshot = status.snapshot {
       let limit = spec.recoveryPoint.map { ", at most \(span($0)) allowed" } ?? ""
       lines.append(("snapshot", "\(snapshot.name), \(span(age(of: snapshot))) old\(limit)"))
     }
     if spec.platform == .ec2 { lines += Self.unproven }
     if status.isTokenUnproven {
-      lines.append(("", "- the token opens the snapshot, which has no token hash"))
+      lines.append(("", "- the token decrypts the snapshot, which has no token hash"))
     }
     let isReady = status.problems.allSatisfy { $0.severity != .error }
     let word =
@@ -184,8 +193,9 @@ extension FailoverText {
       outline(of: target, to: destination, situation, from: origin)
     case .recordHeld(let run): holder(run)
     case .moved(let cluster, let site, let hostsFile, let phases):
-      end("\(cluster) runs on \(site). Work with it there: -i \(hostsFile)", phases)
-    case .failedBack(let cluster, let phases): end("\(cluster) is at home again.", phases)
+      end("\(cluster) is now running at \(site). To manage it, pass -i \(hostsFile)", phases)
+    case .failedBack(let cluster, let phases):
+      end("\(cluster) is running at the primary site again.", phases)
     case .drillSnapshot(let restored): snapshot(restored)
     case .drilled(let target, let restored, let phases):
       drill(of: target, phases, dataAge: age(of: restored))

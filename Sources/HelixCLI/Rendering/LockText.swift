@@ -15,9 +15,9 @@ struct LockText {
       return "\(host)\(gap)  \(description(answer))"
     }
     if report.isMajorityUnreachable {
-      lines.append("Too few servers answered to know who holds the lock.")
+      lines.append("Too few servers are reachable to determine the lock holder.")
     } else if report.holders.isEmpty {
-      lines.append("Nobody holds the lock of cluster \(printable(cluster)).")
+      lines.append("Cluster \(printable(cluster)) is not locked.")
     }
     return lines.map { $0 + "\n" }.joined()
   }
@@ -25,22 +25,22 @@ struct LockText {
   /// Where it was taken away.
   func removed(_ hosts: [HostName]) -> String {
     "Removed the lock on \(hosts.map(\.rawValue).joined(separator: ", ")); "
-      + "its previous holder can change nothing more.\n"
+      + "the previous lock holder can make no further changes.\n"
   }
 
   private func description(_ answer: LockReport.Answer) -> String {
-    guard case .seen(let lock) = answer else { return style.paint("does not answer", .yellow) }
+    guard case .seen(let lock) = answer else { return style.paint("unreachable", .yellow) }
     guard let holder = lock.holder else { return "free" }
     let state =
       if lock.isAlive {
-        style.paint("alive", .red)
+        style.paint("active", .red)
       } else if lock.state == .live {
-        "its process is gone"
+        "stale (its process has exited)"
       } else {
         "expired"
       }
     return printable(
-      "\(holder.description), number \(holder.number), since \(span(holder.held)), "
+      "\(holder.description), lock number \(holder.number), held for \(span(holder.held)), "
         + "renewed \(span(holder.renewed)) ago: ") + state
   }
 }

@@ -18,7 +18,7 @@ package struct PlanText {
   static let width = 100
   /// So many lines of a new text are shown.
   private static let mostNewLines = 4
-  private static let isCutHint = "-v shows each host in full, with its steps"
+  private static let isCutHint = "Use -v to show every change and step for each host."
 
   let style: Style
   let detail: Detail
@@ -269,8 +269,8 @@ extension PlanText {
         .filter { $0.host != nil }.map(\.title)
     }
     let (after, ended) = (others(step.after), others(step.follows))
-    if !after.isEmpty { notes.append("waits for: \(list(after))") }
-    if !ended.isEmpty { notes.append("waits for the end of: \(list(ended))") }
+    if !after.isEmpty { notes.append("depends on: \(list(after))") }
+    if !ended.isEmpty { notes.append("runs after: \(list(ended))") }
     return indented("> \(step.title)\(place)", by: 6, .faint)
       + notes.map { indented($0, by: 8, .faint) }.joined()
   }

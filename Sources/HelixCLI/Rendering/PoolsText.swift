@@ -28,8 +28,8 @@ enum PoolsText {
   static func render(_ report: PoolReport) -> String {
     report.pools.map { pool in
       let head =
-        "\(pool.name): \(counted(pool.machines.count, "machine")) of \(pool.minimum) to"
-        + " \(pool.maximum), \(pool.type) in \(pool.region), \(dollars(pool.price)) an hour\n"
+        "\(pool.name): \(counted(pool.machines.count, "Linode")) (min \(pool.minimum), max"
+        + " \(pool.maximum)), \(pool.type) in \(pool.region), \(dollars(pool.price)) per hour\n"
       let rows = pool.machines.map { machine in
         ["  " + machine.name, machine.status, node(machine.node)]
       }
@@ -41,8 +41,8 @@ enum PoolsText {
     switch node {
     case .ready: "node ready"
     case .notReady: "node not ready"
-    case .none: "no node yet"
-    case .unknown: "node unknown: no server answers"
+    case .none: "node not registered yet"
+    case .unknown: "node status unknown: no server is reachable"
     }
   }
 }

@@ -49,7 +49,7 @@ struct RunScreen {
     case .stepWaiting(let event):
       let since = underway[event.step]?.since
       begin(event.step, event.title, event.host, now: since ?? now)
-      underway[event.step]?.detail = "waits: \(event.words)"
+      underway[event.step]?.detail = "waiting: \(event.words)"
     case .stepStarted(let event): begin(event.step, event.title, event.host, now: now)
     case .instructionStarted(let event):
       let wait = wait(event)
@@ -77,7 +77,7 @@ struct RunScreen {
     guard let instruction = steps[event.step]?.instructions.dropFirst(event.number - 1).first,
       case .wait(let wait) = instruction
     else { return nil }
-    return "until \(wait.condition), at most \(wait.timeout) s"
+    return "waiting until \(wait.condition), timeout \(wait.timeout) s"
   }
 
   private mutating func end(_ event: Event.StepEnded) {
@@ -123,7 +123,7 @@ struct RunScreen {
   }
 
   private var totals: String {
-    var parts = ["\(ended) of \(total) steps ended"]
+    var parts = ["\(ended) of \(total) steps finished"]
     let hosts = left.map { (host: $0.host, isDone: $0.steps == 0) }
     let done = hosts.filter { $0.isDone && !failed.contains($0.host) }.map(\.host)
     let broken = hosts.map(\.host).filter(failed.contains)

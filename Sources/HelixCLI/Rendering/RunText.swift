@@ -26,8 +26,8 @@ struct RunText {
     case .runStopping(let stopping):
       return stopping.atOnce
         ? "stopping now"
-        : "stopping: \(counted(stopping.running.count, "running step")) may finish;"
-          + " Ctrl-C again stops at once"
+        : "stopping: waiting for \(counted(stopping.running.count, "running step")) to finish;"
+          + " press Ctrl-C again to stop immediately"
     case .hostAsked, .hostAnswered, .runStarted, .stepWaiting, .instructionStarted, .uploading,
       .runEnded:
       return nil
@@ -53,7 +53,7 @@ extension RunText {
   /// What was done, failed and skipped, and the path of the record; what failed is told after it.
   func summary(_ summary: RunSummary, record: String) -> String {
     var lines = summary.ends.filter { $0.outcome == .interrupted }.map {
-      "interrupted \($0.step), half done"
+      "interrupted \($0.step), which may be partially applied"
     }
     let skipped = summary.ends.compactMap { end -> String? in
       guard case .skipped = end.outcome, end.host != nil else { return nil }
@@ -69,10 +69,10 @@ extension RunText {
         + " in \(Int(summary.seconds.rounded())) s. Record: \(record)")
     switch summary.verdict {
     case .done: break
-    case .interrupted: lines.append("The run was stopped. Apply again: \(Self.again)")
-    case .failed: lines.append("No step succeeded. Resolve what failed, then apply again.")
+    case .interrupted: lines.append("The run was interrupted. Run apply again: \(Self.again)")
+    case .failed: lines.append("No step succeeded. Fix the errors, then run apply again.")
     case .partlyDone where summary.failures.isEmpty: break
-    case .partlyDone: lines.append("Resolve what failed, then apply again: \(Self.again)")
+    case .partlyDone: lines.append("Fix the errors, then run apply again: \(Self.again)")
     }
     lines += [Self.rest(leftOut: summary.leftOut, rolledBackHosts: summary.rolledBackHosts)]
       .compactMap(\.self)
@@ -89,15 +89,15 @@ extension RunText {
     let others = leftOut.filter { scopes.contains($0.host) }.map(described)
     let parts = [
       rolledBackHosts.isEmpty
-        ? nil : "taken back on \(rolledBackHosts.map(\.rawValue).joined(separator: ", "))",
+        ? nil : "rolled back on \(rolledBackHosts.map(\.rawValue).joined(separator: ", "))",
       names.isEmpty
-        ? nil : "\(counted(names.count, "host")) left out: \(names.joined(separator: ", "))",
+        ? nil : "\(counted(names.count, "host")) skipped: \(names.joined(separator: ", "))",
       others.isEmpty ? nil : "changes deferred in: \(others.joined(separator: ", "))",
     ].compactMap(\.self)
     return parts.isEmpty ? nil : parts.joined(separator: "; ")
   }
 
-  private static let again = "it does only what is still missing."
+  private static let again = "it makes only the remaining changes."
 
   /// Counts names: `12 steps on master-2, 11 on each of worker-1 … worker-4`.
   private func byHost(_ names: [String]) -> String {

@@ -17,20 +17,20 @@ struct DoctorText {
   private func identities(_ reading: DoctorInput) -> String {
     let lines = reading.findings.flatMap { finding in
       finding.recipients.isEmpty
-        ? ["  \(finding.source): \(finding.problem == nil ? "nothing" : "cannot be read")"]
+        ? ["  \(finding.source): \(finding.problem == nil ? "no identities" : "cannot be read")"]
         : finding.recipients.map { "  \(finding.source): \(short($0))" }
     }
-    return "Identities of this machine\n" + (lines.isEmpty ? "  none\n" : text(lines))
+    return "Identities on this machine\n" + (lines.isEmpty ? "  none\n" : text(lines))
   }
 
   private func rules(_ reading: DoctorInput) -> String {
-    guard let config = reading.config else { return "Rules\n  there is no .sops.yaml\n" }
+    guard let config = reading.config else { return "Rules\n  no .sops.yaml found\n" }
     let lines = (config.rules ?? []).map { rule in
       let path = rule.pathPattern.map { "path_regex \"\($0.text)\"" } ?? "every path"
       let keys = rule.keyGroups.flatMap(\.keys).map { short($0.name) }
       return "  \(rule.number). \(path): \(keys.joined(separator: ", "))"
     }
-    return "Rules of \(config.file)\n" + (lines.isEmpty ? "  none\n" : text(lines))
+    return "Rules in \(config.file)\n" + (lines.isEmpty ? "  none\n" : text(lines))
   }
 
   private func files(_ reading: DoctorInput) -> String {
@@ -39,26 +39,27 @@ struct DoctorText {
     let opened = sealed.count { _, document in
       own.contains { document.isWrapped(for: .age($0)) }
     }
-    return "Files\n  \(reading.scan.count) looked at, \(sealed.count) encrypted, "
-      + "\(opened) of them for an identity of this machine\n"
+    return "Files\n  \(reading.scan.count) scanned, \(sealed.count) encrypted, "
+      + "\(opened) of them for an identity on this machine\n"
   }
 
   private func explanations(_ reading: DoctorInput) -> String {
     let lines = reading.scan.files.filter { explained.contains($0.path) }.flatMap { file in
       ["  \(file.path)"] + (file.decision?.explanation ?? []).map { "    \($0)" }
     }
-    return lines.isEmpty ? "" : "Which rule, and why\n" + text(lines)
+    return lines.isEmpty ? "" : "Rule matching\n" + text(lines)
   }
 
   private func cluster(_ cluster: ClusterKeys?) -> String {
     guard let cluster else { return "" }
     let lines = cluster.entries.map { entry in
-      let unknown = entry.unknown > 0 ? ["\(entry.unknown) unknown here"] : []
+      let unknown = entry.unknown > 0 ? ["\(entry.unknown) not found on this machine"] : []
       let keys = entry.recipients.map(short) + unknown
       return "  \(entry.namespace)/\(cluster.name) \(entry.key): "
         + (keys.isEmpty ? "no identity" : keys.joined(separator: ", "))
     }
-    return "The cluster\n" + (lines.isEmpty ? "  no Secret \(cluster.name)\n" : text(lines))
+    return "Identities in the cluster\n"
+      + (lines.isEmpty ? "  Secret \(cluster.name) does not exist\n" : text(lines))
   }
 
   private func text(_ lines: [String]) -> String { lines.map { $0 + "\n" }.joined() }
@@ -75,7 +76,7 @@ struct RotationText {
 
   func render(_ rotations: [(path: String, rotation: Rotation)]) -> String {
     let files = rotations.map { path, rotation in
-      "\(path): \(isDone ? "has" : "would get") a new data key\n"
+      "\(path): data key \(isDone ? "rotated" : "would be rotated")\n"
         + KeyChangeText.lines(rotation.change)
     }
     return files.joined() + advice(rotations.filter { !$0.rotation.change.removed.isEmpty })
@@ -90,7 +91,7 @@ struct RotationText {
       }
     }
     guard !places.isEmpty else { return "" }
-    return "\nRemoved recipients know these values; change them at their source:\n"
+    return "\nThe removed recipients could read these values; rotate each one at its source:\n"
       + places.joined()
   }
 }
@@ -105,7 +106,7 @@ enum KeyChangeText {
   static func lines(_ change: KeyChange) -> String {
     let added = change.added.map { "  + \($0.kind) \($0.name)\n" }
     let removed = change.removed.map { "  - \($0.kind) \($0.name)\n" }
-    let regrouped = change.isRegrouped ? ["  ~ the key groups are those of the rule\n"] : []
+    let regrouped = change.isRegrouped ? ["  ~ key groups changed to match the rule\n"] : []
     return (added + removed + regrouped).joined()
   }
 }

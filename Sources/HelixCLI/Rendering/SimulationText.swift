@@ -16,11 +16,11 @@ struct SimulationText {
 
   private func story(_ report: SimulationReport) -> [String] {
     let story = report.story
-    var lines = report.runs > 1 ? [style.paint("the run of seed \(story.seed)", .bold)] : []
+    var lines = report.runs > 1 ? [style.paint("run with seed \(story.seed)", .bold)] : []
     lines += story.moments.map { "  \(time($0.seconds))  \(printable($0.text))" }
     let left = story.ends.filter { $0.outcome != "done" }
     if !left.isEmpty {
-      lines += ["", style.paint("left undone", .bold)]
+      lines += ["", style.paint("steps not completed", .bold)]
       lines += left.map(line)
     }
     return lines + [""]
@@ -42,19 +42,20 @@ struct SimulationText {
   }
 
   private func voters(_ report: SimulationReport) -> String {
-    guard let fewest = report.fewestVoters else { return "No step touches a voter of etcd." }
+    guard let fewest = report.fewestVoters else { return "No step affects an etcd member." }
     let hasQuorum = fewest.up > fewest.of / 2
-    return "At worst \(fewest.up) of \(fewest.of) voters of etcd were up, so "
+    return "In the worst case, \(fewest.up) of \(fewest.of) etcd members were up, so "
       + (hasQuorum
-        ? "it kept its quorum."
-        : "it lost its quorum for a while, by the faults and not by the plan.")
+        ? "etcd kept quorum."
+        : "etcd temporarily lost quorum. The injected faults caused this, not the plan.")
   }
 
   private func verdict(_ report: SimulationReport) -> String {
-    let worst = tellsWorst ? "" : " -v tells the worst run."
+    let worst = tellsWorst ? "" : " Use -v to show the worst run."
     return report.violations.isEmpty
-      ? "No safety rule was violated: after any of these, apply again goes on.\(worst)"
-      : "\(counted(report.violations.count, "run")) violated a safety rule: do not apply this plan, and report it.\(worst)"
+      ? "No safety rule was violated: in every case, running apply again resumes the work.\(worst)"
+      : "\(counted(report.violations.count, "run")) violated a safety rule: do not apply this plan,"
+        + " and report a bug.\(worst)"
   }
 
   /// Minutes and seconds since the run began.

@@ -32,13 +32,13 @@ struct SnapshotsDocument: Encodable {
 /// Snapshots in a table.
 enum SnapshotsText {
   static func render(_ snapshots: [EtcdSnapshot], now: Int) -> String {
-    guard !snapshots.isEmpty else { return "There are no snapshots.\n" }
+    guard !snapshots.isEmpty else { return "No snapshots found.\n" }
     let rows =
       [["snapshot", "server", "size", "age", "token"]]
       + snapshots.map { snapshot in
         [
           snapshot.name, snapshot.server?.rawValue ?? "S3", size(snapshot.size),
-          age(now - snapshot.saved), snapshot.token.rawValue,
+          age(now - snapshot.saved), snapshot.token == .other ? "differs" : snapshot.token.rawValue,
         ]
       }
     return plainTable(rows)

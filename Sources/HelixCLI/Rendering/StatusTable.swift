@@ -7,11 +7,11 @@ struct StatusTable {
   /// More agents than this do not fit on a screen.
   private static let mostRows = 24
   private static let head = [
-    "node", "role", "release", "state", "etcd", "fsync", "clock", "certs", "free", "pods",
+    "node", "role", "version", "state", "etcd", "fsync", "clock", "certs", "disk free", "pods",
   ]
 
   /// Columns that are left out where every node has what it should have: 80 columns are few.
-  private static let shownIfDifferent = ["release", "clock"]
+  private static let shownIfDifferent = ["version", "clock"]
 
   let style: Style
 
@@ -37,7 +37,7 @@ struct StatusTable {
       return String(line.dropLast { $0 == " " }) + "\n"
     }
     let folded = report.nodes.count - shown.count
-    return lines.joined() + (folded > 0 ? "  and \(folded) more that are ready\n" : "")
+    return lines.joined() + (folded > 0 ? "  and \(folded) more nodes, all ready\n" : "")
   }
 
   private func painted(_ cell: Cell) -> String {
@@ -81,17 +81,17 @@ extension StatusTable {
   }
 
   private func state(_ node: StatusReport.Node, _ report: StatusReport) -> Cell {
-    if node.unreachable != nil, node.ready != true { return ("silent", .red) }
+    if node.unreachable != nil, node.ready != true { return ("unreachable", .red) }
     if let service = node.service, service.state != "active" {
-      if node.installed == nil { return ("no k3s", .red) }
+      if node.installed == nil { return ("not installed", .red) }
       return (service.state == "activating" ? "starting" : "stopped", .red)
     }
     switch node.ready {
     case true?:
-      if node.unreachable != nil { return ("ready, silent", .yellow) }
+      if node.unreachable != nil { return ("ready, unreachable", .yellow) }
       return node.cordoned ? ("cordoned", .yellow) : ("ready", .green)
     case false?: return (node.cordoned ? "not ready, cordoned" : "not ready", .red)
-    case nil: return report.status == .running ? ("no node", .red) : ("not known", nil)
+    case nil: return report.status == .running ? ("not joined", .red) : ("unknown", nil)
     }
   }
 
@@ -99,7 +99,7 @@ extension StatusTable {
     guard let etcd = node.etcd else { return ("-", nil) }
     if etcd.part == .learner { return ("learner", .red) }
     guard etcd.healthy else { return ("unhealthy", .red) }
-    return etcd.part == .leader ? ("leader", .bold) : ("voter", nil)
+    return etcd.part == .leader ? ("leader", .bold) : ("follower", nil)
   }
 
   private func fsync(_ node: StatusReport.Node) -> Cell {
@@ -130,7 +130,7 @@ extension StatusTable {
 
   private func pods(_ node: StatusReport.Node) -> Cell {
     guard let count = node.podsNotReady else { return ("-", nil) }
-    return count == 0 ? ("ready", nil) : ("\(count) not", .yellow)
+    return count == 0 ? ("ready", nil) : ("\(count) not ready", .yellow)
   }
 }
 

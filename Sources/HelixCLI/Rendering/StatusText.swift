@@ -49,9 +49,9 @@ extension StatusText {
 
   private func whole(_ report: StatusReport) -> String {
     let lines =
-      [("release", release(report))] + etcd(report.etcd) + endpoint(report.endpoint)
+      [("version", release(report))] + etcd(report.etcd) + endpoint(report.endpoint)
       + upgrades(report) + pools(report) + lock(report.lock)
-      + (report.snapshot.map { [("snapshot", "the newest in S3 is \(span($0.age)) old")] } ?? [])
+      + (report.snapshot.map { [("snapshot", "the latest in S3 is \(span($0.age)) old")] } ?? [])
     return lines.map { line in
       let gap = String(repeating: " ", count: 10 - line.name.count)
       return "  \(style.paint(line.name, .faint))\(gap)\(line.text)\n"
@@ -60,7 +60,7 @@ extension StatusText {
 
   private func release(_ report: StatusReport) -> String {
     let running = report.nodes.compactMap(\.version)
-    guard !running.isEmpty else { return "\(report.release) wanted" }
+    guard !running.isEmpty else { return "\(report.release) (desired)" }
     let same = running.count { $0 == report.release }
     let text = "\(report.release) on \(same) of \(counted(running.count, "node"))"
     return same == running.count ? text : style.paint(text, .yellow)
@@ -68,13 +68,13 @@ extension StatusText {
 
   private func etcd(_ etcd: StatusReport.Etcd?) -> [Line] {
     guard let etcd else { return [] }
-    var text = "\(etcd.well) of \(counted(etcd.voters, "voter")) healthy, "
+    var text = "\(etcd.well) of \(counted(etcd.voters, "voting member")) healthy, "
     text +=
       etcd.spare < 0
-      ? "no majority"
+      ? "quorum lost"
       : "\(etcd.spare == 0 ? "none" : "\(etcd.spare)") can restart without losing quorum"
     if etcd.well < etcd.voters { text = style.paint(text, .red) }
-    let leader = etcd.leader.map { "leader \(printable($0))" } ?? "no leader seen"
+    let leader = etcd.leader.map { "leader \(printable($0))" } ?? "no leader found"
     return [
       ("etcd", text), ("", leader + (etcd.databaseBytes.map { "; \(size($0))" } ?? "")),
     ]
@@ -84,9 +84,9 @@ extension StatusText {
     guard let endpoint else { return [] }
     let answer =
       switch endpoint.answers {
-      case true?: "answers"
-      case false?: style.paint("does not answer", .red)
-      case nil: "not known"
+      case true?: "reachable"
+      case false?: style.paint("unreachable", .red)
+      case nil: "not checked"
       }
     return [("endpoint", "\(printable(endpoint.address)) \(answer)")]
   }
@@ -94,8 +94,8 @@ extension StatusText {
   private func upgrades(_ report: StatusReport) -> [Line] {
     report.upgradePlans.enumerated().map { number, plan in
       let state = [
-        plan.version.map { "to \($0)" } ?? "release not known", "\(plan.done) done",
-        plan.applying.isEmpty ? nil : "now \(plan.applying.joined(separator: " "))",
+        plan.version.map { "to \($0)" } ?? "version unknown", "\(plan.done) done",
+        plan.applying.isEmpty ? nil : "upgrading \(plan.applying.joined(separator: " "))",
       ].compactMap(\.self).joined(separator: ", ")
       let text = printable("\(plan.namespace)/\(plan.name): \(state)")
       return (
@@ -107,7 +107,7 @@ extension StatusText {
   private func pools(_ report: StatusReport) -> [Line] {
     report.pools.enumerated().map { number, pool in
       let ready = "\(pool.ready) of \(counted(pool.nodes, "node")) ready"
-      let text = "\(pool.name): \(ready), \(pool.minimum) to \(pool.maximum) allowed"
+      let text = "\(pool.name): \(ready) (min \(pool.minimum), max \(pool.maximum))"
       let isReady = pool.ready == pool.nodes
       return (number == 0 ? "pools" : "", isReady ? text : style.paint(text, .yellow))
     }
@@ -123,9 +123,9 @@ extension StatusText {
       let text = style.paint("held for \(span(holder.held)) by \(who)", .cyan)
       guard !lock.hasMajority else { return [("lock", text)] }
       let servers = "\(lock.servers.count) of \(counted(lock.copies, "server"))"
-      return [("lock", text), ("", "on \(servers), which is no majority")]
-    case .gone: return [("lock", "left behind by \(who), whose process is gone")]
-    case .expired: return [("lock", "left behind by \(who), and expired")]
+      return [("lock", text), ("", "held on \(servers), which is not a quorum")]
+    case .gone: return [("lock", "stale: held by \(who), whose process has exited")]
+    case .expired: return [("lock", "expired: last held by \(who)")]
     }
   }
 
@@ -140,11 +140,12 @@ extension StatusText {
     let rows = components.causes.prefix(Self.shownPods).map { cause in
       let isBehind = cause.offered != nil && cause.offered != cause.revision
       let others = [
-        cause.holdsUp > 0 ? "holds up \(cause.holdsUp)" : nil,
-        isBehind ? "applied \(cause.revision ?? "nothing") of \(cause.offered ?? "")" : nil,
+        cause.holdsUp > 0 ? "blocks \(counted(cause.holdsUp, "component"))" : nil,
+        isBehind ? "applied \(cause.revision ?? "none"), source has \(cause.offered ?? "")" : nil,
       ]
       return [
-        "   ", cause.title, cause.state.rawValue, others.compactMap(\.self).joined(separator: ", "),
+        "   ", cause.title, cause.state == .working ? "progressing" : cause.state.rawValue,
+        others.compactMap(\.self).joined(separator: ", "),
       ]
       .map(printable)
     }
@@ -173,7 +174,8 @@ extension StatusText {
     let text = DiagnosticText(style: style)
     let shown = report.problems.prefix(Self.shownProblems)
     let rest = report.problems.count - shown.count
-    return text.render(Array(shown)) + (rest > 0 ? "and \(rest) more: --json has them all\n" : "")
+    return text.render(Array(shown))
+      + (rest > 0 ? "and \(rest) more; use --json to list all problems\n" : "")
   }
 }
 
@@ -186,7 +188,8 @@ struct UpgradeStatusText {
     let rows = status.nodes.map { row in
       [
         row.node, row.role, row.from, row.to ?? "-", row.isReady ? "yes" : "no",
-        row.cordoned.map { "by \($0)" } ?? "-", row.mark, row.job ?? "-", row.reason ?? "-",
+        row.cordoned.map { $0 == "somebody" ? "externally" : "by \($0)" } ?? "-",
+        row.mark == "left out" ? "skipped" : row.mark, row.job ?? "-", row.reason ?? "-",
       ].map(printable)
     }
     let lines = tableLines([header] + rows)
@@ -198,7 +201,7 @@ struct UpgradeStatusText {
   private func lastLine(_ status: UpgradeStatus) -> String {
     let done = status.nodes.count { $0.to == nil }
     let all = status.nodes.count
-    let way = status.hop == status.wanted ? "" : " on the way to \(status.wanted)"
+    let way = status.hop == status.wanted ? "" : " (final version: \(status.wanted))"
     switch status.state {
     case .done: return style.paint("Done.", .green) + " \(all) nodes run \(status.hop).\n"
     case .underWay:

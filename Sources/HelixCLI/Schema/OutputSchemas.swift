@@ -2,25 +2,27 @@ internal import HelixInventory
 
 /// The JSON Schemas of what commands print with `--json`.
 enum OutputSchemas {
-  /// For a saved plan; docs/plan-json.md describes the same.
+  /// For a saved plan; docs/reference/json-output.md describes the same.
   static let plan = JSONSchema.object([
     "format": .constant("helix-infra/plan"),
     "request": .object([
       "inventory": .string(), "playbooks": .reference("texts"), "limit?": .string(),
       "targets": .reference("texts"), "tags": .reference("texts"),
       "skipTags": .reference("texts"), "extraVariables": .reference("texts"),
-      "lost?": .reference("texts", "nodes whose machines are gone for good"),
+      "lost?": .reference("texts", "nodes that are permanently lost (--lost)"),
     ]),
     "sources": .mapping(
       of: .string(pattern: "^[0-9a-f]{64}$"),
-      "every file that was read, with its SHA-256, and a mark of the fingerprint key"),
+      "the SHA-256 of every input file, and an identifier of the fingerprint key"),
     "hosts": .reference("texts"),
-    "summary": .mapping(of: .integer(from: 0)).and(
+    "summary": .mapping(
+      of: .integer(from: 0), "the number of changes by action; heldBack counts deferred changes"
+    ).and(
       .having("create", "update", "replace", "delete", "heldBack", "refused")),
     "plan": .object([
       "format": .exactly(2), "changes": .list(of: .reference("change")),
       "graph": .list(
-        of: .reference("step"), "steps in an order in which they could be done one by one"),
+        of: .reference("step"), "the steps, in dependency order"),
       "quorum?": .reference("quorum"), "warnings": .list(of: .reference("diagnostic")),
     ]),
   ]).document(
@@ -28,31 +30,41 @@ enum OutputSchemas {
     definitions: [
       "texts": .list(of: .string()),
       "change": .object([
-        "address": .string("host/kind:name"),
+        "address": .string("the resource address, as host/type:name"),
         "action": .word(["create", "update", "replace", "delete", "none"]),
         "fields": .list(
           of: .object([
             "name": .string(), "before?": .string(), "after?": .string(),
             "diff?": .string("a unified diff"),
-          ])), "reason": .string(), "disruption?": .string("what users will notice"),
-        "bundle?": .string("what several changes install together"),
+          ])), "reason": .string(),
+        "disruption?": .string("the service interruption that the change causes"),
+        "bundle?": .string("the component that this change installs together with other changes"),
         "origin?": .word(
-          ["files", "host"], "what has changed since the last apply; absent when it is unknown"),
+          ["files", "host"],
+          """
+          where the resource changed since the last apply. files: in the inventory or playbooks; \
+          host: on the host (drift). Absent if unknown
+          """
+        ),
         "standing": .one([
-          .constant("planned"), .openObject(["heldBack": .reference("diagnostic")]),
-          .openObject(["refused": .reference("diagnostic")]),
+          .constant("planned"),
+          .openObject(["heldBack": .reference("diagnostic", "why the change is deferred")]),
+          .openObject(["refused": .reference("diagnostic", "why the change is refused")]),
         ]),
         "relied": .list(
           of: .mapping(of: .string()).and(.having("host", "fact", "summary")),
-          "the facts it is based on; apply FILE refuses when one has changed"),
+          "the facts that the change is based on; a saved plan is refused if any of them has changed"
+        ),
         "steps": .reference("texts"),
       ]),
       "quorum": .object(
         [
-          "seats": .list(of: .mapping(of: .string()).and(.having("host", "node"))),
-          "script": .string("POSIX sh that changes nothing"),
-          "patience": .integer("seconds", from: 0),
-        ], "how etcd's voters are checked before a step that needs quorum"),
+          "seats": .list(
+            of: .mapping(of: .string()).and(.having("host", "node")),
+            "the servers, with their host and node names"),
+          "script": .string("a read-only POSIX shell script"),
+          "patience": .integer("how long to wait for quorum, in seconds", from: 0),
+        ], "the etcd health check that runs before each step that needs quorum"),
       "instructions": .list(
         of: .object([
           "run?": .string(), "launch?": .openObject(), "reboot?": .openObject(),
@@ -62,25 +74,38 @@ enum OutputSchemas {
         ]).single),
       "step": .object([
         "id": .string("address#name"), "title": .string(), "host?": .string(),
-        "after": .reference("texts", "must have succeeded"),
-        "follows": .reference("texts", "must have ended"),
-        "spends?": .string(pattern: "^(voter:.+|membership|removal)$"),
-        "brings?": .string("the server whose voter is healthy once the step has succeeded"),
+        "after": .reference("texts", "steps that must succeed before this step starts"),
+        "follows": .reference(
+          "texts", "steps that must finish, successfully or not, before this step starts"),
+        "spends?": .string(
+          """
+          the step's effect on etcd. voter:HOST: it may stop the member on HOST; membership: it \
+          adds or removes a member; removal: it removes a permanently lost member
+          """,
+          pattern: "^(voter:.+|membership|removal)$"),
+        "brings?": .string("the server whose etcd member is healthy after the step succeeds"),
         "timeout": .integer("seconds", from: 1),
-        "question?": .string("what it will ask whoever applies the plan"),
+        "question?": .string("the prompt that the step shows during apply"),
         "instructions": .reference("instructions"),
-        "undo": .reference("instructions", "done when one of them has failed"),
+        "undo": .reference(
+          "instructions", "the rollback instructions, which run if an instruction fails"),
       ]),
       "diagnostic": diagnostic,
     ])
 
-  /// For one line of `apply --json`; docs/run-record.md describes the same.
+  /// For one line of `apply --json`; docs/reference/json-output.md describes the same.
   static let events = JSONSchema.openObject([
     "version?": .exactly(1), "time?": .string(),
-    "event": .word([
-      "host-asked", "host-answered", "host-silent", "run-started", "step-waiting", "step-started",
-      "instruction-started", "note", "uploading", "step-ended", "run-stopping", "run-ended",
-    ]),
+    "event": .word(
+      [
+        "host-asked", "host-answered", "host-silent", "run-started", "step-waiting", "step-started",
+        "instruction-started", "note", "uploading", "step-ended", "run-stopping", "run-ended",
+      ],
+      """
+      the event type. host-asked: fact gathering started on a host; host-answered: it finished; \
+      host-silent: the host is unreachable
+      """
+    ),
   ])
   .and(
     .all([
@@ -92,7 +117,10 @@ enum OutputSchemas {
         ]),
       when(
         "step-waiting",
-        ["step": .string(), "title": .string(), "host?": .string(), "words": .string()]),
+        [
+          "step": .string(), "title": .string(), "host?": .string(),
+          "words": .string("why the step is waiting"),
+        ]),
       when("step-started", ["step": .string(), "title": .string(), "host?": .string()]),
       when(
         "uploading",
@@ -101,27 +129,39 @@ enum OutputSchemas {
         "step-ended",
         [
           "step": .string(), "outcome": outcome, "seconds": .number(),
-          "diagnostic?": .openObject(), "blame?": .string(),
+          "diagnostic?": .openObject(),
+          "blame?": .string("the failed step that caused this step to be skipped"),
         ]),
       when(
         "run-ended",
         [
-          "verdict": .word(["done", "failed", "partly-done", "interrupted"]),
+          "verdict": .word(
+            ["done", "failed", "partly-done", "interrupted"],
+            """
+            the result of the run. done: success; failed: a step failed and none succeeded; \
+            partly-done: some changes failed or were deferred; interrupted: the run was stopped \
+            early
+            """
+          ),
           "steps": .mapping(of: .integer()), "seconds": .number(),
-          "leftOut?": .list(of: .openObject(["host": .string(), "reason?": .string()])),
-          "takenBack?": .list(of: .string()),
+          "leftOut?": .list(
+            of: .openObject(["host": .string(), "reason?": .string()]),
+            "hosts that were skipped, or whose changes were deferred"),
+          "takenBack?": .list(of: .string(), "hosts on which a change was rolled back"),
         ]),
     ])
   )
   .document(title: "helix-infra event, version 1")
 
-  /// For one line of `exec --json`; docs/exec.md describes the same.
+  /// For one line of `exec --json`; docs/reference/json-output.md describes the same.
   static let exec = JSONSchema.object([
     "host": .string(), "seconds": .number(from: 0),
-    "status?": .integer("128 + n when signal n ended it", from: 0, to: 255), "stdout?": .string(),
+    "status?": .integer(
+      "the exit status; 128 + n if signal n killed the command", from: 0, to: 255),
+    "stdout?": .string(),
     "stderr?": .string(), "truncated?": .bool("the output was truncated"),
     "unreachable?": .reference(
-      "diagnostic", "why it could not run there, or its end not be seen"),
+      "diagnostic", "why the command could not be started on the host, or its result is unknown"),
   ])
   .and(.one([.having("status", "stdout", "stderr", "truncated"), .having("unreachable")]))
   .document(
@@ -130,7 +170,7 @@ enum OutputSchemas {
       "diagnostic": diagnostic
     ])
 
-  /// For `facts --json`; docs/facts.md describes the same.
+  /// For `facts --json`; docs/reference/json-output.md describes the same.
   static let facts = JSONSchema.object([
     "format": .constant("helix-infra/facts"), "version": .exactly(1),
     "hosts": .mapping(of: .one([.reference("facts"), .reference("silence")])),
@@ -144,26 +184,29 @@ enum OutputSchemas {
       "facts": .object([
         "hostname": .string(), "machineID": .string(), "bootID": .string(),
         "system": .object([
-          "id?": .string("os-release's ID"), "version?": .string("os-release's VERSION_ID"),
-          "name": .string("os-release's PRETTY_NAME"), "kernel": .string(),
+          "id?": .string("ID in /etc/os-release"),
+          "version?": .string("VERSION_ID in /etc/os-release"),
+          "name": .string("PRETTY_NAME in /etc/os-release"), "kernel": .string(),
         ]),
         "machine": .object([
-          "architecture": .string("as uname -m has it"),
-          "virtualisation?": .string("none on bare metal"), "cpus?": .integer(from: 1),
+          "architecture": .string("the output of uname -m"),
+          "virtualisation?": .string("the output of systemd-detect-virt; none on bare metal"),
+          "cpus?": .integer(from: 1),
         ]), "memory": .reference("space"), "swap": .reference("space"),
         "rootDisk": .reference("space"),
         "network": .object([
           "addresses": .list(of: .string()),
           "interfaces": .mapping(
-            of: .list(of: .string()), "addresses with prefix lengths, but for the loopback's"),
+            of: .list(of: .string()), "addresses in CIDR notation by interface, excluding loopback"),
           "defaultRoutes": .list(
             of: .object([
-              "interface": .string(), "gateway?": .string(), "address?": .string("the host's own"),
+              "interface": .string(), "gateway?": .string(),
+              "address?": .string("the source address"),
             ])),
         ]), "uptime?": .integer("seconds", from: 0),
         "clock": .object([
-          "time": .integer("seconds since 1970"),
-          "offset?": .integer("seconds ahead of the local clock"),
+          "time": .integer("Unix time in seconds"),
+          "offset?": .integer("seconds that the host's clock is ahead of this machine's"),
         ]), "timezone?": .string(),
         "systemd?": .object(["version": .string(), "state?": .string()]),
         "k3s?": .object([
@@ -172,18 +215,22 @@ enum OutputSchemas {
           "datastore?": .word(["etcd", "sqlite"]), "etcdHealthy?": .bool(),
         ]),
         "login": .object([
-          "user": .string(), "runsAs": .string(), "through?": .word(["sudo", "doas"]),
+          "user": .string(), "runsAs": .string(),
+          "through?": .word(["sudo", "doas"], "the privilege escalation method"),
         ]),
       ]),
     ])
 
-  /// For `simulate --json`; docs/simulate.md describes the same.
+  /// For `simulate --json`; docs/guides/simulate.md describes the same.
   static let simulate = JSONSchema.object([
     "format": .constant("helix-infra/simulation"), "runs": .integer(from: 1),
-    "seed": .integer("of the first run; each next one has the next"), "steps": .integer(),
+    "seed": .integer("the seed of the first run; each later run adds 1"), "steps": .integer(),
     "outcomes": .mapping(
-      of: .integer(), "how many runs ended done, partly-done, failed and interrupted"),
-    "fewestVoters?": .mapping(of: .integer()).and(.having("up", "of")),
+      of: .integer(), "the number of runs by result: done, partly-done, failed or interrupted"),
+    "fewestVoters?": .mapping(
+      of: .integer(),
+      "the worst case for etcd. up: voting members that were running; of: all voting members"
+    ).and(.having("up", "of")),
     "violations": .list(
       of: .openObject(["seed": .integer(), "text": .string()]),
       "violated safety rules; empty when there are none"),
@@ -197,7 +244,9 @@ enum OutputSchemas {
             "outcome": outcome,
             "reason?": .string(),
           ])),
-      ], "the first run that went wrong, or the one with the fewest voters up"),
+      ],
+      "the trace of the first run that violated a safety rule, or else of the run with the fewest etcd members up"
+    ),
   ]).document(title: "helix-infra simulation")
 
   /// For `etcd list --json`.
@@ -205,10 +254,17 @@ enum OutputSchemas {
     "format": .constant("helix-infra/snapshots"), "version": .exactly(1),
     "snapshots": .list(
       of: .object([
-        "name": .string("for etcd restore"), "server?": .string("not there for one in S3"),
+        "name": .string("the name to pass to etcd restore"),
+        "server?": .string("the server that stores the snapshot; absent for a snapshot in S3"),
         "location": .string("a path on the server, or s3://…"), "bytes": .integer(from: 0),
         "saved": .string(format: "date-time"),
-        "token": .word(["matches", "other", "unknown"], "whether the token in force opens it"),
+        "token": .word(
+          ["matches", "other", "unknown"],
+          """
+          whether the current token decrypts the snapshot. matches: it does; other: the snapshot \
+          was saved with a different token; unknown: this cannot be determined
+          """
+        ),
       ]), "newest first"),
   ]).document(title: "helix-infra snapshots, version 1")
 
@@ -218,11 +274,16 @@ enum OutputSchemas {
     "pools": .list(
       of: .object([
         "name": .string(), "type": .string(), "region": .string(), "minimum": .integer(from: 0),
-        "maximum": .integer(from: 1), "hourlyCost": .number("US dollars for all its machines"),
+        "maximum": .integer(from: 1),
+        "hourlyCost": .number("the hourly cost of all Linodes in the pool, in US dollars"),
         "machines": .list(
           of: .object([
-            "name": .string("at Linode, and of its node"), "status": .string("Linode's word"),
-            "node": .word(["ready", "not-ready", "none", "unknown"]),
+            "name": .string("the label of the Linode, which is also its node name"),
+            "status": .string("the status that the Linode API reports"),
+            "node": .word(
+              ["ready", "not-ready", "none", "unknown"],
+              "the status of the Kubernetes node. none: it has not registered yet; unknown: no server is reachable"
+            ),
           ])),
       ])),
   ]).document(title: "helix-infra pools, version 1")
@@ -234,9 +295,15 @@ enum OutputSchemas {
   ])
 
   /// How a step ended.
-  private static let outcome = JSONSchema.word([
-    "done", "failed", "skipped", "interrupted", "not-begun",
-  ])
+  private static let outcome = JSONSchema.word(
+    [
+      "done", "failed", "skipped", "interrupted", "not-begun",
+    ],
+    """
+    the result of the step. done: it succeeded; skipped: a step that it depends on failed; \
+    not-begun: the run was stopped before the step started
+    """
+  )
 
   /// What an event of one kind has besides.
   private static func when(_ event: String, _ properties: [String: JSONSchema]) -> JSONSchema {

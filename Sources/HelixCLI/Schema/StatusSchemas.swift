@@ -1,78 +1,111 @@
 internal import HelixInventory
 
 extension OutputSchemas {
-  /// For `status --json`; docs/status.md describes the same.
+  /// For `status --json`; docs/reference/json-output.md describes the same.
   static let status = JSONSchema.object([
     "format": .constant("helix-infra/status"), "version": .exactly(1),
-    "healthy": .bool("whether no problem is an error"), "cluster": .string(),
-    "standing": .word(["living", "asleep", "new", "unclear"]),
-    "release": .string("what the inventory wants"), "etcd?": .reference("etcd"),
-    "endpoint?": .object(["address": .string(), "answers?": .bool()]),
+    "healthy": .bool("true if no problem has the severity error"), "cluster": .string(),
+    "standing": .word(
+      ["living", "asleep", "new", "unclear"],
+      """
+      the state of the cluster. living: running; asleep: stopped, with its data still on disk; \
+      new: not created yet; unclear: the servers are unreachable or report conflicting states
+      """
+    ),
+    "release": .string("the k3s version that the inventory specifies"), "etcd?": .reference("etcd"),
+    "endpoint?": .object([
+      "address": .string(), "answers?": .bool("whether the API is reachable at this address"),
+    ]),
     "nodes": .list(of: .reference("node")), "upgradePlans": .list(of: .reference("upgradePlan")),
     "snapshot?": .object(
-      ["saved": .integer("seconds since 1970"), "age": .integer("seconds", from: 0)],
-      "the newest snapshot in S3 that the token opens; only with failover targets"),
+      ["saved": .integer("Unix time in seconds"), "age": .integer("seconds", from: 0)],
+      "the latest snapshot in S3 that the token decrypts; absent without failover targets"),
     "pools?": .list(
       of: .object([
         "name": .string(), "nodes": .integer(from: 0), "ready": .integer(from: 0),
         "minimum": .integer(from: 0), "maximum": .integer(from: 1),
-      ]), "the pools of linode.yaml; absent without any"),
+      ]), "the node pools in linode.yaml; absent if there are none"),
     "components?": .object(
       [
         "total": .integer(from: 1), "ready": .integer(from: 0),
         "causes": .list(
           of: .object([
             "kind": .string(), "namespace": .string(), "name": .string(),
-            "state": .word(["failed", "working", "suspended"]), "message": .string(),
-            "holdsUp": .integer("how many others are not ready because of it", from: 0),
-            "revision?": .string("what is applied"), "offered?": .string("what its source has"),
-          ]), "what is not ready by itself, the worst first"),
-      ], "what Flux and k3s's helm-controller install; absent without any"),
+            "state": .word(
+              ["failed", "working", "suspended"], "working: still reconciling or being retried"),
+            "message": .string(),
+            "holdsUp": .integer("the number of components that this one blocks", from: 0),
+            "revision?": .string("the applied revision"),
+            "offered?": .string("the latest revision of its source"),
+          ]),
+          "the root causes: components that are not ready and are not blocked by another, most severe first"
+        ),
+      ], "the components that Flux and the k3s Helm controller install; absent if there are none"),
     "clockReference?": .integer(
-      "seconds that the hosts, agreeing with each other, are ahead of local time"),
+      "seconds that the hosts' clocks are ahead of this machine's, if most hosts agree on an offset"
+    ),
     "pods?": .object([
       "notReady": .integer(from: 0), "first": .list(of: .reference("pod"), upTo: 200),
     ]),
     "lock?": .object(
       [
-        "state": .word(["free", "live", "gone", "expired"]), "holder?": .reference("holder"),
+        "state": .word(
+          ["free", "live", "gone", "expired"],
+          """
+          free: not locked; live: held by a run; gone: the holder's process on this machine has \
+          exited; expired: the holder did not renew the lock in time
+          """
+        ), "holder?": .reference("holder"),
         "servers": .list(of: .string()),
-        "copies": .integer("how many servers there are", from: 1),
-      ], "absent when too few servers say"), "problems": .list(of: .reference("diagnostic")),
+        "copies": .integer("the total number of servers", from: 1),
+      ], "the cluster lock; absent if too few servers are reachable"),
+    "problems": .list(of: .reference("diagnostic")),
   ]).document(
     title: "helix-infra status, version 1",
     definitions: [
       "diagnostic": diagnostic,
       "holder": holder, "bytes": .integer("bytes", from: 0),
       "etcd": .object([
-        "voters": .integer(from: 1), "well": .integer(from: 0),
-        "spare": .integer("how many can restart without losing quorum; below 0: no majority"),
+        "voters": .integer("the number of voting members", from: 1),
+        "well": .integer("the number of healthy voting members", from: 0),
+        "spare": .integer(
+          "the number of members that can restart without losing quorum; negative if quorum is lost"
+        ),
         "leader?": .string(), "databaseBytes?": .reference("bytes"),
       ]),
       "node": .object([
         "name": .string(), "role": .word(["server", "agent"]),
-        "declared": .bool("whether the inventory has it"),
-        "pool?": .string("the pool that its machine is of"),
-        "unreachable?": .reference("diagnostic"), "version?": .string("what its kubelet reports"),
-        "installed?": .string("what is on its disk"),
+        "declared": .bool("whether the node is in the inventory"),
+        "pool?": .string("the node pool that the node belongs to"),
+        "unreachable?": .reference("diagnostic"),
+        "version?": .string("the k3s version that the kubelet reports"),
+        "installed?": .string("the version of the k3s binary on disk"),
         "service?": .object([
-          "unit": .string(), "state": .string("systemd's word"), "restarts?": .integer(from: 0),
-        ]), "ready?": .bool("as the cluster sees it"), "reason?": .string(),
+          "unit": .string(),
+          "state": .string("the unit's state in systemd, such as active or failed"),
+          "restarts?": .integer(from: 0),
+        ]), "ready?": .bool("whether the node is Ready in Kubernetes"), "reason?": .string(),
         "pressures": .list(of: .string()), "cordoned": .bool(), "cordonedBy?": .string(),
         "etcd?": .object([
-          "part?": .word(["leader", "follower", "learner"]), "healthy": .bool(),
+          "part?": .word(["leader", "follower", "learner"], "the member's role in etcd"),
+          "healthy": .bool(),
           "fsync99Milliseconds?": .number(from: 0), "leaderChanges?": .integer(from: 0),
           "databaseBytes?": .reference("bytes"), "quotaBytes?": .reference("bytes"),
-        ]), "clockOffset?": .integer("seconds ahead of the local clock"),
+        ]), "clockOffset?": .integer("seconds that the host's clock is ahead of this machine's"),
         "certificate?": .object(
-          ["file": .string(), "ends": .integer("seconds since 1970"), "days": .integer()],
-          "the one that ends first"),
+          [
+            "file": .string(), "ends": .integer("the expiry, as Unix time in seconds"),
+            "days": .integer("days until expiry; negative if expired"),
+          ],
+          "the certificate that expires first"),
         "disk?": .object(["total": .reference("bytes"), "free": .reference("bytes")]),
         "podsNotReady?": .integer(from: 0),
       ]),
       "upgradePlan": .object([
-        "namespace": .string(), "name": .string(), "version?": .string("an image's tag"),
-        "applying": .list(of: .string()), "done": .integer(from: 0), "complaint?": .string(),
+        "namespace": .string(), "name": .string(),
+        "version?": .string("the target version, as an image tag"),
+        "applying": .list(of: .string()), "done": .integer(from: 0),
+        "complaint?": .string("why the target version cannot be resolved"),
       ]),
       "pod": .object([
         "namespace": .string(), "name": .string(), "ready": .string(), "reason": .string(),
@@ -80,13 +113,20 @@ extension OutputSchemas {
       ]),
     ])
 
-  /// For `upgrade status --json`; docs/upgrades.md describes the same.
+  /// For `upgrade status --json`; docs/guides/upgrade.md describes the same.
   static let upgradeStatus = JSONSchema.object([
     "format": .constant("helix-infra/upgrade-status"), "version": .exactly(1),
-    "state": .word(["done", "under-way", "stuck"]), "strategy": .word(["controller", "ssh"]),
-    "wanted": .string("the release in the end, or a channel's URL"),
+    "state": .word(
+      ["done", "under-way", "stuck"],
+      """
+      under-way: some nodes are not upgraded or not ready yet; stuck: the upgrade cannot continue \
+      without intervention
+      """
+    ), "strategy": .word(["controller", "ssh"]),
+    "wanted": .string("the final k3s version, or the URL of a release channel"),
     "hop": .string(
-      "the release of this hop, or unknown; of a channel in an image tag's spelling"),
+      "the k3s version of the current upgrade stage, or unknown; for a channel, it is formatted as an image tag"
+    ),
     "controller?": .string("the controller's image"), "nodes": .list(of: .reference("node")),
     "problems": .list(of: .reference("diagnostic")),
   ]).document(
@@ -94,16 +134,31 @@ extension OutputSchemas {
     definitions: [
       "node": .object([
         "node": .string(), "role": .word(["server", "agent"]),
-        "from": .string("what its kubelet reports"),
-        "to?": .string("absent when it runs the hop's release"), "isReady": .bool(),
-        "cordoned?": .word(["helix-infra", "upgrade", "failed upgrade", "somebody"]),
-        "mark": .word(["done", "waiting", "held", "left out", "-"]), "job?": .string(),
+        "from": .string("the k3s version that the kubelet reports"),
+        "to?": .string(
+          "the version to upgrade to; absent if the node already runs the version in hop"),
+        "isReady": .bool(),
+        "cordoned?": .word(
+          ["helix-infra", "upgrade", "failed upgrade", "somebody"],
+          """
+          what cordoned the node. upgrade: a running upgrade job; failed upgrade: a job that \
+          failed; somebody: a user or another tool
+          """
+        ),
+        "mark": .word(
+          ["done", "waiting", "held", "left out", "-"],
+          """
+          the node's state in the UpgradePlan. done: upgraded; waiting: not upgraded yet; held: \
+          paused by helix-infra until the rollout reaches it; left out: excluded by a label that \
+          helix-infra did not set; -: no upgrade is needed
+          """
+        ), "job?": .string(),
         "reason?": .string(),
       ]),
       "diagnostic": diagnostic,
     ])
 
-  /// For `unlock --json`; docs/locking.md describes the same.
+  /// For `unlock --json`; docs/design/locking.md describes the same.
   static let lock = JSONSchema.object([
     "format": .constant("helix-infra/lock"), "version": .exactly(1), "cluster": .string(),
     "servers": .list(of: .reference("server")),
@@ -116,8 +171,13 @@ extension OutputSchemas {
         "host": .string(),
         "state": .word(
           ["free", "live", "gone", "expired", "silent"],
-          "gone: its process, on the local machine, has ended"), "holder?": .reference("holder"),
-        "removed": .bool("whether the copy was taken away"),
+          """
+          free: not locked; live: held by a run; gone: the holder's process on this machine has \
+          exited; expired: the holder did not renew the lock in time; silent: the server is \
+          unreachable
+          """
+        ), "holder?": .reference("holder"),
+        "removed": .bool("whether the lock was removed from this server"),
         "unreachable?": .reference("diagnostic"),
       ])
       .and(
@@ -133,12 +193,15 @@ extension OutputSchemas {
 
   /// Who holds the lock.
   private static let holder = JSONSchema.object([
-    "number": .integer("higher than any run's before", from: 0), "run": .string(),
-    "user": .string(), "host": .string("the machine that the run is on"),
+    "number": .integer("the fencing token, which is higher than that of any earlier run", from: 0),
+    "run": .string(),
+    "user": .string(), "host": .string("the machine on which the run was started"),
     "pid": .integer(from: 0), "command": .string(),
-    "started": .string("by that machine's clock; for people"),
-    "heldSeconds": .integer("by the server's uptime", from: 0),
-    "renewedSeconds": .integer("by the server's uptime", from: 0),
+    "started": .string("the start time by that machine's clock; for display only"),
+    "heldSeconds": .integer(
+      "seconds since the lock was acquired, measured by the server's uptime", from: 0),
+    "renewedSeconds": .integer(
+      "seconds since the lock was renewed, measured by the server's uptime", from: 0),
     "timeToLiveSeconds": .integer(from: 0),
   ])
 }

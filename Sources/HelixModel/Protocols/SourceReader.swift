@@ -66,13 +66,14 @@ extension SourceReader {
   ) throws(Diagnostic) -> [UInt8]? { nil }
 
   package func inventory(of files: [String]) throws(Diagnostic) -> InventoryAnswer {
-    throw Diagnostic("\(files.joined(separator: " ")) cannot be run here")
+    throw Diagnostic(
+      "cannot run the dynamic inventory \(files.joined(separator: " ")) in this context")
   }
 
   package func isExecutable(_ path: String) -> Bool { false }
 
   package func kustomized(_ folder: String) throws(Diagnostic) -> String {
-    throw Diagnostic("\(folder) is built by kustomize, which cannot be run here")
+    throw Diagnostic("cannot run kustomize for \(folder) in this context")
   }
 
   package func bytes(of path: String) throws(Diagnostic) -> [UInt8]? {
@@ -99,8 +100,9 @@ extension SourceReader {
     guard let names = try names(in: folder) else { return nil }
     guard depth < deepest else {
       throw Diagnostic(
-        "folders are nested too deeply", reason: "a link may lead back to a folder above it",
-        remedy: "remove that link; \(deepest) levels of folders are read",
+        "directories are nested too deeply",
+        reason: "a symbolic link may point to a parent directory",
+        remedy: "remove the link; the maximum depth is \(deepest) levels",
         at: SourceLocation(file: folder))
     }
     var files: [String] = []

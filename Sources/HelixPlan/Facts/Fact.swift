@@ -144,7 +144,7 @@ package struct Observation: Sendable, Codable {
     switch hosts[host] {
     case .answered: nil
     case .unreachable(let diagnostic): diagnostic
-    case nil: Diagnostic("\(host) was not asked", at: .host(host, address: nil))
+    case nil: Diagnostic("\(host) was not queried", at: .host(host, address: nil))
     }
   }
 }
@@ -162,7 +162,7 @@ extension Fact {
   package func value(in observation: Observation, of host: HostName) throws(Diagnostic) -> Value {
     guard let answer = observation.answer(request.id, on: host) else {
       throw observation.unreachableReason(of: host)
-        ?? Diagnostic("\(host) was not asked for \(request.id)")
+        ?? Diagnostic("\(host) was not queried for \(request.id)")
     }
     return try parse(answer)
   }

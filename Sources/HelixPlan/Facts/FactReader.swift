@@ -79,7 +79,7 @@ package struct FactReader: Sendable {
     guard let answer = observation.answer(fact.request.id, on: host) else {
       throw observation.unreachableReason(of: host)
         ?? Diagnostic(
-          "\(host) was not asked for \(fact.request.id)",
+          "\(host) was not queried for \(fact.request.id)",
           reason: "the resource reads a fact that it did not list",
           at: .host(host, address: nil))
     }

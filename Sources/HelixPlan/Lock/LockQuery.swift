@@ -18,7 +18,7 @@ package enum LockQuery {
     "cluster-lock", command: script(),
     parse: { (answer) throws(Diagnostic) in
       guard answer.status == 0 else {
-        throw Diagnostic("the lock of the cluster cannot be read")
+        throw Diagnostic("cannot read the cluster lock")
       }
       return try ServerLock(answer.output)
     },

@@ -85,7 +85,7 @@ package struct ServerLock: Hashable, Sendable {
       }
     }
     guard let verdict, let state else {
-      throw Diagnostic("the server's answer about its lock is invalid")
+      throw Diagnostic("the server returned an invalid lock state")
     }
     self.verdict = verdict
     self.state = state

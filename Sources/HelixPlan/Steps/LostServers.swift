@@ -10,12 +10,12 @@ package enum LostServers {
 
   /// The remedy when etcd has no quorum without the servers.
   package static func recovery(from servers: [String]) -> String {
-    "\(condition(servers)), recover etcd from a remaining server, which loses the writes that it"
+    "\(condition(servers)), recover etcd from a remaining server, which loses any writes that this server"
       + " has not received: \(command(servers))"
   }
 
   private static func condition(_ servers: [String]) -> String {
-    "if \(servers.joined(separator: ", ")) \(servers.count == 1 ? "is" : "are") gone for good"
+    "if \(servers.joined(separator: ", ")) \(servers.count == 1 ? "is" : "are") permanently lost"
   }
 
   private static func command(_ servers: [String]) -> String {

@@ -77,14 +77,14 @@ private struct ClaimCheck {
 
   var decision: QuorumTracker.Decision {
     if let apart = votes.apart {
-      return .refused("\(apart.joined(separator: " and ")) are in two clusters of etcd")
+      return .refused("\(apart.joined(separator: " and ")) belong to different etcd clusters")
     }
     // Another start could spread the damage, or end the last good copy.
     if votes.isCorrupt {
       return .refused("etcd reports that its data is corrupt (alarm CORRUPT)")
     }
     if held.contains(where: { $0.state == .running && $0.claim.cost.changesMembers }) {
-      return .refused("etcd's members are being changed\(inWork)")
+      return .refused("an etcd membership change is in progress\(inWork)")
     }
     switch claim.cost {
     case .voter(let host): return voter(host)
@@ -123,31 +123,33 @@ extension ClaimCheck {
 
   private var membership: QuorumTracker.Decision {
     guard held.allSatisfy({ $0.state != .running && $0.claim.subject == claim.subject }) else {
-      return .refused("etcd's members change only while no other step may stop a voter\(inWork)")
+      return .refused("etcd membership cannot change while another step may stop a member\(inWork)")
     }
     if !votes.isListed {
       let holders = votes.holders.filter { $0 != own }
       guard votes.voting.isEmpty, holders.isEmpty || holders.allSatisfy(isSilent) else {
-        return .refused("no server answers for the cluster, so its votes cannot be counted")
+        return .refused("no server's API is responding, so etcd quorum cannot be checked")
       }
       return .granted
     }
     if let learner = votes.learners.first(where: { $0 != own }) {
-      let name = learner == EtcdStatus.joining ? "a server that has begun to join" : learner
+      let name = learner == EtcdStatus.joining ? "a joining server" : learner
       return .refused("\(name) is still a learner, and etcd adds one member at a time")
     }
     // One that is down can be taken out while others are, too (etcd server/etcdserver/server.go,
     // mayRemoveMember); a new one joins only healthy ones.
     let isEnough = claim.cost == .removal && votes.well.count >= votes.majority
     guard isEnough || votes.unwell.allSatisfy({ $0 == own }) else {
-      return .refused("\(tally); etcd's members change only while all voters are healthy")
+      return .refused(
+        "\(tally); etcd membership can change only while all voting members are healthy")
     }
     return .granted
   }
 
   /// Before there are votes, and where there is no etcd, steps go one by one.
   private var aloneWithoutVoters: QuorumTracker.Decision {
-    held.isEmpty ? .granted : .refused("no etcd voter yet, so steps run one at a time\(inWork)")
+    held.isEmpty
+      ? .granted : .refused("etcd has no voting member yet, so steps run one at a time\(inWork)")
   }
 
   private func isSilent(_ node: String) -> Bool { votes.silent.contains(node) }
@@ -158,8 +160,8 @@ extension ClaimCheck {
 extension QuorumTracker {
   /// What people can do about a job of the cluster's own that may restart a server.
   package static let jobRemedy =
-    "see with helix-infra upgrade status what blocks the job, or delete its UpgradePlan where it is not"
-    + " wanted any more, then run apply again"
+    "run helix-infra upgrade status to see what blocks the job, or delete its UpgradePlan if it is no"
+    + " longer needed, then run apply again"
 
   /// What people can do where etcd can spare no vote.
   ///
@@ -167,11 +169,11 @@ extension QuorumTracker {
   package var remedy: String {
     if votes.isCorrupt {
       return
-        "see in the journals of k3s which member differs; the way back is a snapshot from before:"
+        "find the inconsistent member in the k3s journals, then restore an earlier snapshot; to list them:"
         + " helix-infra etcd list"
     }
     return votes.upgrading.isEmpty
-      ? "bring the unhealthy servers back, then run apply again" : Self.jobRemedy
+      ? "recover the unhealthy servers, then run apply again" : Self.jobRemedy
   }
 }
 
@@ -182,26 +184,28 @@ extension ClaimCheck {
     let names = votes.unwell.map { name in
       votes.upgrading.contains(name) ? "\(name), which an upgrade job may restart" : name
     }
-    let unwell = names.isEmpty ? "" : ", not \(names.joined(separator: " and "))"
-    return "\(well) of \(count) \(count == 1 ? "voter" : "voters") "
+    let unwell = names.isEmpty ? "" : " (not healthy: \(names.joined(separator: " and ")))"
+    return "\(well) of \(count) \(count == 1 ? "etcd member" : "etcd members") "
       + "\(well == 1 ? "is" : "are") healthy\(unwell)"
   }
 
   private func rest(_ left: Int, without whom: String) -> String {
-    "without \(whom), \(max(0, left)) would be left, but quorum is \(votes.majority)"
+    "stopping \(whom) would leave \(max(0, left)), but quorum requires \(votes.majority)"
   }
 
-  private var neverOne: String { "one can be restarted only while the other is healthy" }
+  private var neverOne: String {
+    "with two members, one can be restarted only while the other is healthy"
+  }
 
   private var inWork: String {
     let running = held.filter { $0.state == .running }
     let others = held.filter { $0.state != .running }
     var message = ""
     if !running.isEmpty {
-      message += "; \(names(of: running)) \(running.count == 1 ? "is" : "are") busy"
+      message += "; a step is in progress on \(names(of: running))"
     }
     if !others.isEmpty {
-      message += "; a step that failed may still stop \(names(of: others))"
+      message += "; a failed step may still stop \(names(of: others))"
     }
     return message
   }

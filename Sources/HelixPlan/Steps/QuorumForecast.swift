@@ -71,9 +71,9 @@ extension QuorumForecast.Refusal {
 
   private var summary: String {
     switch step.spends {
-    case .voter(let host): "restarting k3s on \(host) would stop the cluster"
-    case .membership, .removal: "etcd's members could not be changed: \(step.title)"
-    case nil: "this would stop the cluster: \(step.title)"
+    case .voter(let host): "restarting k3s on \(host) would make the cluster unavailable"
+    case .membership, .removal: "cannot safely change etcd membership: \(step.title)"
+    case nil: "this step would make the cluster unavailable: \(step.title)"
     }
   }
 }

@@ -38,7 +38,7 @@ extension StepGraph {
       for missing in waits where !known.contains(missing) {
         problems.append(
           Diagnostic(
-            "the step \(id) waits for \(missing), which is not in the plan",
+            "the step \(id) depends on \(missing), which is not in the plan",
             at: .resource(id.address)))
       }
     }
@@ -83,9 +83,9 @@ extension StepGraph {
       }
       guard let entry = path.firstIndex(of: current) else { continue }
       let cycle = rotated(Array(path[entry...]))
-      let names = (cycle + cycle.prefix(1)).map(\.description).joined(separator: " waits for ")
+      let names = (cycle + cycle.prefix(1)).map(\.description).joined(separator: " depends on ")
       problems.append(
-        Diagnostic("steps wait for each other: \(names)", at: .resource(cycle[0].address)))
+        Diagnostic("dependency cycle between steps: \(names)", at: .resource(cycle[0].address)))
     }
     return problems
   }

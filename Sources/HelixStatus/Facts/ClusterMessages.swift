@@ -33,7 +33,8 @@ struct ClusterMessages: Sendable, Hashable {
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> ClusterMessages {
     let lines = answer.output.split(separator: "\n")
     guard lines.last == "asked" else {
-      throw Diagnostic("the host did not report the state of its API", reason: "incomplete answer")
+      throw Diagnostic(
+        "the host did not report the state of its API", reason: "incomplete response")
     }
     let words = FactLines(answer.output)
     let rows = lines.map { $0.split(separator: "\t", omittingEmptySubsequences: false) }

@@ -70,7 +70,7 @@ struct HostVitals: Sendable, Hashable {
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> HostVitals {
     let lines = FactLines(answer.output)
     guard lines.has("asked") else {
-      throw Diagnostic("the host did not report its free disk space", reason: "incomplete answer")
+      throw Diagnostic("the host did not report its free disk space", reason: "incomplete response")
     }
     var restarts: [K3sNodeRole: Int] = [:]
     for line in lines.all("restarts") {

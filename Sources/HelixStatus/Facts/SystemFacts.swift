@@ -47,7 +47,7 @@ extension SystemFacts {
     let lines = FactLines(answer.output)
     guard let kernel = text(lines["kernel"]), answer.lines.last == "asked" else {
       throw Diagnostic(
-        "the host did not report its operating system", reason: "incomplete or empty answer")
+        "the host did not report its operating system", reason: "incomplete or empty response")
     }
     let disk = lines.all("disk").last.map { words(of: $0) } ?? []
     return SystemFacts(
