@@ -115,7 +115,7 @@ struct AnsibleFailure {
     if status == 127 {
       return Diagnostic(
         "ansible-playbook is not installed on this machine",
-        reason: "it runs plays that are not native: \(command.reason)",
+        reason: "it is required for plays that helix-infra cannot run natively: \(command.reason)",
         remedy:
           "install it, for example: pipx install --include-deps ansible; or: apt install ansible")
     }
@@ -125,8 +125,9 @@ struct AnsibleFailure {
     }.first
     return Diagnostic(
       first ?? "ansible-playbook failed with exit status \(status)",
-      reason: first == nil ? lines.last : "ansible-playbook does not accept it",
-      remedy: "correct it, or see the whole message with: ansible-playbook --syntax-check",
+      reason: first == nil ? lines.last : "ansible-playbook rejected the playbook",
+      remedy:
+        "correct the playbook; for the full message, run ansible-playbook --syntax-check on it",
       at: source.map { .source($0) })
   }
 

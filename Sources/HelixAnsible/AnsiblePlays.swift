@@ -56,12 +56,12 @@ package struct AnsiblePlays: Resource {
       return .unchanged(reason: "ansible-playbook would change nothing")
     }
     guard !hosts.isSubset(of: unavailable) else {
-      return .deferred(Diagnostic("Ansible can work on none of the hosts"))
+      return .deferred(Diagnostic("Ansible cannot run on any of the hosts"))
     }
     var change = ResourceChange(
       .update, reason: "run by ansible-playbook: \(command.reason)",
       steps: steps(check, without: unavailable))
-    if !check.gates.isEmpty { change.disruption = "may restart servers, one after the other" }
+    if !check.gates.isEmpty { change.disruption = "may restart servers, one at a time" }
     return .change(change)
   }
 
@@ -78,7 +78,7 @@ package struct AnsiblePlays: Resource {
     for (number, gate) in gates.enumerated() {
       steps.append(
         step(
-          "\(gate.name)-leader", "let another server than \(gate.host) lead etcd", on: gate.host,
+          "\(gate.name)-leader", "move etcd leadership away from \(gate.host)", on: gate.host,
           after: steps.suffix(1).map(\.id),
           [.run(script: "\(Self.recordPendingRestarts)\n\(EtcdLeadership.handOver)")]))
       steps.append(
@@ -90,7 +90,8 @@ package struct AnsiblePlays: Resource {
       steps.append(
         step(
           "\(gate.name)-settled",
-          "wait until \(gate.host) is back, and the others are past a change of etcd's leader",
+          "wait until \(gate.host) is up and the other servers have recovered from"
+            + " any etcd leader change",
           on: gate.host, after: steps.suffix(1).map(\.id),
           [.wait(Self.noPendingRestart), .wait(EtcdLeadership.settled)],
           timeout: Self.noPendingRestart.timeout + 120))
@@ -110,7 +111,7 @@ package struct AnsiblePlays: Resource {
     """
   /// Waits for a reboot that a task left pending, for example with `shutdown -r +1` or `poll: 0`.
   private static let noPendingRestart = Wait(
-    "it is up, and no restart is ahead",
+    "the host is up and no reboot is pending",
     script: """
       \(pendingRestarts)
       : >>\(restarts)
@@ -154,11 +155,13 @@ private struct AnsibleTask: Resource {
       .change(
         ResourceChange(
           .update, fields: task.fields,
-          reason: "Ansible changes it", steps: []))
-    case .ran: .unchanged(reason: "the plan has run it, since it changes nothing")
+          reason: "Ansible check mode reports a change", steps: []))
+    case .ran: .unchanged(reason: "task is read-only and already ran during the plan")
     case .runs: .change(ResourceChange(.update, reason: appendingReason("will run"), steps: []))
     case .unknown:
-      .change(ResourceChange(.update, reason: appendingReason("decided during the run"), steps: []))
+      .change(
+        ResourceChange(
+          .update, reason: appendingReason("result is known only during apply"), steps: []))
     case .unreachable:
       .deferred(
         Diagnostic(
@@ -167,7 +170,8 @@ private struct AnsibleTask: Resource {
     case .python:
       .deferred(
         Diagnostic(
-          "there is no Python on \(task.host)", reason: "Ansible needs it on every host",
+          "Python is not installed on \(task.host)",
+          reason: "Ansible requires Python on every managed host",
           remedy:
             "install it: helix-infra exec \(task.host) --become -- apt-get install -y python3",
           at: .host(task.host, address: nil)))

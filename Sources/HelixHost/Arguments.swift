@@ -43,7 +43,7 @@ package struct Arguments {
   /// Returns a required string argument, which must not be empty.
   package func required(_ name: String) throws(Diagnostics) -> String {
     guard let text = text(name), !text.isEmpty else {
-      throw error(in: name, "\"\(name)\" is empty", remedy: "give it a value")
+      throw error(in: name, "\"\(name)\" must not be empty", remedy: "set a value")
     }
     return text
   }
@@ -68,7 +68,7 @@ package struct Arguments {
     guard let permissions = text.flatMap(FilePermissions.init) else {
       throw error(
         in: name, "\"\(self.text(name) ?? "")\" is not a supported file mode",
-        remedy: "write four octal digits in quotation marks, for example \"0644\", or symbols as in"
+        remedy: "use four octal digits in quotes, such as \"0644\", or a symbolic mode such as"
           + " \"u=rw,go=r\"")
     }
     return permissions
@@ -80,14 +80,15 @@ package struct Arguments {
     guard path.hasPrefix("/"), !path.utf8.contains(where: { $0 == 0 || $0 == 10 || $0 == 13 })
     else {
       throw error(
-        in: name, "\"\(path)\" is not an absolute path", remedy: "begin it with /",
+        in: name, "\"\(path)\" is not an absolute path", remedy: "start the path with /",
         delegation: path.hasPrefix("~") || path.contains("$") ? .always : .never)
     }
     let names = path.split(separator: "/")
     guard !names.contains("."), !names.contains("..") else {
       throw error(
-        in: name, "\"\(path)\" contains . or ..", reason: "its target depends on links",
-        remedy: "write the path without them", delegation: .always)
+        in: name, "\"\(path)\" contains . or ..",
+        reason: "the resolved path would depend on symlinks",
+        remedy: "remove the . and .. components from the path", delegation: .always)
     }
     return "/" + names.joined(separator: "/")
   }

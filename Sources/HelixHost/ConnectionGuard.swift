@@ -41,7 +41,7 @@ enum ConnectionGuard {
     return [
       .run(
         script: """
-          # keep \(path), in case the host is cut off
+          # back up \(path) for lockout protection
           umask 077
           if [ ! -d \(copy) ]; then
             mkdir -p \(copy).new
@@ -106,7 +106,7 @@ enum ConnectionGuard {
     let start = Instruction.run(
       titled: "start the rollback timer for \(path)", timer.starting(toRestore: path))
     return Step(
-      step.id, title: "\(step.title), and log in again", on: host, after: step.after,
+      step.id, title: "\(step.title) and verify SSH access", on: host, after: step.after,
       [start] + step.instructions + timer.confirming(on: host, isOptional: true),
       timeout: step.timeout)
   }
@@ -125,7 +125,7 @@ enum ConnectionGuard {
           title, script: timer.starting(before: script, backups, rollback), timeout: 300,
           failures: [
             BackgroundScript.rolledBackStatus: Diagnostic(
-              "could not \(title) on \(host), which took the change back",
+              "failed to \(title) on \(host); the change was rolled back",
               remedy: "resolve the reported error, then run apply again")
           ]))
     ] + timer.confirming(on: host)

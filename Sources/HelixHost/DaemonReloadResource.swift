@@ -23,7 +23,8 @@ package struct DaemonReloadResource: TaskResource {
     guard unsupported == nil, Arguments(call).bool("daemon_reload") == true else {
       throw Diagnostics(
         Diagnostic(
-          "the task names no unit", reason: "without one, only daemon_reload: true has an effect",
+          "the task does not specify a unit",
+          reason: "without name, only daemon_reload: true is supported",
           remedy: "add name", at: call.location))
     }
   }
@@ -38,12 +39,16 @@ package struct DaemonReloadResource: TaskResource {
     parse: { answer throws(Diagnostic) in
       guard answer.status == 0 else {
         throw Diagnostic(
-          "systemd does not answer", reason: "systemctl show ended with \(answer.status)",
-          remedy: "helix-infra manages services on hosts that run systemd")
+          "cannot query systemd", reason: "systemctl show exited with status \(answer.status)",
+          remedy: "limit the task to hosts that run systemd")
       }
       return FactLines(answer.output).all("outdated").sorted()
     },
-    summary: { $0.isEmpty ? "all read" : "\($0.joined(separator: ", ")) changed since" })
+    summary: {
+      $0.isEmpty
+        ? "all units up to date"
+        : "\($0.joined(separator: ", ")) changed since the last daemon-reload"
+    })
 
   package var requiredFacts: [FactQuery] { [FactQuery(Self.fact, on: host)] }
 
@@ -54,7 +59,7 @@ package struct DaemonReloadResource: TaskResource {
     return .change(
       ResourceChange(
         .update, fields: [FieldChange("definitions", before: "outdated", after: "reloaded")],
-        reason: "\(changed) changes",
+        reason: "a change to \(changed) requires a daemon-reload",
         steps: [
           step("reload", "reload systemd's unit files", on: host, run: "systemctl daemon-reload")
         ]))

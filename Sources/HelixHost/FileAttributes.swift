@@ -57,8 +57,8 @@ struct FileAttributes: Sendable {
     guard !text.isEmpty, text.first != "-", !text.contains(where: { ":\n\r\0".contains($0) })
     else {
       throw arguments.error(
-        in: name, "\"\(text)\" cannot be the \(name) of a file",
-        remedy: "write a name or a number")
+        in: name, "\"\(text)\" is not a valid \(name)",
+        remedy: "use a name or a numeric ID")
     }
     return text
   }

@@ -9,7 +9,8 @@ package struct FileContentResource: TaskResource {
     parameters: [
       .init("src", .sourceFile(rendered: false)),
       .init("content", .textOrJSON, mayHoldSecrets: true),
-    ] + parameters, remark: "`src` or `content`; `src` may be a folder, and files of any type")
+    ] + parameters,
+    remark: "Requires `src` or `content`. `src` may be a directory or a file of any type")
 
   /// The parameters that `copy` and `template` share.
   fileprivate static let parameters: [ModuleSpec.Parameter] = [
@@ -47,15 +48,16 @@ package struct FileContentResource: TaskResource {
     location = call.location
     guard arguments.text("dest")?.hasSuffix("/") != true else {
       throw arguments.error(
-        in: "dest", "\"\(arguments.text("dest") ?? "")\" names a folder",
-        reason: "a plan must know the file it writes", remedy: "write the file's whole path")
+        in: "dest", "dest \"\(arguments.text("dest") ?? "")\" is a directory",
+        reason: "the file name must be known at plan time",
+        remedy: "set dest to the full path of the file")
     }
     bytes = call.bytes
     let encoded = bytes.map { TemplateText(Base64.encode($0)) }
     guard let text = encoded ?? arguments.templateText("content") else {
       throw Diagnostics(
         Diagnostic(
-          "the task does not say what \(path) should hold",
+          "the task does not specify the content of \(path)",
           remedy: call.module.hasSuffix("template") ? "add src" : "add src or content",
           at: call.location))
     }
@@ -66,9 +68,11 @@ package struct FileContentResource: TaskResource {
       validation.split(separator: "%s", omittingEmptySubsequences: false).count == 2
     guard hasOnePlaceholder, isPlain(path, and: "/._-+@:") else {
       throw arguments.error(
-        in: "validate", "validate must name the new file once, as %s",
-        reason: "and \(path) must be a path without blanks and signs that a shell reads",
-        remedy: "for example: validate: visudo -cf %s",
+        in: "validate", "invalid validate command",
+        reason:
+          "the command must contain %s exactly once, and \(path) must not contain spaces or"
+          + " shell metacharacters",
+        remedy: "use a command such as validate: visudo -cf %s",
         delegation: hasOnePlaceholder ? .always : .never)
     }
   }
@@ -86,7 +90,7 @@ package struct FileContentResource: TaskResource {
     var provider = seen.type == .nothing ? facts.newPackage(for: path, on: host) : nil
     if let link = facts.newLink(above: path, on: host) { (seen, provider) = (.nothing, link) }
     guard !keepsExisting || seen.type == .nothing else {
-      return .unchanged(reason: "there is one already, and force is false")
+      return .unchanged(reason: "file already exists and force is false")
     }
     // Replacing a symlink loses no data, because its target is left unchanged.
     let link = seen.type == .link ? seen.target : nil
@@ -104,7 +108,7 @@ package struct FileContentResource: TaskResource {
       ResourceChange(
         link != nil ? .replace : seen.type == .nothing ? .create : .update,
         fields: (link.map { [FieldChange("link", before: $0, after: "a file")] } ?? []) + fields,
-        reason: link != nil ? "there is a link" : reason(seen, provider),
+        reason: link != nil ? "path is a symlink" : reason(seen, provider),
         steps: [
           step("write", title, on: host, [.write(write(over: seen, mayExist: provider != nil))])
         ]))
@@ -113,22 +117,24 @@ package struct FileContentResource: TaskResource {
   private func typeConflict(_ seen: FileState) -> Diagnostic {
     Diagnostic(
       "\(path) is \(seen.type.description), not a file",
-      reason: "replacing it by a file could lose what it holds",
+      reason: "replacing it with a file could lose data",
       remedy: seen.type == .directory
-        ? "write \(path)/ to put the file into it, or name another path" : "name another path",
+        ? "set dest to \(path)/ to copy the file into the directory, or use a different path"
+        : "use a different path",
       at: .resource(address))
   }
 
   private var title: String {
-    "write \(path)" + (validation.map { ", if it passes: \($0)" } ?? "")
+    "write \(path)" + (validation.map { " (validated with: \($0))" } ?? "")
   }
 
   private func reason(_ seen: FileState, _ provider: ResourceAddress?) -> String {
-    guard seen.type == .nothing else { return "it differs" }
+    guard seen.type == .nothing else { return "file differs" }
     let kept = keeping(mayExist: provider != nil)
-    guard let provider, !kept.isEmpty else { return "there is no such file" }
+    guard let provider, !kept.isEmpty else { return "file does not exist" }
     let words = kept.map(\.rawValue).joined(separator: ", ")
-    return "there is no such file; of one that \(provider.onHost) brings, these stay: \(words)"
+    return
+      "file does not exist; if \(provider.onHost) creates it first, these are preserved: \(words)"
   }
 
   /// Returns the parts that the write preserves if the file exists by then.
@@ -176,7 +182,7 @@ package struct FileContentResource: TaskResource {
     guard shown.utf8.count <= FileState.maxDiffBytes else {
       return [FieldChange("fingerprint", before: seen.fingerprint, after: wanted)]
     }
-    let before = seen.type == .nothing ? "" : "‹other content, which stays on the host›\n"
+    let before = seen.type == .nothing ? "" : "‹current content, not read from the host›\n"
     return [FieldChange("content", diff: unifiedDiff(from: before, to: shown))]
   }
 

@@ -11,8 +11,8 @@ package struct FileState: Sendable, Hashable {
       switch self {
       case .nothing: "nothing"
       case .file: "a file"
-      case .directory: "a folder"
-      case .link: "a link"
+      case .directory: "a directory"
+      case .link: "a symlink"
       case .other: "a device, socket or pipe"
       }
     }
@@ -116,7 +116,7 @@ extension Fact where Value == FileState {
     let body = separator.map { String(output[$0.upperBound...]) }
     let lines = FactLines(String(head))
     guard let type = lines["sort"].flatMap(FileState.FileType.init) else {
-      throw unreadable(path, "the host's answer ended with status \(answer.status)")
+      throw unreadable(path, "the query exited with status \(answer.status)")
     }
     guard type != .nothing else { return .nothing }
     guard let mode = lines["mode"] else { throw unreadable(path, "stat failed") }
@@ -140,6 +140,6 @@ extension Fact where Value == FileState {
   }
 
   private static func unreadable(_ path: String, _ reason: String) -> Diagnostic {
-    Diagnostic("the state of \(path) cannot be read", reason: reason)
+    Diagnostic("cannot read the state of \(path)", reason: reason)
   }
 }

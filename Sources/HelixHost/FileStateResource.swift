@@ -14,7 +14,8 @@ package struct FileStateResource: TaskResource {
       .init("recurse", .bool),
     ],
     remark:
-      "without `state`, the file or folder stays what it is; the target of a link keeps its owner and mode"
+      "Without `state`, only the mode and owner of an existing path are set. `state: link` does"
+      + " not change the owner or mode of the target"
   )
 
   private enum State {
@@ -60,26 +61,26 @@ package struct FileStateResource: TaskResource {
     }
     guard isLink || arguments.text("src") == nil else {
       throw arguments.error(
-        in: "src", "src is what a link leads to",
-        remedy: "write state: link, or copy the file instead")
+        in: "src", "src requires state: link",
+        remedy: "set state: link, or use the copy module instead")
     }
     switch state {
     case .absent where Self.protectedPaths.contains(path):
       throw arguments.error(
         in: "path", "\"\(path)\" must not be removed by a playbook",
-        reason: "the host needs it to work")
+        reason: "it is a system directory that the host requires")
     case .link where !attributes.isEmpty:
       throw Diagnostics(
         Diagnostic(
-          "a link has no mode and no owner of its own",
-          reason: "they would be set on what it points to",
-          remedy: "set them where \(path) points, in a task of its own", at: call.location
+          "mode, owner and group are not supported with state: link",
+          reason: "they would be applied to the target of the symlink",
+          remedy: "set them on the target of \(path) in a separate task", at: call.location
         ).delegated())
     case .directory: break
     case _ where recurses:
       throw arguments.error(
-        in: "recurse", "recurse is for folders",
-        remedy: "write state: directory, or leave out recurse")
+        in: "recurse", "recurse requires state: directory",
+        remedy: "set state: directory, or remove recurse")
     default: break
     }
   }
@@ -142,7 +143,9 @@ package struct FileStateResource: TaskResource {
     let mismatched = contents.map(attributes.mismatched) ?? 0
     let changesContents = !attributes.isEmpty && (mismatched > 0 || writer != nil)
     if changesContents {
-      let before = writer.map { "what \($0.onHost) brings" } ?? "\(mismatched) differ"
+      let before =
+        writer.map { "files created by \($0.onHost)" }
+        ?? "\(mismatched) with a different mode or owner"
       fields.append(FieldChange("below", before: before, after: "as requested"))
     }
     guard !fields.isEmpty else { return .unchanged(reason: "already in the desired state") }
@@ -153,10 +156,10 @@ package struct FileStateResource: TaskResource {
         "group": attributes.group ?? "", "mode": attributes.mode(of: directory) ?? "",
         "recurses": changesContents, "content_mode": attributes.permissions?.word ?? "",
       ])
-    let title = "make the folder \(path)"
+    let title = isNew ? "create directory \(path)" : "set mode and owner of directory \(path)"
     return change(
       isNew ? .create : .update, fields: fields,
-      reason: isNew ? "there is no such folder" : "it differs",
+      reason: isNew ? "directory does not exist" : "mode or owner differs",
       step("make", title, on: host, [.run(titled: title, script)]))
   }
 
@@ -169,13 +172,13 @@ package struct FileStateResource: TaskResource {
     return change(
       isNew ? .create : .update,
       fields: [FieldChange("target", before: seen.target, after: target)],
-      reason: isNew ? "there is no such link" : "it points elsewhere",
+      reason: isNew ? "symlink does not exist" : "symlink has a different target",
       step(
         "link", "link \(path) to \(target)", on: host,
         run: """
           path=\(shellQuoted(path))
           part=${path%/*}/.${path##*/}.helix
-          if [ -e "$path" ] && [ ! -L "$path" ]; then echo "$path is there, and no link" >&2; exit 1; fi
+          if [ -e "$path" ] && [ ! -L "$path" ]; then echo "$path is not a symlink" >&2; exit 1; fi
           ln -sfn -- \(shellQuoted(target)) "$part"
           mv -fT "$part" "$path"
           """))
@@ -183,16 +186,16 @@ package struct FileStateResource: TaskResource {
 
   private func absence(_ seen: FileState, _ provider: ResourceAddress?) -> ComparisonOutcome {
     guard seen.type != .nothing || provider != nil else {
-      return .unchanged(reason: "there is nothing")
+      return .unchanged(reason: "already absent")
     }
-    let pendingContent = "what \(provider?.onHost ?? "") may bring"
+    let pendingContent = "if created by \(provider?.onHost ?? "")"
     // File systems mounted at or below the path are not deleted.
     return change(
       .delete,
       fields: [
         FieldChange(seen.type == .nothing ? pendingContent : seen.type.rawValue, before: path)
       ],
-      reason: "it should be absent",
+      reason: "task sets state: absent",
       step(
         "remove", "remove \(path)", on: host,
         run: "rm -rf --one-file-system --preserve-root=all \(shellQuoted(path))"))
@@ -204,8 +207,10 @@ package struct FileStateResource: TaskResource {
     guard seen.type != .nothing || provider != nil else {
       return .refused(
         Diagnostic(
-          "there is nothing at \(path)", reason: "the task only sets its mode and owner",
-          remedy: "write state: directory to make a folder, or copy a file there first",
+          "\(path) does not exist",
+          reason: "the task only sets the mode and owner of an existing path",
+          remedy:
+            "set state: directory to create a directory, or create the file in an earlier task",
           at: .resource(address)))
     }
     guard seen.type != .link, !mustBeFile || seen.type != .directory else {
@@ -215,7 +220,8 @@ package struct FileStateResource: TaskResource {
     guard !fields.isEmpty else { return .unchanged(reason: "mode and owner already match") }
     return change(
       .update, fields: fields,
-      reason: seen.type == .nothing ? "\(provider?.onHost ?? "") brings it" : "it differs",
+      reason: seen.type == .nothing
+        ? "path will be created by \(provider?.onHost ?? "")" : "mode or owner differs",
       step(
         "set", "set mode and owner of \(path)", on: host,
         run: attributes.commands(for: path).joined(separator: "\n")))
@@ -224,9 +230,9 @@ package struct FileStateResource: TaskResource {
   private func typeConflict(_ seen: FileState) -> ComparisonOutcome {
     .refused(
       Diagnostic(
-        "there is already \(seen.type.description) at \(path)",
-        reason: "replacing it could lose what it holds",
-        remedy: "remove it by hand, or name another path", at: .resource(address)))
+        "\(seen.type.description) already exists at \(path)",
+        reason: "replacing it could lose data",
+        remedy: "remove it manually, or use a different path", at: .resource(address)))
   }
 
   private func change(
@@ -259,7 +265,8 @@ struct DirectoryContents: Sendable {
       parse: { answer throws(Diagnostic) in
         guard answer.status == 0 else {
           throw Diagnostic(
-            "the contents of \(path) cannot be read", reason: "find ended with \(answer.status)")
+            "cannot read the contents of \(path)",
+            reason: "find exited with status \(answer.status)")
         }
         return DirectoryContents(all: answer.lines.compactMap(Group.init))
       },

@@ -21,8 +21,11 @@ package struct HostnameResource: TaskResource {
     location = call.location
     guard isHostname(name) else {
       throw arguments.error(
-        in: "name", "\"\(name)\" is not a hostname",
-        reason: "a hostname has letters, digits, dots and hyphens, and begins with neither")
+        in: "name", "invalid hostname \"\(name)\"",
+        reason:
+          "a hostname has at most 64 letters, digits, dots and hyphens, and each label must"
+          + " start and end with a letter or digit"
+      )
     }
   }
 
@@ -33,7 +36,7 @@ package struct HostnameResource: TaskResource {
     var running: String
 
     var description: String {
-      persistent == running ? persistent : "\(persistent), for now \(running)"
+      persistent == running ? persistent : "\(persistent) (transient: \(running))"
     }
   }
 
@@ -47,7 +50,7 @@ package struct HostnameResource: TaskResource {
     parse: { answer throws(Diagnostic) in
       let lines = FactLines(answer.output)
       guard let running = lines.all("running").last, let persistent = lines.all("kept").last else {
-        throw Diagnostic("the host did not report its name")
+        throw Diagnostic("cannot read the hostname")
       }
       // Without /etc/hostname, a host boots as localhost regardless of its current name.
       let name = persistent.trimmingBlanks

@@ -26,7 +26,7 @@ package struct KernelModuleResource: TaskResource {
     address = ResourceAddress(host: host, kind: "kernel-module", name: name)
     location = call.location
     guard isPlain(name, and: "_-"), name.first != "-" else {
-      throw arguments.error(in: "name", "\"\(name)\" is not a kernel module's name")
+      throw arguments.error(in: "name", "invalid kernel module name \"\(name)\"")
     }
   }
 
@@ -77,7 +77,8 @@ package struct KernelModuleResource: TaskResource {
     return .change(
       ResourceChange(
         seen.isLoaded ? .update : .create, fields: fields,
-        reason: seen.isLoaded ? "it would not be loaded after a reboot" : "it is not loaded",
+        reason: seen.isLoaded
+          ? "module would not be loaded after a reboot" : "module is not loaded",
         steps: [step("load", "load the kernel module \(name)", on: host, instructions)]))
   }
 }

@@ -24,7 +24,7 @@ package enum NativeModules {
   package static func resource(for call: TaskCall) throws(Diagnostics) -> any Resource {
     let match = resourceTypes.first { $0.module.names.contains(call.module) && $0.handles(call) }
     guard let type = match else {
-      throw Diagnostics(Diagnostic("no module \"\(call.module)\"", at: call.location))
+      throw Diagnostics(Diagnostic("unknown module \"\(call.module)\"", at: call.location))
     }
     return try type.init(call)
   }

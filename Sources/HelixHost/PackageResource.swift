@@ -18,8 +18,8 @@ package struct PackageResource: TaskResource {
         aliases: ["allow-downgrade", "allow_downgrades", "allow-downgrades"]),
     ],
     remark: """
-      `name` may be `jq=1.6*`; `latest` is the latest version in the host's package lists when the plan \
-      is made
+      `name` may include a version, such as `jq=1.6*`. `latest` is the newest version in the host's package \
+      lists at plan time
       """)
 
   enum State: String {
@@ -58,23 +58,23 @@ package struct PackageResource: TaskResource {
     guard call.arguments["name"] != nil else {
       throw Diagnostics(
         Diagnostic(
-          "\"ansible.builtin.apt\" needs the argument \"name\"", remedy: "add name",
+          "\"ansible.builtin.apt\" requires the argument \"name\"", remedy: "add name",
           at: call.location))
     }
     packages = specifiers.compactMap(WantedPackage.init)
     guard state != .latest || packages.allSatisfy({ $0.version == nil }) else {
       throw arguments.error(
-        in: "name", "a package has a version of its own or the latest, not both",
-        remedy: "leave out the version, or state: latest")
+        in: "name", "a package version cannot be combined with state: latest",
+        remedy: "remove either the version or state: latest")
     }
     // Lists of extra packages are often empty.
     guard packages.count == specifiers.count, !specifiers.isEmpty || arguments.texts("name").isEmpty
     else {
       let invalid = specifiers.first { WantedPackage($0) == nil }
       throw arguments.error(
-        in: "name", "\"\(invalid ?? "")\" is not a package name",
+        in: "name", "invalid package name \"\(invalid ?? "")\"",
         reason: "files, URLs and patterns are not supported",
-        remedy: "write names, with a version if needed, for example [nfs-common, nginx=1.22*]",
+        remedy: "use package names with optional versions, for example [nfs-common, nginx=1.22*]",
         delegation: .always)
     }
   }
@@ -103,7 +103,7 @@ package struct PackageResource: TaskResource {
   package var requiredFacts: [FactQuery] { packages.isEmpty ? [] : [FactQuery(fact, on: host)] }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    guard !packages.isEmpty else { return .unchanged(reason: "no package is named") }
+    guard !packages.isEmpty else { return .unchanged(reason: "package list is empty") }
     let seen = try facts.read(fact, on: host)
     return isWanted ? installation(seen) : removal(seen, facts.newPackage(on: host))
   }
@@ -132,7 +132,7 @@ extension PackageResource {
     return .change(
       ResourceChange(
         isNew ? .create : .update, fields: fields,
-        reason: isNew ? "not installed" : "another version is installed",
+        reason: isNew ? "not installed" : "a different version is installed",
         steps: [
           step(
             Self.installing, "install \(list)", on: host,
@@ -155,10 +155,11 @@ extension PackageResource {
 
   private func keeping(_ automatic: [String], _ fields: [FieldChange]) -> ResourceChange {
     ResourceChange(
-      .update, fields: fields, reason: "apt would remove it when no other package needs it",
+      .update, fields: fields,
+      reason: "package is marked as automatically installed, so apt could autoremove it",
       steps: [
         step(
-          "keep", "keep \(automatic.joined(separator: " "))", on: host,
+          "keep", "mark \(automatic.joined(separator: " ")) as manually installed", on: host,
           run: "set -e" + marking(automatic))
       ])
   }
@@ -194,14 +195,17 @@ extension PackageResource {
       return .refused(
         Diagnostic(
           "removing \(pending.joined(separator: ", ")) would also remove "
-            + dependents.joined(separator: ", "), reason: "they need it",
-          remedy: "name them in the task as well, if they may be removed", at: .resource(address)))
+            + dependents.joined(separator: ", "),
+          reason: "those packages depend on a package that the task removes",
+          remedy: "add the dependent packages to the task if they can be removed too",
+          at: .resource(address)))
     }
     let fields = pending.map { name in
       FieldChange(
         name,
         before: seen.packages[name]?.description
-          ?? (isInstalled ? "its configuration" : "what \(provider?.onHost ?? "") may bring"))
+          ?? (isInstalled
+            ? "configuration files only" : "may be installed by \(provider?.onHost ?? "")"))
     }
     let list = pending.joined(separator: " ")
     let script = renderScript(
@@ -213,7 +217,7 @@ extension PackageResource {
     let title = "remove \(list)"
     return .change(
       ResourceChange(
-        .delete, fields: fields, reason: "it should be absent",
+        .delete, fields: fields, reason: "task sets state: absent",
         steps: [step("remove", title, on: host, [.run(titled: title, script)], timeout: 900)]))
   }
 }

@@ -33,12 +33,12 @@ struct PackageState: Sendable {
     let own = packages.keys.sorted().map { name in
       "\(name) \(packages[name]?.isUsable == true ? "installed" : packages[name]?.status ?? "")"
     }
-    let others = provided.sorted().map { "\($0) by another" }
+    let others = provided.sorted().map { "\($0) provided by another package" }
     let all =
-      own + others + removed.map { "\($0) would go" }
-      + automatic.sorted().map { "\($0) for another" }
-      + configured.sorted().map { "\($0) removed, its configuration is left" }
-      + newest.keys.sorted().map { "\($0) \(newest[$0] ?? "") can be had" }
+      own + others + removed.map { "\($0) would be removed" }
+      + automatic.sorted().map { "\($0) automatically installed" }
+      + configured.sorted().map { "\($0) removed but not purged" }
+      + newest.keys.sorted().map { "\($0) \(newest[$0] ?? "") available" }
     return all.isEmpty ? "none installed" : all.joined(separator: ", ")
   }
 }
@@ -66,11 +66,14 @@ extension PackageState {
   private init(_ answer: FactAnswer, _ state: PackageResource.State) throws(Diagnostic) {
     guard answer.status != 3 else {
       throw Diagnostic(
-        "there is no apt on the host", reason: "ansible.builtin.apt is for Debian and Ubuntu",
+        "apt is not installed on the host",
+        reason: "ansible.builtin.apt supports only Debian and Ubuntu",
         remedy: "limit the play to hosts that have apt")
     }
     guard answer.status == 0 else {
-      throw Diagnostic("dpkg does not answer", reason: "it ended with \(answer.status)")
+      throw Diagnostic(
+        "cannot read the installed packages",
+        reason: "the dpkg query exited with status \(answer.status)")
     }
     let lines = FactLines(answer.output)
     for line in lines.all("package") {

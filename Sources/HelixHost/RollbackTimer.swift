@@ -59,21 +59,21 @@ struct RollbackTimer {
     [
       .wait(
         Wait(
-          "\(host) takes a new connection", script: "true", timeout: delay + 210,
+          "\(host) accepts a new SSH connection", script: "true", timeout: delay + 210,
           isOnNewConnection: true)),
       .launch(
         BackgroundScript(
-          "keep the change, since \(host) takes new connections",
+          "confirm the change and cancel the rollback timer on \(host)",
           script: renderScript(
             PackageResources.guard_confirm_sh,
             ["is_optional": isOptional, "rolled_back": BackgroundScript.rolledBackStatus],
             using: [library]), timeout: 120,
           failures: [
             BackgroundScript.rolledBackStatus: Diagnostic(
-              "nobody could log in to \(host) any more, so it took the change back",
-              reason: "no new connection came through within \(delay) s",
+              "the change blocked SSH access to \(host) and was rolled back",
+              reason: "no new SSH connection succeeded within \(delay) s",
               remedy:
-                "see what the change does to port 22 and to the host's address, then run apply again"
+                "check how the change affects the SSH port and the host's address, then run apply again"
             )
           ])),
     ]

@@ -17,8 +17,8 @@ package struct ServiceResource: TaskResource {
       .init("daemon_reload", .bool, aliases: ["daemon-reload"]),
     ],
     remark: """
-      not for `k3s` and `k3s-agent`: a task runs on all its hosts at once, and would stop all etcd voters. \
-      A unit that can cut the host off is [guarded](node-by-node.md#hosts-that-lock-us-out)
+      Not supported for `k3s` and `k3s-agent`: a task runs on all its hosts at once and would stop every etcd member. \
+      Units that can break SSH access have [lockout protection](../guides/rolling-restarts.md#lockout-protection)
       """)
 
   package let address: ResourceAddress
@@ -60,24 +60,26 @@ package struct ServiceResource: TaskResource {
     address = ResourceAddress(host: host, kind: "service", name: Self.shortName(unit))
     location = call.location
     guard isPlain(name, and: ":-_.\\@"), name.first != "-" else {
-      throw arguments.error(in: "name", "\"\(name)\" is not a unit's name")
+      throw arguments.error(in: "name", "invalid unit name \"\(name)\"")
     }
     guard !Self.runsK3s(unit) else {
       throw Diagnostics(Self.managedByRoleError(unit, at: .source(arguments.location(of: "name"))))
     }
     guard refresh == nil || !call.earlier.isEmpty else {
       throw arguments.error(
-        in: "state", "no earlier task changes what \(unit) reads",
-        reason: "a plan restarts or reloads a service for files and packages that changed, not in"
-          + " every run",
+        in: "state", "no earlier task changes a file or package that \(unit) could use",
+        reason:
+          "helix-infra restarts or reloads a service only when files or packages have"
+          + " changed, not on every run",
         remedy:
-          "write state: started, or put the tasks that change its files first, in the same play",
+          "set state: started, or move the tasks that change its files earlier in the same play",
         delegation: .always)
     }
     guard mustBeMasked != true || (mustRun != true && mustBeEnabled != true) else {
       throw arguments.error(
         in: "masked", "\(unit) cannot be both masked and running",
-        reason: "systemd starts no masked unit", remedy: "leave out masked, or stop and disable it")
+        reason: "systemd cannot start a masked unit",
+        remedy: "remove masked, or stop and disable the unit")
     }
   }
 
@@ -98,9 +100,11 @@ package struct ServiceResource: TaskResource {
   {
     Diagnostic(
       "\(unit) cannot be started or stopped by a task",
-      reason: "a task runs on all its hosts at once: every voter of etcd, or every agent",
-      remedy: "leave it to the role \(RoleSpec.k3s.name), which enables and starts k3s and restarts"
-        + " one server at a time", at: location
+      reason:
+        "a task runs on all its hosts at once, so it could stop every etcd member or every agent",
+      remedy:
+        "remove the task and use the role \(RoleSpec.k3s.name), which enables and starts k3s"
+        + " and restarts one server at a time", at: location
     ).delegated()
   }
 
@@ -135,8 +139,8 @@ package struct ServiceResource: TaskResource {
         let lines = FactLines(answer.output)
         guard let load = lines["LoadState"] else {
           throw Diagnostic(
-            "systemd does not answer", reason: "systemctl show ended with \(answer.status)",
-            remedy: "helix-infra manages services on hosts that run systemd")
+            "cannot query systemd", reason: "systemctl show exited with status \(answer.status)",
+            remedy: "limit the task to hosts that run systemd")
         }
         // For an init script, the second UnitFileState replaces the first.
         return UnitState(
@@ -161,7 +165,10 @@ package struct ServiceResource: TaskResource {
         :
         """,
       parse: { answer throws(Diagnostic) in FactLines(answer.output).all("newer") },
-      summary: { $0.isEmpty ? "all taken up" : "\($0.joined(separator: ", ")) changed since" })
+      summary: {
+        $0.isEmpty
+          ? "no newer files" : "\($0.joined(separator: ", ")) changed since the service loaded them"
+      })
   }
 
   /// The files that control access to the host, if the unit also does.
@@ -186,15 +193,16 @@ package struct ServiceResource: TaskResource {
     guard !staysMasked || (mustRun != true && mustBeEnabled != true) else {
       return .refused(
         Diagnostic(
-          "\(seen.id) is masked", reason: "a masked unit never starts",
-          remedy: "add masked: false to the task, or leave the unit alone",
+          "\(seen.id) is masked", reason: "systemd cannot start a masked unit",
+          remedy: "add masked: false to the task, or remove the task",
           at: .resource(address)))
     }
     guard mustRun != true || !seen.runsOnce else {
       return .refused(
         Diagnostic(
-          "\(seen.id) runs once and exits", reason: "every run would start it again",
-          remedy: "leave out state, or start the timer that triggers it", at: .resource(address)))
+          "\(seen.id) is a oneshot unit that does not stay active",
+          reason: "every run would start it again",
+          remedy: "remove state, or start the timer that triggers it", at: .resource(address)))
     }
     let provider = seen.isMissing ? facts.provider(ofUnit: unit, on: host) : nil
     guard !seen.isMissing || provider != nil || (mustRun == nil && mustBeEnabled == nil) else {
@@ -213,12 +221,12 @@ package struct ServiceResource: TaskResource {
       fields.append(FieldChange("\(refresh.rawValue)ed for", after: stale))
     }
     let script = script(for: seen, unmet, refreshes: stale != nil)
-    let title = "bring \(seen.id) to the desired state"
+    let title = "update \(seen.id)"
     var change = ResourceChange(
       .update, fields: fields,
       reason: seen.isMissing
-        ? "the unit is not there yet; \(provider?.onHost ?? "an earlier task") may bring it"
-        : "it differs",
+        ? "unit does not exist yet; \(provider?.onHost ?? "an earlier task") may install it"
+        : "unit is not in the desired state",
       disruption: disruption(seen, isRefreshed: stale != nil),
       steps: [step("set", title, on: host, [.run(titled: title, script)])])
     if ConnectionGuard.covers(unit: seen.isMissing ? unit : seen.id),
@@ -243,7 +251,7 @@ package struct ServiceResource: TaskResource {
       ].compactMap(\.self)
     change.steps = [
       step(
-        "set", "\(title), and log in anew", on: host,
+        "set", "\(title) and verify SSH access", on: host,
         ConnectionGuard.guarding(
           script, on: host, title: title, files: files,
           rollback: .unit(seen.isMissing ? unit : seen.id, commands: before)))
@@ -253,9 +261,10 @@ package struct ServiceResource: TaskResource {
 
   private var missing: Diagnostic {
     Diagnostic(
-      "there is no unit \(unit) on \(host)",
-      reason: "and no earlier task of this run installs a package or writes a unit's file",
-      remedy: "correct the name; see which there are: systemctl list-unit-files",
+      "unit \(unit) does not exist on \(host)",
+      reason:
+        "no earlier task in this run installs a package or writes a unit file that could provide it",
+      remedy: "correct the name; list the units with: systemctl list-unit-files",
       at: location.map { .source($0) } ?? .resource(address))
   }
 

@@ -12,7 +12,7 @@ package struct SwapResource: TaskResource {
       .init("path", aliases: ["name"]), .init("src"),
       .init("fstype", required: true, choices: ["swap"]),
       .init("state", required: true, choices: ["absent"]),
-    ], remark: "only for swap")
+    ], remark: "Supported only for disabling swap")
 
   package let address: ResourceAddress
   package let location: SourceLocation?
@@ -52,7 +52,7 @@ package struct SwapResource: TaskResource {
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let swap = try facts.read(Self.fact, on: host)
     guard !(swap.active.isEmpty && swap.listed.isEmpty) else {
-      return .unchanged(reason: "there is no swap")
+      return .unchanged(reason: "swap is already disabled")
     }
     let fields = [("active", swap.active), ("in /etc/fstab", swap.listed)].compactMap { name, all in
       Self.description(all).map { FieldChange(name, before: $0) }
@@ -62,8 +62,8 @@ package struct SwapResource: TaskResource {
         .delete, fields: fields, reason: "the kubelet expects swap to be off",
         steps: [
           step(
-            "off", "turn swap off, now and at boot", on: host,
-            [.run(titled: "turn swap off", script(for: swap))], timeout: 600)
+            "off", "disable swap now and at boot", on: host,
+            [.run(titled: "disable swap", script(for: swap))], timeout: 600)
         ]))
   }
 

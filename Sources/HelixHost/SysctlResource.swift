@@ -33,8 +33,8 @@ package struct SysctlResource: TaskResource {
     let name = try arguments.required("name")
     guard let key = KernelParameter(name) else {
       throw arguments.error(
-        in: "name", "\"\(name)\" is not a kernel parameter",
-        remedy: "write its name with dots, for example net.ipv4.ip_forward")
+        in: "name", "invalid kernel parameter \"\(name)\"",
+        remedy: "use the dotted name, for example net.ipv4.ip_forward")
     }
     self.key = key
     writtenName = name.trimmingBlanks
@@ -77,7 +77,7 @@ package struct SysctlResource: TaskResource {
           isKnown: lines.has("running") || lines.has("known"),
           listed: lines.all("listed").last?.trimmingBlanks)
       },
-      summary: { "\($0.running ?? "unknown to the kernel"), in file \($0.listed ?? "nothing")" })
+      summary: { "\($0.running ?? "unknown to the kernel"), in file \($0.listed ?? "unset")" })
   }
 
   package var requiredFacts: [FactQuery] { [FactQuery(fact, on: host)] }
@@ -93,8 +93,10 @@ package struct SysctlResource: TaskResource {
         Diagnostic(
           "the kernel of \(host) has no parameter \(key.name)",
           reason:
-            "and no earlier task of this run loads a module, installs a package or starts a service",
-          remedy: "correct the name, or load the module that adds it first; see which there are:"
+            "no earlier task in this run loads a module, installs a package or starts a"
+            + " service that could add it",
+          remedy:
+            "correct the name, or load the module that provides it first; list the parameters with:"
             + " sysctl -a", at: location.map { .source($0) } ?? .resource(address)))
     }
     let mustSet = setsNow && seen.running != singleSpaced(value)
@@ -128,21 +130,23 @@ package struct SysctlResource: TaskResource {
   private func reason(for seen: Setting, _ value: String, setting: Bool) -> String {
     guard setting else {
       return seen.listed.map(singleSpaced) == singleSpaced(value)
-        ? "its line is written differently" : "a reboot would lose it"
+        ? "line in the file differs only in whitespace" : "value would be lost on reboot"
     }
     return !seen.isKnown
-      ? "the kernel does not know it yet; an earlier task may bring it"
-      : "it differs"
+      ? "parameter does not exist yet; an earlier task may add it"
+      : "running value differs"
   }
 
   /// Removes the parameter from the file; as with Ansible, the running value remains until the next boot.
   private func absence(_ seen: Setting) -> ComparisonOutcome {
-    guard let listed = seen.listed else { return .unchanged(reason: "\(file) does not set it") }
-    let title = "take \(key.name) out of \(file)"
+    guard let listed = seen.listed else {
+      return .unchanged(reason: "parameter is not set in \(file)")
+    }
+    let title = "remove \(key.name) from \(file)"
     return .change(
       ResourceChange(
         .delete, fields: [FieldChange("in \(file)", before: listed)],
-        reason: "the file should not set it; the running value stays until the next boot",
+        reason: "task sets state: absent; the running value is kept until the next boot",
         steps: [step("remove", title, on: host, [.run(titled: title, editing(to: nil))])]))
   }
 

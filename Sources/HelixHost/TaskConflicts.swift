@@ -36,9 +36,9 @@ struct TaskConflicts {
   mutating func refuse(_ call: TaskCall, _ first: TaskCall, _ reason: String) {
     let location = first.location
     let diagnostic = Diagnostic(
-      "this task contradicts the one at \(location.file):\(location.line):\(location.column)",
-      reason: "\(reason), so every run would undo one of them",
-      remedy: "keep one of them, or run the play with ansible-playbook", at: call.location
+      "this task conflicts with the task at \(location.file):\(location.line):\(location.column)",
+      reason: "\(reason), so every run would undo one of the tasks",
+      remedy: "remove one of the tasks, or run the play with ansible-playbook", at: call.location
     ).delegated()
     // Report each pair of tasks once, even if it conflicts on many hosts.
     if !found.contains(diagnostic) { found.append(diagnostic) }
@@ -75,7 +75,7 @@ extension TaskConflicts {
   ) -> String? {
     let states = [call, first].map { $0.arguments["state"]?.text ?? "present" }
     if states.contains("absent") {
-      return states[0] == states[1] ? nil : "one installs \(package), and one removes it"
+      return states[0] == states[1] ? nil : "one task installs \(package) and the other removes it"
     }
     let versions = zip([call, first], states).compactMap { task, state in
       state == "latest"
@@ -83,13 +83,13 @@ extension TaskConflicts {
         : Arguments(task).texts("name").flatMap { $0.split(separator: ",") }
           .compactMap { WantedPackage($0.trimmingBlanks) }.first { $0.name == package }?.version
     }
-    return Set(versions).count > 1 ? "they want different versions of \(package)" : nil
+    return Set(versions).count > 1 ? "the tasks install different versions of \(package)" : nil
   }
 
   private mutating func checkDirectories(above path: String, _ call: TaskCall) {
     for directory in directories(above: path) {
       guard let removal = removed[call.host]?[directory] else { continue }
-      return refuse(call, removal, "\(directory) is to be absent, and \(path) lies in it")
+      return refuse(call, removal, "one task removes \(directory), which contains \(path)")
     }
   }
 
@@ -103,7 +103,7 @@ extension TaskConflicts {
     for (other, tasks) in others.sorted(by: { $0.key < $1.key }) {
       for first in tasks where first.location != call.location {
         guard let argument = Self.difference(between: call, first) else { continue }
-        refuse(call, first, "they give \(other) another \(argument)")
+        refuse(call, first, "the tasks give \(other) a different \(argument)")
       }
     }
   }
@@ -131,6 +131,6 @@ extension TaskConflicts {
       let content = file.arguments["content"]?.text,
       parameter.value(in: content) != value.trimmingBlanks
     else { return }
-    refuse(call, file, "one writes \(path) whole, without the line of the other")
+    refuse(call, file, "one task overwrites \(path) without the line that the other sets")
   }
 }

@@ -102,7 +102,7 @@ extension TaskDeclarations {
     if call.module != first.module || new.conflicts(with: old) {
       conflicts.refuse(
         call, first,
-        "they want different states of \(address.name.isEmpty ? address.kind : address.name)")
+        "the tasks set different states for \(address.name.isEmpty ? address.kind : address.name)")
     }
     if address.kind == "service", new.addsAnything(to: old) || ServiceResource.refreshes(call) {
       placedLast.insert(address)

@@ -21,8 +21,8 @@ package struct TimezoneResource: TaskResource {
     location = call.location
     guard isPlain(zone, and: "_+-/"), !zone.hasPrefix("/"), !zone.hasPrefix("-") else {
       throw arguments.error(
-        in: "name", "\"\(zone)\" is not a time zone",
-        remedy: "write a name from the zone database, for example Europe/Berlin")
+        in: "name", "invalid time zone \"\(zone)\"",
+        remedy: "use a name from the tz database, for example Europe/Berlin")
     }
   }
 
@@ -47,7 +47,7 @@ package struct TimezoneResource: TaskResource {
         fi
         """,
       parse: { answer throws(Diagnostic) in parse(FactLines(answer.output)) },
-      summary: { "\($0.current)\($0.isKnown ? "" : ", wanted zone unknown")" })
+      summary: { "\($0.current)\($0.isKnown ? "" : ", requested zone not installed")" })
   }
 
   private func parse(_ lines: FactLines) -> Zone {
@@ -56,8 +56,8 @@ package struct TimezoneResource: TaskResource {
     if let wanted, wanted == lines["current"] { return Zone(current: zone, isKnown: true) }
     let current =
       switch lines["link"] {
-      case nil: "none, which is UTC"
-      case "copy": "a file that is no link"
+      case nil: "unset (UTC)"
+      case "copy": "unknown (/etc/localtime is not a symlink)"
       case let link?: Self.name(of: link)
       }
     return Zone(current: current, isKnown: wanted != nil)
@@ -76,8 +76,8 @@ package struct TimezoneResource: TaskResource {
     guard seen.isKnown else {
       return .refused(
         Diagnostic(
-          "\(host) does not know the time zone \"\(zone)\"",
-          reason: "there is no zone in \(file) on the host",
+          "\(host) has no time zone named \"\(zone)\"",
+          reason: "\(file) is missing or is not a time zone file",
           remedy: "correct the name, or install tzdata in an earlier play",
           at: .resource(address)))
     }
@@ -91,7 +91,7 @@ package struct TimezoneResource: TaskResource {
     return .change(
       ResourceChange(
         .update, fields: [FieldChange("zone", before: seen.current, after: zone)],
-        reason: "the host has another time zone",
+        reason: "time zone differs",
         steps: [step("set", "set the time zone to \(zone)", on: host, run: script)]))
   }
 }

@@ -93,7 +93,7 @@ extension AppliedObjects {
     let stale = stale.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     let names = entries.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     let digest = shortDigest(names.joined(separator: "\n"))
-    return (["\(entries.count) remembered, \(digest)"] + stale).joined(separator: ", ")
+    return (["\(entries.count) tracked, \(digest)"] + stale).joined(separator: ", ")
   }
 }
 
@@ -180,20 +180,21 @@ struct AppliedObjectsConfigMap: Resource {
     var fields: [FieldChange] = []
     for (key, value) in wanted.sorted(by: { $0.key < $1.key }) where applied.entries[key] != value {
       fields.append(
-        FieldChange("remembers", before: applied.entries[key].map(shown), after: shown(value)))
+        FieldChange("tracked object", before: applied.entries[key].map(shown), after: shown(value)))
     }
     for (key, value) in applied.entries.sorted(by: { $0.key < $1.key }) where wanted[key] == nil {
       switch applied.stale[key] {
-      case .gone: fields.append(FieldChange("removed (it is gone)", before: shown(value)))
+      case .gone: fields.append(FieldChange("untracked (no longer exists)", before: shown(value)))
       case .others:
         fields.append(
-          FieldChange("removed (somebody else manages it)", before: shown(value)))
+          FieldChange("untracked (has another manager)", before: shown(value)))
       case .ours, nil: wanted[key] = value
       }
     }
     return ResourceChange(
       applied.entries.isEmpty ? .create : .update, fields: fields,
-      reason: "recorded before anything is applied", dependencies: Dependency.on(api.waits),
+      reason: "the list of managed objects is updated before they are applied",
+      dependencies: Dependency.on(api.waits),
       steps: [step("remember", "record the applied objects", on: host, [.feed(feed(wanted))])])
   }
 

@@ -55,7 +55,8 @@ struct ApplyFailure {
       !line.hasPrefix("@@ ") && !(line.first?.isWhitespace == true && line.hasSuffix("Spec{"))
     }
     return own.isEmpty
-      ? "it gave no reason" : own.map { Self.withoutLongValues($0[...]) }.joined(separator: "; ")
+      ? "no error message was returned"
+      : own.map { Self.withoutLongValues($0[...]) }.joined(separator: "; ")
   }
 
   /// Shortens the structures that the API prints after "Invalid value", as Go syntax or as JSON.
@@ -122,10 +123,10 @@ extension ApplyFailure {
       "\(conflict.manager) manages \(conflict.fields.joined(separator: ", "))"
     }
     return Diagnostic(
-      "\(object.title) has fields that \(managers) manages",
+      "\(object.title) has field conflicts with \(managers)",
       reason: what.joined(separator: "; "),
       remedy: "remove the fields from the manifest, or take ownership with the annotation"
-        + " helix.infra/force-conflicts: \"true\" on it", at: .source(object.manifest.location))
+        + " helix.infra/force-conflicts: \"true\"", at: .source(object.manifest.location))
   }
 }
 
@@ -138,8 +139,8 @@ extension ApplyFailure {
     let word = object.manifest.kind.lowercased() + (group.isEmpty ? "" : ".\(group)")
     let loss = lossByDeletion.map { ", which \($0)," } ?? ""
     return Diagnostic(
-      "\(object.title) cannot be changed in this way", reason: details,
-      remedy: "rename the object, or delete the existing one\(loss) and apply again: kubectl"
+      "cannot change an immutable field of \(object.title)", reason: details,
+      remedy: "rename the object, or delete the existing one\(loss) and run apply again: kubectl"
         + " \(namespaceFlag)delete \(word) \(object.manifest.name)",
       at: .source(object.manifest.location))
   }
@@ -170,42 +171,44 @@ extension ApplyFailure {
   private var webhook: Diagnostic {
     Diagnostic(
       "cannot determine what applying \(object.title) would change",
-      reason: "an admission webhook of the cluster refuses dry runs: \(details)",
+      reason: "an admission webhook does not support dry runs: \(details)",
       remedy: "set sideEffects: None in the webhook, or apply the object by other means",
       at: .source(object.manifest.location))
   }
 
   private var unreachableWebhook: Diagnostic {
     Diagnostic(
-      "an admission webhook for \(object.title) does not answer", reason: details,
-      remedy: "fix the pods that serve it, then apply again; other objects are applied",
+      "an admission webhook for \(object.title) is unreachable", reason: details,
+      remedy: "fix the webhook's pods, then run apply again; other objects are still applied",
       at: .resource(object.address))
   }
 
   private var dryRunFailed: Diagnostic {
     Diagnostic(
-      "an apply of \(object.title) could not be dry-run", reason: details,
-      remedy: "see whether the API answers: k3s kubectl get --raw /readyz; then plan again",
+      "the server-side dry run of \(object.title) failed", reason: details,
+      remedy:
+        "check that the API server is ready (k3s kubectl get --raw /readyz), then run plan again",
       at: .resource(object.address))
   }
 
   /// The diagnostic for an object whose CRD is updated in the same run.
   var pendingDefinition: Diagnostic {
     Diagnostic(
-      "\(object.title) cannot be dry-run before its CRD is updated", reason: details,
-      remedy: "apply this plan, which updates the CRD, then apply again",
+      "cannot validate \(object.title) until its CRD is updated", reason: details,
+      remedy: "apply this plan, which updates the CRD, then run apply again",
       at: .resource(object.address))
   }
 
   private var terminatingNamespace: Diagnostic {
     Diagnostic(
       "the namespace of \(object.title) is being deleted", reason: details,
-      remedy: "wait until it is gone, then apply again", at: .resource(object.address))
+      remedy: "wait for the deletion to finish, then run apply again", at: .resource(object.address)
+    )
   }
 
   private var other: Diagnostic {
     Diagnostic(
-      "the API rejects \(object.title)", reason: details,
+      "the API server rejected \(object.title)", reason: details,
       remedy: "correct the manifest", at: .source(object.manifest.location))
   }
 }

@@ -73,15 +73,15 @@ extension ChartRollout {
         + " unmanaged, and that the clocks of the servers agree"),
     TimeoutDiagnosis.KnownError(
       "waiting for operator intervention",
-      cause: "the helm release has failed, and failurePolicy: abort prevents another attempt",
+      cause: "the Helm release has failed, and failurePolicy: abort prevents another attempt",
       remedy:
         "read the error with helm history, correct the chart, and run helm rollback or helm upgrade",
       fatal: true),
     TimeoutDiagnosis.KnownError(
-      "values don't meet the specifications", cause: "helm rejects the chart's values",
-      remedy: "correct the values that the error names", fatal: true),
+      "values don't meet the specifications", cause: "Helm rejected the chart's values",
+      remedy: "correct the values listed in the error", fatal: true),
     TimeoutDiagnosis.KnownError(
-      "helm: Error: ", cause: "helm cannot install the chart",
-      remedy: "correct what helm's error names, then run apply again"),
+      "helm: Error: ", cause: "Helm cannot install the chart",
+      remedy: "fix the error that Helm reported, then run apply again"),
   ]
 }

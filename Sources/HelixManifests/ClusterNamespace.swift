@@ -33,7 +33,7 @@ struct ClusterNamespace: Resource {
         """,
       parse: { (answer) throws(Diagnostic) in
         let word = answer.output.split(separator: "\n").last.map(String.init)
-        guard let word else { throw Diagnostic("the cluster's API did not return a namespace") }
+        guard let word else { throw Diagnostic("cannot read the namespace from the API server") }
         return word == "absent" ? nil : word
       },
       summary: { $0 ?? "absent" })
@@ -51,7 +51,7 @@ struct ClusterNamespace: Resource {
       switch try facts.read(phase, on: host) {
       case nil: return .change(creation(on: host))
       case "Terminating": return .deferred(beingDeleted)
-      case .some: return .unchanged(reason: "it already exists")
+      case .some: return .unchanged(reason: "namespace already exists")
       }
     }
   }
@@ -63,16 +63,18 @@ struct ClusterNamespace: Resource {
         helix_kubectl create namespace \(shellQuoted(name)) --field-manager=helix-infra
       """
     return ResourceChange(
-      .create, fields: [], reason: "there is no namespace \(name)",
+      .create, fields: [], reason: "namespace \(name) does not exist",
       dependencies: Dependency.on(api.waits),
-      steps: [step("create", "create the namespace \(name)", on: host, run: script)])
+      steps: [step("create", "create namespace \(name)", on: host, run: script)])
   }
 
   private var beingDeleted: Diagnostic {
     Diagnostic(
-      "the namespace \(name) is being deleted",
-      reason: "anything created in it now would be deleted too",
-      remedy: "wait until it is gone, or see what holds it: kubectl get namespace \(name) -o yaml",
+      "namespace \(name) is being deleted",
+      reason: "objects cannot be created in a terminating namespace",
+      remedy:
+        "wait for the deletion to finish, or check what blocks it: kubectl get"
+        + " namespace \(name) -o yaml",
       at: .resource(address))
   }
 }

@@ -107,7 +107,9 @@ package struct ClusterObject: Resource {
     case .unavailable(let why): return .deferred(why)
     case .starting(let host): return .change(creation(.cluster, on: host))
     case .available(let host):
-      if try isHandedOver(&facts, on: host) { return .unchanged(reason: "it is left to others") }
+      if try isHandedOver(&facts, on: host) {
+        return .unchanged(reason: "object was handed over to another manager")
+      }
       let outcome = try compare(&facts, on: host)
       guard case .change(var change) = outcome, !change.fields.isEmpty || change.action == .create
       else { return outcome }
@@ -129,7 +131,7 @@ package struct ClusterObject: Resource {
     case .present(let live, _, _) where isCreateOnly, .refused(let live?, _) where isCreateOnly:
       return LiveObject.isTerminating(live)
         ? .deferred(beingDeleted)
-        : .unchanged(reason: "it already exists, and the controller manages it")
+        : .unchanged(reason: "object already exists and is managed by its controller")
     case .present(let live, let after, let unfinished):
       return comparison(live, after, unfinished, on: host)
     case .refused(let live, let message):
@@ -149,14 +151,15 @@ package struct ClusterObject: Resource {
     _ job: ExpiringJob, _ state: LiveObject, _ facts: inout FactReader, on host: HostName
   ) throws(Diagnostic) -> ComparisonOutcome? {
     let isDone = try facts.read(PhaseRecord.fact, on: host).done.contains(job.completion)
-    let expired = ComparisonOutcome.unchanged(reason: "it has completed, and its TTL has expired")
+    let expired = ComparisonOutcome.unchanged(reason: "the Job completed and its TTL has expired")
     switch state {
     case .absent(.nothing) where isDone: return expired
     case .present(let live, _, _) where isDone && LiveObject.isTerminating(live): return expired
     case .same(unfinished: nil) where !isDone:
       let field = FieldChange("recorded as complete", after: title)
       return .change(
-        change(.update, [field], reason: "it must not run again after its TTL", on: host))
+        change(
+          .update, [field], reason: "the Job must not run again after its TTL expires", on: host))
     case .present(let live, let after, let failure?):
       // A failed Job does not get its TTL.
       return comparison(live, after.replacing(ExpiringJob.ttlPath, with: nil), failure, on: host)
@@ -168,7 +171,7 @@ package struct ClusterObject: Resource {
     (answer.map { LiveObject.warnings(in: $0) } ?? []).map { warning in
       Diagnostic(
         "the API server returned a warning for \(title)", reason: warning,
-        remedy: "check the manifest; the object is applied as it is", at: manifest.location,
+        remedy: "check the manifest; the warning does not block the apply", at: manifest.location,
         severity: .warning)
     }
   }
@@ -199,13 +202,15 @@ package struct ClusterObject: Resource {
 
   /// Compares an object that matches its manifest; a rollout that an earlier apply left unfinished is awaited again.
   private func matchingManifest(_ unfinished: String?, on host: HostName) -> ComparisonOutcome {
-    guard let unfinished, let rollout else { return .unchanged(reason: "it matches the manifest") }
+    guard let unfinished, let rollout else {
+      return .unchanged(reason: "object matches the manifest")
+    }
     guard rollout.check.canRecover else {
-      return .unchanged(reason: "it matches the manifest, and has failed: \(unfinished)")
+      return .unchanged(reason: "object matches the manifest but has failed: \(unfinished)")
     }
     var change = change(
       .update, [FieldChange("rollout", before: unfinished, after: rollout.check.end)],
-      reason: "it matches the manifest, and its rollout has not finished", waitsAgain: true,
+      reason: "object matches the manifest but its rollout has not finished", waitsAgain: true,
       on: host)
     // The rollout may depend on later objects, so only the deletion of objects that it may replace waits for it.
     change.isDetached = true
@@ -234,10 +239,13 @@ package struct ClusterObject: Resource {
       !creators.contains($0)
     }
     .joined(separator: " and ")
-    let differs = commands.isEmpty ? "it differs" : "it was changed with \(commands)"
+    let differs =
+      commands.isEmpty ? "object differs from the manifest" : "object was changed with \(commands)"
     let reason =
       !fields.isEmpty
-      ? differs : isOurs ? "kubectl still owns some of its fields" : "not managed yet"
+      ? differs
+      : isOurs
+        ? "kubectl still owns some of its fields" : "object is not managed by helix-infra yet"
     fields += [ObjectAdoption.lastAppliedRemoval(from: live)].compactMap(\.self)
     if !isAdopted {
       let others = LiveObject.managers(of: live).joined(separator: ", ")
@@ -293,10 +301,10 @@ extension ClusterObject {
       nil, ObjectDifference.written(in: Self.applied(manifest)))
     let reason =
       switch missing {
-      case .nothing: "there is no \(title)" + (more.map { ", and \($0)" } ?? "")
-      case .kind: "there is no \(title), and the cluster does not know its kind yet"
-      case .namespace: "there is no \(title), and its namespace is not there yet"
-      case .cluster: "no server answers yet"
+      case .nothing: "\(title) does not exist" + (more.map { ", and \($0)" } ?? "")
+      case .kind: "\(title) does not exist, and its kind is not registered yet"
+      case .namespace: "\(title) and its namespace do not exist yet"
+      case .cluster: "no server is running yet"
       }
     var change = change(
       .create, fields, reason: reason, waitsForKind: missing == .kind || missing == .cluster,
@@ -378,7 +386,7 @@ extension ClusterObject {
   /// Waits until the API serves the kind, whose CRD may come from an earlier manifest or from a chart.
   private var untilKindIsKnown: Wait {
     Wait(
-      "the cluster knows \(manifest.kind) of \(manifest.apiVersion)",
+      "the API serves kind \(manifest.kind) in \(manifest.apiVersion)",
       script: """
         \(ScriptLibrary.kubectl)
         \(manifest.library)
@@ -391,7 +399,8 @@ extension ClusterObject {
     Diagnostic(
       "\(title) is being deleted",
       reason: "changes made now would be lost",
-      remedy: "apply again when it is gone, or see its finalizers: kubectl get -o yaml",
+      remedy:
+        "run apply again after the deletion finishes; if it is stuck, check the object's finalizers",
       at: .resource(address))
   }
 }

@@ -67,10 +67,12 @@ struct ClusterSecret: Resource {
     guard !lost.isEmpty, let file = check.closedFiles.first else { return nil }
     let files = check.closedFiles.count > 1 ? " and \(check.closedFiles.count - 1) more" : ""
     return Diagnostic(
-      "the cluster would lose an identity that may still be needed",
-      reason: "its Secret holds \(lost.count) that your file does not, and \(file)\(files) is for"
-        + " none of yours",
-      remedy: "append the old identity to your file, or first make the files for the new one:"
+      "the cluster would lose an age identity that may still be needed",
+      reason:
+        "your key file lacks \(lost.count) of the identities in the Secret, and your identities"
+        + " cannot decrypt \(file)\(files)",
+      remedy:
+        "append the old identity to your key file, or first re-encrypt the files for the new one:"
         + " helix-infra secrets updatekeys", at: .resource(address))
   }
 
@@ -83,7 +85,8 @@ struct ClusterSecret: Resource {
       return FieldChange(entry.key, after: try shown(entry, &facts))
     }
     return change(
-      .create, fields, reason: "there is no Secret \(manifest.name) in \(manifest.namespace)",
+      .create, fields,
+      reason: "Secret \(manifest.name) does not exist in namespace \(manifest.namespace)",
       on: host)
   }
 
@@ -95,7 +98,8 @@ struct ClusterSecret: Resource {
     if let loss = try loss(of: live, &facts) { return .refused(loss) }
     guard live.type == manifest.type else { return .refused(otherType(live)) }
     guard !live.isImmutable else { return .refused(immutable) }
-    return .change(change(.update, fields, reason: "it differs", on: host))
+    return .change(
+      change(.update, fields, reason: "Secret differs from the configuration", on: host))
   }
 
   private func changes(
@@ -108,12 +112,12 @@ struct ClusterSecret: Resource {
     for entry in manifest.data {
       let print = try facts.fingerprints.fingerprint(of: entry.value)
       guard live.values[entry.key] != print else { continue }
-      let before = live.values[entry.key].map { _ in "‹another value›" }
+      let before = live.values[entry.key].map { _ in "‹different value›" }
       fields.append(FieldChange(entry.key, before: before, after: try shown(entry, &facts)))
     }
     let wanted = Set(manifest.data.map(\.key))
     for key in live.owned.intersection(live.values.keys).subtracting(wanted).sorted() {
-      fields.append(FieldChange(key, before: "‹an earlier value›"))
+      fields.append(FieldChange(key, before: "‹previous value›"))
     }
     for (key, text) in manifest.labels.sorted(by: { $0.key < $1.key })
     where live.labels[key] != text {
@@ -122,10 +126,11 @@ struct ClusterSecret: Resource {
     for (key, text) in manifest.annotations.sorted(by: { $0.key < $1.key }) {
       let print = try facts.fingerprints.fingerprint(of: TemplateText(text))
       guard live.annotations[key] != print else { continue }
-      fields.append(FieldChange("annotation \(key)", before: "another text", after: text))
+      fields.append(FieldChange("annotation \(key)", before: "different value", after: text))
     }
     if live.hasLastApplied {
-      fields.append(FieldChange(LiveSecret.lastApplied, before: "a readable copy of the values"))
+      fields.append(
+        FieldChange(LiveSecret.lastApplied, before: "an unencrypted copy of the values"))
     }
     return fields
   }
@@ -147,7 +152,7 @@ extension ClusterSecret {
   private func change(
     _ action: Action, _ fields: [FieldChange], reason: String, on host: HostName
   ) -> ResourceChange {
-    let title = "apply the Secret \(manifest.namespace)/\(manifest.name)"
+    let title = "apply Secret \(manifest.namespace)/\(manifest.name)"
     // The annotation is removed first. Otherwise kubectl adopts the fields of the annotation's owner, and deletes those
     // that are not in the manifest.
     let instructions = [
@@ -184,16 +189,18 @@ extension ClusterSecret {
 extension ClusterSecret {
   private func otherType(_ live: LiveSecret) -> Diagnostic {
     Diagnostic(
-      "the Secret \(manifest.namespace)/\(manifest.name) is of type \(live.type)",
-      reason: "Kubernetes does not let a Secret change its type to \(manifest.type)",
-      remedy: "see who created it, then delete it: kubectl -n \(manifest.namespace) delete secret "
+      "Secret \(manifest.namespace)/\(manifest.name) already exists with type \(live.type)",
+      reason: "the type of a Secret is immutable, so it cannot be changed to \(manifest.type)",
+      remedy:
+        "check who created it, then delete it: kubectl -n \(manifest.namespace) delete secret "
         + manifest.name, at: .resource(address))
   }
 
   private var immutable: Diagnostic {
     Diagnostic(
-      "the Secret \(manifest.namespace)/\(manifest.name) is immutable and holds other values",
-      remedy: "see who created it, then delete it: kubectl -n \(manifest.namespace) delete secret "
+      "Secret \(manifest.namespace)/\(manifest.name) is immutable and differs from the configuration",
+      remedy:
+        "check who created it, then delete it: kubectl -n \(manifest.namespace) delete secret "
         + manifest.name, at: .resource(address))
   }
 }

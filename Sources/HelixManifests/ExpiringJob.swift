@@ -32,7 +32,8 @@ struct ExpiringJob {
   /// Removes a recorded value, so that the Job runs again.
   static func forget(_ completion: String) -> Instruction {
     PhaseRecord.write(
-      PhaseRecord.patch([(entry(completion), nil)]), titled: "remove the completion of a Job")
+      PhaseRecord.patch([(entry(completion), nil)]), titled: "remove the completion record of a Job"
+    )
   }
 
   var withoutTTL: Mapping { ClusterObject.applied(manifest).replacing(Self.ttlPath, with: nil) }
@@ -44,7 +45,8 @@ struct ExpiringJob {
   ///
   /// The Job itself may be gone.
   var requireCompletion: Instruction {
-    let message = "\(manifest.title) has not completed; check its logs, delete it and apply again"
+    let message =
+      "\(manifest.title) has not completed; check its logs, delete it and run apply again"
     return .run(
       titled: "check that \(manifest.title) has completed",
       """

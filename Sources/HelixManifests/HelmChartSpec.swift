@@ -19,8 +19,8 @@ enum HelmChartSpec {
       text.wholeMatch(of: #/[-+]?(?:0|(?:(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[nuµμm]?s|m|h))*)/#) == nil
     else { return nil }
     return Diagnostic(
-      "the timeout \"\(text)\" of \(manifest.title) is not a duration",
-      reason: "helm-controller would stop processing all charts",
+      "invalid timeout \"\(text)\" in \(manifest.title)",
+      reason: "an invalid duration stops helm-controller from processing any chart",
       remedy: "use the units h, m and s, for example 10m", at: .source(node.location))
   }
 

@@ -77,8 +77,8 @@ package enum LiveObject: Sendable, Hashable {
   }
 
   static let incompleteAnswer = Diagnostic(
-    "the cluster's API did not return an object",
-    remedy: "see whether it answers: k3s kubectl get --raw /readyz")
+    "the API server returned an incomplete response",
+    remedy: "check that the API server is ready: k3s kubectl get --raw /readyz")
 }
 
 extension LiveObject {
@@ -112,14 +112,15 @@ extension LiveObject {
   private var summary: String {
     switch self {
     case .absent(.nothing): return "absent"
-    case .absent(.kind): return "absent, its kind too"
-    case .absent(.namespace): return "absent, its namespace too"
-    case .absent(.cluster): return "absent, and no server answers"
-    case .same(nil): return "as applied"
-    case .same: return "as applied, not rolled out"
+    case .absent(.kind): return "absent, kind not registered"
+    case .absent(.namespace): return "absent, namespace missing"
+    case .absent(.cluster): return "absent, no server available"
+    case .same(nil): return "up to date"
+    case .same: return "up to date, rollout incomplete"
     case .present(let live, let after, _):
       let meaning = Self.digest(live) + Self.digest(after)
-      return (Self.isTerminating(live) ? "going " : "") + (Self.isOurs(live) ? "" : "not ours ")
+      return (Self.isTerminating(live) ? "terminating " : "")
+        + (Self.isOurs(live) ? "" : "unmanaged ")
         + (ObjectAdoption.lastAppliedRemoval(from: live) == nil ? "" : "client-side ")
         + shortDigest(meaning)
     case .refused(let live, let message):

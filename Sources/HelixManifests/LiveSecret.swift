@@ -40,8 +40,8 @@ struct LiveSecret: Sendable, Hashable {
     if lines.has("absent") || lines.has("unserved") { return nil }
     guard let type = lines["type"], lines.has("whole") else {
       throw Diagnostic(
-        "the cluster's API did not return a Secret",
-        remedy: "see whether it answers: k3s kubectl get --raw /readyz")
+        "cannot read the Secret from the API server",
+        remedy: "check that the API server is ready: k3s kubectl get --raw /readyz")
     }
     return LiveSecret(
       type: type, values: pairs(lines.all("value")), identities: Set(lines.all("identity")),
@@ -83,7 +83,7 @@ package struct ClusterAgeKeys: Sendable, Hashable {
   package static func fact(name: String) -> Fact<ClusterAgeKeys?> {
     Fact<ClusterAgeKeys?>(
       "age-keys:\(name)", command: command(name), parse: parse,
-      summary: { $0.map { "\($0.entries.count) entries" } ?? "no answer" })
+      summary: { $0.map { "\($0.entries.count) entries" } ?? "API unavailable" })
   }
 
   private static func command(_ name: String) -> String {
@@ -107,7 +107,7 @@ package struct ClusterAgeKeys: Sendable, Hashable {
     switch ending {
     case "whole": return reading
     case "silent": return nil
-    default: throw Diagnostic("the answer about age identities is incomplete")
+    default: throw Diagnostic("cannot read the cluster's age identities: incomplete response")
     }
   }
 }

@@ -40,8 +40,8 @@ package enum ManifestsRole: BuiltInRole {
 
   private static func nothing(_ call: RoleCall) -> Diagnostic {
     Diagnostic(
-      "\(role.name) has nothing to apply",
-      reason: "cluster.yaml has no manifests",
-      remedy: "write manifests: { files: [manifests] } there", at: call.location)
+      "role \(role.name) has nothing to apply",
+      reason: "manifests is not set in cluster.yaml",
+      remedy: "set manifests: { files: [manifests] } in cluster.yaml", at: call.location)
   }
 }

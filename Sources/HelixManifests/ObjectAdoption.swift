@@ -56,10 +56,11 @@ extension ObjectAdoption {
     }
     return Diagnostic(
       "cannot remove fields of \(manifest.title) that kubectl also owns",
-      reason: "the API would keep \(names.sorted().joined(separator: ", "))",
+      reason: "server-side apply would keep \(names.sorted().joined(separator: ", "))",
       remedy:
-        "restore them in the manifest and apply once, which makes helix-infra their only owner;"
-        + " then remove them again", at: .source(manifest.location))
+        "restore the fields in the manifest and run apply to make helix-infra their only owner,"
+        + " then remove them again",
+      at: .source(manifest.location))
   }
 
   /// The fields of the entries that `releaseManualFields` removes.

@@ -19,11 +19,14 @@ struct ObjectPruning: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let stale = try stale(&facts).objects
-    guard !stale.isEmpty else { return .unchanged(reason: "no object was removed from the files") }
+    guard !stale.isEmpty else {
+      return .unchanged(reason: "no object was removed from the manifests")
+    }
     let names = stale.map { ClusterObject.address(of: $0).name }.joined(separator: ", ")
     return .unchanged(
       reason: record.prune
-        ? "\(stale.count) removed from the files" : "no longer in the files, but kept: \(names)")
+        ? "objects removed from the manifests: \(stale.count)"
+        : "removed from the manifests, but kept because prune is disabled: \(names)")
   }
 
   func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
@@ -68,7 +71,7 @@ struct ObjectRemoval: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     _ = try record.applied(&facts)
     var change = ResourceChange(
-      .delete, reason: "it was applied earlier and is no longer in any file",
+      .delete, reason: "object was removed from the manifests",
       disruption: disruption, dependencies: Dependency.on(record.api.waits), steps: steps)
     // The rollout of its replacement may still be in progress.
     change.dependencies += Dependency.on(
@@ -88,11 +91,11 @@ struct ObjectRemoval: Resource {
 
   private var disruption: String? {
     switch (object.group, object.kind) {
-    case ("", "Namespace"): "deletes everything in the namespace \(object.name) with it"
+    case ("", "Namespace"): "also deletes everything in namespace \(object.name)"
     case ("apiextensions.k8s.io", "CustomResourceDefinition"):
-      "deletes all objects of the kind \(object.name) with it"
+      "also deletes all custom resources of type \(object.name)"
     case ("", "PersistentVolumeClaim"):
-      "deletes the data of the volume with it, unless its storage class keeps it"
+      "also deletes the volume's data, unless its reclaim policy is Retain"
     case ("apps", _), ("batch", _): "deletes the pods of \(title)"
     case ("helm.cattle.io", "HelmChart"): "uninstalls the chart \(object.name)"
     default: nil
@@ -119,14 +122,14 @@ struct ObjectRemoval: Resource {
     case $(helix_ownership "$@") in
     ours) helix_stub "$@" | helix_kubectl delete --ignore-not-found --wait=false -f - ;;
     others|gone) ;;
-    *) echo "cannot read its state from the API" >&2; exit 1 ;;
+    *) echo "cannot read the object from the API server" >&2; exit 1 ;;
     esac
     """
   }
 
   private var untilGone: Wait {
     Wait(
-      "\(title) is gone",
+      "\(title) is deleted",
       script: """
         \(preparation)
         helix_now=$(helix_ownership "$@")
@@ -139,7 +142,7 @@ struct ObjectRemoval: Resource {
   private var recordRemoval: String {
     let key = JSONText.write(.text(AppliedObjects.key(of: object)))
     return """
-      # forget \(title)
+      # stop tracking \(title)
       \(ScriptLibrary.kubectl)
       helix_kubectl -n \(AppliedObjects.namespace) patch configmap \(AppliedObjects.name) \\
         --type=merge --field-manager=\(LiveObject.manager) -p \(shellQuoted(#"{"data":{\#(key):null}}"#))

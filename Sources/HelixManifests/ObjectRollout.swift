@@ -25,7 +25,7 @@ package struct ObjectRollout {
       case .chart: "is installed and ready"
       case .namespace: "is active"
       case .definition: "is established"
-      case .existence: "is there"
+      case .existence: "exists"
       case .condition, .retriedCondition, .helmRepository: "is ready"
       }
     }

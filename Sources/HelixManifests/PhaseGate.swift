@@ -49,18 +49,18 @@ struct PhaseGate: Resource {
       for object in own {
         if case .change = try object.compare(&facts) { return .change(inOrder(on: host)) }
       }
-      return .unchanged(reason: "it was ready")
+      return .unchanged(reason: "phase has already completed")
     }
   }
 
   private func untilReady(_ own: [ClusterObject], on host: HostName) -> ResourceChange {
-    let left = phase.isOnce ? ", and is then left to others" : ""
+    let left = phase.isOnce ? "; its objects are then handed over to other managers" : ""
     var change = ResourceChange(
-      .update, reason: "later phases wait until it is ready\(left)",
+      .update, reason: "later phases wait until this phase is ready\(left)",
       dependencies: Dependency.on(api.waits + objects.map(\.address)),
       steps: [
         Step(
-          StepID(address, "ready"), title: "wait until the phase \(name) is ready", host: host,
+          StepID(address, "ready"), title: "wait until phase \(name) is ready", host: host,
           instructions: own.flatMap(\.untilReady) + phase.checks.flatMap(wait) + [
             PhaseRecord.end(name, leaving: phase.isOnce ? phase.objects : [])
           ],
@@ -72,11 +72,11 @@ struct PhaseGate: Resource {
 
   private func inOrder(on host: HostName) -> ResourceChange {
     var change = ResourceChange(
-      .update, reason: "it was ready; later phases come behind its changes",
+      .update, reason: "objects in this phase change; later phases are applied after them",
       dependencies: Dependency.on(api.waits),
       steps: [
         Step(
-          StepID(address, "changed"), title: "end the phase \(name)", host: host,
+          StepID(address, "changed"), title: "complete phase \(name)", host: host,
           instructions: [PhaseRecord.end(name)])
       ])
     change.dependencies += Dependency.on(objects.map(\.address), .succeededIfChanged)
@@ -93,7 +93,7 @@ struct PhaseGate: Resource {
       return [
         .wait(
           Wait(
-            "\(path) answers \(text)",
+            "the response from \(path) contains \(text)",
             script: """
               \(ScriptLibrary.kubectl)
               helix_answer=$(helix_kubectl get --raw \(shellQuoted(path)) 2>&1) || helix_failed=1

@@ -34,7 +34,7 @@ struct PhaseRecord: Sendable, Hashable {
         releases: Set(lines.all("release")))
     },
     summary: { record in
-      (record.ready.map { "ready \($0)" } + record.left.map { "left \($0)" }
+      (record.ready.map { "ready \($0)" } + record.left.map { "handed over \($0)" }
         + record.done.map { "done \($0)" }).sorted()
         .joined(separator: ", ")
     })
@@ -70,7 +70,7 @@ struct PhaseRecord: Sendable, Hashable {
   static func reopen(_ phase: String) -> Instruction {
     let patch = patch([("ready.\(phase)", nil), ("was-ready.\(phase)", phase)])
     return .run(
-      titled: "record that the phase \(phase) is changing",
+      titled: "mark phase \(phase) as in progress",
       """
       \(ScriptLibrary.kubectl)
       \(ScriptLibrary.phaseRecord)
@@ -84,7 +84,7 @@ struct PhaseRecord: Sendable, Hashable {
     let left = objects.map { (key: leftEntry($0), value: Optional(AppliedObjects.key(of: $0))) }
     let charts = objects.filter { $0.kind == "HelmChart" }
     return .run(
-      titled: "record that the phase \(phase) is ready",
+      titled: "mark phase \(phase) as ready",
       renderScript(
         PackageResources.end_phase_sh, ["patch": patch([("ready.\(phase)", phase)] + left)],
         arguments: charts.flatMap { [$0.namespace ?? "default", $0.name] },

@@ -21,7 +21,7 @@ package enum PodDiagnosis {
       errors(
         images, cause: "an image cannot be pulled",
         remedy:
-          "check the image's name, and that nodes can reach the registry and have access to it"),
+          "check the image name, and that the nodes can reach and authenticate to the registry"),
       errors(
         ["OOMKilled"], cause: "a container ran out of memory",
         remedy: "raise its memory limit, or free memory on its node"),
@@ -34,21 +34,23 @@ package enum PodDiagnosis {
       errors(
         ["CreateContainerConfigError"],
         cause: "a ConfigMap or Secret that a container needs is missing",
-        remedy: "create the missing object or key; kubectl describe pod names it"),
+        remedy: "create the missing object or key that kubectl describe pod reports"),
       errors(
         ["FailedCreatePodSandBox"], cause: "the node cannot create the pod's sandbox",
         remedy: "check the network plugin and the container runtime on that node"),
       errors(
         ["FailedCreate:"], cause: "the API server rejects the pods",
-        remedy: "correct the pod template, or the policy, quota or account that the event names"),
-      errors(
-        ["FailedScheduling"], cause: "no node can take a pod",
         remedy:
-          "add the capacity that the event names, or change the pod's requests, selectors or tolerations"
+          "correct the pod template, or the policy, quota or service account named in the event"),
+      errors(
+        ["FailedScheduling"], cause: "a pod cannot be scheduled on any node",
+        remedy:
+          "add the capacity that the event reports as missing, or change the pod's requests,"
+          + " selectors or tolerations"
       ),
       errors(
         ["FailedMount", "FailedAttachVolume"], cause: "a volume cannot be mounted",
-        remedy: "check the volume, claim, ConfigMap or Secret that the event names"),
+        remedy: "check the volume, claim, ConfigMap or Secret named in the event"),
     ].joined())
 
   private static func errors(

@@ -43,9 +43,10 @@ package enum SOPSAgeRole: BuiltInRole {
 
   private static func missing(_ part: String, _ call: RoleCall) -> Diagnostic {
     Diagnostic(
-      "\(role.name) has nothing to create",
-      reason: "cluster.yaml has no \(part)",
-      remedy: "write secrets: { bootstrap: { namespace: flux-system, name: sops-age } } there",
+      "role \(role.name) has no Secret to create",
+      reason: "\(part) is not set in cluster.yaml",
+      remedy:
+        "set secrets: { bootstrap: { namespace: flux-system, name: sops-age } } in cluster.yaml",
       at: call.location)
   }
 }

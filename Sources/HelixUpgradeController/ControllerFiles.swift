@@ -11,9 +11,9 @@ struct ControllerFiles: Sendable {
   init(objects: [ManifestObject], upgrade: UpgradeSpec) throws(Diagnostic) {
     if let plan = objects.first(where: { $0.group == UpgradePlanCRD.group && $0.kind == "Plan" }) {
       throw Diagnostic(
-        "the UpgradePlan \(plan.name) is among the controller's manifests",
-        reason: "UpgradePlans of nodes are written from upgrade.plans",
-        remedy: "take it out of the folder", at: plan.location)
+        "the controller's manifests must not contain UpgradePlan \(plan.name)",
+        reason: "helix-infra generates UpgradePlans from upgrade.plans in cluster.yaml",
+        remedy: "remove the UpgradePlan from the manifests directory", at: plan.location)
     }
     guard
       let deployment = objects.first(where: {
@@ -22,9 +22,11 @@ struct ControllerFiles: Sendable {
       })
     else {
       throw Diagnostic(
-        "there is no Deployment \(ControllerObjects.namespace)/\(ControllerObjects.name)",
-        reason: "that is the controller, by the name it has in its own manifests",
-        remedy: "put the release's system-upgrade-controller.yaml into the folder",
+        "the controller's manifests do not contain Deployment"
+          + " \(ControllerObjects.namespace)/\(ControllerObjects.name)",
+        reason: "helix-infra identifies the controller by this upstream name",
+        remedy:
+          "add system-upgrade-controller.yaml from the upstream release to the manifests directory",
         at: upgrade.controller.manifests?.location ?? upgrade.location)
     }
     self.objects = objects
@@ -47,9 +49,12 @@ struct ControllerFiles: Sendable {
     guard let release else { return ControllerRelease(written.value) }
     guard release.tag != written.value else { return release }
     throw Diagnostic(
-      "the controller's manifests are of \(release.tag), and version says \(written.value)",
-      reason: "UpgradePlans are written for one release, and the image is \(image)",
-      remedy: "write version: \(release.tag), or leave version out: the manifests say it",
+      "the controller's manifests are for \(release.tag), but upgrade.controller.version"
+        + " is \(written.value)",
+      reason:
+        "UpgradePlans are generated for a specific controller version, and the manifests"
+        + " use the image \(image)",
+      remedy: "set version: \(release.tag), or remove version to use the one in the manifests",
       at: written.location)
   }
 

@@ -55,10 +55,12 @@ struct ControllerRelease: Sendable, Hashable, Comparable {
     if let release, known.contains(release) { return release }
     let nearest = release.flatMap { wanted in known.last { $0 < wanted } } ?? known.first
     throw Diagnostic(
-      "no manifests are known of system-upgrade-controller \"\(tag.value)\"",
-      reason: "its permissions and settings differ between releases",
-      remedy: "write \(nearest?.tag ?? "v0.13.4"), or name a folder of its manifests:"
-        + " upgrade.controller.manifests", at: tag.location)
+      "no built-in manifests for system-upgrade-controller version \"\(tag.value)\"",
+      reason: "the controller's permissions and settings differ between versions",
+      remedy:
+        "use \(nearest?.tag ?? "v0.13.4"), or set upgrade.controller.manifests to a directory"
+        + " with the manifests of your version",
+      at: tag.location)
   }
 }
 

@@ -27,7 +27,8 @@ struct K3sProcesses: Sendable, Hashable {
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
       guard lines.has("searched") else {
-        throw Diagnostic("the host did not report which k3s it runs", reason: "incomplete answer")
+        throw Diagnostic(
+          "cannot list the k3s processes on the host", reason: "the output is incomplete")
       }
       return K3sProcesses(
         found: lines.all("k3s").compactMap { line in
@@ -61,30 +62,36 @@ extension UpgradeLints {
     let chosen = processes.chosen
     guard let k3s = chosen.first else {
       return Diagnostic(
-        "k3s-upgrade would find no k3s on \(node)",
-        reason: "it looks for a process \"k3s server\" or \"k3s agent\", and none is there",
-        remedy: "start k3s as a service, or upgrade over SSH: upgrade.strategy: ssh")
+        "no k3s process is running on \(node)",
+        reason: "the k3s-upgrade image requires a running \"k3s server\" or \"k3s agent\" process",
+        remedy: "start k3s as a service, or set upgrade.strategy: ssh in cluster.yaml")
     }
     guard chosen.count == 1 else {
       let descriptions = chosen.map { "\($0.pid) (\($0.unit ?? $0.program))" }.joined(
         separator: ", ")
       return Diagnostic(
-        "k3s-upgrade would find \(chosen.count) k3s on \(node)",
-        reason: "it gives up when there are several processes: \(descriptions)",
-        remedy: "stop those that do not belong to this cluster, or upgrade over SSH")
+        "\(chosen.count) k3s processes are running on \(node)",
+        reason: "the k3s-upgrade image fails if it finds more than one: \(descriptions)",
+        remedy:
+          "stop the processes that do not belong to this cluster, or set"
+          + " upgrade.strategy: ssh in cluster.yaml"
+      )
     }
     guard k3s.programExists else {
       return Diagnostic(
-        "k3s-upgrade would not find the program of k3s on \(node)",
-        reason: "process \(k3s.pid) calls it \"\(k3s.program)\", which is no path on the host",
-        remedy: "start it by its whole path, as the unit of \(K3sRole.role.name) does")
+        "the k3s-upgrade image cannot locate the k3s binary on \(node)",
+        reason:
+          "process \(k3s.pid) was started as \"\(k3s.program)\", which is not a path on the host",
+        remedy: "start k3s by its absolute path, as the unit installed by \(K3sRole.role.name) does"
+      )
     }
     guard k3s.unit?.hasSuffix(".scope") == true else { return nil }
     return Diagnostic(
-      "nothing would start k3s on \(node) again",
-      reason: "k3s-upgrade ends process \(k3s.pid) and leaves the start to its service; it was"
-        + " started by hand, in \(k3s.unit ?? "")",
-      remedy: "stop it, and let \(K3sRole.role.name) start it as a service")
+      "k3s on \(node) would not restart after the upgrade",
+      reason:
+        "the k3s-upgrade image kills process \(k3s.pid) and relies on a service to restart it,"
+        + " but it was started manually in \(k3s.unit ?? "")",
+      remedy: "stop the process, and let the role \(K3sRole.role.name) start k3s as a service")
   }
 
   /// Warns about nodes whose k3s can be upgraded, but has a path or unit that helix-infra does not expect.
@@ -101,8 +108,9 @@ extension UpgradeLints {
       return Diagnostic(
         "k3s on \(node.name) runs \(differences.joined(separator: " "))",
         reason:
-          "k3s-upgrade replaces it there; helix-infra looks at \(K3sPaths.binary) and \(unit)",
-        remedy: "let \(K3sRole.role.name) install it, or manage the node by hand",
+          "the k3s-upgrade image upgrades that installation, but helix-infra expects"
+          + " \(K3sPaths.binary) and \(unit)",
+        remedy: "install k3s with the role \(K3sRole.role.name), or manage the node manually",
         severity: .warning)
     }
   }

@@ -14,15 +14,16 @@ package enum SystemUpgradeRole: BuiltInRole {
     guard let upgrade = spec.upgrade else {
       throw Diagnostics(
         Diagnostic(
-          "\(role.name) has no configuration", reason: "cluster.yaml has no upgrade part",
-          remedy: "write upgrade: { strategy: controller } there", at: call.location))
+          "role \(role.name) has no configuration", reason: "upgrade is not set in cluster.yaml",
+          remedy: "set upgrade: { strategy: controller } in cluster.yaml", at: call.location))
     }
     guard upgrade.strategy == .controller else {
       throw Diagnostics(
         Diagnostic(
-          "\(role.name) has nothing to do with upgrade.strategy: ssh",
-          reason: "\(K3sRole.role.name) upgrades the nodes itself then",
-          remedy: "write strategy: controller in cluster.yaml, or take the role out",
+          "role \(role.name) cannot be used with upgrade.strategy: ssh",
+          reason: "with that strategy, the role \(K3sRole.role.name) upgrades the nodes",
+          remedy:
+            "set upgrade.strategy: controller in cluster.yaml, or remove the role from the playbook",
           at: call.location))
     }
     let cluster = try K3sCluster(
@@ -64,9 +65,9 @@ package enum SystemUpgradeRole: BuiltInRole {
     _ window: UpgradeSpec.Window, _ release: ControllerRelease
   ) -> Diagnostic {
     Diagnostic(
-      "system-upgrade-controller \(release.tag) does not support window",
-      reason: "it would ignore the key and upgrade at any time",
-      remedy: "write upgrade.controller.version: v0.16.3, or take window out",
+      "system-upgrade-controller \(release.tag) does not support maintenance windows",
+      reason: "it would ignore \"window\" and upgrade at any time",
+      remedy: "set upgrade.controller.version: v0.16.3 in cluster.yaml, or remove window",
       at: window.start.location)
   }
 }
@@ -84,7 +85,7 @@ struct RemainingControllerUpgrades: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     guard case .available(let host) = try api.availability(&facts),
       let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts)
-    else { return .unchanged(reason: "not known before the cluster answers") }
+    else { return .unchanged(reason: "unknown until the cluster is available") }
     // If no node of a role is pending, its `UpgradePlanResource` reports the blocked nodes.
     let blocked = K3sNodeRole.allCases.flatMap { role in
       rollout.pending(role).isEmpty ? [] : rollout.blocked(role)
@@ -93,22 +94,25 @@ struct RemainingControllerUpgrades: Resource {
     let absent = rollout.absent
     guard case .hop(let hop) = rollout.next, !hop.isLast else {
       return absent.isEmpty
-        ? .unchanged(reason: "nothing is left for a later run") : .deferred(unreachable(absent))
+        ? .unchanged(reason: "no upgrade remains for a later run") : .deferred(unreachable(absent))
     }
     guard !absent.isEmpty else { return .deferred(hop.later(at: api.cluster.version.location)) }
     var why = unreachable(absent)
-    why.reason = "\(hop.description): no hop starts before every node has finished the one before"
+    why.reason =
+      "\(hop.description): every node must reach this version before the next hop starts"
     return .deferred(why)
   }
 
   private func unreachable(_ nodes: [UpgradeNode]) -> Diagnostic {
     let descriptions = nodes.map {
-      "\($0.name) (\($0.version?.description ?? "an unknown release"))"
+      "\($0.name) (\($0.version?.description ?? "unknown version"))"
     }
     return Diagnostic(
-      "unreachable, and left as it is: \(descriptions.joined(separator: ", "))",
-      reason: "its kubelet does not report to the cluster",
-      remedy: "bring it back and apply again, or delete its node if it is gone for good",
+      "skipped the upgrade of unreachable nodes: \(descriptions.joined(separator: ", "))",
+      reason: "the kubelet has stopped posting node status",
+      remedy:
+        "bring the host back online and run apply again, or delete its node if the host"
+        + " is permanently lost",
       at: .resource(address))
   }
 }

@@ -110,7 +110,7 @@ extension UpgradeBlockers.Pod {
   var failure: String? {
     guard phase == "Failed" else { return nil }
     let failed = containers.first { ($0.exitCode ?? 0) != 0 }
-    let end = failed.map { "\($0.name) ended with \($0.exitCode ?? 0)" }
+    let end = failed.map { "\($0.name) exited with status \($0.exitCode ?? 0)" }
     return [end, failed?.message ?? lastLine].compactMap(\.self).joined(separator: ": ")
   }
 }

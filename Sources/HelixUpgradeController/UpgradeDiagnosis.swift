@@ -29,57 +29,65 @@ package enum UpgradeDiagnosis {
     PodDiagnosis.images.map {
       TimeoutDiagnosis.KnownError(
         $0, cause: "an image cannot be pulled",
-        remedy: "see that nodes reach the registry, or name one: upgrade.controller.registry")
+        remedy:
+          "check that the nodes can reach the registry, or set"
+          + " upgrade.controller.registry in cluster.yaml"
+      )
     } + [
       TimeoutDiagnosis.KnownError(
-        "is more recent than", cause: "the release was built before the one that runs",
+        "is more recent than", cause: "the target k3s version was built before the running version",
         remedy:
-          "choose one that was built in the same month or later: the last release of a minor is"
-          + " newest", fatal: true),
+          "choose a version built in the same month or later, such as the latest patch of the"
+          + " target minor version",
+        fatal: true),
       TimeoutDiagnosis.KnownError(
-        "is higher than", cause: "the node runs a newer release already",
-        remedy: "write k3s.version: that release or a newer one", fatal: true),
+        "is higher than", cause: "the node already runs a newer k3s version",
+        remedy: "set k3s.version in cluster.yaml to that version or a newer one", fatal: true),
       TimeoutDiagnosis.KnownError(
-        "No K3s pids found", cause: "k3s on the node was not started as k3s server or k3s agent",
-        remedy: "upgrade it over SSH: upgrade.strategy: ssh", fatal: true),
+        "No K3s pids found", cause: "the node has no \"k3s server\" or \"k3s agent\" process",
+        remedy: "set upgrade.strategy: ssh in cluster.yaml to upgrade over SSH", fatal: true),
       TimeoutDiagnosis.KnownError(
-        "Found multiple K3s pids", cause: "several k3s run on the node",
-        remedy: "stop those that do not belong to this cluster", fatal: true),
+        "Found multiple K3s pids", cause: "several k3s processes are running on the node",
+        remedy: "stop the processes that do not belong to this cluster", fatal: true),
       TimeoutDiagnosis.KnownError(
-        "failed: DeadlineExceeded", cause: "the job ran out of time",
-        remedy: "see what took so long with helix-infra upgrade status; raise deadline in"
-          + " upgrade.plans, and apply again", fatal: true),
+        "failed: DeadlineExceeded", cause: "the upgrade Job exceeded its deadline",
+        remedy:
+          "find the delay with helix-infra upgrade status, raise deadline in upgrade.plans,"
+          + " then run apply again",
+        fatal: true),
       TimeoutDiagnosis.KnownError(
-        "failed: BackoffLimitExceeded", cause: "the job has failed too often",
-        remedy: "see what its pods said, fix it and apply again", fatal: true),
+        "failed: BackoffLimitExceeded", cause: "the upgrade Job reached its backoff limit",
+        remedy: "read the logs of the Job's pods, fix the error, then run apply again", fatal: true),
       TimeoutDiagnosis.KnownError(
         "ImageInspectError", cause: "an image cannot be read on the node",
-        remedy: "remove it there: crictl rmi, and apply again"),
+        remedy: "remove the image from the node with crictl rmi, then run apply again"),
       TimeoutDiagnosis.KnownError(
         "Cannot evict pod as it would violate",
         cause: "a PodDisruptionBudget prevents the eviction of a pod",
-        remedy: "run more replicas of what it protects, or relax the budget"),
+        remedy: "add replicas to the protected workload, or relax the budget"),
       TimeoutDiagnosis.KnownError(
         "terminating: global timeout reached",
-        cause: "a pod did not end before the drain's time was up",
-        remedy: "see what holds the pod that the line names, or raise drain.timeout"),
+        cause: "a pod did not terminate before the drain timed out",
+        remedy: "check why the reported pod does not terminate, or raise drain.timeout"),
       TimeoutDiagnosis.KnownError(
         "allows no disruption", cause: "a PodDisruptionBudget prevents the eviction of pods",
-        remedy: "run more replicas of what it protects, or relax the budget"),
+        remedy: "add replicas to the protected workload, or relax the budget"),
       TimeoutDiagnosis.KnownError(
-        "untolerated taint", cause: "a taint keeps the job's pod off the node",
-        remedy: "add a toleration for it in upgrade.plans"),
+        "untolerated taint",
+        cause: "a taint prevents the Job's pod from being scheduled on the node",
+        remedy: "add a toleration for the taint in upgrade.plans"),
       TimeoutDiagnosis.KnownError(
-        "Waiting for all control-plane nodes", cause: "the job waits until every server is done",
-        remedy: "bring the servers to the release first"),
+        "Waiting for all control-plane nodes",
+        cause: "the Job is waiting for all servers to be upgraded",
+        remedy: "upgrade the servers first"),
       TimeoutDiagnosis.KnownError(
-        "not within configured window", cause: "the window of the UpgradePlan is not open",
-        remedy: "wait for it, or change window in upgrade.plans"),
+        "not within configured window", cause: "the UpgradePlan is outside its maintenance window",
+        remedy: "wait for the window to open, or change window in upgrade.plans"),
       TimeoutDiagnosis.KnownError(
-        "controller available: none", cause: "the system-upgrade-controller does not run",
-        remedy: "see why: kubectl -n system-upgrade describe pods"),
+        "controller available: none", cause: "system-upgrade-controller is not running",
+        remedy: "check its pods: kubectl -n system-upgrade describe pods"),
       TimeoutDiagnosis.KnownError(
-        "k3s does not run here", cause: "k3s has stopped and did not come back",
-        remedy: "see its journal: journalctl -u k3s"),
+        "k3s is not running on this host", cause: "k3s stopped and did not restart",
+        remedy: "read the k3s log: journalctl -u k3s"),
     ]
 }

@@ -35,12 +35,14 @@ struct UpgradeLints {
     let hop = rollout.hop
     let newest =
       KnownReleases.newest(ofMinor: hop.minor, major: hop.major)?.description
-      ?? "the newest v\(hop.major).\(hop.minor) release"
+      ?? "the newest v\(hop.major).\(hop.minor) version"
     return [
       Diagnostic(
-        "\(hop) was built before \(node.version?.description ?? "what runs") on \(node.name)",
-        reason: "k3s-upgrade refuses a release whose build month is before that of the running one",
-        remedy: "take \(newest), which is newer", at: rollout.cluster.version.location)
+        "\(hop) was built before \(node.version?.description ?? "the running version") on \(node.name)",
+        reason:
+          "the k3s-upgrade image refuses a version that was built in an earlier month"
+          + " than the running one",
+        remedy: "use \(newest), which was built later", at: rollout.cluster.version.location)
     ]
   }
 
@@ -57,10 +59,12 @@ struct UpgradeLints {
     guard rollout.cluster.rollout.hasCommands, rollout.isPending else { return [] }
     return [
       Diagnostic(
-        "the commands of turns do not run around this upgrade",
+        "rollout hooks do not run during this upgrade",
         reason:
-          "system-upgrade-controller drains and restarts the nodes, and knows nothing of them",
-        remedy: "run before-all and after-all yourself, or write upgrade.strategy: ssh",
+          "system-upgrade-controller drains and restarts the nodes itself and does not run hooks",
+        remedy:
+          "run the before-all and after-all hooks manually, or set upgrade.strategy:"
+          + " ssh in cluster.yaml",
         at: rollout.spec.location, severity: .warning)
     ]
   }
@@ -82,9 +86,10 @@ extension UpgradeLints {
       }
       return missing.map { taint in
         Diagnostic(
-          "\(wanted.name) does not tolerate \(taint.description) of \(node.name)",
-          reason: "its jobs would never be scheduled on the node",
-          remedy: "take tolerations out, then they follow the nodes, or add { key: \(taint.key),"
+          "\(wanted.name) does not tolerate the taint \(taint.description) on \(node.name)",
+          reason: "its upgrade Jobs would never be scheduled on the node",
+          remedy:
+            "remove tolerations to derive them from the nodes' taints, or add { key: \(taint.key),"
             + " operator: Exists, effect: \(taint.effect) }",
           at: written.first?.location ?? wanted.spec.location)
       }
@@ -98,9 +103,9 @@ extension UpgradeLints {
     guard spec.concurrency > spare else { return [] }
     return [
       Diagnostic(
-        "\(spec.concurrency) servers at once would stop the cluster",
-        reason: "of \(voters) voters \(voters / 2 + 1) are needed",
-        remedy: "write concurrency: \(spare)", at: spec.location)
+        "upgrading \(spec.concurrency) servers at once would lose etcd quorum",
+        reason: "with \(voters) voting members, quorum requires \(voters / 2 + 1)",
+        remedy: "set concurrency: \(spare)", at: spec.location)
     ]
   }
 
@@ -110,9 +115,13 @@ extension UpgradeLints {
       let label = node.labels[NodeLabels.hostname]
       guard label != node.name else { return nil }
       return Diagnostic(
-        "\(node.name) has the hostname label \(label.map { "\"\($0)\"" } ?? "of nobody")",
-        reason: "the controller looks for jobs of \(node.name) under that name, and deletes them",
-        remedy: "kubectl label node \(node.name) --overwrite \(NodeLabels.hostname)=\(node.name)",
+        "the hostname label of \(node.name) is \(label.map { "\"\($0)\"" } ?? "missing")",
+        reason:
+          "the controller deletes the upgrade Jobs of \(node.name) unless the label"
+          + " matches the node name",
+        remedy:
+          "correct the label: kubectl label node \(node.name) --overwrite"
+          + " \(NodeLabels.hostname)=\(node.name)",
         at: .resource(UpgradePlanResource.address(role)))
     }
   }
@@ -130,14 +139,14 @@ extension UpgradeLints {
       let names = nodes.map(\.name).joined(separator: ", ")
       let isUnsafe = isUpgrade && !rollout.pending(role).isEmpty
       return Diagnostic(
-        "the UpgradePlan \(plan.namespace)/\(plan.name) works on \(names) too",
+        "unmanaged UpgradePlan \(plan.namespace)/\(plan.name) also selects \(names)",
         reason: isUpgrade
-          ? "it brings them to \(plan.wants), at any time and several servers at once"
-          : "its jobs and those of an upgrade may run on a node at the same time",
+          ? "it can upgrade them to \(plan.wants) at any time, including several servers at once"
+          : "its Jobs and the k3s upgrade Jobs may run on a node at the same time",
         remedy: isUpgrade
-          ? "delete it if helix-infra does the upgrade: kubectl -n \(plan.namespace) delete plan"
+          ? "delete it if helix-infra manages upgrades: kubectl -n \(plan.namespace) delete plan"
             + " \(plan.name)"
-          : "make both exclusive: exclusive: true in upgrade.plans",
+          : "set exclusive: true in that UpgradePlan and in upgrade.plans",
         at: .resource(UpgradePlanResource.address(role)),
         severity: isUnsafe ? .error : .warning)
     }
@@ -150,22 +159,23 @@ extension UpgradeLints {
     let mistakes: [(isMade: Bool, what: String, why: String, fix: String)] = [
       (
         plan.selector.expressions.contains { $0.key == NodeLabels.legacyControlPlane },
-        "selects by \(NodeLabels.legacyControlPlane)", "new releases do not set that label",
-        "select by \(NodeLabels.controlPlane)"
+        "selects nodes by the label \(NodeLabels.legacyControlPlane)",
+        "newer k3s versions do not set that label",
+        "select nodes by \(NodeLabels.controlPlane)"
       ),
       (
         drain != nil && drain?["timeout"] == nil, "drains without a timeout",
-        "a pod that cannot be evicted blocks the upgrade forever", "add timeout to drain"
+        "a pod that cannot be evicted blocks the upgrade forever", "set spec.drain.timeout"
       ),
       (
         isUpgrade && plan.selectsAgents && plan.spec["prepare"] == nil,
-        "upgrades agents without prepare", "they may become newer than their servers",
-        "add prepare with the servers' UpgradePlan"
+        "upgrades agents without a prepare step", "agents may become newer than the servers",
+        "add a prepare step that waits for the servers' UpgradePlan"
       ),
     ]
     return mistakes.filter(\.isMade).map { _, what, why, fix in
       Diagnostic(
-        "the UpgradePlan \(plan.namespace)/\(plan.name) \(what)", reason: why, remedy: fix,
+        "UpgradePlan \(plan.namespace)/\(plan.name) \(what)", reason: why, remedy: fix,
         severity: .warning)
     }
   }
@@ -175,7 +185,7 @@ extension LiveUpgradePlan {
   var image: String { spec["upgrade"]?.mapping?["image"]?.text ?? "" }
 
   var wants: String {
-    spec["version"]?.text ?? spec["channel"]?.text ?? "some release"
+    spec["version"]?.text ?? spec["channel"]?.text ?? "an unknown version"
   }
 
   var selector: LabelSelector { LabelSelector(spec["nodeSelector"]?.mapping) }
@@ -206,11 +216,13 @@ extension UpgradeLints {
       let nodes = rollout.nodes(role).filter { plan.selects($0) }
       guard !nodes.isEmpty else { return nil }
       return Diagnostic(
-        "the UpgradePlan \(plan.namespace)/\(plan.name) has the same name as ours",
-        reason: "both use the label \(NodeLabels.plan(name)): each takes the other's mark for its"
-          + " own, or does a node again that the other has done",
-        remedy: "create it again under another name, then kubectl -n \(plan.namespace) delete plan"
-          + " \(plan.name)",
+        "UpgradePlan \(plan.namespace)/\(plan.name) has the same name as one that helix-infra manages",
+        reason:
+          "both track progress in the node label \(NodeLabels.plan(name)), so nodes would be"
+          + " skipped or upgraded repeatedly",
+        remedy:
+          "recreate it with a different name, then delete the original: kubectl -n"
+          + " \(plan.namespace) delete plan \(plan.name)",
         at: .resource(UpgradePlanResource.address(role)),
         severity: rollout.pending(role).isEmpty ? .warning : .error)
     }
@@ -227,7 +239,7 @@ extension UpgradeLints {
     let nodes = rollout.view.nodes.filter { one.selects($0) && other.selects($0) }.map(\.name)
     guard !nodes.isEmpty, let (what, why, fix) = clash(one, other) else { return nil }
     return Diagnostic(
-      "the UpgradePlans \(one.namespace)/\(one.name) and \(other.namespace)/\(other.name) \(what)"
+      "UpgradePlans \(one.namespace)/\(one.name) and \(other.namespace)/\(other.name) \(what)"
         + " \(shortList(nodes))",
       reason: why, remedy: fix, severity: .warning)
   }
@@ -240,22 +252,22 @@ extension UpgradeLints {
       return (
         "share the label \(NodeLabels.plan(one.name)) on",
         isSame
-          ? "they have one hash, so what one has done counts as done by the other"
-          : "their hashes differ, so each repeats what the other has done, forever",
-        "give one of them another name"
+          ? "their hashes are equal, so each skips the nodes that the other has processed"
+          : "their hashes differ, so they process the same nodes in an endless loop",
+        "rename one of the UpgradePlans"
       )
     }
     guard [one, other].allSatisfy({ $0.image.contains("k3s-upgrade") }) else { return nil }
     return one.wants == other.wants
       ? (
-        "both upgrade", "each node is cordoned or drained once for each of them",
-        "make their nodeSelectors differ, or delete one"
+        "both upgrade", "each node is cordoned or drained once per UpgradePlan",
+        "make their nodeSelectors disjoint, or delete one UpgradePlan"
       )
       : (
-        "bring to different releases",
-        "they lead to \(one.wants) and to \(other.wants), and"
-          + " k3s-upgrade refuses to go back: the job of the older one fails",
-        "make their nodeSelectors differ, or delete one"
+        "install different k3s versions on",
+        "they target \(one.wants) and \(other.wants); the k3s-upgrade image refuses downgrades,"
+          + " so the Job for the older version fails",
+        "make their nodeSelectors disjoint, or delete one UpgradePlan"
       )
   }
 }

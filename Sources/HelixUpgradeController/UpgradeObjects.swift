@@ -118,7 +118,7 @@ extension UpgradeObjects {
   /// The fact that reads the objects; its value is nil if the API is unavailable.
   static let fact = Fact<UpgradeObjects?>(
     "upgrades", command: command, parse: parse,
-    summary: { $0.map(\.summary) ?? "no answer" })
+    summary: { $0.map(\.summary) ?? "API unavailable" })
 
   private static let command = renderScript(
     PackageResources.read_upgrade_objects_sh,
@@ -155,7 +155,9 @@ extension UpgradeObjects {
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> UpgradeObjects? {
     let lines = FactLines(answer.output)
     if lines.has("silent") { return nil }
-    guard lines.has("whole") else { throw Diagnostic("the answer about upgrades is incomplete") }
+    guard lines.has("whole") else {
+      throw Diagnostic("cannot read the upgrade state: incomplete response")
+    }
     var view = UpgradeObjects(nodes: [], plans: [], jobs: [], controller: nil)
     for cells in lines.rows("node") where cells.count == 10 {
       view.nodes.append(try UpgradeNode(cells))
@@ -179,7 +181,7 @@ extension UpgradeObjects {
   private var summary: String {
     let descriptions = nodes.map { node in
       let marks = [
-        node.isUnreachable ? "off" : "", node.isCordoned ? "cordoned" : "",
+        node.isUnreachable ? "unreachable" : "", node.isCordoned ? "cordoned" : "",
         node.label(of: node.ownPlan) == NodeLabels.disabled ? "held" : "",
         node.before.map { "\($0) before" } ?? "",
       ].filter { !$0.isEmpty }

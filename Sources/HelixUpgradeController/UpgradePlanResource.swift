@@ -99,11 +99,12 @@ struct UpgradePlanResource: Resource {
     guard var why = full.first?.why else { return nil }
     guard role == .agent else { return .refused(why) }
     let names = full.map(\.name).joined(separator: " ")
-    if full.count > 1 { why.summary += ", and \(full.count - 1) more agents are like it" }
+    if full.count > 1 { why.summary += "; other agents with the same problem: \(full.count - 1)" }
     let label = NodeLabels.plan(UpgradePlanObject.name(role))
     why.remedy = [
       why.remedy,
-      "or leave them out of the upgrade: kubectl label node \(names) \(label)=\(NodeLabels.disabled)",
+      "or exclude the affected nodes from the upgrade: kubectl label node \(names)"
+        + " \(label)=\(NodeLabels.disabled)",
     ].compactMap(\.self).joined(separator: "; ")
     return .deferred(why)
   }
@@ -121,8 +122,9 @@ struct UpgradePlanResource: Resource {
   }
 
   static let noAnswer = Diagnostic(
-    "the cluster did not return its nodes and UpgradePlans",
-    reason: "its API did not answer in time", remedy: "apply again when it answers")
+    "cannot read the cluster's nodes and UpgradePlans",
+    reason: "the API server did not respond in time",
+    remedy: "run apply again when the API server is available")
 
   private func outcome(_ steps: UpgradePlanSteps, warnings: [Diagnostic]) -> ComparisonOutcome {
     let fields = steps.fields
@@ -143,7 +145,8 @@ struct UpgradePlanResource: Resource {
   private func unchanged(_ rollout: UpgradeRollout) -> String {
     let count = rollout.nodes(role).count - (role == .agent ? rollout.absent.count : 0)
     let noun = role == .server ? "server" : "agent"
-    return "\(count) \(noun)\(count == 1 ? "" : "s") run \(rollout.wantedTag ?? "it")"
+    return
+      "\(count) \(noun)\(count == 1 ? " runs" : "s run") \(rollout.wantedTag ?? "the target version")"
   }
 
   /// Plans the UpgradePlan before any server runs; the nodes of a new cluster start with the target version.
@@ -153,8 +156,8 @@ struct UpgradePlanResource: Resource {
     guard try ClusterState.read(api.cluster, &facts).isNew else {
       return .deferred(
         Diagnostic(
-          "the cluster is stopped, and what its nodes run is not known",
-          remedy: "apply this plan, then apply again"))
+          "cannot read the k3s versions of the nodes while the cluster is stopped",
+          remedy: "apply this plan, then run apply again"))
     }
     let wanted = UpgradeRollout.wanted(
       role, api.cluster, spec, release,
@@ -163,7 +166,7 @@ struct UpgradePlanResource: Resource {
       ResourceChange(
         .create,
         fields: ObjectDifference.between(nil, ObjectDifference.written(in: wanted.object.body)),
-        reason: "there is no UpgradePlan \(wanted.name)", dependencies: Dependency.on(api.waits),
+        reason: "UpgradePlan \(wanted.name) does not exist", dependencies: Dependency.on(api.waits),
         steps: UpgradePlanSteps.creation(address, wanted, on: host)))
   }
 }
@@ -188,9 +191,10 @@ extension UpgradePlanResource {
     if let unknown = pending.first(where: { rollout.member($0) == nil }) {
       return .refused(
         Diagnostic(
-          "the server \(unknown.name) is not in the inventory",
-          reason: "it would be upgraded too, and nobody could see whether it is healthy",
-          remedy: "add it to k3s.servers, or delete its node if it is gone", at: .resource(address))
+          "server \(unknown.name) is in the cluster but not in the inventory",
+          reason: "the controller would upgrade it too, but helix-infra could not check its health",
+          remedy: "add it to k3s.servers, or delete its node if the host is permanently lost",
+          at: .resource(address))
       )
     }
     return clusterState.objection(to: .server).map { .refused($0) }
@@ -203,7 +207,8 @@ extension UpgradePlanResource {
     guard !rollout.pending(.agent).isEmpty,
       var why = excluded.isEmpty ? block : Self.excluded(excluded, .server)
     else { return nil }
-    why.reason = "agents are never newer than servers, and their jobs would wait forever"
+    why.reason =
+      "agents must not be newer than the servers, so their upgrade Jobs would wait forever"
     return .deferred(why)
   }
 
@@ -212,8 +217,8 @@ extension UpgradePlanResource {
     let label = NodeLabels.plan(UpgradePlanObject.name(role))
     return Diagnostic(
       "\(nodes.map(\.name).joined(separator: ", ")): excluded from the upgrade by a label",
-      reason: "somebody has set \(label)=\(NodeLabels.disabled)",
-      remedy: "remove it when the node may be upgraded: kubectl label node \(names) \(label)-",
+      reason: "the label \(label)=\(NodeLabels.disabled) was set outside helix-infra",
+      remedy: "remove the label to allow the upgrade: kubectl label node \(names) \(label)-",
       at: .resource(address(role)))
   }
 }

@@ -79,22 +79,22 @@ struct UpgradePlanSteps {
       FieldChange(node.name, before: node.version?.description, after: scripts.description)
     }
     let jobs = failed.map { job in
-      FieldChange("job on \(job.node)", before: "failed: \(job.reason)", after: "tried again")
+      FieldChange("Job on \(job.node)", before: "failed: \(job.reason)", after: "retried")
     }
     let held = rollout.withStaleHold(role).map { node in
-      FieldChange("hold on \(node.name)", before: NodeLabels.disabled, after: "taken off")
+      FieldChange("upgrade hold on \(node.name)", before: NodeLabels.disabled, after: "removed")
     }
     let obsolete = rollout.withObsoleteJob(role)
     let cancelled = obsolete.map { node in
-      FieldChange("job on \(node.name)", before: "to another release", after: "ended")
+      FieldChange("Job on \(node.name)", before: "targets a different version", after: "cancelled")
     }
     let noted = rollout.withStaleNote(role).filter { !obsolete.contains($0) }.map { node in
       FieldChange(
-        "note on \(node.name)",
-        before: "\(node.before == .open ? "schedulable" : "cordoned") before",
+        "saved cordon state of \(node.name)",
+        before: "\(node.before == .open ? "schedulable" : "cordoned") before the upgrade",
         after: node.before == .cordoned
           ? "cordoned again"
-          : rollout.isCordonedByFailedJob(node) ? "schedulable again" : "taken off")
+          : rollout.isCordonedByFailedJob(node) ? "schedulable again" : "removed")
     }
     return spec + [timeoutRepair?.field].compactMap(\.self) + nodes + jobs + held + cancelled
       + noted
@@ -103,40 +103,40 @@ struct UpgradePlanSteps {
   var reason: String {
     var parts: [String] = []
     if live == nil {
-      parts.append("there is no UpgradePlan \(wanted.name)")
+      parts.append("UpgradePlan \(wanted.name) does not exist")
     } else if !isAsWritten {
-      parts.append("\(wanted.name) differs")
+      parts.append("\(wanted.name) differs from cluster.yaml")
     }
     if timeoutRepair != nil {
-      parts.append("the controller cannot read \(UpgradePlanObject.agentsName)")
+      parts.append("the controller cannot parse \(UpgradePlanObject.agentsName)")
     }
     if !pending.isEmpty {
       parts.append(
-        "\(pending.count) of \(rollout.nodes(role).count) run another release than "
+        "\(pending.count) of \(rollout.nodes(role).count) nodes do not run "
           + scripts.description)
     }
     if case .hop(let hop) = rollout.next, !hop.isLast {
-      parts.append("\(hop.description), then apply again")
+      parts.append("\(hop.description), then run apply again")
     }
     let obsolete = rollout.withObsoleteJob(role)
     if !obsolete.isEmpty {
-      parts.append("a job to another release is cancelled on \(names(obsolete))")
+      parts.append("the Job for a different k3s version will be cancelled on \(names(obsolete))")
     }
-    if !failed.isEmpty { parts.append("a failed job stops it until it is tried again") }
+    if !failed.isEmpty { parts.append("a failed Job blocks the upgrade until it is retried") }
     if !cordoned.isEmpty {
       parts.append(
-        "cordoned before, and cordoned again afterwards: \(names(cordoned))")
+        "already cordoned, and will be cordoned again after the upgrade: \(names(cordoned))")
     }
     let blocked = rollout.blocked(role)
     if !blocked.isEmpty {
-      parts.append("left as they are, since they cannot be drained now: \(names(blocked))")
+      parts.append("skipped because they cannot be drained now: \(names(blocked))")
     }
     let excluded = rollout.excludedByUser(role)
     if !excluded.isEmpty {
       parts.append("excluded by a label that helix-infra did not set: \(names(excluded))")
     }
-    let left = rollout.withStaleHold(role).isEmpty ? "a note" : "a hold"
-    return parts.isEmpty ? "\(left) was left behind" : parts.joined(separator: "; ")
+    let left = rollout.withStaleHold(role).isEmpty ? "a saved cordon state" : "an upgrade hold"
+    return parts.isEmpty ? "\(left) remains from an earlier run" : parts.joined(separator: "; ")
   }
 
   private func names(_ nodes: [UpgradeNode]) -> String {
@@ -146,7 +146,7 @@ struct UpgradePlanSteps {
   var disruption: String? {
     guard !pending.isEmpty else { return nil }
     let drains = wanted.spec.drain == nil ? "" : "drains and "
-    let pace = role == .server ? "one after the other" : "\(wanted.spec.concurrency) at a time"
+    let pace = role == .server ? "one at a time" : "\(wanted.spec.concurrency) at a time"
     return
       "\(drains)restarts k3s on \(names(rolloutOrder))\(rolloutOrder.count > 1 ? ", \(pace)" : "")"
   }
@@ -172,7 +172,8 @@ extension UpgradePlanSteps {
   var markNodes: Step {
     let title =
       role == .server
-      ? "hold servers until their turn" : "mark agents that are done, hold unreachable ones"
+      ? "hold the servers so that they upgrade one at a time"
+      : "label upgraded agents as done and hold unreachable agents"
     return resource.step("mark", title, on: apiServer, [scripts.mark])
   }
 
@@ -188,7 +189,8 @@ extension UpgradePlanSteps {
     return applies
       ? resource.step("apply", "apply UpgradePlan \(wanted.name)", on: apiServer, instructions)
       : resource.step(
-        "check", "check that the channel skips no minor release", on: apiServer, instructions)
+        "check", "check that the channel does not skip a minor version", on: apiServer, instructions
+      )
   }
 
   /// Waits for the controller, then releases the servers that already run the channel's version.
@@ -203,7 +205,8 @@ extension UpgradePlanSteps {
     let nodes = rollout.withObsoleteJob(role).map(\.name)
     guard !nodes.isEmpty else { return nil }
     return resource.step(
-      "give-up", "end jobs to another release on \(nodes.joined(separator: ", "))", on: apiServer,
+      "give-up", "cancel the Jobs for a different k3s version on \(nodes.joined(separator: ", "))",
+      on: apiServer,
       [scripts.cancelJobs(on: nodes)])
   }
 
@@ -236,7 +239,7 @@ extension UpgradePlanSteps {
     var instructions: [Instruction] = [scripts.releaseAgents, .wait(wait)]
     if wanted.uncordons { instructions.append(scripts.restoreCordons(of: pending.map(\.name))) }
     return resource.step(
-      "follow", "wait until agents run \(scripts.description)", on: apiServer, instructions)
+      "follow", "wait until the agents run \(scripts.description)", on: apiServer, instructions)
   }
 }
 

@@ -36,19 +36,19 @@ struct UpgradeScripts: Sendable {
   }
 
   /// Marks every node as done or held before the UpgradePlan changes.
-  var mark: Instruction { .run(titled: "mark the nodes of \(name)", marking.description) }
+  var mark: Instruction { .run(titled: "label the nodes for \(name)", marking.description) }
 
   /// Makes the controller poll a new channel at once.
   var pollChannel: Instruction {
     .run(
-      titled: "the controller asks a channel every 15 minutes; now it asks at once",
+      titled: "make the controller poll the channel now",
       renderScript(PackageResources.poll_channel_sh, using: [planLibrary]))
   }
 
   /// Fails if a channel's version is a downgrade, skips a minor version, or is unknown.
   var checkChannel: Instruction {
     .run(
-      titled: "check the version of the channel",
+      titled: "check the channel's k3s version",
       renderScript(
         PackageResources.check_channel_sh,
         ["version_skew": renderScript(PackageResources.version_skew_awk)], using: [planLibrary]))
@@ -71,7 +71,7 @@ struct UpgradeScripts: Sendable {
   /// Cordons upgraded nodes again if a user had cordoned them.
   func restoreCordons(of nodes: [String]) -> Instruction {
     .run(
-      titled: "what operators had cordoned is cordoned again",
+      titled: "cordon the nodes that were cordoned before the upgrade",
       renderScript(
         PackageResources.restore_cordons_sh, ["nodes": nodes.joined(separator: " ")],
         using: [nodesLibrary]))
@@ -80,7 +80,7 @@ struct UpgradeScripts: Sendable {
   /// Deletes the Jobs for another version, and restores the scheduling state of their nodes.
   func cancelJobs(on nodes: [String]) -> Instruction {
     .run(
-      titled: "jobs to a release that is given up are ended",
+      titled: "cancel the upgrade Jobs for a different k3s version",
       renderScript(
         PackageResources.cancel_upgrade_jobs_sh, ["nodes": nodes.joined(separator: " ")],
         using: [nodesLibrary, marking]))
@@ -89,7 +89,7 @@ struct UpgradeScripts: Sendable {
   /// Deletes failed Jobs, and makes the controller process the UpgradePlan again.
   func retry(_ jobs: [String]) -> Instruction {
     .run(
-      titled: "retry the failed jobs of \(name)",
+      titled: "retry the failed Jobs of \(name)",
       """
       set -e
       \(planLibrary)

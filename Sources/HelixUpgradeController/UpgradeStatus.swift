@@ -73,8 +73,9 @@ extension UpgradeStatus {
     guard let spec = inventory.cluster else {
       throw Diagnostics(
         Diagnostic(
-          "there is no cluster in the inventory", reason: "it has no cluster.yaml",
-          remedy: "name the inventory folder: -i FOLDER"))
+          "the inventory does not define a cluster",
+          reason: "cluster.yaml does not exist in the inventory directory",
+          remedy: "pass the inventory directory with -i DIRECTORY"))
     }
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
     let upgrade =
@@ -106,8 +107,8 @@ extension UpgradeStatus {
     }
     return .unavailable(
       Diagnostic(
-        "no server of \(cluster.name) answers", reason: failure?.summary,
-        remedy: "bring a server back, then ask again"))
+        "no server of cluster \(cluster.name) is available", reason: failure?.summary,
+        remedy: "bring a server back online, then run the command again"))
   }
 
   /// Reports unreachable servers, which the cluster itself detects only after a delay.
@@ -117,8 +118,8 @@ extension UpgradeStatus {
     servers.compactMap { server in
       guard let failure = observation.unreachableReason(of: server.host) else { return nil }
       return Diagnostic(
-        "\(server.host) does not answer", reason: failure.summary,
-        remedy: "bring it back; whether it is healthy is unknown until it answers",
+        "\(server.host) is unreachable", reason: failure.summary,
+        remedy: "bring the server back online; its health is unknown until it is reachable",
         at: server.place)
     }
   }

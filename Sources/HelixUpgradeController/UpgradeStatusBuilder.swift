@@ -10,7 +10,7 @@ package struct UpgradeStatusBuilder {
 
   /// The remedy for a node that helix-infra has cordoned.
   package static let remedyForCordon =
-    "see whether a run is at work: helix-infra unlock; if none is, apply again"
+    "check for an active run with helix-infra unlock; if there is none, run apply again"
 
   private var view: UpgradeObjects { rollout.view }
   private var byController: Bool { !rollout.cluster.upgradesOverSSH }
@@ -89,7 +89,7 @@ package struct UpgradeStatusBuilder {
   }
 
   private func reason(_ node: UpgradeNode, _ job: UpgradeJob?) -> String? {
-    if node.isUnreachable { return "its kubelet does not report to the cluster" }
+    if node.isUnreachable { return "the kubelet has stopped posting node status" }
     guard let job, job.state != .complete else { return nil }
     let pods = pods(of: job)
     if let waiting = pullErrors(job).first { return waiting }
@@ -99,9 +99,9 @@ package struct UpgradeStatusBuilder {
       return lastFailure(of: job).map { "\(failed): \($0)" } ?? failed
     }
     if isDraining(job), let budget = blockers.budgets.first {
-      return "drains; \(budget.name) allows no disruption"
+      return "draining; PodDisruptionBudget \(budget.name) allows no disruption"
     }
-    return pods.first { $0.phase == "Pending" }.map { "its pod \($0.name) is pending" }
+    return pods.first { $0.phase == "Pending" }.map { "pod \($0.name) is pending" }
   }
 
   private static let pull = ["ErrImagePull", "ImagePullBackOff", "InvalidImageName"]
@@ -150,7 +150,8 @@ extension UpgradeStatusBuilder {
     guard let controller = view.controller else {
       return [
         Diagnostic(
-          "system-upgrade-controller is not installed", reason: "nothing upgrades the nodes",
+          "system-upgrade-controller is not installed",
+          reason: "nodes cannot be upgraded without the controller",
           remedy: "apply the playbook that has the role \(SystemUpgradeRole.role.name), such as"
             + " playbooks/upgrade.yaml", severity: .warning)
       ]
@@ -158,8 +159,8 @@ extension UpgradeStatusBuilder {
     guard controller.available == 0 else { return [] }
     return [
       Diagnostic(
-        "system-upgrade-controller does not run", reason: "no pod of it is available",
-        remedy: "see why: kubectl -n system-upgrade describe pods")
+        "system-upgrade-controller is not running", reason: "its Deployment has no available pods",
+        remedy: "check its pods: kubectl -n system-upgrade describe pods")
     ]
   }
 
@@ -167,8 +168,11 @@ extension UpgradeStatusBuilder {
     view.ownJobs.compactMap { job in
       if let pull = pullErrors(job).first {
         return Diagnostic(
-          "an image of the job on \(job.node) cannot be pulled", reason: pull,
-          remedy: "see that nodes reach the registry, or name one: upgrade.controller.registry")
+          "the upgrade Job on \(job.node) cannot pull an image", reason: pull,
+          remedy:
+            "check that the nodes can reach the registry, or set"
+            + " upgrade.controller.registry in cluster.yaml"
+        )
       }
       if job.state == .failed { return ended(job) }
       return failsAgain(job) ? repeated(job) : nil
@@ -176,25 +180,25 @@ extension UpgradeStatusBuilder {
   }
 
   private func ended(_ job: UpgradeJob) -> Diagnostic {
-    let stalls = "a failed job stops the UpgradePlan \(job.plan) until it changes"
+    let stalls = "a failed Job blocks UpgradePlan \(job.plan) until the UpgradePlan changes"
     let last = lastFailure(of: job)
-    let advice = "see what its pods say: kubectl -n system-upgrade logs job/\(job.name)"
+    let advice = "read the Job's logs: kubectl -n system-upgrade logs job/\(job.name)"
     return Diagnostic(
-      "the job on \(job.node) has failed\(job.reason.isEmpty ? "" : ": \(job.reason)")",
+      "the upgrade Job on \(job.node) failed\(job.reason.isEmpty ? "" : ": \(job.reason)")",
       reason: [last, stalls].compactMap(\.self).joined(separator: "; "),
       remedy: job.reason == "DeadlineExceeded" && job.failures < Self.failureThreshold
-        ? "raise deadline in upgrade.plans if it needs longer, then apply again: the job is tried"
-          + " anew"
-        : "\(UpgradeDiagnosis.knownError(in: last)?.remedy ?? advice); then apply again")
+        ? "raise deadline in upgrade.plans if the Job needs more time, then run apply again to retry it"
+        : "\(UpgradeDiagnosis.knownError(in: last)?.remedy ?? advice); then run apply again")
   }
 
   /// Warnings about failed Jobs of unmanaged UpgradePlans, which do not block the upgrade.
   private var unmanagedJobs: [Diagnostic] {
     view.jobs.filter { !$0.isOurs && $0.state == .failed }.map { job in
       Diagnostic(
-        "the job of the UpgradePlan \(job.plan) on \(job.node) has failed"
+        "the Job of UpgradePlan \(job.plan) on \(job.node) failed"
           + (job.reason.isEmpty ? "" : ": \(job.reason)"),
-        reason: "helix-infra does not manage that UpgradePlan, and the upgrade goes on without it",
+        reason:
+          "helix-infra does not manage that UpgradePlan, and the upgrade continues without it",
         remedy:
           "change or delete that UpgradePlan: kubectl -n \(ControllerObjects.namespace) delete"
           + " plan \(job.plan)", severity: .warning)
@@ -205,10 +209,11 @@ extension UpgradeStatusBuilder {
     let last = lastFailure(of: job)
     let failed = pods(of: job).last { $0.phase == "Failed" }?.name ?? "job/\(job.name)"
     return Diagnostic(
-      "the job on \(job.node) fails again and again: \(job.failures) of its pods have failed",
-      reason: last ?? "its pods do not say why",
+      "the upgrade Job on \(job.node) keeps failing: \(job.failures) of its pods have failed",
+      reason: last ?? "its pods reported no error message",
       remedy: UpgradeDiagnosis.knownError(in: last)?.remedy
-        ?? "see what the last one says: kubectl -n system-upgrade logs \(failed) --all-containers")
+        ?? "read the logs of the last failed pod: kubectl -n system-upgrade logs \(failed) --all-containers"
+    )
   }
 
   private var drains: [Diagnostic] {
@@ -218,8 +223,8 @@ extension UpgradeStatusBuilder {
       Diagnostic(
         "\(blockers.budgets.map(\.name).joined(separator: ", ")) may block the eviction of pods on"
           + " \(nodes.joined(separator: ", "))",
-        reason: "the PodDisruptionBudget allows no disruption now",
-        remedy: "run more replicas of what it protects, or relax the budget", severity: .warning)
+        reason: "the PodDisruptionBudget currently allows no disruptions",
+        remedy: "add replicas to the protected workload, or relax the budget", severity: .warning)
     ]
   }
 
@@ -240,8 +245,9 @@ extension UpgradeStatusBuilder {
     guard !left.isEmpty else { return excluded }
     return excluded + [
       Diagnostic(
-        "held without need: \(left.joined(separator: ", "))",
-        reason: "a run was interrupted before it took its hold off", remedy: "apply again",
+        "upgraded nodes still have an upgrade hold: \(left.joined(separator: ", "))",
+        reason: "a run was interrupted before it removed the label that holds them",
+        remedy: "run apply again",
         severity: .warning)
     ]
   }
@@ -252,20 +258,23 @@ extension UpgradeStatusBuilder {
       switch cordoned(node, job(of: node)) {
       case "failed upgrade":
         return Diagnostic(
-          "\(node.name) was left cordoned by a failed job",
-          reason: "the controller makes it schedulable again only when a job succeeds",
-          remedy: "apply again, or give up: kubectl uncordon \(node.name)")
+          "\(node.name) was left cordoned by a failed upgrade Job",
+          reason: "the controller uncordons a node only after its Job succeeds",
+          remedy:
+            "run apply again to retry the upgrade, or uncordon the node: kubectl uncordon \(node.name)"
+        )
       case "helix-infra":
         return Diagnostic(
-          "\(node.name) is cordoned by helix-infra, for \(node.cordonedFor ?? "upgrade")",
-          reason: "a run is working on it, or was interrupted",
+          "\(node.name) is cordoned by helix-infra (reason: \(node.cordonedFor ?? "upgrade"))",
+          reason: "a run is still changing the node, or was interrupted",
           remedy: Self.remedyForCordon,
           severity: .warning)
       case "somebody":
         return Diagnostic(
-          "\(node.name) is cordoned, and no job is running on it",
-          reason: "somebody has cordoned it, or a deleted UpgradePlan has left it so",
-          remedy: "when it may take pods again: kubectl uncordon \(node.name)", severity: .warning)
+          "\(node.name) is cordoned, but no upgrade Job is running on it",
+          reason: "a user cordoned it, or a deleted UpgradePlan left it cordoned",
+          remedy: "uncordon the node when it can run pods again: kubectl uncordon \(node.name)",
+          severity: .warning)
       default: return nil
       }
     }
@@ -274,8 +283,8 @@ extension UpgradeStatusBuilder {
   private var absent: [Diagnostic] {
     view.nodes.filter(\.isUnreachable).map { node in
       Diagnostic(
-        "\(node.name) is unreachable", reason: "its kubelet does not report to the cluster",
-        remedy: "bring it back, or delete its node if it is gone for good",
+        "\(node.name) is unreachable", reason: "the kubelet has stopped posting node status",
+        remedy: "bring the host back online, or delete its node if the host is permanently lost",
         severity: node.isServer ? .error : .warning)
     }
   }
@@ -292,15 +301,18 @@ extension UpgradeStatusBuilder {
       guard let version = node.version else { return nil }
       if (version.major, version.minor) > (oldest.major, oldest.minor) {
         return Diagnostic(
-          "\(node.name) runs \(version), newer than a server, which runs \(oldest)",
-          reason: "an agent may never be newer than its servers",
-          remedy: "bring the servers to \(version) at least")
+          "\(node.name) runs \(version), which is newer than the oldest server (\(oldest))",
+          reason: "an agent must not be newer than the servers",
+          remedy: "upgrade the servers to \(version) or later")
       }
       guard version.minor + 3 < oldest.minor else { return nil }
       return Diagnostic(
-        "\(node.name) runs \(version), too old for servers with \(oldest)",
-        reason: "a kubelet may be three minor releases behind at most",
-        remedy: "drain it, delete its node, and \(NodeScripts.uninstalling(.agent)); it rejoins")
+        "\(node.name) runs \(version), which is too old for servers that run \(oldest)",
+        reason: "a kubelet may be at most three minor versions older than the API server",
+        remedy:
+          "drain it, delete its node, and \(NodeScripts.uninstalling(.agent)); then"
+          + " run apply to rejoin it"
+      )
     }
   }
 }

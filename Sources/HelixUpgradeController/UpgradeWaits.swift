@@ -17,7 +17,7 @@ extension UpgradeScripts {
         timeout: 300, interval: 2, diagnosis: UpgradeDiagnosis.name, of: [name])
     case .channel:
       Wait(
-        "system-upgrade-controller has polled the channel of \(name), as it does every 15 minutes",
+        "system-upgrade-controller has polled the channel of \(name) (every 15 minutes)",
         script: """
           \(planLibrary)
           helix_read_channel "$plan"
@@ -48,7 +48,7 @@ extension UpgradeScripts {
   /// Waits until the controller is done with a node.
   func untilDone(_ node: String) -> Wait {
     Wait(
-      "the upgrade's job on \(node) is over"
+      "the upgrade Job on \(node) has finished"
         + (plan.uncordons ? " and \(node) is schedulable again" : ""),
       script: renderScript(
         PackageResources.await_upgrade_job_sh, ["node": node], using: [planLibrary]),
@@ -58,7 +58,7 @@ extension UpgradeScripts {
   /// Waits until agents report the target version, are ready and are schedulable again.
   func untilAllDone(_ nodes: [String], within timeout: Int) -> Wait {
     Wait(
-      "\(nodes.count == 1 ? nodes[0] : "\(nodes.count) agents") run \(description)",
+      "\(nodes.count == 1 ? "\(nodes[0]) runs" : "\(nodes.count) agents run") \(description)",
       script: renderScript(
         PackageResources.await_upgraded_agents_sh, ["nodes": nodes.joined(separator: " ")],
         using: [planLibrary]),
@@ -69,7 +69,7 @@ extension UpgradeScripts {
   var description: String {
     switch plan.target {
     case .release(let release): "\(release)"
-    case .channel: "the channel's release"
+    case .channel: "the channel's version"
     }
   }
 }

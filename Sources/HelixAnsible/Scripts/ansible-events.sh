@@ -9,7 +9,7 @@ dir=${TMPDIR:-/tmp}/helix-infra-ansible-$HELIX_PID
 # `helix_refuse_unplanned_gate` fails the step if the plan has no further gate.
 helix_refuse_unplanned_gate() {
   if "$helix_is_last"; then
-    echo 'Ansible wants to go on with a server that the plan does not have: plan again' >&2
+    echo 'Ansible is about to run on a server that is not in the plan; run plan again' >&2
     exit 1
   fi
 }

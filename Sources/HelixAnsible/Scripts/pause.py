@@ -40,6 +40,6 @@ class ActionModule(ActionBase):
         text = answer.read_text()
         answer.unlink()
         if not text:
-            return {**result, "failed": True, "msg": f'nobody has answered "{question}"'}
+            return {**result, "failed": True, "msg": f'no answer to the prompt "{question}"'}
         result["user_input"] = text.removeprefix("=")
         return result

@@ -81,7 +81,7 @@ WITHOUT_PYTHON = {"raw", "script"}
 # Whose hosts are known only when they have run.
 GROUPS = {"add_host", "group_by"}
 LONGEST_DIFF = 20_000
-MADE_OF_SECRET = "the difference is not shown: it contains a value made from a secret"
+MADE_OF_SECRET = "diff hidden: it contains a value derived from a secret"
 
 
 def tasks(play: Any) -> Iterator[Any]:
@@ -174,7 +174,7 @@ def vital(hook: Callable[..., None]) -> Callable[..., None]:
         except Exception as error:
             # Its text may hold a value, which nobody masks before the secrets are known.
             text = f": {self.secrets.masked(str(error))}" if self.secrets else ""
-            refuse(f"helix-infra cannot follow this run: {type(error).__name__}{text}")
+            refuse(f"the helix-infra callback plugin failed: {type(error).__name__}{text}")
 
     return guarded
 
@@ -265,7 +265,7 @@ class CallbackModule(CallbackBase):
             if self.secrets and boolean(prompt.get("private", True)):
                 self.secrets.learn(name, given.get(name, self.answers.get(name)))
             if "default" not in prompt and name not in given:
-                refuse(f'the play asks for "{name}"', f"give it on the command line: -e {name}=…")
+                refuse(f'the play prompts for "{name}"', f"pass it on the command line: -e {name}=…")
 
     def take_turns(self, place: str, play: Any, loader: Any) -> None:
         """Split the hosts of a play that could stop k3s, so that no batch has two servers."""
@@ -289,8 +289,8 @@ class CallbackModule(CallbackBase):
         for task in tasks(play):
             if stops_elsewhere(task, self.servers, template):
                 refuse(
-                    f'"{task.get_name()}" could stop several servers at once: it is delegated to them',
-                    "give it a play whose hosts are the servers, or set helix_stops_servers: false",
+                    f'"{task.get_name()}" is delegated to servers and could stop several at once',
+                    "move it to a play that targets the servers, or set helix_stops_servers: false",
                     str(task.get_path()),
                 )
         if not (servers or could_grow) or not (wish or any(map(could_stop, tasks(play)))):

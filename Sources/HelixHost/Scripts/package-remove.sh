@@ -24,5 +24,5 @@ done
 others=$(helix_apt_get -s "$verb" "$@" | awk '$1 == "Remv" || $1 == "Purg" { print $2 }' |
   grep -vxF -e "$allowed" || :)
 # shellcheck disable=SC2086  # Splitting joins the names into one line.
-if [ -n "$others" ]; then echo "this would also remove:" $others >&2; exit 1; fi
+if [ -n "$others" ]; then echo "apt would also remove these packages:" $others >&2; exit 1; fi
 helix_apt_change "$verb" "$@"

@@ -16,7 +16,7 @@ for verb in $verbs; do systemctl "$verb" -- "$unit"; done
 if "$checks_start" && ! systemctl is-active --quiet -- "$unit" &&
   [ "$(systemctl show -p ConditionResult --value -- "$unit")" = no ]
 then
-  echo "systemd did not start it, since a condition of the unit is not met:" >&2
+  echo "systemd did not start the unit because a start condition is not met:" >&2
   systemctl status --no-pager -n 0 -- "$unit" | grep -i -A 3 condition >&2
   exit 1
 fi

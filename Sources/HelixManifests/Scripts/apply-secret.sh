@@ -20,6 +20,6 @@ IFS=,
 for entry in $wanted; do
   case ",$live," in
   *",$entry,"*) ;;
-  *) key=${entry#\"}; echo "the cluster does not hold what was sent as ${key%%\"*}" >&2; exit 1 ;;
+  *) key=${entry#\"}; echo "key ${key%%\"*} of the Secret does not have the applied value" >&2; exit 1 ;;
   esac
 done

@@ -17,7 +17,7 @@ helix_diagnose_chart() {
       helix_diagnose_pods "${helix_workload%/*}" "${helix_workload#*/}"
     done
   else
-    echo "the Job $helix_job is not complete; its log: kubectl -n $1 logs job/$helix_job"
+    echo "the Job $helix_job is not complete; read its log: kubectl -n $1 logs job/$helix_job"
     helix_diagnose_pods "$1" "$helix_job"
     # The Job's log traces its commands with their `--set` values, so only the last error is printed
     # (k3s-io/klipper-helm `entry`). A container that has just restarted has the error in its previous log.

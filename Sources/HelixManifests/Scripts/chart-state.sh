@@ -15,7 +15,7 @@ helix_chart() {
     # The clocks of two API servers may differ by 2 seconds.
     [ "$(helix_seconds "$created")" -ge "$((helix_changed - 2))" ] || outdated=yes
   fi
-  [ -z "$outdated" ] || complete='' failed='' message='' reason='not replaced yet'
+  [ -z "$outdated" ] || complete='' failed='' message='' reason='not recreated for the current chart yet'
   [ "$complete" = True ] || return 0
   # The Helm release, the object, and the progress of its rollout.
   helix_row='{.metadata.annotations.meta\.helm\.sh/release-name}|{.kind}/{.metadata.namespace}/{.metadata.name}'

@@ -73,17 +73,17 @@ helix_is_unfinished() {
 # `helix_progress CHECK NAME` prints the state for a user.
 helix_progress() {
   case $1 in
-  deployment) echo "of ${wanted:-1} pods ${updated:-0} are up to date, ${available:-0} available; $message" ;;
-  daemonSet) echo "of ${wanted:-0} pods ${updated:-0} are up to date, ${available:-0} available" ;;
+  deployment) echo "${updated:-0} of ${wanted:-1} pods updated, ${available:-0} available; $message" ;;
+  daemonSet) echo "${updated:-0} of ${wanted:-0} pods updated, ${available:-0} available" ;;
   statefulSet | partitionedStatefulSet)
-    echo "of ${wanted:-1} pods ${updated:-0} are up to date, ${ready:-0} ready" ;;
-  job) echo "the Job $2: ${reason:-not complete} $message" ;;
+    echo "${updated:-0} of ${wanted:-1} pods updated, ${ready:-0} ready" ;;
+  job) echo "Job $2: ${reason:-not complete} $message" ;;
   chart)
     helix_result=${reason:-${complete:+complete}}
-    echo "the Job $2: ${helix_result:-not complete}${message:+: $message}${behind:+; not ready: $behind}" ;;
+    echo "Job $2: ${helix_result:-not complete}${message:+: $message}${behind:+; not ready: $behind}" ;;
   definition) echo "established: ${established:-not yet}; $message" ;;
   namespace) echo "${phase:-no phase yet}" ;;
-  existence) echo "${helix_object:-not there yet}" ;;
-  condition | retriedCondition | helmRepository) echo "${reason:-no condition yet}: $message" ;;
+  existence) echo "${helix_object:-does not exist yet}" ;;
+  condition | retriedCondition | helmRepository) echo "${reason:-no Ready condition yet}: $message" ;;
   esac
 }

@@ -16,7 +16,7 @@ helix_left=$(printf '%s\n' "$helix_rows" | while IFS='|' read -r node version re
   if ! helix_is_target "$version" || [ "$ready" != True ] ||
     { "$uncordons" && [ "$cordoned" = true ] && [ "$mark" != "$helix_hash" ]; }
   then
-    echo "$node runs $version, ready $ready${cordoned:+, cordoned}"
+    echo "$node runs $version, Ready=$ready${cordoned:+, cordoned}"
   fi
 done)
 printf '%s\n' "$helix_left"

@@ -7,7 +7,7 @@ lifted=${lifted?}
 
 . kubectl.sh
 
-helix_served || { echo "k3s does not run here"; exit 0; }
+helix_served || { echo "k3s is not running on this host"; exit 0; }
 helix_of="upgrade.cattle.io/plan${1:+=$1}${2:+,upgrade.cattle.io/node=$2}"
 helix_own() { helix_kubectl -n system-upgrade "$@"; }
 
