@@ -31,9 +31,8 @@ struct ClusterChecks {
     let servers = checkingHosts ? select("servers") : nil
     let agents = checkingHosts ? select("agents") : nil
     if let servers { checkServers(servers, agents: agents ?? []) }
-    if checkingHosts, let turns = top.fields("turns") {
-      problems += TurnsDocument.problems(turns, in: inventory)
-    }
+    if let conflict = RolloutDocument.nameConflict(top) { problems.append(conflict) }
+    if checkingHosts { problems += RolloutDocument.hookProblems(top, in: inventory) }
     let nodes = (servers ?? []) + (agents ?? [])
     checkNodeNames(nodes)
     checkEndpoint(servers: servers ?? [], agents: agents ?? [])

@@ -11,7 +11,11 @@ enum ClusterDocument {
       "where the cluster's kubeconfig is kept on this machine"),
     .optional("upgrade", UpgradeDocument.schema, "how the cluster upgrades itself"),
     .optional("os-update", OSUpdateDocument.schema, "how nodes get new packages and reboot"),
-    .optional("turns", TurnsDocument.schema, "how a change goes from node to node"),
+    .optional("rollout", RolloutDocument.schema, "how a change goes from node to node"),
+    .deprecated(
+      "turns", RolloutDocument.deprecatedSchema,
+      "The old name of `rollout`. It has the hooks next to `watch` instead of under"
+        + " `hooks`. Setting both `turns` and `rollout` is an error."),
     .optional("secrets", secrets, "where secrets come from"),
     .optional("manifests", ManifestsDocument.schema, "Kubernetes objects to apply"),
   ])
@@ -97,7 +101,7 @@ enum ClusterDocument {
     spec.kubeconfig = kubeconfig(top)
     spec.upgrade = UpgradeDocument.spec(top.fields("upgrade"))
     spec.osUpdate = OSUpdateDocument.spec(top.fields("os-update"))
-    spec.rollout = TurnsDocument.spec(top.fields("turns"), in: hosts)
+    spec.rollout = RolloutDocument.spec(top, in: hosts)
     spec.secrets = secrets(top.fields("secrets"), manifests: read)
     spec.manifests = top.fields("manifests").map { ManifestsDocument.spec($0, objects) }
     return spec

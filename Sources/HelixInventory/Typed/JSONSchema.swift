@@ -26,6 +26,9 @@ package struct JSONSchema: Sendable {
     meaning.isEmpty ? self : and(JSONSchema(["description": .text(meaning)]))
   }
 
+  /// The schema, marked as deprecated.
+  var deprecated: JSONSchema { and(JSONSchema(["deprecated": .bool(true)])) }
+
   private var value: Value { Self.mapping(keywords) }
 
   private static func mapping(_ entries: [String: Value]) -> Value {

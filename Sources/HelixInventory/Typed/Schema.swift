@@ -29,6 +29,8 @@ package indirect enum Schema: Sendable {
     package var isRequired: Bool
     /// One sentence for the schema's reader.
     package var meaning: String
+    /// Whether the key is an old name that still works but is never suggested.
+    package var isDeprecated = false
 
     package static func required(_ key: String, _ schema: Schema, _ meaning: String) -> Field {
       Field(key: key, schema: schema, isRequired: true, meaning: meaning)
@@ -36,6 +38,16 @@ package indirect enum Schema: Sendable {
 
     package static func optional(_ key: String, _ schema: Schema, _ meaning: String) -> Field {
       Field(key: key, schema: schema, isRequired: false, meaning: meaning)
+    }
+
+    package static func deprecated(_ key: String, _ schema: Schema, _ meaning: String) -> Field {
+      Field(key: key, schema: schema, isRequired: false, meaning: meaning, isDeprecated: true)
+    }
+
+    /// The JSON Schema of the key's value, with its annotations.
+    fileprivate var json: JSONSchema {
+      let json = schema.json.described(meaning)
+      return isDeprecated ? json.deprecated : json
     }
   }
 
@@ -71,7 +83,7 @@ extension Schema {
     case .fields(let fields):
       .object(
         fields.reduce(into: [:]) {
-          $0[$1.isRequired ? $1.key : "\($1.key)?"] = $1.schema.json.described($1.meaning)
+          $0[$1.isRequired ? $1.key : "\($1.key)?"] = $1.json
         })
     case .mapping(of: let inner): .mapping(of: inner.json)
     case .open: .openObject()

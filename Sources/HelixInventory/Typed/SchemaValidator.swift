@@ -58,7 +58,8 @@ struct SchemaValidator {
         problems.append(
           Diagnostic(
             "\"\(entry.key)\" is not a key of \(name)",
-            remedy: suggestion(for: entry.key, among: fields.map(\.key)) ?? "remove it",
+            remedy: suggestion(for: entry.key, among: fields.filter { !$0.isDeprecated }.map(\.key))
+              ?? "remove it",
             at: entry.keyLocation))
       }
     }

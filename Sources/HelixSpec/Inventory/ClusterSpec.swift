@@ -92,7 +92,7 @@ package struct KubeconfigSpec: Sendable {
   }
 }
 
-/// The `turns:` section of cluster.yaml: the canary period and the hooks of a rollout.
+/// The `rollout:` section of cluster.yaml: the canary period and the hooks of a rollout.
 package struct RolloutSpec: Sendable {
   /// Seconds for which the canary must stay healthy before other nodes get the change.
   package var watch = 60

@@ -1,17 +1,23 @@
 internal import HelixModel
 import HelixSpec
 
-/// The `turns:` part of cluster.yaml: its schema, and what it becomes.
-enum TurnsDocument {
-  static let schema = Schema.fields([
-    .optional(
-      "watch", .duration,
-      "how long the first node with a change must stay healthy before others get it"),
+/// The `rollout:` section of cluster.yaml, formerly `turns:`: its schema, spec and checks.
+enum RolloutDocument {
+  static let schema = Schema.fields([watch, .optional("hooks", .fields(hooks), "the hooks")])
+
+  /// The schema of `turns:`, which has the hooks next to `watch`.
+  static let deprecatedSchema = Schema.fields([watch] + hooks)
+
+  private static let watch = Schema.Field.optional(
+    "watch", .duration,
+    "how long the first node with a change must stay healthy before others get it")
+
+  private static let hooks: [Schema.Field] = [
     .optional("before", commands(ofNode), "commands ahead of a node's turn"),
     .optional("after", commands(ofNode), "commands when the node is back, and healthy"),
     .optional("before-all", commands([]), "commands ahead of the first turn of a run"),
     .optional("after-all", commands([]), "commands behind the last turn of a run"),
-  ])
+  ]
 
   private static let ofNode: [Schema.Field] = [
     .optional(
@@ -33,16 +39,21 @@ enum TurnsDocument {
     return .either(.list(of: command), command)
   }
 
-  /// What the part declares.
-  static func spec(_ part: Fields?, in hosts: Inventory) -> RolloutSpec {
+  /// Returns the rollout settings of cluster.yaml, under either name.
+  static func spec(_ top: Fields, in hosts: Inventory) -> RolloutSpec {
     var spec = RolloutSpec()
-    guard let part else { return spec }
-    spec.watch = part.seconds("watch") ?? spec.watch
+    spec.watch = (top.fields("rollout") ?? top.fields("turns"))?.seconds("watch") ?? spec.watch
+    guard let part = hookSections(top).first else { return spec }
     spec.before = commands(part, "before", in: hosts)
     spec.after = commands(part, "after", in: hosts)
     spec.beforeAll = commands(part, "before-all", in: hosts)
     spec.afterAll = commands(part, "after-all", in: hosts)
     return spec
+  }
+
+  /// Returns the mappings that contain hooks; a valid file has at most one.
+  private static func hookSections(_ top: Fields) -> [Fields] {
+    [top.fields("rollout")?.fields("hooks"), top.fields("turns")].compactMap(\.self)
   }
 
   private static func commands(
@@ -54,7 +65,7 @@ enum TurnsDocument {
       var command = HookCommand(script.value)
       command.place = fields.text("on").flatMap { .init(rawValue: $0.value) } ?? command.place
       command.timeout = fields.seconds("timeout") ?? command.timeout
-      // Bad patterns were reported by `problems`.
+      // Bad patterns were reported by `hookProblems`.
       if let pattern = try? HostPattern(joining: fields.texts("hosts")) {
         command.hosts = (try? pattern.select(from: hosts)).map { Set($0) }
       }
@@ -66,8 +77,24 @@ enum TurnsDocument {
     part.mapping[key].map { $0.list ?? [$0] } ?? []
   }
 
-  /// Commands that could not mean what their author meant.
-  static func problems(_ part: Fields, in hosts: Inventory) -> [Diagnostic] {
+  /// Returns an error if the file has both names; a key without a value counts as absent.
+  static func nameConflict(_ top: Fields) -> Diagnostic? {
+    guard let new = top.mapping.entry("rollout"), new.value.value != .null,
+      let old = top.mapping.entry("turns"), old.value.value != .null
+    else { return nil }
+    return Diagnostic(
+      "\"rollout\" and \"turns\" cannot both be set",
+      reason: "\"turns\" is the old name of \"rollout\", which is set at \(new.keyLocation)",
+      remedy: "move turns.watch to rollout.watch and the hooks to rollout.hooks, then remove turns",
+      at: old.keyLocation)
+  }
+
+  /// Returns the errors in hooks that the schema cannot detect.
+  static func hookProblems(_ top: Fields, in hosts: Inventory) -> [Diagnostic] {
+    hookSections(top).flatMap { problems($0, in: hosts) }
+  }
+
+  private static func problems(_ part: Fields, in hosts: Inventory) -> [Diagnostic] {
     patternProblems(part, in: hosts)
       + ["before", "after", "before-all", "after-all"].flatMap { nodes(part, $0) }.filter {
         $0.text?.hasPrefix("-") == true

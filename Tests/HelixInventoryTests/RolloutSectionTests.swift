@@ -1,0 +1,102 @@
+import Foundation
+import HelixModel
+import HelixSpec
+import Testing
+
+@testable import HelixInventory
+
+@Suite("the rollout section of cluster.yaml")
+struct RolloutSectionTests {
+  private static let hooks = """
+    before: [{ run: ./drain, hosts: s1, timeout: 2m }, { run: sync, on: node }], \
+    after: ./add, before-all: ./start, after-all: ./finish
+    """
+
+  /// Reads an inventory whose cluster.yaml has the given text from line 3 on.
+  private func read(_ sections: String) throws(Diagnostics) -> Inventory {
+    try InventoryReader.read(
+      folder: "inventory",
+      reader: MemoryReader(files: [
+        "inventory/hosts.yaml": "all: { hosts: { s1: } }\n",
+        "inventory/cluster.yaml": """
+        cluster: home
+        k3s: { version: v1.31.12+k3s1, servers: all, token: { secret: k3s-token } }
+        \(sections)
+        """,
+      ]))
+  }
+
+  private func errors(_ sections: String) -> [Diagnostic] {
+    do {
+      _ = try read(sections)
+      return []
+    } catch {
+      return error.all
+    }
+  }
+
+  @Test(
+    "rollout and turns give the same spec without diagnostics",
+    arguments: [
+      "rollout: { watch: 5s, hooks: { \(hooks) } }", "turns: { watch: 5s, \(hooks) }",
+      "rollout:\nturns: { watch: 5s, \(hooks) }",
+    ])
+  func sameSpec(sections: String) throws {
+    let inventory = try read(sections)
+    let rollout = try #require(inventory.cluster?.rollout)
+    var drain = HookCommand("./drain")
+    drain.hosts = [HostName("s1")]
+    drain.timeout = 120
+    var sync = HookCommand("sync")
+    sync.place = .node
+    #expect(inventory.warnings.isEmpty)
+    #expect(rollout.watch == 5)
+    #expect(rollout.before == [drain, sync])
+    #expect(rollout.after == [HookCommand("./add")])
+    #expect(rollout.beforeAll == [HookCommand("./start")])
+    #expect(rollout.afterAll == [HookCommand("./finish")])
+  }
+
+  @Test("watch does not need hooks")
+  func watchAlone() throws {
+    #expect(try read("rollout: { watch: 5s }").cluster?.rollout.watch == 5)
+  }
+
+  @Test("setting both rollout and turns is an error")
+  func both() {
+    #expect(
+      errors("rollout: { watch: 5s }\nturns: { after: ./add }").plainText == """
+        inventory/cluster.yaml:4:1: error: "rollout" and "turns" cannot both be set
+        why: "turns" is the old name of "rollout", which is set at inventory/cluster.yaml:3:1
+        fix: move turns.watch to rollout.watch and the hooks to rollout.hooks, then remove turns
+
+        """)
+  }
+
+  @Test(
+    "hooks under rollout.hooks are checked like those under turns",
+    arguments: [
+      "before: { run: ./drain, hosts: s2 }", "after: { run: ./add, hosts: 'all:!s1' }",
+      "before-all: [kubectl, -n, shop]", "after-all: { run: ./finish, on: node }",
+      "before: { hosts: s1 }",
+    ])
+  func hookChecks(hook: String) {
+    let found = errors("rollout: { hooks: { \(hook) } }").map(\.summary)
+    #expect(found.count == 1)
+    #expect(found == errors("turns: { \(hook) }").map(\.summary))
+  }
+
+  @Test("a hook directly under rollout is an error")
+  func flatHook() {
+    #expect(errors("rollout: { after: ./add }").count == 1)
+  }
+
+  @Test("the JSON Schema marks only turns as deprecated")
+  func deprecated() throws {
+    let text = try #require(DocumentSchemas.schema(of: "cluster.yaml"))
+    let schema = try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any]
+    let keys = try #require(schema?["properties"] as? [String: [String: Any]])
+    #expect(keys["rollout"] != nil)
+    #expect(keys.filter { $0.value["deprecated"] as? Bool == true }.map(\.key) == ["turns"])
+  }
+}
