@@ -6,72 +6,121 @@ enum AWSDocument {
   static let schema = Schema.fields([
     .optional(
       "version", .integer(2...2),
-      "2 allows failovers, and keeps out releases of helix-infra that know nothing of the cluster's record"
+      "The format version of this file. Set it to 2 to enable failover. Older"
+        + " versions of helix-infra, which do not maintain the cluster record, then reject"
+        + " the file. If unset, failover is disabled."
     ),
     .optional(
       "account", .text(example: "\"123456789012\""),
-      "the account that may be changed; any other is refused"),
-    .optional("region", .text(example: "eu-central-1"), "the default region of targets"),
+      "The ID of the AWS account that helix-infra may change. Credentials for any"
+        + " other account are refused. If unset, any account is accepted."),
+    .optional(
+      "region", .text(example: "eu-central-1"),
+      "The region of `buckets`, and of targets that do not set their own. If unset,"
+        + " the buckets are created in the region of the first target."),
     .optional(
       "authorized-keys", .list(of: .text(example: "ssh-ed25519 AAAA…")),
-      "public SSH keys that may log in to the machines"),
+      "The SSH public keys that may log in to the instances. An `ec2` target needs at"
+        + " least one."),
     .optional(
       "allow", .list(of: .text(example: "203.0.113.0/24")),
-      "networks that may reach SSH and the Kubernetes API of the machines"),
+      "The networks, in CIDR notation, that may reach SSH and the Kubernetes API on"
+        + " the instances. An `ec2` target needs at least one."),
     .optional(
       "buckets", .list(of: .text(example: "helix-etcd")),
-      "buckets that are created, and never deleted"),
-    .required("targets", .mapping(of: target), "the targets by name"),
+      "The S3 buckets to create. helix-infra never deletes them."),
+    .required("targets", .mapping(of: target), "The failover targets, keyed by name."),
   ])
 
   private static let target = Schema.fields([
-    .optional("region", .text(example: "eu-central-1"), "the target's region"),
+    .optional(
+      "region", .text(example: "eu-central-1"),
+      "The AWS region of the target. Defaults to the top-level `region`; one of the"
+        + " two must be set."),
     .required(
       "platform", .enumeration(AWSSpec.Platform.allCases.map(\.rawValue)),
-      "ec2 runs the same k3s from a snapshot, eks restores into EKS, ecs runs single services"),
+      "The AWS service that the target uses. `ec2` restores the k3s cluster from an"
+        + " etcd snapshot. `eks` creates an EKS cluster that you restore with Velero."
+        + " `ecs` runs individual containers."),
     .optional(
-      "version", .text(example: "\"1.33\""), "the Kubernetes minor of an eks target"),
-    .optional("instance-type", .text(example: "t3.large"), "the EC2 instance type"),
-    .optional("servers", .integer(1...7), "servers of an ec2 target"),
-    .optional("agents", .integer(0...1000), "agents of an ec2 target, or nodes of an eks target"),
-    .optional("snapshot-bucket", .text(example: "helix-etcd"), "the bucket of etcd snapshots"),
-    .optional("velero-bucket", .text(example: "helix-velero"), "the bucket of Velero's backups"),
-    .optional("rpo", .duration, "how old the newest snapshot may be"),
-    .optional("disk-size", .integer(8...16_384), "gibibytes of each machine's disk"),
+      "version", .text(example: "\"1.33\""),
+      "The Kubernetes minor version of an `eks` target. It is required for `eks` and"
+        + " not allowed for `ec2`."),
+    .optional(
+      "instance-type", .text(example: "t3.large"), "The EC2 instance type.",
+      default: .text(AWSSpec.Target.defaultInstanceType)),
+    .optional(
+      "servers", .integer(1...7), "The number of servers that an `ec2` target starts.",
+      default: .integer(AWSSpec.Target.defaultServers)),
+    .optional(
+      "agents", .integer(0...1000),
+      "The number of agents that an `ec2` target starts, or the maximum number of"
+        + " nodes of an `eks` target (at least 1).", default: .integer(AWSSpec.Target.defaultAgents)
+    ),
+    .optional(
+      "snapshot-bucket", .text(example: "helix-etcd"),
+      "The S3 bucket that contains the etcd snapshots. It is required for an `ec2`"
+        + " target."),
+    .optional(
+      "velero-bucket", .text(example: "helix-velero"),
+      "The S3 bucket that contains the Velero backups."),
+    .optional(
+      "rpo", .duration,
+      "The recovery point objective (RPO): the maximum age of the newest etcd"
+        + " snapshot. If unset, the age is not checked."),
+    .optional(
+      "disk-size", .integer(8...16_384), "The disk size of each instance, in GiB.",
+      default: .integer(AWSSpec.Target.defaultDiskSize)),
     .optional(
       "network",
       .fields([
-        .required("vpc", .text(example: "vpc-0a1b2c3d"), "an existing VPC"),
+        .required("vpc", .text(example: "vpc-0a1b2c3d"), "The ID of an existing VPC."),
         .required(
           "subnets", .list(of: .text(example: "subnet-0a1b2c3d")),
-          "subnets in which machines get public addresses"),
-      ]), "an existing network, in place of one of the target's own"),
-    .optional("ports", .list(of: .integer(1...65_535)), "TCP ports that are open to everybody"),
+          "The IDs of the subnets for the instances. The subnets must assign public IP"
+            + " addresses."),
+      ]),
+      "An existing VPC and subnets to use. If unset, helix-infra creates a VPC for"
+        + " the target."),
+    .optional(
+      "ports", .list(of: .integer(1...65_535)), "The TCP ports that are open to the internet.",
+      default: .list(of: AWSSpec.Target.defaultPorts.map { .integer($0) })),
     .optional(
       "checks", .list(of: .text(example: "curl -fsS https://example.org/healthz")),
-      "commands of this machine that must succeed before users are sent there"),
+      "Health check commands that run on this machine and must succeed before traffic"
+        + " is switched to the target. `$HELIX_ADDRESSES` contains the addresses to check,"
+        + " and `$HELIX_ADDRESS` the first of them."),
     .optional(
       "dns",
       .either(
         .fields([
-          .required("command", .text(example: "scripts/move-dns"), "a command of this machine")
+          .required(
+            "command", .text(example: "scripts/move-dns"),
+            "The command that updates DNS. It runs on this machine, with the new addresses"
+              + " in `$HELIX_ADDRESSES` and the name of the site in `$HELIX_SITE`.")
         ]),
         .fields([
-          .required("zone", .text(example: "Z0123456789ABCDEFGHIJ"), "the Route 53 hosted zone"),
-          .required("name", .text(example: "app.example.org"), "the name of its A record"),
+          .required(
+            "zone", .text(example: "Z0123456789ABCDEFGHIJ"), "The ID of the Route 53 hosted zone."),
+          .required(
+            "name", .text(example: "app.example.org"), "The name of the A record to update."),
           .required(
             "home", .list(of: .text(example: "203.0.113.7")),
-            "the addresses of the record while the cluster is at home"),
-        ])), "how users are sent to the site that serves"),
+            "The addresses of the A record while the primary site is active."),
+        ])),
+      "How traffic is switched to the active site: with a Route 53 record or with a"
+        + " command. If unset, helix-infra does not change DNS."),
     .optional(
       "quiet", .list(of: .text(example: "shop/mailer")),
-      "deployments, as namespace/name, that a drill must not start"),
-    .optional("services", .mapping(of: service), "what an ecs target runs, by name"),
+      "Additional Deployments, each as `NAMESPACE/NAME`, that a failover drill must"
+        + " not start."),
+    .optional(
+      "services", .mapping(of: service), "The services that an `ecs` target runs, keyed by name."),
   ])
 
   private static let service = Schema.fields([
-    .required("image", .text(example: "nginx:1.27"), "the container's image"),
-    .optional("port", .integer(1...65_535), "the TCP port that it serves"),
+    .required("image", .text(example: "nginx:1.27"), "The container image."),
+    .optional("port", .integer(1...65_535), "The TCP port on which the container listens."),
   ])
 
   static func spec(_ document: YAMLNode) -> AWSSpec? {
@@ -83,8 +132,10 @@ enum AWSDocument {
       else { return nil }
       var target = AWSSpec.Target(
         name: Located(entry.key, at: entry.keyLocation), region: region,
-        instanceType: fields.text("instance-type") ?? Located("t3.large", at: entry.keyLocation),
-        servers: fields.integer("servers") ?? 1, agents: fields.integer("agents") ?? 0,
+        instanceType: fields.text("instance-type")
+          ?? Located(AWSSpec.Target.defaultInstanceType, at: entry.keyLocation),
+        servers: fields.integer("servers") ?? AWSSpec.Target.defaultServers,
+        agents: fields.integer("agents") ?? AWSSpec.Target.defaultAgents,
         snapshotBucket: fields.text("snapshot-bucket"),
         veleroBucket: fields.text("velero-bucket"), platform: platform,
         version: fields.text("version"))

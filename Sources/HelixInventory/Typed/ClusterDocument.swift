@@ -4,72 +4,135 @@ import HelixSpec
 /// cluster.yaml: its schema, and what it becomes.
 enum ClusterDocument {
   static let schema = Schema.fields([
-    .required("cluster", .text(example: "home"), "the cluster's name, also in its kubeconfig"),
-    .required("k3s", k3s, "the k3s release, its nodes and their configuration"),
+    .required(
+      "cluster", .text(example: "home"),
+      "The name of the cluster. It is also used in the kubeconfig."),
+    .required("k3s", k3s, "The k3s version, the nodes and their configuration."),
     .optional(
       "kubeconfig", .either(.text(example: "~/.kube/home"), kubeconfig),
-      "where the cluster's kubeconfig is kept on this machine"),
-    .optional("upgrade", UpgradeDocument.schema, "how the cluster upgrades itself"),
-    .optional("os-update", OSUpdateDocument.schema, "how nodes get new packages and reboot"),
-    .optional("rollout", RolloutDocument.schema, "how a change goes from node to node"),
+      "Where to write the cluster's kubeconfig on this machine, as a path or a"
+        + " mapping. If unset, no kubeconfig is written."),
+    .optional(
+      "upgrade", UpgradeDocument.schema,
+      "Settings for k3s upgrades. Without this section, helix-infra upgrades nodes"
+        + " over SSH, up to 10 agents at a time, and does not cordon or drain them."),
+    .optional("os-update", OSUpdateDocument.schema, "Settings for OS package updates and reboots."),
+    .optional(
+      "rollout", RolloutDocument.schema,
+      "Settings for rolling a change out to the nodes: the canary period and the"
+        + " hooks."),
     .deprecated(
       "turns", RolloutDocument.deprecatedSchema,
       "The old name of `rollout`. It has the hooks next to `watch` instead of under"
         + " `hooks`. Setting both `turns` and `rollout` is an error."),
-    .optional("secrets", secrets, "where secrets come from"),
-    .optional("manifests", ManifestsDocument.schema, "Kubernetes objects to apply"),
+    .optional(
+      "secrets", secrets,
+      "The SOPS files that contain secrets, and the age identity that decrypts them."),
+    .optional(
+      "manifests", ManifestsDocument.schema, "The Kubernetes manifests to apply to the cluster."),
   ])
 
   private static let k3s = Schema.fields([
-    .required("version", .text(example: "v1.36.6+k3s1"), "the release tag that every node runs"),
-    .required("servers", patterns("master"), "which hosts are servers (a host pattern)"),
-    .optional("agents", patterns("worker"), "which hosts are agents (a host pattern)"),
+    .required(
+      "version", .text(example: "v1.36.6+k3s1"),
+      "The k3s version that every node runs. Use the full tag, such as"
+        + " `v1.36.6+k3s1`."),
+    .required(
+      "servers", patterns("master"),
+      "The hosts that are servers (control-plane nodes). The value is an Ansible host"
+        + " pattern or a list of patterns."),
+    .optional(
+      "agents", patterns("worker"),
+      "The hosts that are agents (worker nodes). The value is an Ansible host pattern"
+        + " or a list of patterns. If unset, the cluster has only servers."),
     .optional(
       "endpoint",
       .either(
         .fields([
           .required(
             "address", .text(example: "192.168.1.10"),
-            "a free address in the servers' network, which one of them holds at any time")
+            "The virtual IP (VIP) of the Kubernetes API. It must be an unused address in"
+              + " the servers' network. keepalived assigns it to one server at a time.")
         ]), .text(example: "192.168.1.10")),
-      "the API address for nodes and users: a virtual IP, a DNS name or a load balancer"),
-    .required("token", .secret, "the secret that nodes join with"),
-    .optional("config", .open, "keys of every node's config.yaml"),
-    .optional("server-config", .open, "keys of the servers' config.yaml, override config"),
-    .optional("agent-config", .open, "keys of the agents' config.yaml, override config"),
+      "The address at which nodes and users reach the Kubernetes API. Give an IP"
+        + " address or DNS name that you manage, such as a load balancer, or set `address`"
+        + " to have helix-infra manage a virtual IP. If unset, the address of one server"
+        + " is used."),
+    .required(
+      "token", .secret, "The secret that contains the token with which nodes join the cluster."),
+    .optional(
+      "config", .open,
+      "Settings for the k3s config.yaml of every node. The keys are k3s flags without"
+        + " the leading dashes."),
+    .optional(
+      "server-config", .open, "Settings for the k3s config.yaml of servers. They override `config`."
+    ),
+    .optional(
+      "agent-config", .open, "Settings for the k3s config.yaml of agents. They override `config`."),
     .optional(
       "artifacts",
       .fields([
         .optional(
           "mirror", .text(example: "https://github.com/k3s-io/k3s/releases/download"),
-          "a URL with the layout of k3s's releases"),
-        .optional("folder", .text(example: "artifacts"), "a local folder with the same layout"),
+          "The base URL from which k3s releases are downloaded, as `URL/TAG/FILE`. It"
+            + " cannot be combined with `folder`.", default: defaultMirror),
+        .optional(
+          "folder", .text(example: "artifacts"),
+          "A local directory that contains k3s releases as `TAG/FILE`, for air-gapped"
+            + " installation. It cannot be combined with `mirror`."),
         .optional(
           "images", .either(.list(of: .text(example: "app.tar")), .bool),
-          "image archives for every node: true for those of k3s, or a list of more files beside them"
+          "The image archives to copy to every node. `true` copies the air-gap images of"
+            + " k3s. A list copies those and the named files, which must be next to the"
+            + " release's files.", default: .bool(false)
         ),
-      ]), "where releases are downloaded from"),
-    .optional("registries", .open, "every node's registries.yaml, verbatim"),
+      ]),
+      "The source of k3s binaries and image archives. Defaults to the k3s releases on"
+        + " GitHub."),
+    .optional(
+      "registries", .open,
+      "The contents of the k3s registries.yaml on every node. If unset, helix-infra"
+        + " does not manage that file."),
   ])
 
+  private static var defaultMirror: Value? {
+    if case .mirror(let url) = ArtifactOrigin.releases { .text(url) } else { nil }
+  }
+
   private static let kubeconfig = Schema.fields([
-    .required("path", .text(example: "~/.kube/home"), "the file to write"),
-    .optional("merge", .bool, "merge it into an existing kubeconfig"),
+    .required(
+      "path", .text(example: "~/.kube/home"),
+      "The path of the kubeconfig file to write. It may start with `~`."),
+    .optional(
+      "merge", .bool,
+      "Whether to merge the cluster into an existing kubeconfig instead of writing a"
+        + " separate file.", default: .bool(KubeconfigSpec.defaultMerge)),
   ])
 
   private static let secrets = Schema.fields([
     .optional(
-      "files", .list(of: .text(example: "secrets/cluster.sops.yaml")), "files encrypted with SOPS"),
-    .optional("identity", .text(example: ".age.key"), "the age identity that decrypts them"),
+      "files", .list(of: .text(example: "secrets/cluster.sops.yaml")),
+      "SOPS-encrypted files whose top-level keys are the names of secrets."),
+    .optional(
+      "identity", .text(example: ".age.key"),
+      "The file with the age identity (private key) that decrypts the secrets."
+        + " helix-infra also looks for identities where sops does, such as in"
+        + " `SOPS_AGE_KEY_FILE`."),
     .optional(
       "bootstrap",
       .fields([
-        .required("namespace", .text(example: "flux-system"), "the Secret's namespace"),
-        .required("name", .text(example: "sops-age"), "the Secret's name"),
+        .required(
+          "namespace", .text(example: "flux-system"),
+          "The namespace of the Secret that stores the age identity."),
+        .required(
+          "name", .text(example: "sops-age"), "The name of the Secret that stores the age identity."
+        ),
         .optional(
           "secrets", .list(of: .text(example: "bootstrap/github.sops.yaml")),
-          "Secrets, encrypted with SOPS, that must exist before Flux does"),
-      ]), "where the cluster gets the identity"),
+          "SOPS-encrypted Secret manifests that must be applied before Flux is installed."),
+      ]),
+      "The Kubernetes Secret in which to store the age identity, so that Flux can"
+        + " decrypt manifests."),
   ])
 
   private static func patterns(_ example: String) -> Schema {
@@ -149,7 +212,7 @@ enum ClusterDocument {
   private static func kubeconfig(_ top: Fields) -> KubeconfigSpec? {
     if let path = top.text("kubeconfig") { return KubeconfigSpec(path: path) }
     guard let fields = top.fields("kubeconfig"), let path = fields.text("path") else { return nil }
-    return KubeconfigSpec(path: path, merge: fields.bool("merge") ?? false)
+    return KubeconfigSpec(path: path, merge: fields.bool("merge") ?? KubeconfigSpec.defaultMerge)
   }
 
   /// What a document of any other schema says of secrets; the manifests it names are not read.
@@ -181,11 +244,18 @@ enum OSUpdateDocument {
   static let schema = Schema.fields([
     .optional(
       "reboot", .enumeration(OSUpdateSpec.Reboot.allCases.map(\.rawValue)),
-      "when a node reboots after its packages were updated"),
-    .optional("concurrency", .integer(1...100), "how many agents at once"),
+      "When to reboot a node after its packages are updated. `when-required` reboots"
+        + " it only if the operating system or an updated package requires a reboot.",
+      default: .text(OSUpdateSpec().reboot.rawValue)),
+    .optional(
+      "concurrency", .integer(1...100),
+      "The number of agents to update at the same time. Servers are always updated"
+        + " one at a time.", default: .integer(OSUpdateSpec().concurrency)),
     .optional(
       "drain", .either(.bool, UpgradeDocument.drain),
-      "how a node is drained first; false only cordons it"),
+      "Whether to drain a node before it is updated. A mapping enables the drain and"
+        + " sets its options. With `false`, the node is only cordoned.",
+      default: .bool(OSUpdateSpec().drain != nil)),
   ])
 
   /// What the part declares; nil when there is none.

@@ -26,6 +26,11 @@ package struct JSONSchema: Sendable {
     meaning.isEmpty ? self : and(JSONSchema(["description": .text(meaning)]))
   }
 
+  /// Returns the schema with a default, if there is one.
+  func defaulting(to value: Value?) -> JSONSchema {
+    value.map { and(JSONSchema(["default": $0])) } ?? self
+  }
+
   /// The schema, marked as deprecated.
   var deprecated: JSONSchema { and(JSONSchema(["deprecated": .bool(true)])) }
 

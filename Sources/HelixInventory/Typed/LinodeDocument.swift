@@ -4,34 +4,53 @@ import HelixSpec
 /// linode.yaml: pools of Linodes that grow and shrink with the cluster's needs.
 enum LinodeDocument {
   static let schema = Schema.fields([
-    .required("token", .secret, "the secret that holds the Linode API token"),
-    .optional("region", .text(example: "us-east"), "the default region of pools"),
-    .optional("image", .text(example: "linode/debian12"), "the default image of pools"),
-    .optional("user-data", userData, "the default user data of pools"),
+    .required("token", .secret, "The secret that contains the Linode API token."),
+    .optional(
+      "region", .text(example: "us-east"), "The region of node pools that do not set their own."),
+    .optional(
+      "image", .text(example: "linode/debian12"),
+      "The image of node pools that do not set their own.",
+      default: .text(LinodeSpec.Pool.defaultImage)),
+    .optional(
+      "user-data", userData,
+      "The cloud-init user data of node pools that do not set their own, as a file"
+        + " path or a secret."),
     .optional(
       "authorized-keys", .list(of: .text(example: "ssh-ed25519 AAAA…")),
-      "public SSH keys that may log in to the machines as root"),
+      "The SSH public keys that may log in to the Linodes as root."),
     .optional(
       "allow", .list(of: .text(example: "203.0.113.0/24")),
-      "networks that may reach the machines, beside the hosts of the inventory"),
-    .required("pools", .mapping(of: pool), "the pools by name"),
+      "The networks, in CIDR notation, that the firewall allows to reach the Linodes."
+        + " The cluster's servers and agents are always allowed."),
+    .required("pools", .mapping(of: pool), "The node pools, keyed by name."),
   ])
 
   private static let userData = Schema.either(.secret, .text(example: "files/wireguard.sh"))
 
   private static let pool = Schema.fields([
-    .required("type", .text(example: "g6-nanode-1"), "the Linode instance type"),
-    .optional("region", .text(example: "us-east"), "the pool's region"),
-    .optional("image", .text(example: "linode/debian12"), "the image, which must have cloud-init"),
-    .optional("minimum", .integer(0...1000), "the minimum number of nodes"),
-    .required("maximum", .integer(1...1000), "the maximum number of nodes"),
-    .optional("labels", .mapping(of: .text(example: "burst")), "labels of the pool's nodes"),
+    .required("type", .text(example: "g6-nanode-1"), "The Linode instance type."),
+    .optional(
+      "region", .text(example: "us-east"),
+      "The region of the node pool. Defaults to the top-level `region`; one of the"
+        + " two must be set."),
+    .optional(
+      "image", .text(example: "linode/debian12"),
+      "The image of the Linodes, which must include cloud-init. Defaults to the"
+        + " top-level `image`."),
+    .optional(
+      "minimum", .integer(0...1000), "The minimum number of nodes in the pool.",
+      default: .integer(LinodeSpec.Pool.defaultMinimum)),
+    .required("maximum", .integer(1...1000), "The maximum number of nodes in the pool."),
+    .optional(
+      "labels", .mapping(of: .text(example: "burst")),
+      "The Kubernetes labels of the pool's nodes, in addition to `helix.infra/pool`."),
     .optional(
       "taints", .list(of: .text(example: "example.org/burst=true:NoSchedule")),
-      "taints of the pool's nodes"),
+      "The Kubernetes taints of the pool's nodes, each as `key=value:Effect`."),
     .optional(
       "user-data", userData,
-      "cloud-init user data that runs before a machine joins: a file, or a secret"),
+      "The cloud-init user data that runs before a Linode joins the cluster, as a"
+        + " file path or a secret. Defaults to the top-level `user-data`."),
   ])
 
   /// What the file declares; `read` gives the text of a file that it names, or nil for a faulty one.
@@ -46,10 +65,11 @@ enum LinodeDocument {
       else { return nil }
       let image =
         fields.text("image") ?? top.text("image")
-        ?? Located("linode/debian12", at: entry.keyLocation)
+        ?? Located(LinodeSpec.Pool.defaultImage, at: entry.keyLocation)
       return LinodeSpec.Pool(
         name: Located(entry.key, at: entry.keyLocation), region: region, type: type, image: image,
-        minimum: fields.integer("minimum") ?? 0, maximum: maximum, labels: labels(fields),
+        minimum: fields.integer("minimum") ?? LinodeSpec.Pool.defaultMinimum, maximum: maximum,
+        labels: labels(fields),
         taints: fields.texts("taints").map(\.value),
         userData: userData(of: fields, read) ?? userData(of: top, read))
     }

@@ -5,7 +5,10 @@ import HelixSpec
 enum ManifestsDocument {
   private static let files = Schema.list(of: .text(example: "manifests"))
   private static let filesMeaning =
-    "manifest files and folders, relative to the folder above the inventory"
+    "Manifest files and directories, relative to the parent of the inventory"
+    + " directory."
+
+  private static let defaultPhase = ManifestPhase(objects: [])
 
   static let schema = Schema.fields([
     .optional("files", files, filesMeaning),
@@ -13,20 +16,35 @@ enum ManifestsDocument {
       "phases",
       .list(
         of: .fields([
-          .required("name", .text(example: "network"), "what the plan calls it"),
+          .required(
+            "name", .text(example: "network"), "The name of the phase. It is shown in the plan."),
           .optional("files", files, filesMeaning),
-          .optional("ready", .list(of: check), "what has to be ready besides the objects"),
           .optional(
-            "once", .bool, "apply the objects until they are ready, then leave them to others"),
-          .optional("timeout", .duration, "how long to wait until it is ready"),
-        ])), "parts, each applied when the one before it is ready"),
-    .optional("prune", .bool, "delete applied objects that were removed from the files"),
+            "ready", .list(of: check),
+            "Additional readiness checks for the phase. Each is an object, written as"
+              + " `TYPE/NAMESPACE/NAME` or `TYPE/NAME`, or an API request with `get` and `has`."),
+          .optional(
+            "once", .bool,
+            "Whether to stop managing the objects once the phase is ready. After that,"
+              + " helix-infra never compares, changes or deletes them.",
+            default: .bool(defaultPhase.isOnce)),
+          .optional(
+            "timeout", .duration,
+            "How long to wait for each object and readiness check of the phase.",
+            default: .duration(seconds: defaultPhase.timeout)),
+        ])),
+      "Groups of manifests that are applied in order, each after the previous one is"
+        + " ready. Set either `files` or `phases`."),
+    .optional(
+      "prune", .bool,
+      "Whether to delete previously applied objects that have been removed from the"
+        + " manifests.", default: .bool(ManifestsSpec.defaultPrune)),
   ])
 
   private static let check = Schema.either(
     .fields([
-      .required("get", .text(example: "/readyz"), "a path of the Kubernetes API"),
-      .required("has", .text(example: "ok"), "a text that its answer has to contain"),
+      .required("get", .text(example: "/readyz"), "The Kubernetes API path to request."),
+      .required("has", .text(example: "ok"), "The text that the response must contain."),
     ]), .text(example: "deployment.apps/shop/web"))
 
   /// What the part declares; `read` finds the objects of each group of files.
@@ -40,10 +58,10 @@ enum ManifestsDocument {
       phases: zip(groups, objects).map { fields, objects in
         var phase = ManifestPhase(name: fields.text("name")?.value, objects: objects)
         phase.checks = (fields.mapping["ready"]?.list ?? []).compactMap(check)
-        phase.isOnce = fields.bool("once") ?? false
+        phase.isOnce = fields.bool("once") ?? phase.isOnce
         phase.timeout = fields.seconds("timeout") ?? phase.timeout
         return phase
-      }, prune: part.bool("prune") ?? true, location: part.location)
+      }, prune: part.bool("prune") ?? ManifestsSpec.defaultPrune, location: part.location)
   }
 
   private static func check(_ node: YAMLNode) -> ReadyCheck? {

@@ -3,29 +3,51 @@ import HelixSpec
 
 /// The `rollout:` section of cluster.yaml, formerly `turns:`: its schema, spec and checks.
 enum RolloutDocument {
-  static let schema = Schema.fields([watch, .optional("hooks", .fields(hooks), "the hooks")])
+  static let schema = Schema.fields([
+    watch,
+    .optional(
+      "hooks", .fields(hooks),
+      "Shell commands that run before and after nodes are restarted, drained,"
+        + " upgraded over SSH or rebooted. Each hook is one command or a list of commands,"
+        + " and must be idempotent. A hook that fails stops the rollout."),
+  ])
 
   /// The schema of `turns:`, which has the hooks next to `watch`.
   static let deprecatedSchema = Schema.fields([watch] + hooks)
 
   private static let watch = Schema.Field.optional(
     "watch", .duration,
-    "how long the first node with a change must stay healthy before others get it")
+    "How long the canary, the first node to get a change, must stay healthy before"
+      + " the rollout continues.", default: .duration(seconds: RolloutSpec().watch))
 
   private static let hooks: [Schema.Field] = [
-    .optional("before", commands(ofNode), "commands ahead of a node's turn"),
-    .optional("after", commands(ofNode), "commands when the node is back, and healthy"),
-    .optional("before-all", commands([]), "commands ahead of the first turn of a run"),
-    .optional("after-all", commands([]), "commands behind the last turn of a run"),
+    .optional(
+      "before", commands(ofNode),
+      "Commands that run before each node is cordoned or changed. `$HELIX_NODE` is"
+        + " the name of the node."),
+    .optional(
+      "after", commands(ofNode),
+      "Commands that run after each node is healthy again, even if its change was"
+        + " rolled back. `$HELIX_NODE` is the name of the node."),
+    .optional(
+      "before-all", commands([]),
+      "Commands that run once on this machine, before the first node is changed."),
+    .optional(
+      "after-all", commands([]),
+      "Commands that run once on this machine, after the last node is changed or the"
+        + " rollout has failed."),
   ]
 
   private static let ofNode: [Schema.Field] = [
     .optional(
       "on", .enumeration(HookCommand.Place.allCases.map(\.rawValue)),
-      "where it runs: here, on the machine that runs helix-infra, or on the node, as root"),
+      "Where the command runs: `here` is the machine that runs helix-infra, and"
+        + " `node` is the node being changed, as root.",
+      default: .text(HookCommand("").place.rawValue)),
     .optional(
       "hosts", .either(.list(of: .text(example: "worker")), .text(example: "worker")),
-      "whose turns it is for (a host pattern)"),
+      "A host pattern that selects the nodes for which the command runs. Defaults to"
+        + " all nodes."),
   ]
 
   private static func commands(_ more: [Schema.Field]) -> Schema {
@@ -33,8 +55,12 @@ enum RolloutDocument {
       .text(example: "./drain-storage"),
       .fields(
         [
-          .required("run", .text(example: "./drain-storage"), "the command, for sh"),
-          .optional("timeout", .duration, "after how long it has failed"),
+          .required(
+            "run", .text(example: "./drain-storage"),
+            "The shell command to run. It is interpreted by `sh`."),
+          .optional(
+            "timeout", .duration, "How long the command may run before it is treated as failed.",
+            default: .duration(seconds: HookCommand("").timeout)),
         ] + more))
     return .either(.list(of: command), command)
   }

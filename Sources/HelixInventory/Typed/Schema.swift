@@ -27,8 +27,12 @@ package indirect enum Schema: Sendable {
     package var key: String
     package var schema: Schema
     package var isRequired: Bool
-    /// One sentence for the schema's reader.
+    /// The description in the JSON Schema and the reference pages.
+    ///
+    /// For a required key, it starts with a noun phrase ("The …"), which errors quote as `subject`.
     package var meaning: String
+    /// The value that applies if the key is absent; nil if there is none or it depends on other keys.
+    var defaultValue: Value?
     /// Whether the key is an old name that still works but is never suggested.
     package var isDeprecated = false
 
@@ -36,17 +40,25 @@ package indirect enum Schema: Sendable {
       Field(key: key, schema: schema, isRequired: true, meaning: meaning)
     }
 
-    package static func optional(_ key: String, _ schema: Schema, _ meaning: String) -> Field {
-      Field(key: key, schema: schema, isRequired: false, meaning: meaning)
+    static func optional(
+      _ key: String, _ schema: Schema, _ meaning: String, default value: Value? = nil
+    ) -> Field {
+      Field(key: key, schema: schema, isRequired: false, meaning: meaning, defaultValue: value)
     }
 
     package static func deprecated(_ key: String, _ schema: Schema, _ meaning: String) -> Field {
       Field(key: key, schema: schema, isRequired: false, meaning: meaning, isDeprecated: true)
     }
 
+    /// The first sentence of the description, as a phrase for an error message.
+    var subject: String {
+      let sentence = (meaning + " ").split(separator: ". ").first ?? ""
+      return sentence.prefix(1).lowercased() + String(sentence.dropFirst())
+    }
+
     /// The JSON Schema of the key's value, with its annotations.
     fileprivate var json: JSONSchema {
-      let json = schema.json.described(meaning)
+      let json = schema.json.described(meaning).defaulting(to: defaultValue)
       return isDeprecated ? json.deprecated : json
     }
   }
@@ -78,7 +90,7 @@ extension Schema {
       .integer(from: range.lowerBound, to: range.upperBound == .max ? nil : range.upperBound)
     case .bool: .bool()
     case .duration: .duration
-    case .secret: .object(["secret": .scalar.described("The secret's name.")])
+    case .secret: .object(["secret": .scalar.described("The name of the secret.")])
     case .list(let inner): .list(of: inner.json)
     case .fields(let fields):
       .object(
@@ -92,6 +104,18 @@ extension Schema {
   }
 }
 
+extension Value {
+  /// Returns a duration as a user would write it: `90s` or `5m`.
+  static func duration(seconds: Int) -> Value {
+    .text(seconds.isMultiple(of: 60) ? "\(seconds / 60)m" : "\(seconds)s")
+  }
+
+  /// Returns a list of values that come from no file.
+  static func list(of values: [Value]) -> Value {
+    .list(values.map { YAMLNode($0, at: SourceLocation(file: "")) })
+  }
+}
+
 /// The JSON Schemas of the typed documents, for editors and for `helix-infra schema`.
 package enum DocumentSchemas {
   /// The files that have a schema.
@@ -101,7 +125,7 @@ package enum DocumentSchemas {
   package static func schema(of file: String) -> String? {
     switch file {
     case "cluster.yaml": ClusterDocument.schema.json.document(title: "A k3s cluster")
-    case "linode.yaml": LinodeDocument.schema.json.document(title: "Linode autoscale pools")
+    case "linode.yaml": LinodeDocument.schema.json.document(title: "Linode node pools")
     case "aws.yaml": AWSDocument.schema.json.document(title: "AWS failover targets")
     default: nil
     }

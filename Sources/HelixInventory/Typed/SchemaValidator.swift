@@ -66,7 +66,7 @@ struct SchemaValidator {
     for field in fields where field.isRequired && mapping[field.key] == nil {
       problems.append(
         Diagnostic(
-          "\(name) has no \"\(field.key)\"", reason: field.meaning,
+          "\(name) has no \"\(field.key)\"", reason: "it specifies \(field.subject)",
           remedy: "add \(field.key): \(field.schema.example)", at: node.location))
     }
   }
@@ -93,7 +93,8 @@ struct SchemaValidator {
     }
     let before = problems.count
     checkFields(
-      node, [.required("secret", .text(example: "k3s-token"), "the secret's name")], name: name)
+      node, [.required("secret", .text(example: "k3s-token"), "The name of the secret.")],
+      name: name)
     guard problems.count == before, let named = node.mapping?["secret"],
       let text = named.scalarText, !SecretNameSyntax.isName(text)
     else { return }

@@ -6,65 +6,130 @@ enum UpgradeDocument {
   /// The release of the controller that its facts were checked with.
   static let controllerVersion = "v0.13.4"
 
+  private static let defaultPlan = UpgradeSpec.PlanSpec(location: SourceLocation(file: ""))
+  private static let defaultDrain = UpgradeSpec.Drain()
+
   static let schema = Schema.fields([
     .optional(
       "strategy", .enumeration(UpgradeSpec.Strategy.allCases.map(\.rawValue)),
-      "who upgrades: the system-upgrade-controller, or helix-infra over SSH"),
+      "How nodes are upgraded: `controller` uses system-upgrade-controller, and `ssh`"
+        + " has helix-infra upgrade them over SSH. The default applies only if the"
+        + " `upgrade` section exists; without it, nodes are upgraded over SSH.",
+      default: .text(UpgradeSpec.defaultStrategy.rawValue)),
     .optional(
       "through", .list(of: .text(example: "v1.35.10+k3s1")),
-      "intermediate releases, to upgrade by more than one minor version"),
+      "The intermediate k3s versions, oldest first, for an upgrade across more than"
+        + " one minor version."),
     .optional(
       "channel", .text(example: "https://update.k3s.io/v1-release/channels/v1.36"),
-      "the channel that the controller follows, instead of k3s.version"),
-    .optional("controller", controller, "the system-upgrade-controller to install"),
+      "The URL of a release channel that the controller follows instead of"
+        + " `k3s.version`. It requires the `controller` strategy and cannot be combined"
+        + " with `through`."),
+    .optional("controller", controller, "Settings for installing system-upgrade-controller."),
     .optional(
       "plans",
       .fields([
-        .optional("servers", plan, "how servers upgrade"),
-        .optional("agents", plan, "how agents upgrade"),
-      ]), "how nodes upgrade"),
+        .optional("servers", plan, "Upgrade settings for servers."),
+        .optional("agents", plan, "Upgrade settings for agents."),
+      ]), "Upgrade settings for each node role."),
   ])
 
   private static let controller = Schema.fields([
-    .optional("version", .text(example: controllerVersion), "its release"),
+    .optional(
+      "version", .text(example: controllerVersion),
+      "The version of system-upgrade-controller to install.", default: .text(controllerVersion)),
     .optional(
       "manifests", .text(example: "manifests/system-upgrade"),
-      "a folder of its manifests, instead of generated ones"),
+      "A directory of manifests that install the controller. If unset, helix-infra"
+        + " generates the manifests."),
     .optional(
-      "registry", .text(example: "registry.example.org"), "where its images come from"),
+      "registry", .text(example: "registry.example.org"),
+      "The registry from which the controller and upgrade images are pulled. Defaults"
+        + " to Docker Hub."),
   ])
 
   private static let plan = Schema.fields([
-    .optional("concurrency", .integer(1...100), "how many nodes at once"),
-    .optional("cordon", .bool, "cordon a node while it is upgraded"),
-    .optional("drain", .either(.bool, drain), "drain a node first"),
-    .optional("tolerations", .list(of: .open), "tolerations of the upgrade's pods"),
-    .optional("exclusive", .bool, "no other upgrade on a node at the same time"),
-    .optional("window", window, "when upgrades may begin"),
-    .optional("deadline", .duration, "how long one node's upgrade may take"),
+    .optional(
+      "concurrency", .integer(1...100),
+      "The number of nodes to upgrade at the same time. For agents, it also applies"
+        + " to rolling restarts. Servers are always upgraded one at a time, and a value"
+        + " that would break etcd quorum is an error.", default: .integer(defaultPlan.concurrency)),
+    .optional(
+      "cordon", .bool,
+      "Whether to cordon a node while it is upgraded. A drained node is always"
+        + " cordoned.", default: .bool(defaultPlan.cordon)),
+    .optional(
+      "drain", .either(.bool, drain),
+      "Whether to drain a node before it is upgraded. A mapping enables the drain and"
+        + " sets its options.", default: .bool(defaultPlan.drain != nil)),
+    .optional(
+      "tolerations", .list(of: .open),
+      "The tolerations of the upgrade pods, in Kubernetes syntax. Defaults to those"
+        + " that the nodes' taints require. Only the `controller` strategy uses this key."),
+    .optional(
+      "exclusive", .bool,
+      "Whether to prevent other exclusive upgrade Plans from running on a node at the"
+        + " same time. Only the `controller` strategy uses this key.",
+      default: .bool(defaultPlan.exclusive)),
+    .optional(
+      "window", window,
+      "The maintenance window in which upgrades may start. If unset, they may start"
+        + " at any time. Only the `controller` strategy uses this key, and the default"
+        + " controller version does not support it."),
+    .optional(
+      "deadline", .duration,
+      "The time limit for the upgrade Job of one node. Defaults to 1h, or to the"
+        + " drain timeout plus 30m if that is longer. Only the `controller` strategy uses"
+        + " this key."),
     .optional(
       "prepare", .text(example: "rancher/k3s-upgrade"),
-      "the image with which agents wait for the servers"),
+      "The image of the `prepare` container, which makes agents wait until the"
+        + " servers are upgraded. Defaults to the k3s-upgrade image. It is valid only for"
+        + " agents, and only the `controller` strategy uses it."),
   ])
 
   static let drain = Schema.fields([
-    .optional("timeout", .duration, "how long a drain may take"),
-    .optional("grace-period", .duration, "how long a pod may take to terminate"),
-    .optional("force", .bool, "also delete pods without a controller"),
-    .optional("delete-emptydir-data", .bool, "also delete pods that use emptyDir"),
-    .optional("ignore-daemonsets", .bool, "ignore the pods of DaemonSets"),
-    .optional("disable-eviction", .bool, "delete pods, ignoring disruption budgets"),
+    .optional(
+      "timeout", .duration, "How long to wait for the drain to finish.",
+      default: .duration(seconds: defaultDrain.timeout)),
+    .optional(
+      "grace-period", .duration,
+      "How long each pod is given to terminate gracefully. Defaults to the pod's own"
+        + " grace period."),
+    .optional(
+      "force", .bool, "Whether to also delete pods that no controller manages.",
+      default: .bool(defaultDrain.force)),
+    .optional(
+      "delete-emptydir-data", .bool,
+      "Whether to also delete pods that use emptyDir volumes, whose data is then"
+        + " lost.", default: .bool(defaultDrain.deleteEmptyDirData)),
+    .optional(
+      "ignore-daemonsets", .bool, "Whether to ignore pods that a DaemonSet manages.",
+      default: .bool(defaultDrain.ignoreDaemonSets)),
+    .optional(
+      "disable-eviction", .bool,
+      "Whether to delete pods instead of evicting them, which bypasses"
+        + " PodDisruptionBudgets.", default: .bool(defaultDrain.disableEviction)),
     .optional(
       "skip-wait-for-delete-timeout", .duration,
-      "do not wait for pods that have been terminating for this long"),
-    .optional("pod-selector", .text(example: "app!=storage"), "which pods to drain"),
+      "How long a pod may be terminating before the drain stops waiting for it. If"
+        + " unset, the drain waits for every pod."),
+    .optional(
+      "pod-selector", .text(example: "app!=storage"),
+      "A label selector for the pods to drain. Defaults to all pods."),
   ])
 
   private static let window = Schema.fields([
-    .optional("days", .list(of: .enumeration(days)), "the days on which it opens"),
-    .required("start", .text(example: "02:00"), "when it opens"),
-    .required("end", .text(example: "05:00"), "when it closes"),
-    .optional("time-zone", .text(example: "Europe/Zurich"), "the zone of both times"),
+    .optional(
+      "days", .list(of: .enumeration(days)), "The days of the week on which the window opens.",
+      default: .list(of: days.map { .text($0) })),
+    .required(
+      "start", .text(example: "02:00"), "The time of day at which the window opens, as HH:MM."),
+    .required(
+      "end", .text(example: "05:00"), "The time of day at which the window closes, as HH:MM."),
+    .optional(
+      "time-zone", .text(example: "Europe/Zurich"), "The IANA time zone of `start` and `end`.",
+      default: .text("UTC")),
   ])
 
   private static let days = [
@@ -77,7 +142,8 @@ enum UpgradeDocument {
     let plans = fields.fields("plans")
     let own = fields.fields("controller")
     return UpgradeSpec(
-      strategy: fields.text("strategy").flatMap { .init(rawValue: $0.value) } ?? .controller,
+      strategy: fields.text("strategy").flatMap { .init(rawValue: $0.value) }
+        ?? UpgradeSpec.defaultStrategy,
       through: fields.texts("through").compactMap { tag in
         K3sVersion(tag.value).map { Located($0, at: tag.location) }
       },

@@ -13,6 +13,12 @@ package struct AWSSpec: Sendable {
   }
 
   package struct Target: Sendable {
+    package static let defaultInstanceType = "t3.large"
+    package static let defaultServers = 1
+    package static let defaultAgents = 0
+    package static let defaultDiskSize = 40
+    package static let defaultPorts = [80, 443]
+
     package var name: Located<String>
     package var region: Located<String>
     /// The EC2 instance type: `t3.large`.
@@ -29,11 +35,11 @@ package struct AWSSpec: Sendable {
     /// The maximum age of the newest snapshot, in seconds; nil for no limit.
     package var recoveryPoint: Int?
     /// The disk size of each machine, in GiB.
-    package var diskSize = 40
+    package var diskSize = Target.defaultDiskSize
     /// An existing network; nil creates one for the target.
     package var network: Network?
     /// TCP ports that are open to the internet.
-    package var ports: [Int] = [80, 443]
+    package var ports = Target.defaultPorts
     /// Local commands that must succeed before traffic is switched to the target.
     package var checks: [Located<String>] = []
     package var dns: DNSRecord?

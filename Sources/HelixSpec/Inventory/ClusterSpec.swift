@@ -81,12 +81,14 @@ extension YAMLNode {
 
 /// Where the cluster's kubeconfig is stored on the machine that runs helix-infra.
 package struct KubeconfigSpec: Sendable {
+  package static let defaultMerge = false
+
   /// The path as written; it may start with `~`.
   package var path: Located<String>
   /// Whether to merge the cluster into an existing kubeconfig instead of writing a separate file.
   package var merge: Bool
 
-  package init(path: Located<String>, merge: Bool = false) {
+  package init(path: Located<String>, merge: Bool = Self.defaultMerge) {
     self.path = path
     self.merge = merge
   }

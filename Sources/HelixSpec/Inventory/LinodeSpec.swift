@@ -3,6 +3,9 @@ package import HelixModel
 /// The Linode pools as `inventory/linode.yaml` declares them.
 package struct LinodeSpec: Sendable {
   package struct Pool: Sendable {
+    package static let defaultImage = "linode/debian12"
+    package static let defaultMinimum = 0
+
     package var name: Located<String>
     package var region: Located<String>
     /// The Linode instance type: `g6-nanode-1`.

@@ -110,6 +110,8 @@ package struct ManifestObject: Hashable, Sendable {
 
 /// The `manifests:` section of cluster.yaml: Kubernetes objects to apply.
 package struct ManifestsSpec: Sendable {
+  package static let defaultPrune = true
+
   /// The phases, each of which is applied when the previous one is ready.
   package var phases: [ManifestPhase]
   /// Whether previously applied objects are deleted when they are removed from the files.
@@ -118,7 +120,7 @@ package struct ManifestsSpec: Sendable {
   package var unbuilt: [Diagnostic] = []
   package var location: SourceLocation
 
-  package init(phases: [ManifestPhase], prune: Bool = true, location: SourceLocation) {
+  package init(phases: [ManifestPhase], prune: Bool = Self.defaultPrune, location: SourceLocation) {
     self.phases = phases
     self.prune = prune
     self.location = location

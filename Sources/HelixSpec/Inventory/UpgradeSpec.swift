@@ -10,6 +10,9 @@ package struct UpgradeSpec: Sendable, Hashable {
     case ssh
   }
 
+  /// The strategy of an `upgrade:` section that names none.
+  package static let defaultStrategy = Strategy.controller
+
   package var strategy: Strategy
   /// The intermediate versions for an upgrade across more than one minor version, oldest first.
   package var through: [Located<K3sVersion>]
@@ -21,7 +24,7 @@ package struct UpgradeSpec: Sendable, Hashable {
   package var location: SourceLocation
 
   package init(
-    strategy: Strategy = .controller, through: [Located<K3sVersion>] = [],
+    strategy: Strategy = Self.defaultStrategy, through: [Located<K3sVersion>] = [],
     channel: Located<String>? = nil, controller: Controller, servers: PlanSpec, agents: PlanSpec,
     location: SourceLocation
   ) {
