@@ -4,7 +4,8 @@ internal import HelixModel
 extension AWSDocument {
   static func problems(_ document: YAMLNode) -> [Diagnostic] {
     guard let top = Fields(document) else { return [] }
-    return accountProblems(top) + top.networkProblems(because: "AWS names them with a prefix")
+    return accountProblems(top)
+      + top.networkProblems(because: "AWS security groups require a prefix length")
       + top.texts("buckets").filter { !$0.value.isBucket }.map(noBucket)
       + top.open("targets").entries.flatMap { entry -> [Diagnostic] in
         guard let fields = Fields(entry.value) else { return [] }
@@ -19,8 +20,8 @@ extension AWSDocument {
     guard !isGood else { return [] }
     return [
       Diagnostic(
-        "\"\(account.value)\" is not an AWS account", reason: "an account has twelve digits",
-        remedy: "write it in quotes, without dashes", at: account.location)
+        "invalid AWS account ID \"\(account.value)\"", reason: "an account ID has 12 digits",
+        remedy: "write the ID in quotes, without dashes", at: account.location)
     ]
   }
 
@@ -31,31 +32,32 @@ extension AWSDocument {
     if !DNSName.isLabel(entry.key) {
       problems.append(
         Diagnostic(
-          "\"\(entry.key)\" cannot be the name of a target", reason: DNSName.rule,
-          remedy: "write for example frankfurt", at: entry.keyLocation))
+          "invalid target name \"\(entry.key)\"", reason: DNSName.rule,
+          remedy: "use a name such as frankfurt", at: entry.keyLocation))
     }
     for service in target.open("services").entries where !DNSName.isLabel(service.key) {
       problems.append(
         Diagnostic(
-          "\"\(service.key)\" cannot be the name of a service", reason: DNSName.rule,
-          remedy: "write for example status-page", at: service.keyLocation))
+          "invalid service name \"\(service.key)\"", reason: DNSName.rule,
+          remedy: "use a name such as status-page", at: service.keyLocation))
     }
     if entry.key == "home", top.integer("version") == 2 {
       problems.append(
         Diagnostic(
-          "a target cannot be called home", reason: "that is the place of the hosts in hosts.yaml",
-          remedy: "write for example frankfurt", at: entry.keyLocation))
+          "the target name \"home\" is reserved", reason: "it is the name of the primary site",
+          remedy: "use a name such as frankfurt", at: entry.keyLocation))
     }
     if entry.key == "buckets" {
       problems.append(
         Diagnostic(
-          "a target cannot be called buckets", reason: "the stack of the buckets has that name",
-          remedy: "write for example frankfurt", at: entry.keyLocation))
+          "the target name \"buckets\" is reserved",
+          reason: "it is used for the CloudFormation stack that creates the S3 buckets",
+          remedy: "use a name such as frankfurt", at: entry.keyLocation))
     }
     guard let region = target.text("region") ?? top.text("region") else {
       problems.append(
         Diagnostic(
-          "the target \"\(entry.key)\" has no region",
+          "target \"\(entry.key)\" has no region",
           remedy: "add region: eu-central-1 to the target, or to the top of the file",
           at: entry.keyLocation))
       return problems
@@ -63,11 +65,11 @@ extension AWSDocument {
     if !region.value.isRegion {
       problems.append(
         Diagnostic(
-          "\"\(region.value)\" is not an AWS region",
+          "invalid AWS region \"\(region.value)\"",
           reason: region.value.dropLast().isRegion
-            ? "this is the name of a zone, which a region has several of" : nil,
+            ? "this is an Availability Zone, not a region" : nil,
           remedy: region.value.dropLast().isRegion
-            ? "write \(region.value.dropLast())" : "write for example eu-central-1",
+            ? "use \(region.value.dropLast())" : "use a region such as eu-central-1",
           at: region.location))
     }
     return problems
@@ -80,15 +82,16 @@ extension AWSDocument {
       if target.text("snapshot-bucket") == nil {
         problems.append(
           Diagnostic(
-            "the target \"\(entry.key)\" has no snapshot-bucket",
-            reason: "an ec2 target starts from an etcd snapshot",
+            "target \"\(entry.key)\" has no snapshot-bucket",
+            reason: "an ec2 target is restored from an etcd snapshot",
             remedy: "add snapshot-bucket: NAME", at: entry.keyLocation))
       }
       if let version = target.text("version") {
         problems.append(
           Diagnostic(
-            "an ec2 target has no version of its own",
-            reason: "it runs the k3s of cluster.yaml, so that a snapshot fits",
+            "\"version\" is not supported for an ec2 target",
+            reason:
+              "the target runs k3s.version from cluster.yaml, to be compatible with the snapshots",
             remedy: "remove it", at: version.location))
       }
     case "eks": problems += kubernetesProblems(target, of: entry)
@@ -104,8 +107,9 @@ extension AWSDocument {
     guard let version = target.text("version") else {
       return [
         Diagnostic(
-          "the target \"\(entry.key)\" has no version",
-          reason: "EKS has its own minor versions, each for a limited time",
+          "target \"\(entry.key)\" has no version",
+          reason:
+            "EKS supports each Kubernetes minor version for a limited time, so you must choose one",
           remedy: "add version: \"1.33\"", at: entry.keyLocation)
       ]
     }
@@ -113,16 +117,16 @@ extension AWSDocument {
     guard parts.count == 2, parts[0] == "1", let minor = Int(parts[1]) else {
       return [
         Diagnostic(
-          "\"\(version.value)\" is not a Kubernetes minor version",
-          remedy: "write for example \"1.33\", in quotes", at: version.location)
+          "invalid Kubernetes minor version \"\(version.value)\"",
+          remedy: "use a quoted version such as \"1.33\"", at: version.location)
       ]
     }
     guard minor < 30 else { return [] }
     return [
       Diagnostic(
         "EKS can no longer create clusters of version \(version.value)",
-        reason: "its extended support has ended",
-        remedy: "name a newer version, or use platform: ec2 to keep the k3s of cluster.yaml",
+        reason: "extended support for this version has ended",
+        remedy: "use a newer version, or set platform: ec2 to run the k3s version in cluster.yaml",
         at: version.location)
     ]
   }
@@ -134,9 +138,9 @@ extension AWSDocument {
 
   private static func noBucket(_ name: Located<String>) -> Diagnostic {
     Diagnostic(
-      "\"\(name.value)\" is not the name of an S3 bucket",
-      reason: "a bucket has 3 to 63 lower-case letters, digits, dots and dashes",
-      remedy: "write the bare name, without s3:// and folders", at: name.location)
+      "invalid S3 bucket name \"\(name.value)\"",
+      reason: "a bucket name must consist of 3 to 63 lower-case letters, digits, dots and dashes",
+      remedy: "use only the bucket name, without s3:// or a path", at: name.location)
   }
 }
 

@@ -58,8 +58,8 @@ struct ClusterChecks {
     guard let name = top.text("cluster"), !DNSName.isLabel(name.value) else { return }
     problems.append(
       Diagnostic(
-        "\"\(name.value)\" is not a cluster's name", reason: DNSName.rule,
-        remedy: "write for example \(DNSName.suggestion(for: name.value))", at: name.location))
+        "invalid cluster name \"\(name.value)\"", reason: DNSName.rule,
+        remedy: "use a name such as \(DNSName.suggestion(for: name.value))", at: name.location))
   }
 
   private mutating func checkVersion() {
@@ -67,8 +67,8 @@ struct ClusterChecks {
     guard let version = K3sVersion(tag.value) else {
       problems.append(
         Diagnostic(
-          "\"\(tag.value)\" is not a k3s release", reason: "nodes install one exact release",
-          remedy: "write the whole tag, for example \(Self.example(for: tag.value))",
+          "invalid k3s version \"\(tag.value)\"", reason: "nodes install one exact version",
+          remedy: "use the full tag, for example \(Self.example(for: tag.value))",
           at: tag.location))
       return
     }
@@ -77,8 +77,9 @@ struct ClusterChecks {
     guard version.major != 1 || isTooOld || version.minor > K3sFlags.lastMinor else { return }
     warnings.append(
       Diagnostic(
-        "\(tag.value) is not a release that this version of helix-infra knows",
-        reason: "it knows v1.\(oldest.minor).\(oldest.patch) to v1.\(K3sFlags.lastMinor)",
+        "k3s \(tag.value) is outside the range that this version of helix-infra supports",
+        reason:
+          "the supported versions are v1.\(oldest.minor).\(oldest.patch) to v1.\(K3sFlags.lastMinor)",
         remedy: "try it on a test cluster first", at: tag.location, severity: .warning))
   }
 
@@ -98,13 +99,14 @@ struct ClusterChecks {
     if let mirror, folder != nil {
       problems.append(
         Diagnostic(
-          "artifacts has both a mirror and a folder", reason: "a release comes from one place",
-          remedy: "keep one of them", at: mirror.location))
+          "k3s.artifacts cannot set both \"mirror\" and \"folder\"",
+          reason: "k3s releases are read from a single source",
+          remedy: "remove one of them", at: mirror.location))
     } else if artifacts.mapping.entries.isEmpty {
       problems.append(
         Diagnostic(
-          "artifacts names neither a mirror nor a folder",
-          remedy: "add one of them, or remove artifacts to use k3s's own releases",
+          "k3s.artifacts is empty",
+          remedy: "set \"mirror\" or \"folder\", or remove k3s.artifacts to download from GitHub",
           at: artifacts.location))
     }
     guard let mirror, !mirror.value.hasPrefix("http://"), !mirror.value.hasPrefix("https://") else {
@@ -112,8 +114,9 @@ struct ClusterChecks {
     }
     problems.append(
       Diagnostic(
-        "\"\(mirror.value)\" is not a URL", reason: "a mirror is read over http or https",
-        remedy: "write the URL with https://, or use folder for local files", at: mirror.location))
+        "invalid mirror URL \"\(mirror.value)\"", reason: "a mirror must be an HTTP or HTTPS URL",
+        remedy: "start the URL with https://, or use \"folder\" for a local directory",
+        at: mirror.location))
   }
 
   // MARK: - Hosts
@@ -134,23 +137,24 @@ struct ClusterChecks {
     if servers.isEmpty {
       problems.append(
         Diagnostic(
-          "the cluster has no servers", reason: "the pattern selects no host",
-          remedy: "add hosts to the group, or choose another pattern", at: place))
+          "the cluster has no servers", reason: "the pattern in k3s.servers matches no hosts",
+          remedy: "add hosts to the group, or correct the pattern", at: place))
     } else if servers.count.isMultiple(of: 2) {
       warnings.append(
         Diagnostic(
           "\(servers.count) servers tolerate no more failures than \(servers.count - 1)",
-          reason: "etcd needs more than half of its members",
-          remedy: "make it \(servers.count - 1) or \(servers.count + 1)", at: place,
+          reason: "etcd quorum requires more than half of the members",
+          remedy: "use an odd number of servers: \(servers.count - 1) or \(servers.count + 1)",
+          at: place,
           severity: .warning))
     }
     let both = Set(servers).intersection(agents).sorted()
     guard !both.isEmpty, let agentPlace = k3s.texts("agents").first?.location else { return }
     problems.append(
       Diagnostic(
-        "\(both.map(\.rawValue).joined(separator: ", ")) would be both server and agent",
-        reason: "a server already runs an agent, and a host is one or the other",
-        remedy: "write \"\(k3s.texts("agents").map(\.value).joined(separator: ",")),!"
+        "\(both.map(\.rawValue).joined(separator: ", ")) cannot be in both k3s.servers and k3s.agents",
+        reason: "a host has only one role, and a server already includes an agent",
+        remedy: "set k3s.agents to \"\(k3s.texts("agents").map(\.value).joined(separator: ",")),!"
           + "\(both.map(\.rawValue).joined(separator: ",!"))\", or correct the groups",
         at: agentPlace))
   }
@@ -160,7 +164,7 @@ struct ClusterChecks {
       guard let host = hosts[name] else { continue }
       problems.append(
         Diagnostic(
-          "\"\(name)\" cannot be the name of a node", reason: DNSName.rule,
+          "invalid node name \"\(name)\"", reason: DNSName.rule,
           remedy: "rename the host, for example to \(DNSName.suggestion(for: name.rawValue))",
           at: host.location))
     }
@@ -173,9 +177,9 @@ struct ClusterChecks {
       if servers.count > 1, let place = k3s.texts("servers").first?.location {
         warnings.append(
           Diagnostic(
-            "\(servers.count) servers, but no endpoint",
+            "the cluster has \(servers.count) servers, but k3s.endpoint is not set",
             reason: "kubeconfigs and joining nodes would depend on a single server",
-            remedy: "add k3s.endpoint: a virtual IP, a name or a load balancer", at: place,
+            remedy: "set k3s.endpoint to a virtual IP, a DNS name or a load balancer", at: place,
             severity: .warning))
       }
       return
@@ -194,11 +198,12 @@ struct ClusterChecks {
     let isBareGood = bare != text && (IPAddress(bare) != nil || DNSName.isSubdomain(bare))
     problems.append(
       Diagnostic(
-        "\"\(text)\" is not an address",
+        "invalid endpoint \"\(text)\"",
         reason: isBareGood
-          ? "nodes use https and port 6443 automatically"
-          : "an endpoint is an IP address or a DNS name",
-        remedy: isBareGood ? "write \(bare)" : "write for example 192.168.1.10 or k3s.example.org",
+          ? "the endpoint must not include a scheme, port or path; nodes always use HTTPS on port 6443"
+          : "the endpoint must be an IP address or a DNS name",
+        remedy: isBareGood
+          ? "use \(bare)" : "use an address such as 192.168.1.10 or k3s.example.org",
         at: endpoint.location))
     return false
   }
@@ -215,14 +220,16 @@ struct ClusterChecks {
       problems.append(
         Diagnostic(
           "the endpoint is the address of the agent \(agent)",
-          reason: "no API server listens there",
-          remedy: "name a virtual IP, a load balancer or a server", at: endpoint.location))
+          reason: "agents do not run the Kubernetes API server",
+          remedy: "set k3s.endpoint to a virtual IP, a load balancer or a server",
+          at: endpoint.location))
     } else if servers.count > 1, let server = owner(servers) {
       warnings.append(
         Diagnostic(
           "the endpoint is the address of the server \(server)",
-          reason: "when it is down, no kubeconfig works and no node can join through it",
-          remedy: "name a virtual IP, a DNS name or a load balancer", at: endpoint.location,
+          reason: "if that server is down, kubeconfigs stop working and nodes cannot join",
+          remedy: "set k3s.endpoint to a virtual IP, a DNS name or a load balancer",
+          at: endpoint.location,
           severity: .warning))
     }
   }
@@ -233,7 +240,7 @@ struct ClusterChecks {
     guard !given.contains(where: { $0.scalarText == endpoint.value }) else { return }
     warnings.append(
       Diagnostic(
-        "tls-san gets the endpoint \(endpoint.value) automatically",
+        "the endpoint \(endpoint.value) is added to tls-san automatically",
         reason: "the server certificate must be valid for the address that nodes join through",
         at: endpoint.location, severity: .note))
   }

@@ -99,12 +99,13 @@ struct ClusterTemplates {
       }
       guard value.templateText != known.value.templateText else { continue }
       throw Diagnostic(
-        "\(key) is not the same on every node",
-        reason: "it is \"\(known.value.templateText)\" on \(known.host.name) and"
-          + " \"\(value.templateText)\" on \(host.name), and this file is the same for all",
+        "\(key) must have the same value on every node",
+        reason:
+          "the template evaluates to \"\(known.value.templateText)\" on \(known.host.name) and"
+          + " \"\(value.templateText)\" on \(host.name), but cluster.yaml applies to all nodes",
         remedy: key.hasPrefix("node-ip")
-          ? "remove it: helix-infra writes each node's own address"
-          : "write it into the variable k3s_config of hosts or groups",
+          ? "remove it; helix-infra sets each node's address automatically"
+          : "move it to the host or group variable k3s_config",
         at: node.location)
     }
     guard let first else { return nil }
@@ -116,8 +117,9 @@ struct ClusterTemplates {
     if Self.holdsTemplate(node) {
       problems.append(
         Diagnostic(
-          "templates are not rendered here", reason: "secrets are looked up without a host",
-          remedy: "write the value itself", at: node.location))
+          "templates are not supported in the secrets section",
+          reason: "this section is read without any host variables",
+          remedy: "replace the template with a literal value", at: node.location))
     }
     return node
   }

@@ -37,9 +37,9 @@ struct ConfigChecks {
     } else {
       problems.append(
         Diagnostic(
-          "k3s_config holds \(own.value.typeName)",
-          reason: "it is laid over cluster.yaml's settings",
-          remedy: "write k3s's keys below it, for example node-label: [rack=a1]", at: own.location))
+          "k3s_config must be a mapping, but is \(own.value.typeName)",
+          reason: "its keys override the k3s settings in cluster.yaml",
+          remedy: "put k3s settings under it, for example node-label: [rack=a1]", at: own.location))
     }
     // What a group says is wrong once.
     let new = problems[known.count...]
@@ -60,7 +60,8 @@ struct ConfigChecks {
     if let refused = K3sFlags.refused[key] {
       problems.append(
         Diagnostic(
-          "\"\(key)\" cannot be set here", reason: refused.reason, remedy: refused.remedy,
+          "the k3s setting \"\(key)\" is not allowed", reason: refused.reason,
+          remedy: refused.remedy,
           at: entry.keyLocation))
       return
     }
@@ -82,10 +83,10 @@ struct ConfigChecks {
     }
     problems.append(
       Diagnostic(
-        "\(release) does not know \"\(key)\" yet",
+        "k3s \(release) does not support \"\(key)\"",
         reason: onAgents
-          ? "agents would not start with it" : "k3s would ignore the setting",
-        remedy: "choose \(first) or a later release, or remove the key", at: entry.keyLocation))
+          ? "agents would fail to start with this flag" : "k3s would ignore the setting",
+        remedy: "set k3s.version to \(first) or later, or remove the key", at: entry.keyLocation))
   }
 
   private mutating func refuseUnknown(_ key: String, at entry: Mapping.Entry, in part: String) {
@@ -96,8 +97,8 @@ struct ConfigChecks {
       nearestName(to: dashed, among: candidates.keys)
       ?? nearestName(to: dashed, among: K3sFlags.all.keys)
     let diagnostic = Diagnostic(
-      "\"\(key)\" is not a flag of k3s v1.\(min(release?.minor ?? .max, K3sFlags.lastMinor))",
-      reason: "a k3s server would ignore it, and an agent would not start with it",
+      "unknown flag \"\(key)\" for k3s v1.\(min(release?.minor ?? .max, K3sFlags.lastMinor))",
+      reason: "a k3s server would ignore it, and an agent would fail to start",
       remedy: nearest.map { "did you mean \"\($0)\"?" }
         ?? "see \"k3s server --help\"; write flags without the leading dashes",
       at: entry.keyLocation, severity: isNewer ? .warning : .error)
@@ -110,11 +111,11 @@ struct ConfigChecks {
     guard goesToAgents(part) else { return }
     problems.append(
       Diagnostic(
-        "\"\(key)\" is a flag of servers only",
+        "\"\(key)\" is a server-only flag",
         reason: part == "config"
-          ? "config goes to agents too, and they would not start with it"
-          : "agents would not start with it",
-        remedy: "move it to server-config", at: entry.keyLocation))
+          ? "k3s.config also applies to agents, which would fail to start with this flag"
+          : "agents would fail to start with this flag",
+        remedy: "move it to k3s.server-config", at: entry.keyLocation))
   }
 
   private mutating func checkType(_ key: String, _ entry: Mapping.Entry, _ type: K3sFlags.ValueType)
@@ -135,16 +136,16 @@ struct ConfigChecks {
     let wanted =
       switch type {
       case .flag: "true or false"
-      case .number: "a whole number"
-      case .text: "text"
+      case .number: "an integer"
+      case .text: "a string"
       case .list: "a list of strings"
       }
     let found = value.scalarText.map { "\"\($0)\"" } ?? value.value.typeName
     problems.append(
       Diagnostic(
-        "\"\(key)\" must be \(wanted), and this is \(value.value == .null ? "nothing" : found)",
+        "\"\(key)\" must be \(wanted), but is \(value.value == .null ? "empty" : found)",
         remedy: type == .list && key.hasSuffix("-arg")
-          ? "write [\"name=value\"]" : "write \(wanted), or remove the key",
+          ? "use a list such as [\"name=value\"]" : "set it to \(wanted), or remove the key",
         at: value.value == .null ? entry.keyLocation : value.location))
   }
 
@@ -172,9 +173,9 @@ struct ConfigChecks {
     let octal = "0" + String(mode, radix: 8)
     problems.append(
       Diagnostic(
-        "the mode \(text) is the decimal value of \(octal)",
+        "file mode \(text) looks like \(octal) converted to decimal",
         reason: "k3s reads it as octal, which can let other users read the admin kubeconfig",
-        remedy: "write \"\(octal)\"", at: node.location))
+        remedy: "use \"\(octal)\", in quotes", at: node.location))
   }
 
   /// k3s takes any word for `disable`, and takes away the manifest of that name
@@ -188,10 +189,11 @@ struct ConfigChecks {
       }
       warnings.append(
         Diagnostic(
-          "\"\(word)\" has no effect in disable",
-          reason: "disable removes packaged components, and this is built into k3s",
-          remedy: "remove it; \(isFlannel ? "flannel-backend: none" : "disable-\(word): true")"
-            + " turns it off", at: node.location, severity: .warning))
+          "\"\(word)\" has no effect in the \"disable\" list",
+          reason: "\"disable\" applies only to packaged components, and this one is built into k3s",
+          remedy:
+            "remove it, and set \(isFlannel ? "flannel-backend: none" : "disable-\(word): true")"
+            + " instead", at: node.location, severity: .warning))
     }
   }
 
@@ -206,7 +208,7 @@ struct ConfigChecks {
     guard !words.contains(word) else { return }
     problems.append(
       Diagnostic(
-        "\"\(word)\" is not a value of \(key)", remedy: suggestion(for: word, among: words),
+        "invalid value \"\(word)\" for \"\(key)\"", remedy: suggestion(for: word, among: words),
         at: place))
   }
 
@@ -214,8 +216,9 @@ struct ConfigChecks {
     guard let text = node.scalarText, !LabelSyntax.isTaint(text) else { return }
     problems.append(
       Diagnostic(
-        "\"\(text)\" is not a taint", reason: "the kubelet would not start with it",
-        remedy: "write key=value:NoSchedule, PreferNoSchedule or NoExecute", at: node.location))
+        "invalid taint \"\(text)\"", reason: "the kubelet would fail to start",
+        remedy: "use key=value:EFFECT, where EFFECT is NoSchedule, PreferNoSchedule or NoExecute",
+        at: node.location))
   }
 
   private mutating func checkLabel(_ node: YAMLNode) {
@@ -224,16 +227,16 @@ struct ConfigChecks {
     guard parts.count == 2, LabelSyntax.isKey(parts[0]), LabelSyntax.isValue(parts[1]) else {
       problems.append(
         Diagnostic(
-          "\"\(text)\" is not a label", reason: "the kubelet would not start with it",
-          remedy: "write key=value, for example example.org/rack=a1", at: node.location))
+          "invalid label \"\(text)\"", reason: "the kubelet would fail to start",
+          remedy: "use key=value, for example example.org/rack=a1", at: node.location))
       return
     }
     guard LabelSyntax.isReserved(parts[0]) else { return }
     problems.append(
       Diagnostic(
-        "the kubelet may not give itself the label \"\(parts[0])\"",
-        reason: "labels under kubernetes.io and k8s.io are reserved for the cluster",
-        remedy: "use a name of your own, or node.kubernetes.io/… , or label the node with kubectl",
+        "the kubelet is not allowed to set the node label \"\(parts[0])\"",
+        reason: "labels under kubernetes.io and k8s.io are reserved by Kubernetes",
+        remedy: "use your own prefix or node.kubernetes.io/, or set the label with kubectl",
         at: node.location))
   }
 
@@ -259,12 +262,13 @@ struct ConfigChecks {
     else { return }
     problems.append(
       Diagnostic(
-        "image-gc-high-threshold \(values.high) is not above image-gc-low-threshold \(values.low)"
-          + (high == nil || low == nil ? ", which is a default" : ""),
-        reason: "the kubelet would not start",
+        "image-gc-high-threshold (\(values.high)) must be greater than image-gc-low-threshold (\(values.low))"
+          + (high == nil || low == nil
+            ? "; the one that is not set uses the kubelet's default" : ""),
+        reason: "the kubelet would fail to start",
         remedy: low == nil
           ? "add image-gc-low-threshold=\(max(0, values.high - 5))"
-          : "lower the low one, or raise the high one",
+          : "lower image-gc-low-threshold, or raise image-gc-high-threshold",
         at: place))
   }
 
@@ -276,13 +280,15 @@ struct ConfigChecks {
     {
       problems.append(
         Diagnostic(
-          "etcd does not know enable-v2 any more", reason: "k3s would not start",
-          remedy: "remove it before the servers come to v1.33.8 or later", at: node.location))
+          "etcd no longer supports enable-v2", reason: "k3s would fail to start",
+          remedy: "remove it before you upgrade the servers to v1.33.8 or later", at: node.location)
+      )
     }
     guard text.hasPrefix("-") else { return }
     problems.append(
       Diagnostic(
-        "\"\(text)\" begins with a dash", reason: "k3s adds the dashes of \(key) itself",
-        remedy: "write \(text.drop { $0 == "-" })", at: node.location))
+        "argument \"\(text)\" must not start with a dash",
+        reason: "k3s adds the leading dashes to each \(key) value",
+        remedy: "use \(text.drop { $0 == "-" })", at: node.location))
   }
 }

@@ -57,7 +57,8 @@ enum LabelSyntax {
 /// Kubernetes's rule for names (DNS-1123).
 enum DNSName {
   static let rule =
-    "a name has lower-case letters, digits and dashes, and begins and ends without a dash"
+    "a name may contain only lower-case letters, digits and dashes, and must not start or end"
+    + " with a dash"
 
   /// A name of labels joined by dots.
   static func isSubdomain(_ text: String) -> Bool {

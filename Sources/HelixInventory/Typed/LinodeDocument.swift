@@ -99,7 +99,7 @@ enum LinodeDocument {
 
   static func problems(_ document: YAMLNode) -> [Diagnostic] {
     guard let top = Fields(document) else { return [] }
-    return top.networkProblems(because: "Linode's firewalls name them with a prefix")
+    return top.networkProblems(because: "Linode firewalls require a prefix length")
       + top.open("pools").entries.flatMap { entry -> [Diagnostic] in
         guard let fields = Fields(entry.value) else { return [] }
         return nameProblems(entry) + regionProblems(fields, of: entry, in: top)
@@ -115,10 +115,10 @@ enum LinodeDocument {
     else { return [] }
     return [
       Diagnostic(
-        "\"\(name)\" cannot be the name of a pool",
-        reason: "it becomes part of node names and Linode labels: at most 32 lower-case letters, "
-          + "digits and single dashes, a letter first",
-        remedy: "write for example burst", at: entry.keyLocation)
+        "invalid node pool name \"\(name)\"",
+        reason: "the name is used in node names and Linode labels, so it must start with a letter "
+          + "and consist of at most 32 lower-case letters, digits and single dashes",
+        remedy: "use a name such as burst", at: entry.keyLocation)
     ]
   }
 
@@ -128,7 +128,8 @@ enum LinodeDocument {
     guard pool.text("region") == nil, top.text("region") == nil else { return [] }
     return [
       Diagnostic(
-        "the pool \"\(entry.key)\" has no region", reason: "Linode needs one for every instance",
+        "node pool \"\(entry.key)\" has no region",
+        reason: "Linode requires a region for every instance",
         remedy: "add region: us-east to the pool, or to the top of the file",
         at: entry.keyLocation)
     ]
@@ -141,14 +142,15 @@ enum LinodeDocument {
     {
       problems.append(
         Diagnostic(
-          "the minimum \(minimum) is above the maximum \(maximum)",
-          remedy: "make it at most \(maximum)", at: place))
+          "minimum (\(minimum)) is greater than maximum (\(maximum))",
+          remedy: "set minimum to \(maximum) or less", at: place))
     }
     if let type = pool.text("type"), !type.value.isLinodeType {
       problems.append(
         Diagnostic(
-          "\"\(type.value)\" is not a Linode type", reason: "types are written as in Linode's API",
-          remedy: "write for example g6-nanode-1 or g6-standard-2", at: type.location))
+          "invalid Linode type \"\(type.value)\"",
+          reason: "the type must be an ID from the Linode API",
+          remedy: "use a type such as g6-nanode-1 or g6-standard-2", at: type.location))
     }
     return problems
   }
@@ -161,15 +163,17 @@ enum LinodeDocument {
       else { continue }
       problems.append(
         Diagnostic(
-          "\"\(entry.key): \(value)\" is not a label",
-          remedy: "write a key such as example.org/pool and a value of letters, digits, . _ -",
+          "invalid label \"\(entry.key): \(value)\"",
+          remedy: "use a key such as example.org/pool, and only letters, digits, dots, dashes and"
+            + " underscores in the value",
           at: entry.keyLocation))
     }
     for taint in pool.texts("taints") where !LabelSyntax.isTaint(taint.value) {
       problems.append(
         Diagnostic(
-          "\"\(taint.value)\" is not a taint",
-          remedy: "write key=value:NoSchedule, PreferNoSchedule or NoExecute", at: taint.location))
+          "invalid taint \"\(taint.value)\"",
+          remedy: "use key=value:EFFECT, where EFFECT is NoSchedule, PreferNoSchedule or NoExecute",
+          at: taint.location))
     }
     return problems
   }
@@ -203,16 +207,17 @@ struct UserDataFiles {
     do throws(Diagnostic) {
       guard let text = try reader.text(of: file.value) else {
         throw Diagnostic(
-          "there is no file \(file.value)", reason: "paths start at the folder above the inventory",
-          remedy: "correct the path, or write the file", at: file.location)
+          "file \(file.value) does not exist",
+          reason: "paths are relative to the parent of the inventory directory",
+          remedy: "correct the path, or create the file", at: file.location)
       }
       // A shell on Linux takes the other half of Windows' line ends for a part of each command.
       let lines = text.replacing("\r\n", with: "\n")
       guard Self.beginnings.contains(where: lines.hasPrefix) else {
         throw Diagnostic(
-          "cloud-init cannot tell what \(file.value) is",
-          reason: "the first line of user data says it",
-          remedy: "begin a script with #!/bin/sh, and a cloud-config with #cloud-config",
+          "\(file.value) is not valid cloud-init user data",
+          reason: "cloud-init detects the format from the first line",
+          remedy: "start a script with #!/bin/sh, or a cloud-config file with #cloud-config",
           at: SourceLocation(file: file.value))
       }
       return lines.hasSuffix("\n") ? lines : lines + "\n"

@@ -21,8 +21,8 @@ struct ManifestFiles {
   typealias EmptyFolderMessage = (reason: String, remedy: String)
 
   private static let nothing: EmptyFolderMessage = (
-    "without any, everything applied earlier would be deleted",
-    "write *.yaml, *.yml or *.json files, or remove the folder from files"
+    "with no manifests, all previously applied objects would be deleted",
+    "add *.yaml, *.yml or *.json files, or remove the directory from \"files\" in cluster.yaml"
   )
 
   /// The objects of groups of files and folders, in the order of the files; a file belongs to the
@@ -62,7 +62,7 @@ extension ManifestFiles {
       guard let found else { return [name] }
       if found.isEmpty {
         refuse(
-          "there is no manifest below \(name)", nothing.reason, nothing.remedy, path.location)
+          "no manifests found in \(name)", nothing.reason, nothing.remedy, path.location)
       }
       let built = found.filter(isKustomization).map(Self.folder)
       return found.filter { file in
@@ -84,9 +84,9 @@ extension ManifestFiles {
     do {
       guard let text = try reader.text(of: file) else {
         refuse(
-          "there is no file or folder \(file)",
-          "paths start at the folder above the inventory",
-          "correct the path, or write the file", place)
+          "file or directory \(file) does not exist",
+          "paths are relative to the parent of the inventory directory",
+          "correct the path, or create the file", place)
         return []
       }
       if isKustomization(file) { return try kustomized(Self.folder(of: file), at: file) }
@@ -124,8 +124,9 @@ extension ManifestFiles {
       for entry in object.mapping?.entries ?? [] where !isConfigMap || entry.key != "data" {
         guard let open = Self.substitution(in: entry.value) else { continue }
         refuse(
-          "\"\(open.value)\" is not filled in here", "Flux does that, when it applies the object",
-          "leave the object to Flux, or write the value", open.location)
+          "\"\(open.value)\" contains a Flux variable, which helix-infra does not substitute",
+          "only Flux performs post-build variable substitution",
+          "let Flux apply the object, or replace the variable with its value", open.location)
       }
     }
     return objects
@@ -157,8 +158,9 @@ extension ManifestFiles {
   private mutating func object(_ document: YAMLNode) -> ManifestObject? {
     guard let top = Fields(document) else {
       refuse(
-        "this is not a Kubernetes object", "it is \(document.value.typeName)",
-        "write apiVersion, kind and metadata", document.location)
+        "this YAML document is not a Kubernetes object",
+        "expected a mapping, but found \(document.value.typeName)",
+        "use a mapping with apiVersion, kind and metadata", document.location)
       return nil
     }
     let version = word("apiVersion", of: top, "v1", at: document.location)
@@ -178,7 +180,8 @@ extension ManifestFiles {
       return Located(text, at: node.location)
     }
     refuse(
-      "a Kubernetes object needs \(key)", nil, "write \(key), for example \(key): \(example)",
+      "the Kubernetes object has no valid \(key)", nil,
+      "set \(key), for example \(key): \(example)",
       fields.mapping[key]?.location ?? place)
     return nil
   }
@@ -186,8 +189,8 @@ extension ManifestFiles {
   private mutating func name(of top: Fields) -> Located<String>? {
     guard let metadata = top.fields("metadata") else {
       refuse(
-        "a Kubernetes object needs a name", "there is no metadata",
-        "write metadata: { name: … }", top.mapping["metadata"]?.location ?? top.location)
+        "the Kubernetes object has no valid name", "metadata is missing or is not a mapping",
+        "add metadata: { name: … }", top.mapping["metadata"]?.location ?? top.location)
       return nil
     }
     if let node = metadata.mapping["name"], let name = node.text, !name.isEmpty {
@@ -195,12 +198,15 @@ extension ManifestFiles {
     }
     if let generated = metadata.mapping.entry("generateName") {
       refuse(
-        "an object whose name is generated cannot be applied",
-        "every apply would create another one", "write name", generated.keyLocation)
+        "metadata.generateName is not supported",
+        "every apply would create another object", "set metadata.name instead",
+        generated.keyLocation)
     } else {
       refuse(
-        "a Kubernetes object needs a name",
-        metadata.mapping["name"].map { "this is \($0.value.typeName)" }, "write metadata.name",
+        "the Kubernetes object has no valid name",
+        metadata.mapping["name"].map {
+          "metadata.name must be a non-empty string, but is \($0.value.typeName)"
+        }, "set metadata.name",
         metadata.mapping["name"]?.location ?? metadata.location)
     }
     return nil
@@ -211,16 +217,16 @@ extension ManifestFiles {
     let isEncrypted = top.fields("sops")?.text("mac") != nil
     if kind.value == "Secret" {
       refuse(
-        "a Secret cannot be one of the manifests",
+        "Secrets are not allowed in manifests",
         isEncrypted
           ? "its values are encrypted with SOPS" : "its values would appear in plans and logs",
-        (isEncrypted ? "" : "encrypt it (helix-infra secrets encrypt) and ")
-          + "name its file under secrets.bootstrap.secrets in cluster.yaml", kind.location)
+        (isEncrypted ? "" : "encrypt the file with helix-infra secrets encrypt, and ")
+          + "list the file under secrets.bootstrap.secrets in cluster.yaml", kind.location)
       return false
     }
     if isEncrypted {
       refuse(
-        "this object is encrypted", "only Secrets can be encrypted",
+        "this object is encrypted with SOPS", "helix-infra decrypts only Secrets",
         "move the secret values into a Secret", kind.location)
     }
     return !isEncrypted
@@ -230,15 +236,16 @@ extension ManifestFiles {
     guard let metadata else { return }
     if let namespace = metadata.mapping["namespace"], namespace.text == nil {
       refuse(
-        "a namespace must be text, and this is \(namespace.value.typeName)", nil,
-        "write its name, or remove the key", namespace.location)
+        "metadata.namespace must be a string, but is \(namespace.value.typeName)", nil,
+        "set it to the name of a namespace, or remove the key", namespace.location)
     }
     for part in ["labels", "annotations"] {
       for entry in metadata.open(part).entries {
         if entry.value.text == nil {
           refuse(
-            "\"\(entry.key)\" must be text, and this is \(entry.value.value.typeName)",
-            "Kubernetes takes only text in \(part)", "write it in quotes", entry.value.location)
+            "\"\(entry.key)\" must be a string, but is \(entry.value.value.typeName)",
+            "Kubernetes accepts only string values in \(part)", "put the value in quotes",
+            entry.value.location)
         } else if part == "annotations", entry.key.hasPrefix(ManifestOptions.prefix),
           let problem = ManifestOptions.problem(entry)
         {
@@ -291,7 +298,8 @@ extension ManifestFiles {
         let namespace = object.namespace.map { "\($0)/" } ?? ""
         refuse(
           "\(object.kind) \(namespace)\(object.name) is declared twice",
-          "it is in \(place) too, and they would overwrite each other", "keep one of them",
+          "it is also declared at \(place), and the two would overwrite each other",
+          "remove one of them",
           object.location)
       }
     }

@@ -81,9 +81,10 @@ enum ManifestsDocument {
     if (part.mapping["files"] == nil) == (part.mapping["phases"] == nil) {
       problems.append(
         Diagnostic(
-          "manifests needs either files or phases",
-          reason: "phases are for files that have to be ready before others",
-          remedy: "write for example files: [manifests]", at: part.location))
+          "manifests must set exactly one of \"files\" and \"phases\"",
+          reason:
+            "\"files\" applies all manifests together, and \"phases\" applies them in ordered groups",
+          remedy: "set only one of them, for example files: [manifests]", at: part.location))
     }
     var names: Set<String> = []
     for phase in phases {
@@ -91,13 +92,14 @@ enum ManifestsDocument {
         if !DNSName.isLabel(name.value) {
           problems.append(
             Diagnostic(
-              "\"\(name.value)\" is not a phase's name", reason: DNSName.rule,
-              remedy: "write for example \(DNSName.suggestion(for: name.value))", at: name.location)
+              "invalid phase name \"\(name.value)\"", reason: DNSName.rule,
+              remedy: "use a name such as \(DNSName.suggestion(for: name.value))", at: name.location
+            )
           )
         } else if !names.insert(name.value).inserted {
           problems.append(
             Diagnostic(
-              "two phases are named \"\(name.value)\"", remedy: "give one another name",
+              "duplicate phase name \"\(name.value)\"", remedy: "rename one of the phases",
               at: name.location))
         }
       }
@@ -105,8 +107,8 @@ enum ManifestsDocument {
         guard let text = node.scalarText else { continue }
         problems.append(
           Diagnostic(
-            "\"\(text)\" names no object",
-            remedy: "write its type, namespace and name, as in deployment.apps/shop/web",
+            "invalid object reference \"\(text)\"",
+            remedy: "use TYPE/NAMESPACE/NAME, for example deployment.apps/shop/web",
             at: node.location))
       }
     }

@@ -57,8 +57,8 @@ struct NetworkChecks {
       guard let range = CIDR(text.value) else {
         problems.append(
           Diagnostic(
-            "\"\(text.value)\" is not a network", reason: "\(name) is an address and a prefix",
-            remedy: "write for example \(Self.defaults[name] ?? "10.42.0.0/16")",
+            "invalid network \"\(text.value)\"", reason: "\(name) must be in CIDR notation",
+            remedy: "use a network such as \(Self.defaults[name] ?? "10.42.0.0/16")",
             at: text.location))
         return nil
       }
@@ -101,7 +101,7 @@ struct NetworkChecks {
         problems.append(
           Diagnostic(
             "\(described(service)) overlaps with \(described(pod))",
-            reason: "an address would belong to a pod and a service at once",
+            reason: "a pod and a Service could get the same IP address",
             remedy: "choose networks that do not overlap", at: place))
       }
     }
@@ -113,7 +113,7 @@ struct NetworkChecks {
       guard let address = IPAddress(text.value) else {
         problems.append(
           Diagnostic(
-            "\"\(text.value)\" is not an IP address", remedy: "write for example 10.43.0.10",
+            "invalid IP address \"\(text.value)\"", remedy: "use an address such as 10.43.0.10",
             at: text.location))
         continue
       }
@@ -123,8 +123,8 @@ struct NetworkChecks {
       problems.append(
         Diagnostic(
           "cluster-dns \(text.value) is outside \(services.map(described).joined(separator: " and "))",
-          reason: "the DNS service takes its address from the services' network",
-          remedy: "write an address inside it, usually the tenth", at: text.location))
+          reason: "the cluster DNS address is a Service IP, so it must be in service-cidr",
+          remedy: "use an address in service-cidr, usually the tenth", at: text.location))
     }
   }
 
@@ -137,8 +137,8 @@ struct NetworkChecks {
     problems.append(
       Diagnostic(
         "\(first.name)'s address \(first.connection.address)\(others) is inside \(described(network))",
-        reason: "the other nodes could no longer reach it",
-        remedy: "set \(network.name) in server-config to a network that no host is in",
+        reason: "the host would be unreachable from the other nodes",
+        remedy: "set \(network.name) in k3s.server-config to a network that contains no hosts",
         at: first.variables["ansible_host"]?.location ?? first.location))
   }
 
@@ -149,8 +149,8 @@ struct NetworkChecks {
     problems.append(
       Diagnostic(
         "the endpoint \(endpoint.value) is inside \(described(network))",
-        reason: "nodes would look for it inside the cluster that they want to join",
-        remedy: "use an address of the hosts' network", at: endpoint.location))
+        reason: "nodes would route the address to the cluster's internal network and fail to join",
+        remedy: "use an address in the hosts' network", at: endpoint.location))
   }
 
   private func described(_ network: Network) -> String {

@@ -126,9 +126,9 @@ enum RolloutDocument {
         $0.text?.hasPrefix("-") == true
       }.map {
         Diagnostic(
-          "\"\($0.text ?? "")\" is not a command",
-          reason: "a list holds several commands, which run one after the other",
-          remedy: "write a command and its options as one text", at: $0.location)
+          "invalid hook command \"\($0.text ?? "")\"",
+          reason: "each list item is a separate command, not an argument",
+          remedy: "write the command and its arguments as one string", at: $0.location)
       }
   }
 
@@ -141,8 +141,9 @@ enum RolloutDocument {
           try pattern.select(from: hosts).isEmpty
         else { return nil }
         return Diagnostic(
-          "\"\(pattern.text.value)\" selects no host, so this command would never run",
-          remedy: "choose another pattern, or leave hosts out", at: pattern.text.location)
+          "host pattern \"\(pattern.text.value)\" matches no hosts, so this hook would never run",
+          remedy: "correct the pattern, or remove \"hosts\" to run the hook for every node",
+          at: pattern.text.location)
       } catch {
         return error
       }

@@ -66,13 +66,14 @@ package indirect enum Schema: Sendable {
   /// The expected value, as messages name it.
   var wanted: String {
     switch self {
-    case .text(let example): "text such as \(example)"
+    case .text(let example): "a string such as \(example)"
     case .enumeration(let values): "one of " + values.joined(separator: ", ")
-    case .integer(let range) where range.upperBound == .max: "a number from \(range.lowerBound)"
-    case .integer(let range): "a number from \(range.lowerBound) to \(range.upperBound)"
+    case .integer(let range) where range.upperBound == .max:
+      "an integer of at least \(range.lowerBound)"
+    case .integer(let range): "an integer from \(range.lowerBound) to \(range.upperBound)"
     case .bool: "true or false"
     case .duration: "a duration such as 300s or 5m"
-    case .secret: "the name of a secret, { secret: NAME }"
+    case .secret: "a secret reference such as { secret: NAME }"
     case .list: "a list"
     case .fields, .mapping, .open: "a mapping"
     case .either(let first, let second): "\(first.wanted), or \(second.wanted)"
@@ -191,8 +192,9 @@ extension Fields {
   func networkProblems(because reason: String) -> [Diagnostic] {
     texts("allow").filter { CIDR($0.value) == nil }.map { network in
       Diagnostic(
-        "\"\(network.value)\" is not a network", reason: reason,
-        remedy: "write for example 203.0.113.7/32 or 203.0.113.0/24", at: network.location)
+        "invalid network \"\(network.value)\"", reason: reason,
+        remedy: "use CIDR notation, for example 203.0.113.7/32 or 203.0.113.0/24",
+        at: network.location)
     }
   }
 }

@@ -57,7 +57,7 @@ struct SchemaValidator {
       } else {
         problems.append(
           Diagnostic(
-            "\"\(entry.key)\" is not a key of \(name)",
+            "unknown key \"\(entry.key)\" in \(name)",
             remedy: suggestion(for: entry.key, among: fields.filter { !$0.isDeprecated }.map(\.key))
               ?? "remove it",
             at: entry.keyLocation))
@@ -66,7 +66,8 @@ struct SchemaValidator {
     for field in fields where field.isRequired && mapping[field.key] == nil {
       problems.append(
         Diagnostic(
-          "\(name) has no \"\(field.key)\"", reason: "it specifies \(field.subject)",
+          "\(name) is missing the required key \"\(field.key)\"",
+          reason: "it specifies \(field.subject)",
           remedy: "add \(field.key): \(field.schema.example)", at: node.location))
     }
   }
@@ -76,7 +77,7 @@ struct SchemaValidator {
     guard !words.contains(text) else { return }
     problems.append(
       Diagnostic(
-        "\"\(text)\" is not a value of \(name)", remedy: suggestion(for: text, among: words),
+        "invalid value \"\(text)\" for \"\(name)\"", remedy: suggestion(for: text, among: words),
         at: node.location))
   }
 
@@ -85,9 +86,9 @@ struct SchemaValidator {
       // The message must not repeat what may be the secret itself.
       problems.append(
         Diagnostic(
-          "\(name) must name a secret, never hold it",
-          reason: "this file is kept in git and shown in plans",
-          remedy: "put the value into a file under secrets/ and write { secret: NAME }",
+          "\(name) must be a secret reference, not the secret's value",
+          reason: "this file is committed to git, and its values appear in plans",
+          remedy: "move the value to a file under secrets/ and refer to it as { secret: NAME }",
           at: node.location))
       return
     }
@@ -100,18 +101,19 @@ struct SchemaValidator {
     else { return }
     problems.append(
       Diagnostic(
-        "\"\(text)\" is not the name of a secret",
-        reason: "a name has lower-case letters, digits, dots, dashes and underscores",
-        remedy: "name a file under secrets/, for example k3s-token", at: named.location))
+        "invalid secret name \"\(text)\"",
+        reason: "a secret name may contain only lower-case letters, digits, dots, dashes and"
+          + " underscores, and must start with a letter or digit",
+        remedy: "use the name of a file under secrets/, for example k3s-token", at: named.location))
   }
 
   private mutating func refuse(_ node: YAMLNode, _ name: String, _ schema: Schema) {
     problems.append(
       Diagnostic(
-        "\(name) must be \(schema.wanted), and this is \(node.shown)",
+        "\(name) must be \(schema.wanted), but is \(node.shown)",
         remedy: schema.isMapping
-          ? "put its keys on the lines below, as \"key: value\""
-          : "write for example \(schema.example)",
+          ? "add its keys on the following lines, indented, as \"key: value\""
+          : "use a value such as \(schema.example)",
         at: node.location))
   }
 }
@@ -120,7 +122,8 @@ extension YAMLNode {
   /// The scalar itself, or the word for what it is.
   fileprivate var shown: String {
     switch value {
-    case .null, .list, .mapping: value.typeName
+    case .null: "empty"
+    case .list, .mapping: value.typeName
     default: scalarText.map { $0.isEmpty ? "empty" : "\"\($0)\"" } ?? value.typeName
     }
   }
@@ -144,7 +147,7 @@ extension Schema {
     case .duration: "300s"
     case .secret: "{ secret: NAME }"
     case .list(let inner): "[\(inner.example)]"
-    case .fields, .mapping, .open: "and its keys below"
+    case .fields, .mapping, .open: "{ … }"
     case .either(let first, _): first.example
     }
   }

@@ -36,8 +36,9 @@ struct SecretManifests {
     guard let text else {
       throw Diagnostics(
         Diagnostic(
-          "there is no file \(path)", reason: "paths start at the folder above the inventory",
-          remedy: "correct the path, or write the file", at: file.location))
+          "file \(path) does not exist",
+          reason: "paths are relative to the parent of the inventory directory",
+          remedy: "correct the path, or create the file", at: file.location))
     }
     let documents = try YAMLReader.read(text, file: path, keepingTimes: true).filter {
       $0.value != .null
@@ -53,23 +54,25 @@ struct SecretManifests {
       top.text("apiVersion")?.value == "v1"
     else {
       refuse(
-        "only a Secret of apiVersion v1 is allowed here",
-        "this is something else, or its kind"
-          + " is encrypted", at: document.location)
+        "files in secrets.bootstrap.secrets may contain only v1 Secrets",
+        "the document has another kind or apiVersion, or those fields are encrypted",
+        at: document.location)
       return nil
     }
     guard top.fields("sops") != nil else {
       refuse(
-        "this Secret is not encrypted", "anyone with the repository can read its values",
-        remedy: "helix-infra secrets encrypt -i \(document.location.file)", at: document.location)
+        "this Secret is not encrypted", "anyone with access to the repository can read its values",
+        remedy: "run helix-infra secrets encrypt -i \(document.location.file)",
+        at: document.location)
       return nil
     }
     guard let meta = top.fields("metadata"), let name = meta.text("name"),
       !isEncrypted(name.value)
     else {
       refuse(
-        "a Secret needs an unencrypted name", "metadata.name is missing or encrypted",
-        remedy: "encrypt only the values: encrypted_regex: ^(data|stringData)$ in .sops.yaml",
+        "a Secret must have an unencrypted name", "metadata.name is missing or encrypted",
+        remedy:
+          "set encrypted_regex: ^(data|stringData)$ in .sops.yaml, and encrypt the file again",
         at: document.location)
       return nil
     }
@@ -81,8 +84,10 @@ struct SecretManifests {
     guard !(words + manifest.annotations.values).contains(where: isEncrypted) else {
       refuse(
         "only the values of a Secret may be encrypted",
-        "the namespace, type, a label or an annotation is, and Kubernetes would get the ciphertext",
-        remedy: "encrypt only the values: encrypted_regex: ^(data|stringData)$ in .sops.yaml",
+        "the namespace, the type, a label or an annotation is encrypted, so Kubernetes would"
+          + " receive ciphertext",
+        remedy:
+          "set encrypted_regex: ^(data|stringData)$ in .sops.yaml, and encrypt the file again",
         at: document.location)
       return nil
     }
@@ -102,14 +107,16 @@ struct SecretManifests {
     for field in ["data", "stringData"] {
       for entry in top.fields(field)?.mapping.entries ?? [] {
         guard let text = entry.value.scalarText else {
-          refuse("a Secret's value must be text", nil, at: entry.value.location)
+          refuse("the values of a Secret must be strings", nil, at: entry.value.location)
           continue
         }
         guard text.isEmpty || isEncrypted(text) else {
           refuse(
             "a value of this Secret is not encrypted",
             "\(entry.key) is in plain text, or was added after the file was encrypted",
-            remedy: "put it there with helix-infra secrets edit", at: entry.value.location)
+            remedy:
+              "remove the value, then add it with helix-infra secrets edit \(entry.value.location.file)",
+            at: entry.value.location)
           continue
         }
         let name = SecretName(place: place, [field, entry.key])

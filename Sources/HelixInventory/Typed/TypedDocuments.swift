@@ -64,8 +64,9 @@ struct TypedDocuments {
           objects.read(
             [[inventorySource.resolved(folder)]],
             nothing: (
-              "these manifests install the controller",
-              "put the release's system-upgrade-controller.yaml there, or remove manifests"
+              "upgrade.controller.manifests must contain the manifests that install the controller",
+              "add system-upgrade-controller.yaml from the controller's release, or remove"
+                + " upgrade.controller.manifests"
             )
           ).first
       }
@@ -93,8 +94,9 @@ struct TypedDocuments {
     if let other = entries.first(where: { $0.value != first.value }) {
       problems.append(
         Diagnostic(
-          "\(name) is not the same on every host", reason: "it is laid over cluster.yaml",
-          remedy: "write it once, below vars: of all:", at: other.keyLocation))
+          "\(name) must have the same value on every host",
+          reason: "it overrides cluster.yaml, which applies to the whole cluster",
+          remedy: "set it once, in the vars of the group \"all\"", at: other.keyLocation))
     }
     return first.value
   }
@@ -109,7 +111,7 @@ struct TypedDocuments {
       guard let document = try YAMLReader.readOne(text, file: path).map(fill) else {
         problems.append(
           Diagnostic(
-            "\(path) is empty", remedy: "write its keys, or remove the file",
+            "\(path) is empty", remedy: "add the required keys, or remove the file",
             at: SourceLocation(file: path)))
         return nil
       }
@@ -133,14 +135,15 @@ struct TypedDocuments {
       if name.hasSuffix(".yml"), Self.names.contains(name.dropLast(4) + ".yaml") {
         problems.append(
           Diagnostic(
-            "\(folder)/\(name) is not read", reason: "the typed files end in .yaml",
+            "\(folder)/\(name) is ignored",
+            reason: "helix-infra reads this file only with the extension .yaml",
             remedy: "rename it to \(name.dropLast(4)).yaml", at: place))
       } else if let nearest = nearestName(
         to: name, among: reader.isFolder(place.file) ? ["group_vars", "host_vars"] : expected)
       {
         inventory.warnings.append(
           Diagnostic(
-            "\(folder)/\(name) is not read", remedy: "did you mean \"\(nearest)\"?", at: place,
+            "\(folder)/\(name) is ignored", remedy: "did you mean \"\(nearest)\"?", at: place,
             severity: .warning))
       }
     }

@@ -40,23 +40,25 @@ struct UpgradeChecks {
     if goesOverSSH {
       problems.append(
         Diagnostic(
-          "a channel needs the controller",
-          reason: "over SSH, nodes are upgraded to k3s.version",
-          remedy: "remove channel, or write strategy: controller", at: channel.location))
+          "upgrade.channel requires the controller strategy",
+          reason: "the ssh strategy always upgrades nodes to k3s.version",
+          remedy: "remove upgrade.channel, or set upgrade.strategy to controller",
+          at: channel.location))
     }
     if !channel.value.hasPrefix("https://"), !channel.value.hasPrefix("http://") {
       problems.append(
         Diagnostic(
-          "\"\(channel.value)\" is not a URL", reason: "the controller reads a channel over HTTP",
-          remedy: "write for example https://update.k3s.io/v1-release/channels/v1.36",
+          "invalid channel URL \"\(channel.value)\"",
+          reason: "a channel must be an HTTP or HTTPS URL",
+          remedy: "use a URL such as https://update.k3s.io/v1-release/channels/v1.36",
           at: channel.location))
     }
     if let first = upgrade.texts("through").first {
       problems.append(
         Diagnostic(
-          "a channel has no intermediate releases",
-          reason: "it names one release, the current one",
-          remedy: "remove through or channel", at: first.location))
+          "upgrade.through cannot be combined with upgrade.channel",
+          reason: "the controller upgrades directly to the channel's current version",
+          remedy: "remove one of them", at: first.location))
     }
   }
 
@@ -67,16 +69,16 @@ struct UpgradeChecks {
       guard let version = K3sVersion(tag.value) else {
         problems.append(
           Diagnostic(
-            "\"\(tag.value)\" is not a k3s release", reason: "nodes install one exact release",
-            remedy: "write the whole tag, for example v1.35.10+k3s1", at: tag.location))
+            "invalid k3s version \"\(tag.value)\"", reason: "nodes install one exact version",
+            remedy: "use the full tag, for example v1.35.10+k3s1", at: tag.location))
         continue
       }
       if let wanted, version >= wanted.value {
         problems.append(
           Diagnostic(
-            "\(version) is not an intermediate release before \(wanted.value)",
+            "intermediate version \(version) must be older than k3s.version (\(wanted.value))",
             reason: version == wanted.value
-              ? "it is the target release" : "nodes are never downgraded",
+              ? "upgrade.through must not include the final version" : "nodes are never downgraded",
             remedy: "remove it, or set a newer k3s.version", at: tag.location))
         continue
       }
@@ -92,9 +94,9 @@ struct UpgradeChecks {
     if stop.value <= before {
       problems.append(
         Diagnostic(
-          "\(stop.value) does not come after \(before)",
+          "\(stop.value) must be newer than the previous entry, \(before)",
           reason: "nodes are upgraded in this order, and never downgraded",
-          remedy: "write the oldest first", at: stop.location))
+          remedy: "sort upgrade.through from oldest to newest", at: stop.location))
     } else if let problem = Self.skip(from: before, to: stop) {
       problems.append(problem)
     }
@@ -105,9 +107,9 @@ struct UpgradeChecks {
       return nil
     }
     return Diagnostic(
-      "\(stop.value) is more than one minor release after \(before)",
-      reason: "Kubernetes is upgraded one minor release at a time",
-      remedy: "add a release of v\(before.major).\(before.minor + 1) between them",
+      "\(stop.value) is more than one minor version newer than \(before)",
+      reason: "Kubernetes must be upgraded one minor version at a time",
+      remedy: "add a v\(before.major).\(before.minor + 1) version to upgrade.through",
       at: stop.location)
   }
 
@@ -119,9 +121,9 @@ struct UpgradeChecks {
     guard concurrency > spare, let place = plan.mapping["concurrency"]?.location else { return }
     problems.append(
       Diagnostic(
-        "\(concurrency) servers at once would stop the cluster",
-        reason: "of \(servers) servers \(servers / 2 + 1) must run for etcd to have quorum",
-        remedy: "write concurrency: \(spare)", at: place))
+        "upgrading \(concurrency) servers at once would break etcd quorum",
+        reason: "with \(servers) servers, quorum requires \(servers / 2 + 1) to be running",
+        remedy: "set concurrency: \(spare)", at: place))
   }
 
   /// A job of the servers that waits for the servers waits for itself.
@@ -129,8 +131,9 @@ struct UpgradeChecks {
     guard !goesOverSSH, let entry = plan.mapping.entry("prepare") else { return }
     problems.append(
       Diagnostic(
-        "servers have nothing to wait for",
-        reason: "prepare waits until no server is being upgraded, and one always would be: itself",
+        "\"prepare\" is not supported for servers",
+        reason:
+          "it waits until all servers are upgraded, so a server would wait for itself forever",
         remedy: "remove it; only agents wait for the servers", at: entry.keyLocation))
   }
 
@@ -143,17 +146,18 @@ struct UpgradeChecks {
     if let selector = plan.fields("drain")?.text("pod-selector"), selector.value.contains("(") {
       problems.append(
         Diagnostic(
-          "\"\(selector.value)\" is not a supported selector",
-          reason: "use key, !key, key=value and key!=value, separated by commas",
-          remedy: "write for example app!=storage", at: selector.location))
+          "pod selector \"\(selector.value)\" is not supported",
+          reason: "only key, !key, key=value and key!=value are supported, separated by commas",
+          remedy: "use a selector such as app!=storage", at: selector.location))
     }
     guard goesOverSSH else { return }
     for key in ["exclusive", "prepare", "tolerations", "window"] {
       guard let entry = plan.mapping.entry(key) else { continue }
       warnings.append(
         Diagnostic(
-          "\"\(key)\" has no effect over SSH", reason: "it applies to the controller's jobs",
-          remedy: "take it out", at: entry.keyLocation, severity: .warning))
+          "\"\(key)\" has no effect with the ssh strategy",
+          reason: "it applies only to the Jobs of system-upgrade-controller",
+          remedy: "remove it", at: entry.keyLocation, severity: .warning))
     }
   }
 
@@ -168,11 +172,11 @@ struct UpgradeChecks {
     guard deadline < least else { return }
     problems.append(
       Diagnostic(
-        "\(deadline) s is too short for one node",
+        "a deadline of \(deadline) s is too short to upgrade a node",
         reason: drainTime > 0
           ? "the drain alone may take \(drainTime) s, plus the image pull and the restart"
-          : "an image has to be pulled, and k3s restarted",
-        remedy: "write deadline: \(least)s or more, or leave it out", at: place))
+          : "the upgrade must pull an image and restart k3s",
+        remedy: "set deadline to \(least)s or more, or remove it", at: place))
   }
 }
 
@@ -186,7 +190,7 @@ extension UpgradeChecks {
     guard let fields = node.mapping else { return nil }
     for entry in fields.entries where !tolerationKeys.contains(entry.key) {
       return Diagnostic(
-        "\"\(entry.key)\" is not a key of a toleration",
+        "unknown key \"\(entry.key)\" in a toleration",
         remedy: suggestion(for: entry.key, among: tolerationKeys) ?? "remove it",
         at: entry.keyLocation)
     }
@@ -197,20 +201,21 @@ extension UpgradeChecks {
     for (key, known) in words {
       guard let word = fields[key], !known.contains(word.scalarText ?? "") else { continue }
       return Diagnostic(
-        "\"\(word.scalarText ?? word.value.typeName)\" is not the \(key) of a toleration",
+        "invalid toleration \(key) \"\(word.scalarText ?? word.value.typeName)\"",
         remedy: suggestion(for: word.scalarText ?? "", among: known)
-          ?? "write one of \(known.joined(separator: ", "))", at: word.location)
+          ?? "use one of \(known.joined(separator: ", "))", at: word.location)
     }
     if fields["operator"]?.scalarText == "Exists", let value = fields.entry("value") {
       return Diagnostic(
-        "a toleration with operator: Exists has no value",
-        reason: "it matches every value of the key", remedy: "remove value, or write Equal",
+        "a toleration with operator: Exists must not have a value",
+        reason: "Exists matches every value of the key",
+        remedy: "remove \"value\", or set operator: Equal",
         at: value.keyLocation)
     }
     guard fields["key"] == nil, fields["operator"]?.scalarText != "Exists" else { return nil }
     return Diagnostic(
-      "a toleration without a key needs operator: Exists",
-      reason: "without a key it matches every taint", remedy: "add key: or operator: Exists",
+      "a toleration without a key must have operator: Exists",
+      reason: "without a key it matches every taint", remedy: "add a key, or set operator: Exists",
       at: node.location)
   }
 }
@@ -223,29 +228,31 @@ extension UpgradeChecks {
     for time in times where Self.minutes(time.value) == nil {
       problems.append(
         Diagnostic(
-          "\"\(time.value)\" is not a time of day", reason: "a window opens and closes at HH:MM",
-          remedy: "write for example \"02:00\"", at: time.location))
+          "invalid time of day \"\(time.value)\"",
+          reason: "start and end must have the format HH:MM",
+          remedy: "use a time such as \"02:00\"", at: time.location))
     }
     if times.count == 2, let start = Self.minutes(times[0].value),
       start == Self.minutes(times[1].value)
     {
       problems.append(
         Diagnostic(
-          "the window never opens", reason: "it closes when it opens",
-          remedy: "remove window to allow any time of day", at: times[1].location))
+          "the upgrade window never opens", reason: "start and end are the same time",
+          remedy: "change start or end, or remove \"window\" to allow upgrades at any time",
+          at: times[1].location))
     }
     if let days = window.mapping["days"], days.list?.isEmpty == true {
       problems.append(
         Diagnostic(
-          "the window never opens", reason: "it has no days",
-          remedy: "remove days to allow all seven",
+          "the upgrade window never opens", reason: "the list of days is empty",
+          remedy: "add a day, or remove \"days\" to allow every day",
           at: days.location))
     }
     if let zone = window.text("time-zone"), !Self.isZone(zone.value) {
       problems.append(
         Diagnostic(
-          "\"\(zone.value)\" is not a time zone", reason: "zones have names such as Europe/Zurich",
-          remedy: "write the name of a zone, or UTC", at: zone.location))
+          "invalid time zone \"\(zone.value)\"", reason: "the time zone must be an IANA name",
+          remedy: "use a name such as Europe/Zurich or UTC", at: zone.location))
     }
   }
 

@@ -42,12 +42,12 @@ package struct ManifestOptions: Hashable, Sendable {
       wanted = "a duration such as 10m"
     default:
       return Diagnostic(
-        "\"\(entry.key)\" is no annotation that helix-infra knows",
+        "unknown helix-infra annotation \"\(entry.key)\"",
         remedy: correction(of: entry.key, among: annotations)
-          ?? "there are \(annotations.joined(separator: ", "))", at: entry.keyLocation)
+          ?? "use one of \(annotations.joined(separator: ", "))", at: entry.keyLocation)
     }
     return Diagnostic(
-      "\"\(entry.key)\" must be \(wanted)", remedy: "write it in quotes, as every annotation",
+      "\"\(entry.key)\" must be \(wanted)", remedy: "correct the value, and put it in quotes",
       at: entry.value.location)
   }
 

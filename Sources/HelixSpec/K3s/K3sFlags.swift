@@ -120,38 +120,42 @@ package enum K3sFlags {
   /// Keys that cluster.yaml may not set, and why.
   package static let refused: [String: (reason: String, remedy: String)] = {
     var table: [String: (reason: String, remedy: String)] = [:]
-    let owned = "helix-infra writes it for each node itself"
+    let owned = "helix-infra sets it on each node automatically"
     table["server"] = (owned, "set k3s.endpoint, or let helix-infra choose a running server")
     table["token"] = (owned, "set k3s.token")
     table["token-file"] = (owned, "set k3s.token")
     table["cluster-init"] = (
-      "if kept, it would start a second cluster when a server is rebuilt",
-      "remove it; the first server of a new cluster gets it automatically"
+      "a rebuilt server would create a second cluster instead of joining this one",
+      "remove it; helix-infra sets it on the first server of a new cluster"
     )
     table["cluster-reset"] = (
-      "in a file, it would remove all other etcd members at every start", "remove it"
+      "in config.yaml, it would remove all other etcd members every time k3s starts", "remove it"
     )
     table["cluster-reset-restore-path"] = table["cluster-reset"]
     table["node-name"] = (
-      "a node is named as its host in the inventory", "rename the host in hosts.yaml"
+      "the node name is always the host's name in the inventory", "rename the host in hosts.yaml"
     )
     table["with-node-id"] = table["node-name"]
     for key in [
       "datastore-endpoint", "datastore-cafile", "datastore-certfile", "datastore-keyfile",
     ] {
-      table[key] = ("this version supports embedded etcd only", "remove it")
+      table[key] = ("helix-infra supports only embedded etcd", "remove it")
     }
     for key in ["disable-etcd", "disable-apiserver", "disable-controller-manager", "disable-agent"]
     {
-      table[key] = ("this version needs every server to run all components", "remove it")
+      table[key] = ("helix-infra requires every server to run all components", "remove it")
     }
     table["data-dir"] = (
-      "this version expects k3s's data in /var/lib/rancher/k3s",
-      "remove it, or mount a disk there"
+      "helix-infra requires the k3s data directory to be /var/lib/rancher/k3s",
+      "remove it; to use another disk, mount it at that path"
     )
-    table["https-listen-port"] = ("this version expects the API on port 6443", "remove it")
-    table["config"] = ("the file cannot name another one", "write its keys here")
-    table["rootless"] = ("this version runs k3s as a system service", "remove it")
+    table["https-listen-port"] = (
+      "helix-infra requires the Kubernetes API to listen on port 6443", "remove it"
+    )
+    table["config"] = (
+      "config.yaml cannot refer to another config file", "copy that file's settings here instead"
+    )
+    table["rootless"] = ("helix-infra runs k3s as a system service", "remove it")
     return table
   }()
 

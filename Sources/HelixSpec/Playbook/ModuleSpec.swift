@@ -45,7 +45,7 @@ package struct ModuleSpec: Sendable, Hashable {
   /// Fully qualified first (`ansible.builtin.copy`), then the short forms.
   package var names: [String]
   package var parameters: [Parameter]
-  /// The note that docs/playbooks.md shows next to the parameters.
+  /// The note that docs/reference/playbooks.md shows next to the parameters.
   package var remark: String
 
   package init(names: [String], parameters: [Parameter], remark: String = "") {
