@@ -159,6 +159,12 @@ let package = Package(
       name: "CLibSSH2", pkgConfig: "libssh2", providers: [.apt(["libssh2-1-dev"])]),
 
     tests(
+      "DocsTests",
+      [
+        "HelixCLI", "HelixInventory", "HelixModel", "HelixSpec", "HelixYAML", "TestSupport",
+        "helix-infra", argumentParser,
+      ]),
+    tests(
       "FeatureTests",
       [
         "HelixAnsible", "HelixApp", "HelixCloud", "HelixFailover", "HelixHost", "HelixInventory",

@@ -1,0 +1,62 @@
+import ArgumentParser
+import Foundation
+import Testing
+
+@testable import HelixCLI
+@testable import HelixInventory
+
+@Suite("command lines in the manual")
+struct CommandExampleTests {
+  @Test("each command line parses", arguments: Page.all)
+  func parse(page: Page) throws {
+    // Blocks marked `text` show output, which may start with the program's name.
+    let lines = page.codeBlocks.filter { $0.language != "text" }.flatMap {
+      $0.text.replacingOccurrences(of: "\\\n", with: " ").components(separatedBy: "\n")
+    }
+    let spans = page.codeSpans.filter { !Self.commandNames.contains($0) }
+    for line in lines + spans {
+      guard let arguments = try Self.arguments(in: line) else { continue }
+      do {
+        _ = try HelixInfra.parseAsRoot(arguments)
+      } catch {
+        // --version is reported as an error whose exit code is 0.
+        #expect(
+          HelixInfra.exitCode(for: error).isSuccess, "\(line): \(HelixInfra.message(for: error))")
+      }
+    }
+  }
+
+  @Test("the help of each command has an example of that command")
+  func examples() {
+    for (name, command) in Self.commands where command.subcommands.isEmpty {
+      let examples = command.discussion.components(separatedBy: "Examples:\n").dropFirst()
+      #expect(examples.contains { $0.contains(name) }, "\(name)")
+    }
+  }
+
+  private static let commands = commands(HelixInfra.self, named: "helix-infra")
+  private static let commandNames = Set(commands.map(\.name))
+
+  private static func commands(
+    _ command: any ParsableCommand.Type, named name: String
+  ) -> [(name: String, configuration: CommandConfiguration)] {
+    [(name, command.configuration)]
+      + command.configuration.subcommands.flatMap {
+        commands($0, named: "\(name) \($0._commandName)")
+      }
+  }
+
+  /// Returns the arguments of the helix-infra command in a line of shell or of a CI file, if any.
+  private static func arguments(in line: String) throws -> [String]? {
+    guard let name = line.range(of: "helix-infra ") else { return nil }
+    let before = line[..<name.lowerBound].trimmingCharacters(in: .whitespaces)
+    let startsCommand =
+      before.isEmpty || ["$", "$(", "|", "&&", "run:"].contains(where: before.hasSuffix)
+    guard startsCommand || before == "-" else { return nil }
+    let rest = line[name.upperBound...]
+    let command = before.hasSuffix("$(") ? rest.prefix { $0 != ")" } : rest
+    let words = try #require(ShellWords.split(String(command), comments: true), "\(line)")
+    return Array(
+      words.prefix { word in !["|", ">", "<", "2>", "&", ";"].contains(where: word.hasPrefix) })
+  }
+}

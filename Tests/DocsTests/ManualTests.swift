@@ -1,0 +1,47 @@
+import Foundation
+import TestSupport
+import Testing
+
+@Suite("the manual")
+struct ManualTests {
+  @Test("the generated reference pages are up to date")
+  func reference() throws {
+    let generator = repository.appending(path: "scripts/generate-reference").path
+    let result = try run(generator, [helixInfra] + (isRecording ? [] : ["--check"]))
+    #expect(result.status == 0 && !isRecording, "\(result.all)")
+  }
+
+  @Test("links and their anchors resolve", arguments: Page.all)
+  func links(page: Page) {
+    #expect(!page.prose.allSatisfy(\.isWhitespace))
+    for (path, anchor) in page.links {
+      #expect(Self.exists(path), "\(path) does not exist")
+      guard let anchor else { continue }
+      let hasAnchor = Page(path).anchors.contains(anchor)
+      #expect(hasAnchor, "\(path) has no heading for #\(anchor)")
+    }
+  }
+
+  @Test("the index links to every page except the decision records")
+  func index() {
+    let linked = Page("docs/README.md").links.map(\.path) + ["docs/README.md"]
+    let pages = Page.all.map(\.path).filter { $0.hasPrefix("docs/") && !$0.contains("/decisions/") }
+    #expect(pages.count > 20)
+    #expect(Set(pages).subtracting(linked).sorted() == [])
+  }
+
+  @Test("the pages that messages, comments and examples name exist")
+  func namedPages() throws {
+    let found = try run(
+      "grep",
+      ["-rhoIE", #"(^|[ "(`])docs/[a-z0-9/-]+\.md"#, "Sources", "inventory", "playbooks"],
+      in: repository)
+    let paths = found.output.split(separator: "\n").map { String($0.drop { $0 != "d" }) }
+    #expect(!paths.isEmpty)
+    #expect(Set(paths).filter { !Self.exists($0) }.sorted() == [])
+  }
+
+  private static func exists(_ path: String) -> Bool {
+    FileManager.default.fileExists(atPath: repository.appending(path: path).path)
+  }
+}

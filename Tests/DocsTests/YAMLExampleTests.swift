@@ -1,0 +1,72 @@
+import Foundation
+import HelixModel
+import HelixSpec
+import HelixYAML
+import TestSupport
+import Testing
+
+@testable import HelixInventory
+
+/// An example names its file in its first line, as in `# inventory/cluster.yaml`.
+///
+/// With `(excerpt)` after the name, it may omit required keys.
+@Suite("YAML examples in the manual")
+struct YAMLExampleTests {
+  private static let schemas = [
+    "inventory/cluster.yaml": ClusterDocument.schema,
+    "inventory/linode.yaml": LinodeDocument.schema,
+    "inventory/aws.yaml": AWSDocument.schema,
+  ]
+
+  @Test("each example is valid", arguments: Page.all)
+  func valid(page: Page) throws {
+    for block in page.codeBlocks where block.language == "yaml" {
+      let documents = try YAMLReader.read(block.text, file: page.path)
+      for (file, schema) in Self.schemas where block.text.hasPrefix("# \(file)") {
+        if block.text.hasPrefix("# \(file) (excerpt)") {
+          var validator = SchemaValidator()
+          validator.check(try #require(documents.first), is: schema.withOptionalKeys, name: file)
+          #expect(validator.problems.map(\.summary) == [], "\(block.text)")
+        } else {
+          #expect(throws: Never.self, "\(block.text)") {
+            try InventoryReader.read(
+              folder: "inventory", reader: ExampleProject(replacing: [file: block.text]))
+          }
+        }
+      }
+    }
+  }
+}
+
+/// The example project of the repository, with some files replaced.
+private struct ExampleProject: SourceReader {
+  let replacing: [String: String]
+
+  func text(of path: String) throws(Diagnostic) -> String? {
+    replacing[path] ?? (try? String(contentsOf: repository.appending(path: path), encoding: .utf8))
+  }
+
+  func names(in folder: String) -> [String]? {
+    try? FileManager.default.contentsOfDirectory(atPath: repository.appending(path: folder).path)
+      .sorted()
+  }
+}
+
+extension Schema {
+  fileprivate var withOptionalKeys: Schema {
+    switch self {
+    case .fields(let fields):
+      .fields(
+        fields.map { field in
+          var field = field
+          field.isRequired = false
+          field.schema = field.schema.withOptionalKeys
+          return field
+        })
+    case .list(let element): .list(of: element.withOptionalKeys)
+    case .mapping(let value): .mapping(of: value.withOptionalKeys)
+    case .either(let first, let second): .either(first.withOptionalKeys, second.withOptionalKeys)
+    case .text, .enumeration, .integer, .bool, .duration, .secret, .open: self
+    }
+  }
+}
