@@ -6,7 +6,7 @@ vars:
 
 tasks:
   default:
-    desc: List what can be done
+    desc: List the available tasks
     silent: true
     cmds: [task --list]
 
@@ -32,12 +32,12 @@ tasks:
     cmds: ['{{.HELIX}} inventory --graph {{.CLI_ARGS}}']
 
   upgrade:
-    desc: Bring the cluster to the release that cluster.yaml names
+    desc: Upgrade the cluster to the version in cluster.yaml
     interactive: true
     cmds: ['{{.HELIX}} apply playbooks/upgrade.yaml {{.CLI_ARGS}}']
 
   upgrade:status:
-    desc: See how far an upgrade is, for example  task upgrade:status -- --watch
+    desc: Show the progress of an upgrade, for example  task upgrade:status -- --watch
     cmds: ['{{.HELIX}} upgrade status {{.CLI_ARGS}}']
 
   secrets:

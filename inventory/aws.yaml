@@ -1,9 +1,9 @@
-# Where the cluster can live when the machines of hosts.yaml cannot.
+# AWS failover targets, for when the primary site is unavailable.
 account: "123456789012"
 region: eu-central-1
 
 targets:
-  pilot-light:                    # the same k3s, started from a snapshot of etcd
+  pilot-light:                    # k3s on EC2, restored from an etcd snapshot
     platform: ec2
     instance-type: t3.large
     servers: 1

@@ -1,4 +1,4 @@
-# The k3s cluster that the machines of hosts.yaml form.
+# The k3s cluster that runs on the hosts in hosts.yaml.
 cluster: helix
 
 k3s:
@@ -16,7 +16,7 @@ k3s:
     secrets-encryption: true
     tls-san: [10.77.0.10]
   artifacts:
-    mirror: http://10.77.0.1:8000 # the lab's; remove it to use k3s's own releases
+    mirror: http://10.77.0.1:8000 # the demo's mirror; remove it to download from GitHub
 
 kubeconfig: .helix-infra/kubeconfig
 

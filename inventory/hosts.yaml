@@ -1,4 +1,4 @@
-# The machines, as Ansible reads them: ansible-inventory -i inventory/hosts.yaml --graph
+# A standard Ansible inventory. To check it: ansible-inventory -i inventory/hosts.yaml --graph
 all:
   children:
     k3s_cluster:

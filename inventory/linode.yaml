@@ -1,4 +1,4 @@
-# Machines that come when the cluster is short of room, and go again.
+# Autoscaling Linode node pools.
 token: { secret: linode-token }
 region: eu-central
 image: linode/debian12

@@ -1,4 +1,4 @@
-# Keeps the failover targets of inventory/aws.yaml ready, at size 0: docs/failover.md
+# Creates the failover targets in inventory/aws.yaml, scaled to zero; see docs/guides/failover.md.
 - name: failover targets
   hosts: localhost
   roles: [helix.infra.aws_failover]

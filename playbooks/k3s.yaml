@@ -1,6 +1,6 @@
-# The k3s cluster that inventory/cluster.yaml declares. The role orders its own steps: the first
-# server, then the others one at a time, then the agents.
-- name: The k3s cluster
+# Installs and configures the cluster in inventory/cluster.yaml: the first server, then the other
+# servers one at a time, then the agents.
+- name: Install k3s
   hosts: k3s_cluster
   become: true
   gather_facts: false

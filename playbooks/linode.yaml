@@ -1,4 +1,4 @@
-# The pools of inventory/linode.yaml, and the autoscaler that lets them follow the load.
+# Creates the node pools in inventory/linode.yaml, and installs their autoscaler.
 - name: Linode pools
   hosts: master
   become: true

@@ -1,8 +1,8 @@
-# What every machine needs before k3s.
+# Prepares the hosts for k3s.
 #
-# This playbook is plain Ansible as well: with the collections ansible.posix and community.general,
-# "ansible-playbook -i inventory/hosts.yaml playbooks/prepare.yaml" makes the same so.
-- name: Machines ready for k3s
+# This playbook also runs with Ansible: with the collections ansible.posix and community.general,
+# "ansible-playbook -i inventory/hosts.yaml playbooks/prepare.yaml" makes the same changes.
+- name: Prepare the hosts for k3s
   hosts: k3s_cluster
   become: true
   gather_facts: false
@@ -12,44 +12,44 @@
     kernel_settings:
       - { name: net.ipv4.ip_forward, value: "1" }
       - { name: net.bridge.bridge-nf-call-iptables, value: "1" }
-      # What the kubelet sets by itself, so that it also starts with protect-kernel-defaults.
+      # The kubelet requires these values when protect-kernel-defaults is set.
       - { name: vm.overcommit_memory, value: "1" }
       - { name: vm.panic_on_oom, value: "0" }
       - { name: kernel.panic, value: "10" }
       - { name: kernel.panic_on_oops, value: "1" }
-      # One watch per log and config map: the kernel's own limits end at a few dozen pods.
+      # Each log and ConfigMap needs a watch, and the kernel's defaults allow only a few dozen pods.
       - { name: fs.inotify.max_user_instances, value: "8192" }
       - { name: fs.inotify.max_user_watches, value: "524288" }
   tasks:
-    - name: The host has the inventory's name
+    - name: Set the hostname
       ansible.builtin.hostname:
         name: "{{ inventory_hostname }}"
 
-    - name: Clocks show the same time
+    - name: Set the time zone
       community.general.timezone:
         name: "{{ timezone | default('Etc/UTC') }}"
 
-    - name: Packages that volumes and operators need
+    - name: Install packages for volumes and operators
       ansible.builtin.apt:
         name: "{{ packages | default(['jq', 'nfs-common', 'open-iscsi']) }}"
         state: present
         update_cache: true
         cache_valid_time: 86400
 
-    - name: No swap, which the kubelet refuses
+    - name: Disable swap
       ansible.posix.mount:
         path: none
         fstype: swap
         state: absent
 
-    - name: Kernel modules for containers and their network
+    - name: Load kernel modules for containers and networking
       community.general.modprobe:
         name: "{{ item }}"
         state: present
         persistent: present
       loop: "{{ kernel_modules }}"
 
-    - name: Kernel settings
+    - name: Set kernel parameters
       ansible.posix.sysctl:
         name: "{{ item.name }}"
         value: "{{ item.value }}"
@@ -59,7 +59,7 @@
       loop_control:
         label: "{{ item.name }}"
 
-    - name: A folder for the journal's settings
+    - name: Create the journald drop-in directory
       ansible.builtin.file:
         path: /etc/systemd/journald.conf.d
         state: directory
@@ -67,7 +67,7 @@
         group: root
         mode: "0755"
 
-    - name: A journal that leaves room for images and volumes
+    - name: Limit the size of the journal
       ansible.builtin.copy:
         dest: /etc/systemd/journald.conf.d/50-k3s.conf
         content: |
@@ -78,7 +78,7 @@
         group: root
         mode: "0644"
 
-    - name: A greeting that says what the machine is
+    - name: Write the message of the day
       ansible.builtin.template:
         src: motd.j2
         dest: /etc/motd
@@ -86,7 +86,7 @@
         group: root
         mode: "0644"
 
-    - name: Packages change when the operator says so
+    - name: Disable unattended upgrades
       ansible.builtin.systemd_service:
         name: apt-daily-upgrade.timer
         state: stopped

@@ -1,6 +1,6 @@
-# New packages for every node, and a reboot where the system asks for one: servers one at a time, then
-# agents. cluster.yaml may say more under os-update. Not part of site.yaml, because it disturbs.
-- name: New packages and reboots, node by node
+# Updates packages and reboots nodes that require it: servers one at a time, then agents. Configure it
+# with os-update in cluster.yaml. It is not part of site.yaml, because it disrupts workloads.
+- name: Update packages and reboot, one node at a time
   hosts: k3s_cluster
   become: true
   gather_facts: false

@@ -1,3 +1,3 @@
-# Everything, in order: the machines first, then the cluster on them.
+# The default playbook: prepares the hosts, then installs the cluster.
 - import_playbook: prepare.yaml
 - import_playbook: k3s.yaml

@@ -1,6 +1,6 @@
-# Brings the cluster to the release that k3s.version of inventory/cluster.yaml names, through
-# system-upgrade-controller: the servers one after the other, then the agents.
-- name: The cluster's release
+# Upgrades the cluster to k3s.version in inventory/cluster.yaml, through
+# system-upgrade-controller: the servers one at a time, then the agents.
+- name: Upgrade k3s
   hosts: k3s_cluster
   become: true
   gather_facts: false

@@ -1,4 +1,4 @@
-# Backups by Velero, for clusters that have it; docs/failover.md says how to switch them on.
+# Backup schedules for clusters that run Velero; see docs/guides/failover.md.
 apiVersion: velero.io/v1
 kind: Schedule
 metadata: { name: daily, namespace: velero }
