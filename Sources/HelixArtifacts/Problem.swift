@@ -6,16 +6,18 @@ internal import HelixModel
 enum Problem {
   static func cannotWrite(_ path: String, code: Int32) -> Diagnostic {
     Diagnostic(
-      "the artifact cache cannot be written: \(path)",
+      "cannot write \(path) in the artifact cache",
       reason: String(cString: strerror(code)),
-      remedy: "free disk space or make it writable, or set XDG_CACHE_HOME to another folder")
+      remedy: "free disk space, make the cache writable, or set XDG_CACHE_HOME to another directory"
+    )
   }
 
   static func locked(_ path: String, for limit: Duration) -> Diagnostic {
     Diagnostic(
-      "another run has been fetching the same file for \(limit.components.seconds) s",
-      reason: "it holds the lock \(path)",
-      remedy: "wait for it or stop it, then run again")
+      "timed out after \(limit.components.seconds) s waiting for another run to download"
+        + " the same file",
+      reason: "that run holds the lock \(path)",
+      remedy: "wait for that run or stop it, then run the command again")
   }
 
   static func wrongFile(
@@ -23,47 +25,52 @@ enum Problem {
     list: String
   ) -> Diagnostic {
     Diagnostic(
-      "\(artifact.file) of \(artifact.release) does not match the checksum of the release",
-      reason: "expected sha256 \(expected), got \(got ?? "nothing readable") from \(source.shown)",
-      remedy: "use another mirror; if this one was rebuilt on purpose, remove its list"
-        + " \(shellQuoted(list)) and run again")
+      "checksum mismatch for \(artifact.file) of release \(artifact.release)",
+      reason:
+        "expected sha256 \(expected), got \(got ?? "an unreadable file") from \(source.shown)",
+      remedy: "use another mirror; if this one was rebuilt on purpose, delete the cached"
+        + " checksum list \(shellQuoted(list)) and run the command again")
   }
 
   static func notListed(
     _ artifact: ArtifactReference, in shown: String, files: [String]
   ) -> Diagnostic {
     Diagnostic(
-      "\(artifact.release) lists no file \"\(artifact.file)\"",
-      reason: "\(shown) does not name it",
+      "release \(artifact.release) has no file \"\(artifact.file)\"",
+      reason: "the file is not listed in \(shown)",
       remedy: suggestion(for: artifact.file, among: files))
   }
 
   static func malformedList(_ shown: String, line: Int) -> Diagnostic {
     Diagnostic(
-      "\(shown) is not a list of checksums",
-      reason: "line \(line) is not \"<sha256>  <file>\"",
-      remedy: "check what it contains: a proxy's page or a truncated file; then run again")
+      "\(shown) is not a valid checksum list",
+      reason: "line \(line) does not have the form \"<sha256>  <file>\"",
+      remedy:
+        "check whether the file is truncated or is a proxy's error page, then run the command again"
+    )
   }
 
   static func missing(_ path: String, release: String) -> Diagnostic {
     Diagnostic(
-      "there is no file \(path)",
-      reason: "an artifacts folder contains <release>/<file>, like the release page",
-      remedy: "download it and its checksum list from the release page of \(release) into that"
-        + " folder")
+      "\(path) does not exist",
+      reason: "the artifacts directory must have the layout <release>/<file>",
+      remedy: "download the file and its checksum list from the \(release) release page into"
+        + " that directory")
   }
 
   static func wrongFolderFile(_ path: String, expected: String, got: String) -> Diagnostic {
     Diagnostic(
-      "\(path) does not match the checksum of the release",
+      "checksum mismatch for \(path)",
       reason: "expected sha256 \(expected), got \(got)",
       remedy: "copy the file and its checksum list from the same release again")
   }
 
   static func wrongName(_ name: String) -> Diagnostic {
     Diagnostic(
-      "\"\(name)\" cannot be a release or a release file",
-      reason: "it would lead out of its folder", remedy: "write the release's own name")
+      "invalid release or file name \"\(name)\"",
+      reason:
+        "the name must not be empty, start with \".\", or contain \"/\" or control characters",
+      remedy: "use the name shown on the release page")
   }
 }
 
@@ -83,32 +90,32 @@ extension Problem {
     case .tooLarge(let limit):
       Diagnostic(
         "\(source.shown) is larger than \(limit) bytes",
-        reason: "that cannot be \(file)", remedy: "check the mirror's address")
+        reason: "that is too large for \(file)", remedy: "check the mirror URL")
     }
   }
 
   private static let airgap =
-    "download it elsewhere and name its folder: artifacts: { folder: DIR }"
+    "download the file elsewhere and set artifacts: { folder: DIR } in cluster.yaml"
 
   private static func answered(_ code: Int, _ file: String, _ source: RemoteFile) -> Diagnostic {
-    let summary = "\(source.shown) cannot be fetched: the server answered \(code)"
+    let summary = "cannot download \(source.shown): the server returned HTTP \(code)"
     return switch code {
     case 404, 410:
       Diagnostic(
-        "there is no \(source.shown)", reason: "the server answered \(code)",
-        remedy: "check the release and the mirror; or \(airgap)")
+        "\(source.shown) does not exist", reason: "the server returned HTTP \(code)",
+        remedy: "check the version and the mirror URL; or \(airgap)")
     case 401, 403, 407:
       Diagnostic(
-        summary, reason: "it requires authentication, or a proxy denies access",
-        remedy: "check the mirror's address and HTTPS_PROXY; or \(airgap)")
+        summary, reason: "the server requires authentication, or a proxy denies access",
+        remedy: "check the mirror URL and HTTPS_PROXY; or \(airgap)")
     case 300..<400:
       Diagnostic(
-        summary, reason: "it redirects to a URL that is not encrypted, or in a loop",
-        remedy: "use a mirror that serves the file itself; or \(airgap)")
+        summary, reason: "the server redirects to an unencrypted URL, or in a loop",
+        remedy: "use a mirror that serves the file directly; or \(airgap)")
     default:
       Diagnostic(
         summary, reason: "the mirror could not serve the request",
-        remedy: "run again later, use another mirror, or \(airgap)")
+        remedy: "retry later, use another mirror, or \(airgap)")
     }
   }
 
@@ -118,28 +125,28 @@ extension Problem {
     let (reason, remedy): (String, String) =
       switch error.code {
       case .cannotFindHost, .dnsLookupFailed:
-        ("its name cannot be resolved", "check the mirror's name and this machine's DNS")
+        ("the host name cannot be resolved", "check the mirror URL and this machine's DNS")
       case .cannotConnectToHost:
-        ("nothing accepts the connection", "check the mirror's port, firewalls and HTTPS_PROXY")
+        ("the connection failed", "check the mirror's port, firewalls and HTTPS_PROXY")
       case .timedOut:
-        ("the server stopped responding", "run again: the download resumes")
+        ("the server stopped responding", "run the command again to resume the download")
       case .networkConnectionLost:
-        ("the connection was lost", "run again: the download resumes")
+        ("the connection was lost", "run the command again to resume the download")
       case .secureConnectionFailed, .serverCertificateUntrusted, .serverCertificateHasBadDate,
         .serverCertificateHasUnknownRoot, .serverCertificateNotYetValid:
         (
-          "its certificate is not trusted by this machine",
+          "this machine does not trust the server's certificate",
           "install ca-certificates or your own CA, and check the clock"
         )
       default:
         // On Linux most failures have no code of their own, only libcurl's words.
         (
           error.localizedDescription,
-          "run again: the download resumes; or check the mirror's certificate, proxies and"
-            + " firewalls"
+          "run the command again to resume the download; or check the mirror's"
+            + " certificate, proxies and firewalls"
         )
       }
     return Diagnostic(
-      "\(source.shown) cannot be fetched", reason: reason, remedy: "\(remedy); or \(airgap)")
+      "cannot download \(source.shown)", reason: reason, remedy: "\(remedy); or \(airgap)")
   }
 }

@@ -160,7 +160,8 @@ extension ReleaseArtifactStore {
   ) async throws -> String {
     let path = try existing(artifact.file, of: artifact, in: folder)
     guard let found = await blocking({ fileDigest(path) }) else {
-      throw Diagnostic("\(path) cannot be read", remedy: "ls -l \(shellQuoted(path))")
+      throw Diagnostic(
+        "cannot read \(path)", remedy: "check its permissions: ls -l \(shellQuoted(path))")
     }
     guard found == sum else {
       throw Problem.wrongFolderFile(path, expected: sum, got: found)

@@ -36,11 +36,12 @@ struct ReleaseMirror: Sendable {
 
   private static func notAMirror(_ text: String) -> Diagnostic {
     // A password may stand before "@", and what is not a URL cannot be taken apart.
-    let shown = text.contains("@") ? "the mirror's address" : "\"\(text)\""
+    let shown = text.contains("@") ? "(hidden because it may contain a password)" : "\"\(text)\""
     return Diagnostic(
-      "\(shown) is not an address for release files",
-      reason: "files are fetched from <address>/<release>/<file> over http or https",
-      remedy: "write a URL without query, for example \(example), or name a folder instead")
+      "invalid mirror URL \(shown)",
+      reason: "files are downloaded from <URL>/<release>/<file> over HTTP or HTTPS",
+      remedy:
+        "use a URL without a query string, for example \(example), or set artifacts.folder instead")
   }
 
   private static let example = "https://github.com/k3s-io/k3s/releases/download"

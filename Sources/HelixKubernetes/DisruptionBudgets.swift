@@ -45,7 +45,7 @@ extension DisruptionBudgets {
   package static let fact = Fact<DisruptionBudgets?>(
     "k3s-evictions",
     command: renderScript(PackageResources.evictions_fact_sh, using: [.disruptionBudgets]),
-    parse: parse, summary: { $0.map(\.summary) ?? "no answer" })
+    parse: parse, summary: { $0.map(\.summary) ?? "no response" })
 
   /// Text in the selector of the budgets that Longhorn creates for the pods that serve a node's volumes.
   ///
@@ -59,7 +59,7 @@ extension DisruptionBudgets {
     if lines.last == "silent" { return nil }
     guard lines.last == "answered" else {
       throw Diagnostic(
-        "the disruption budgets cannot be read", reason: "incomplete answer")
+        "cannot read the PodDisruptionBudgets", reason: "the host's output is incomplete")
     }
     var view = DisruptionBudgets(budgets: [], pods: [])
     for line in lines {
@@ -84,13 +84,13 @@ extension DisruptionBudgets {
   }
 
   private static func object(_ text: String) throws(Diagnostic) -> YAMLNode {
-    try JSONReader.read(text.isEmpty ? "{}" : text, as: "the API's answer")
+    try JSONReader.read(text.isEmpty ? "{}" : text, as: "the API response")
   }
 
   // Lists only blocking budgets and their nodes, because other pods change all the time.
   private var summary: String {
     let nodes = Set(pods.map(\.node)).sorted()
     let blocking = nodes.flatMap { node in obstacles(on: node).map { "\($0.budget) on \(node)" } }
-    return blocking.isEmpty ? "nothing blocks" : blocking.joined(separator: ", ")
+    return blocking.isEmpty ? "no blocking budgets" : blocking.joined(separator: ", ")
   }
 }

@@ -47,9 +47,10 @@ package struct ClusterAPI: Sendable {
 
   private var noServerAvailable: Diagnostic {
     Diagnostic(
-      "no server of \(cluster.name) answers",
-      reason: "objects are applied through a running server",
-      remedy: "start the cluster first: give its servers \(K3sRole.role.name) in an earlier play")
+      "no server of cluster \(cluster.name) is responding",
+      reason: "Kubernetes objects are applied through a running server",
+      remedy: "start the cluster first: apply the role \(K3sRole.role.name) to its servers in an"
+        + " earlier play")
   }
 
 }

@@ -23,12 +23,12 @@ package enum EtcdLeadership {
 
   /// Transfers leadership if this server is the leader; a failed transfer does not prevent the stop.
   package static let handOver =
-    "# let another server lead etcd\n"
+    "# transfer etcd leadership to another server\n"
     + renderScript(PackageResources.transfer_etcd_leadership_sh, using: [.etcdMembers])
 
   /// After a failed transfer, waits longer than k3s takes to exit on a server that has lost its leases.
   package static let settled = Wait(
-    "the other servers are past the change of etcd's leader",
+    "the other servers are stable after the etcd leader election",
     script: """
       [ ! -e \(mark) ] || [ $(($(date +%s) - $(stat -c %Y \(mark)))) -ge 15 ]
       """, timeout: 60, interval: 1)

@@ -26,15 +26,16 @@ extension K3sCluster {
     if spec.k3s.servers.isEmpty {
       problems.append(
         Diagnostic(
-          "the cluster has no servers", reason: "k3s.servers selects no host of the inventory",
+          "the cluster has no servers", reason: "k3s.servers matches no host in the inventory",
           at: spec.location))
     }
     let hidden = spec.k3s.servers.first { inventory.host($0)?.connection.secrets[.address] != nil }
     if spec.k3s.endpoint == nil, let hidden {
       problems.append(
         Diagnostic(
-          "\(hidden)'s address is a secret, and nodes join the cluster there",
-          remedy: "set k3s.endpoint to a name or an address that nodes may know", at: spec.location)
+          "the address of \(hidden) is a secret, but nodes need it to join the cluster",
+          remedy: "set k3s.endpoint to a DNS name or an address that is not secret",
+          at: spec.location)
       )
     }
     guard problems.isEmpty else { throw Diagnostics(problems) }
@@ -85,9 +86,9 @@ extension K3sCluster {
 
   private static func notANodeName(_ host: HostName, _ inventory: Inventory) -> Diagnostic {
     Diagnostic(
-      "\"\(host)\" cannot be the name of a node",
-      reason: "Kubernetes allows letters, digits, - and . in node names",
-      remedy: "give the host another name and set ansible_host to its address",
+      "invalid node name \"\(host)\"",
+      reason: "Kubernetes allows only letters, digits, \"-\" and \".\" in node names",
+      remedy: "rename the host and set ansible_host to its address",
       at: inventory.host(host).map { .source($0.location) })
   }
 }
@@ -127,7 +128,7 @@ extension K3sCluster {
   private static func mustBeShared(_ entry: Mapping.Entry) -> Diagnostic {
     Diagnostic(
       "\"\(entry.key)\" must be the same on all servers",
-      reason: "a server that differs from the others would not join them",
+      reason: "a server with a different value cannot join the cluster",
       remedy: "move it to k3s.server-config in cluster.yaml", at: entry.keyLocation)
   }
 
@@ -148,12 +149,12 @@ extension K3sCluster {
   private static func forbiddenKey(_ entry: Mapping.Entry) -> Diagnostic? {
     if let why = ConfigRules.managedKeys[entry.key] {
       return Diagnostic(
-        "\"\(entry.key)\" is written by helix-infra", reason: why, remedy: "take it out",
+        "\"\(entry.key)\" is managed by helix-infra", reason: why, remedy: "remove the key",
         at: entry.keyLocation)
     }
     return ConfigRules.unsupportedKeys[entry.key].map { why in
       Diagnostic(
-        "\"\(entry.key)\" is not supported", reason: why, remedy: "take it out",
+        "\"\(entry.key)\" is not supported", reason: why, remedy: "remove the key",
         at: entry.keyLocation)
     }
   }
@@ -167,9 +168,10 @@ extension K3sCluster {
     if ConfigRules.secretKeys.contains(entry.key) {
       problems.append(
         Diagnostic(
-          "\"\(entry.key)\" is a secret in plain text",
-          reason: "it would appear in plans and on every user's disk",
-          remedy: "move it to the secrets and write { secret: NAME }", at: entry.value.location))
+          "\"\(entry.key)\" must not be written in plain text",
+          reason: "the secret would appear in plans and in every checkout",
+          remedy: "store it as a secret and reference it with { secret: NAME }",
+          at: entry.value.location))
       return nil
     }
     if let list = entry.value.list {
@@ -194,8 +196,8 @@ extension K3sCluster {
     case .null, .sensitive, .list, .mapping:
       problems.append(
         Diagnostic(
-          "\"\(key)\" holds \(node.value.typeName)",
-          reason: "k3s takes values and lists of values in its config", at: node.location))
+          "\"\(key)\" must be a scalar or a list of scalars, but contains \(node.value.typeName)",
+          reason: "the k3s config file supports no other types", at: node.location))
       return nil
     }
   }

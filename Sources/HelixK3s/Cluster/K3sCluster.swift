@@ -61,9 +61,9 @@ package struct K3sCluster: Sendable {
 
   package static func waitsForQuorum(_ node: String) -> Diagnostic {
     Diagnostic(
-      "\(node) waits until etcd has its quorum again",
-      reason: "no server answers for the cluster now",
-      remedy: "apply this plan, then apply again")
+      "\(node) is deferred until etcd regains quorum",
+      reason: "no server of the cluster is responding",
+      remedy: "apply this plan, then run apply again")
   }
 
   package func url(_ server: Member) -> String { "https://\(authority(server.address))" }

@@ -50,8 +50,9 @@ package struct RunningCluster {
       if let failure = observation.unreachableReason(of: host.name) {
         notes.append(
           Diagnostic(
-            "\(host.name) does not answer", reason: failure.summary,
-            remedy: "if it is a node, add it to servers or agents", at: failure.place))
+            "\(host.name) is unreachable", reason: failure.summary,
+            remedy: "if it is a node, add it to k3s.servers or k3s.agents in cluster.yaml",
+            at: failure.place))
         continue
       }
       guard let role = Self.role(of: host.name, observation) else { continue }
@@ -78,10 +79,10 @@ package struct RunningCluster {
     }
     guard nodes.contains(where: { $0.role == .server }) else {
       throw Diagnostic(
-        "no host of the inventory is a server of k3s",
-        reason: nodes.isEmpty ? "k3s runs on none" : "only agents were found",
-        remedy: "add the servers to hosts.yaml; for a new cluster, write cluster.yaml as"
-          + " docs/inventory.md shows")
+        "no k3s server found in the inventory",
+        reason: nodes.isEmpty ? "k3s is not running on any host" : "only agents were found",
+        remedy: "add the servers to hosts.yaml; for a new cluster, see"
+          + " docs/getting-started/first-cluster.md")
     }
     self.nodes = nodes
     self.notes = notes
@@ -89,8 +90,9 @@ package struct RunningCluster {
 
   private static func unreadable(_ host: Host) -> Diagnostic {
     Diagnostic(
-      "\(K3sPaths.config) of \(host.name) is written in a way that is not understood",
-      remedy: "copy its settings to config, server-config or agent-config",
+      "cannot parse \(K3sPaths.config) on \(host.name)",
+      remedy:
+        "copy its settings to k3s.config, k3s.server-config or k3s.agent-config in cluster.yaml",
       at: .host(host.name, address: host.connection.address))
   }
 }
@@ -104,8 +106,10 @@ extension RunningCluster {
     if versions.count > 1 {
       notes.append(
         Diagnostic(
-          "the nodes run \(versions.map(\.description).joined(separator: " and "))",
-          remedy: "apply brings all to \(versions.last?.description ?? "the newest")"))
+          "the nodes run different k3s versions:"
+            + " \(versions.map(\.description).joined(separator: " and "))",
+          remedy: "run apply to upgrade all nodes to"
+            + " \(versions.last?.description ?? "the newest version")"))
     }
     let servers = common(nodes.filter { $0.role == .server })
     let agents = common(nodes.filter { $0.role == .agent })
@@ -129,9 +133,9 @@ extension RunningCluster {
     }
     notes.append(
       Diagnostic(
-        "the secret k3s-token is the cluster's token, which was not read",
-        remedy: "store what stands behind ::server: in \(K3sPaths.serverToken) of a server, as"
-          + " docs/secrets.md shows"))
+        "the cluster token was not imported",
+        remedy: "store the text after \"::server:\" in a server's \(K3sPaths.serverToken) as the"
+          + " secret k3s-token; see docs/guides/secrets.md"))
     return lines.joined(separator: "\n") + "\n"
   }
 
@@ -159,13 +163,13 @@ extension RunningCluster {
     where common[key] == nil {
       if let why = ConfigRules.unsupportedKeys[key] {
         notes.append(
-          Diagnostic("\(key) is set, which helix-infra does not support", reason: why, at: place))
+          Diagnostic("the setting \(key) is not supported by helix-infra", reason: why, at: place))
         continue
       }
       notes.append(
         Diagnostic(
-          "\(key): \(value.plain) is set on this node alone",
-          remedy: "write into host_vars/\(node.host.name).yaml: k3s_config: {"
+          "\"\(key): \(value.plain)\" is not set on all nodes of this role",
+          remedy: "add to host_vars/\(node.host.name).yaml: k3s_config: {"
             + " \(text([key: value]).joined(separator: " ")) }", at: place))
     }
   }
@@ -177,7 +181,9 @@ extension RunningCluster {
       guard !value.words.contains(where: { if case .hidden = $0 { true } else { false } }) else {
         lines.append("\(key): { secret: \(key) }")
         notes.append(
-          Diagnostic("the secret \(key) was not read", remedy: "store it, as docs/secrets.md shows")
+          Diagnostic(
+            "the secret value of \(key) was not imported",
+            remedy: "store it as a secret of the same name; see docs/guides/secrets.md")
         )
         continue
       }

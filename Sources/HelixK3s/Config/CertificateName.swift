@@ -44,9 +44,9 @@ struct CertificateName {
     }
     return Diagnostic(
       "the certificate of \(node.host) does not include \(address)",
-      reason: "kubectl and joining servers cannot connect to that address; helix-infra adds it to"
-        + " tls-san the next time it restarts k3s there",
-      remedy: "to restart k3s now, add \(address) to tls-san in k3s.server-config and apply",
+      reason: "kubectl and joining servers cannot connect to that address; helix-infra adds it"
+        + " to tls-san the next time it restarts k3s on this host",
+      remedy: "to restart k3s now, add \(address) to tls-san in k3s.server-config and run apply",
       at: node.place, severity: .warning)
   }
 }

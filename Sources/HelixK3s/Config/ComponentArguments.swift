@@ -57,7 +57,7 @@ extension ComponentArguments {
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)
         guard lines.has("end") else {
-          throw Diagnostic("the program that k3s has unpacked cannot be read")
+          throw Diagnostic("cannot read the unpacked k3s binary")
         }
         let pairs = lines.all("unknown").map(words).map { ($0[0], $0.count > 1 ? $0[1] : "") }
         return Dictionary(pairs) { first, _ in first }
@@ -73,8 +73,8 @@ extension ComponentArguments {
     let near = names.compactMap { unknown[$0] }.filter { !$0.isEmpty }
     return Diagnostic(
       "k3s on \(node.host) may not support \(names.joined(separator: " and "))",
-      reason: "the name was not found in its binary; k3s exits on an unknown component flag, and"
-        + " the change is then rolled back",
+      reason: "the flag was not found in the k3s binary; k3s exits on an unknown component flag,"
+        + " and the change is then rolled back",
       remedy: near.isEmpty
         ? "check the spelling in config, server-config, agent-config or the host's k3s_config"
         : "did you mean \(near.joined(separator: " and "))?", at: node.location, severity: .warning)
@@ -109,11 +109,13 @@ extension ComponentArguments {
     let (old, new) = (accepted(installed), accepted(settings))
     guard !old.contains(new[0]) || !new.contains(old[0]) else { return nil }
     return Diagnostic(
-      "\(name) of \(node.cluster.name) would go from \(old[0]) to \(new[0]) at once",
-      reason: "servers that do not know an issuer yet refuse the tokens of pods that it has signed",
+      "\(name) of cluster \(node.cluster.name) cannot be changed from \(old[0]) to"
+        + " \(new[0]) in one step",
+      reason: "servers that have not restarted yet would reject service account tokens from the"
+        + " new issuer",
       remedy:
-        "write both, \(old[0]) first, and apply; then \(new[0]) first, and apply; take the old one out"
-        + " when its tokens have expired", at: node.location)
+        "list both issuers with \(old[0]) first and apply; move \(new[0]) to the front"
+        + " and apply again; remove the old issuer when its tokens have expired", at: node.location)
   }
 
   private func encryption(from installed: K3sSettings) -> Diagnostic? {
@@ -121,9 +123,11 @@ extension ComponentArguments {
     let (old, new) = (Self.values(name, in: installed), Self.values(name, in: settings))
     guard old != new else { return nil }
     return Diagnostic(
-      "\(name) of \(node.cluster.name) would change from \(old.first ?? "none") to \(new.first ?? "none")",
-      reason: "servers that do not have a key cannot read the Secrets that others write with it",
-      remedy: "keep the file's name, and change keys in it by Kubernetes' steps:"
+      "\(name) of cluster \(node.cluster.name) cannot be changed from"
+        + " \(old.first ?? "none") to \(new.first ?? "none")",
+      reason:
+        "servers without the new key could not read the Secrets that other servers encrypt with it",
+      remedy: "keep the file path and rotate the keys in the file; see"
         + " kubernetes.io/docs/tasks/administer-cluster/encrypt-data/#rotating-a-decryption-key",
       at: node.location)
   }
@@ -147,11 +151,13 @@ extension ComponentArguments {
       }
       guard value(installed) != value(settings) else { return nil }
       return Diagnostic(
-        "\(name) of \(node.host) changes, which takes more than a restart",
+        "changing \(name) on \(node.host) requires manual steps",
         reason:
-          "the kubelet does not start while \(file) is of another policy, and neither does it go back then",
+          "the kubelet fails to start while \(file) belongs to a different policy, and a"
+          + " rollback does not fix that",
         remedy:
-          "before you apply: drain \(node.name), stop \(node.role.service) and delete \(file) there",
+          "before you apply, drain \(node.name), then stop \(node.role.service) and"
+          + " delete \(file) on that host",
         at: node.place, severity: .warning)
     }
   }

@@ -11,25 +11,25 @@ enum ConfigRules {
 
   /// Keys that helix-infra writes itself, each with the reason shown to the user.
   static let managedKeys = [
-    "token": "the token is named by k3s.token", "t": "the token is named by k3s.token",
-    "token-file": "the token is named by k3s.token",
-    "server": "the join address is chosen from the running servers",
-    "s": "the join address is chosen from the running servers",
-    "cluster-init": "the server that starts a new cluster is chosen at plan time",
-    "node-name": "a node has the name of its host in the inventory",
+    "token": "the token is set with k3s.token", "t": "the token is set with k3s.token",
+    "token-file": "the token is set with k3s.token",
+    "server": "helix-infra selects the join address from the running servers",
+    "s": "helix-infra selects the join address from the running servers",
+    "cluster-init": "helix-infra selects the server that initialises a new cluster",
+    "node-name": "the node name is always the host's name in the inventory",
   ]
 
   /// Keys that this version does not support, each with the reason.
   static let unsupportedKeys = [
-    "data-dir": "k3s is expected in \(K3sPaths.data)",
-    "d": "k3s is expected in \(K3sPaths.data)",
-    "datastore-endpoint": "servers are joined through their embedded etcd",
-    "cluster-reset": "k3s server --cluster-reset is a one-time action, not a desired state",
-    "cluster-reset-restore-path": "a restore is a one-time action, not a desired state",
-    "disable-etcd": "every server is a member of etcd",
-    "disable-apiserver": "every server is queried through its own API",
-    "disable-agent": "every server is queried through its own node",
-    "rootless": "k3s runs as root",
+    "data-dir": "helix-infra expects the k3s data in \(K3sPaths.data)",
+    "d": "helix-infra expects the k3s data in \(K3sPaths.data)",
+    "datastore-endpoint": "helix-infra requires embedded etcd",
+    "cluster-reset": "k3s server --cluster-reset is a one-time operation, not a setting",
+    "cluster-reset-restore-path": "a restore is a one-time operation, not a setting",
+    "disable-etcd": "every server must be an etcd member",
+    "disable-apiserver": "helix-infra checks each server through its local API server",
+    "disable-agent": "helix-infra checks each server through its Node object",
+    "rootless": "helix-infra runs k3s as root",
   ]
 
   /// A key whose value cannot be changed in a running cluster.
@@ -65,24 +65,24 @@ enum ConfigRules {
   static let sharedComponent = "servicelb"
 
   static let outage =
-    "all servers must be stopped, changed and started together, which needs a planned outage"
+    "plan an outage, then stop, reconfigure and start all servers together"
   /// The manual procedure for a new `agent-token`.
   ///
   /// A server writes a new `agent-token` to cred/passwd but not to its datastore, and exits at its next start because
   /// the file is newer (k3s issue 8066; pkg/cluster/bootstrap.go). Rotating the server token stores the file
   /// (pkg/server/token.go, `tokenRotate`).
   static let agentTokenChange =
-    "edit agent-token in \(K3sPaths.config) on every server and restart each exactly once, one at a"
-    + " time; then update cluster.yaml and its secrets, give k3s.token a new value and run helix-infra"
-    + " token rotate, without which the servers fail at their next start"
+    "edit agent-token in \(K3sPaths.config) on every server and restart each exactly"
+    + " once, one at a time; then update cluster.yaml and its secrets, set k3s.token to a new"
+    + " value and run helix-infra token rotate, or the servers will fail at their next start"
   private static let rebuild =
-    "a new cluster is needed: its addresses and certificates were made for the old value"
+    "build a new cluster, because existing addresses and certificates depend on the old value"
   private static let migration =
-    "pod networks must be moved node by node, which needs a planned outage"
+    "plan an outage and migrate the pod network node by node"
   private static let port =
-    "the server address of every node must be changed, which needs a planned outage"
+    "plan an outage and change the server address on every node"
   private static let encryption =
-    "switch it by hand (https://docs.k3s.io/cli/secrets-encrypt), then write the new value"
+    "follow https://docs.k3s.io/cli/secrets-encrypt, then set the new value in cluster.yaml"
 }
 
 /// Detects changes to settings that are immutable once a node has joined.
@@ -125,14 +125,15 @@ struct ImmutableKeys {
     }
     if node.cluster.servers.count > 1, servesLoadBalancers(installed) != servesLoadBalancers(wanted)
     {
-      changes.append(("\(ConfigRules.sharedComponent) in disable", ConfigRules.outage))
+      changes.append(("whether \(ConfigRules.sharedComponent) is disabled", ConfigRules.outage))
     }
     guard !changes.isEmpty else { return nil }
     return Diagnostic(
-      "\(node.cluster.name) is up, and would change \(changes.map(\.summary).joined(separator: ", "))",
-      reason: "a running cluster keeps the values its servers were started with, or they would not"
-        + " start again",
-      remedy: "put the old value into server-config; to change it, "
+      "cannot change \(changes.map(\.summary).joined(separator: ", ")) on the running"
+        + " cluster \(node.cluster.name)",
+      reason:
+        "servers fail to start with values that differ from those the cluster was created with",
+      remedy: "restore the old value in k3s.server-config; to change it anyway, "
         + changes.map(\.remedy).uniqued().joined(separator: "; and "),
       at: node.location)
   }
@@ -149,10 +150,10 @@ struct ImmutableKeys {
       let after = wanted["node-ip"]?.items.first, before != after
     else { return nil }
     return Diagnostic(
-      "\(node.host) is in etcd as \(before), and would become \(after)",
-      reason: "etcd rejects a member that comes back with another address",
-      remedy: "keep \(before) on the host and as its node-ip; to change it, take the server out of"
-        + " the cluster and let it rejoin", at: node.place)
+      "the etcd member address of \(node.host) cannot be changed from \(before) to \(after)",
+      reason: "etcd rejects a member that restarts with a different address",
+      remedy: "keep \(before) as the host's address and node-ip; to change it, remove the server"
+        + " from the cluster and add it again", at: node.place)
   }
 
   /// Returns whether a key is immutable in this cluster; a single server may change keys that only have to match.
@@ -188,9 +189,9 @@ struct ImmutableKeys {
     let old = (installed["node-name"]?.texts.first ?? machine.hostname).lowercased()
     guard old != node.name, !old.isEmpty else { return nil }
     return Diagnostic(
-      "\(node.host) is the node \"\(old)\" in \(node.cluster.name)",
-      reason: "a node has the name of its host in the inventory, and a running node keeps its name",
-      remedy: "name the host \(old) in the inventory and set ansible_host to its address",
+      "\(node.host) is already registered as node \"\(old)\" in cluster \(node.cluster.name)",
+      reason: "the node name must match the inventory host name, and a node cannot be renamed",
+      remedy: "rename the host to \(old) in the inventory and set ansible_host to its address",
       at: node.place)
   }
 }

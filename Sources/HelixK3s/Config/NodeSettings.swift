@@ -81,9 +81,9 @@ extension NodeSettings {
     else { return nil }
     return Diagnostic(
       "\(key) on \(node.host) is \(installed[key]?.plain ?? "") instead of \(wanted)",
-      reason: "other users there may be able to read the admin kubeconfig; helix-infra corrects the"
-        + " setting the next time it restarts k3s there",
-      remedy: "until then, run there: chmod \(wanted) \(K3sPaths.kubeconfig)", at: node.place,
+      reason: "other users on the host may be able to read the admin kubeconfig; helix-infra"
+        + " corrects the setting the next time it restarts k3s there",
+      remedy: "until then, run on the host: chmod \(wanted) \(K3sPaths.kubeconfig)", at: node.place,
       severity: .warning)
   }
 }

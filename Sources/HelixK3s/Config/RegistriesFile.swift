@@ -15,9 +15,9 @@ package struct RegistriesFile: Sendable, Hashable {
     for entry in declared.value.entries where !Self.topKeys.contains(entry.key) {
       problems.append(
         Diagnostic(
-          "\"\(entry.key)\" is not a key of registries",
+          "unknown key \"\(entry.key)\" in registries",
           remedy: suggestion(for: entry.key, among: Self.topKeys)
-            ?? "k3s knows \(Self.topKeys.joined(separator: " and "))",
+            ?? "use only \(Self.topKeys.joined(separator: ", "))",
           at: entry.keyLocation))
     }
     Self.refusePlainSecrets(YAMLNode(.mapping(declared.value), at: declared.location), &problems)
@@ -32,9 +32,9 @@ package struct RegistriesFile: Sendable, Hashable {
       if isPlain, secretKeys.contains(entry.key) {
         problems.append(
           Diagnostic(
-            "\"\(entry.key)\" is a secret in plain text",
-            reason: "it would appear in plans and on every user's disk",
-            remedy: "move it to the secrets and write { secret: NAME }",
+            "\"\(entry.key)\" must not be written in plain text",
+            reason: "the secret would appear in plans and in every checkout",
+            remedy: "store it as a secret and reference it with { secret: NAME }",
             at: entry.value.location))
       }
       refusePlainSecrets(entry.value, &problems)

@@ -31,7 +31,7 @@ package struct CertificateExpiries: Sendable, Hashable {
 
   package static let fact = Fact<CertificateExpiries>(
     "certificates", command: command(directories.map { "\($0)/*.crt" }), parse: parse,
-    summary: { $0.first.map { "\($0.file) ends first" } ?? "none" })
+    summary: { $0.first.map { "\($0.file) expires first" } ?? "none" })
 
   /// A sample of the certificates, which is enough for a plan because k3s renews all of them together.
   static let renewed = Fact<CertificateExpiries>(
@@ -40,7 +40,7 @@ package struct CertificateExpiries: Sendable, Hashable {
       "server/tls/client-admin.crt", "server/tls/serving-kube-apiserver.crt",
       "agent/client-kubelet.crt",
     ]), parse: parse,
-    summary: { $0.first.map { "end on \($0.day)" } ?? "none" })
+    summary: { $0.first.map { "expire on \($0.day)" } ?? "none" })
 
   private static func command(_ files: [String]) -> String {
     renderScript(
@@ -58,7 +58,7 @@ package struct CertificateExpiries: Sendable, Hashable {
     let lines = FactLines(answer.output)
     guard lines.has("asked") else {
       throw Diagnostic(
-        "the host did not report when its certificates expire", reason: "incomplete answer")
+        "cannot read the certificate expiry dates", reason: "the host's output is incomplete")
     }
     var read = CertificateExpiries(ends: [], unreadable: [])
     for line in lines.all("certificate") {

@@ -30,7 +30,7 @@ package struct InstalledConfig: Sendable, Hashable {
     let ending = lines.last ?? ""
     if ending == "absent" { return InstalledConfig(text: nil, mode: "", overlays: overlays) }
     guard ending == "end", let mode = FactLines(answer.output)["mode"] else {
-      throw Diagnostic("\(K3sPaths.config) cannot be read", reason: "incomplete answer")
+      throw Diagnostic("cannot read \(K3sPaths.config)", reason: "the host's output is incomplete")
     }
     let text = lines.filter { $0.hasPrefix("|") }.map { $0.dropFirst() + "\n" }.joined()
     return InstalledConfig(text: text, mode: mode, overlays: overlays)

@@ -82,10 +82,10 @@ extension DeprecatedAPIs {
       missing.formUnion(try facts.read(fact, on: server.host).missing(in: to))
     }
     guard !missing.isEmpty else { return nil }
-    let descriptions = missing.map { "\($0.name) (gone in \($0.removedIn))" }.sorted()
+    let descriptions = missing.map { "\($0.name) (removed in \($0.removedIn))" }.sorted()
     return Diagnostic(
-      "\(to) does not have APIs that are still requested: \(descriptions.joined(separator: ", "))",
-      reason: "requests to them fail after the upgrade",
+      "\(to) removes APIs that are still in use: \(descriptions.joined(separator: ", "))",
+      reason: "requests to these APIs will fail after the upgrade",
       remedy: "migrate manifests and clients to the newer API first",
       at: cluster.version.location, severity: .warning)
   }

@@ -46,9 +46,9 @@ package enum EndpointProbe: Sendable, Hashable {
 
   private var word: String {
     switch self {
-    case .cluster(let ca): "serves \(short(ca))"
-    case .nothing: "serves nothing"
-    case .unknown: "cannot be asked"
+    case .cluster(let ca): "serves the cluster with CA \(short(ca))"
+    case .nothing: "serves no cluster"
+    case .unknown: "cannot be probed"
     }
   }
 }

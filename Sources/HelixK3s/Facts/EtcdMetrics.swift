@@ -24,7 +24,7 @@ package struct EtcdMetrics: Sendable, Hashable {
       [ ! -d \(K3sPaths.etcdMember) ] || helix_http 127.0.0.1 2381 /metrics | grep -E '\(wanted)'
       echo asked
       """,
-    parse: parse, summary: { $0.map(\.summary) ?? "no answer" })
+    parse: parse, summary: { $0.map(\.summary) ?? "no response" })
 
   // The whole page has several thousand lines.
   private static let wanted =
@@ -35,7 +35,7 @@ package struct EtcdMetrics: Sendable, Hashable {
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> EtcdMetrics? {
     guard answer.output.split(separator: "\n").last == "asked" else {
-      throw Diagnostic("the host did not report the state of its etcd", reason: "incomplete answer")
+      throw Diagnostic("cannot read the etcd metrics", reason: "the host's output is incomplete")
     }
     let page = MetricsPage(answer.output)
     guard page["etcd_server_has_leader"] != nil || page["etcd_server_is_leader"] != nil else {

@@ -89,7 +89,8 @@ extension K3sHostState {
     }
     guard !units.isEmpty else {
       throw Diagnostic(
-        "the host did not report whether k3s runs", reason: "incomplete or empty answer")
+        "cannot read the state of the k3s service",
+        reason: "the host's output is empty or incomplete")
     }
     var votes =
       EtcdStatus(answer.output + "\nwhole")
@@ -118,18 +119,18 @@ extension K3sHostState {
       parts.append("\(role.service) \(unit.activity)\(unit.isEnabled ? "" : " not enabled")")
     }
     if let datastore { parts.append("\(datastore.rawValue) data") }
-    if let serverCA { parts.append("server of \(short(serverCA))") }
-    if let agentCA, serverCA == nil { parts.append("agent of \(short(agentCA))") }
-    if let etcdIsHealthy { parts.append(etcdIsHealthy ? "etcd healthy" : "etcd not healthy") }
+    if let serverCA { parts.append("server CA \(short(serverCA))") }
+    if let agentCA, serverCA == nil { parts.append("agent CA \(short(agentCA))") }
+    if let etcdIsHealthy { parts.append(etcdIsHealthy ? "etcd healthy" : "etcd unhealthy") }
     if etcdIsLearner { parts.append("learner") }
     if !apiIsReady { parts.append("API not ready") }
-    parts += upgrading.map { "an upgrade job on \($0)" }
+    parts += upgrading.map { "upgrade job running on \($0)" }
     if passwordIsRejected { parts.append("node password rejected") }
     if let tokenPassword { parts.append("token \(short(tokenPassword))") }
-    if hasUnverifiedFiles { parts.append("not seen healthy with its files") }
-    if let rolledBack { parts.append("took \(rolledBack.digest) back") }
-    if let movedTo { parts.append("moved to \(movedTo)") }
-    parts += newerFiles.map { "\($0) changed since the start" }
+    if hasUnverifiedFiles { parts.append("health check pending") }
+    if let rolledBack { parts.append("rolled back \(rolledBack.digest)") }
+    if let movedTo { parts.append("failed over to \(movedTo)") }
+    parts += newerFiles.map { "\($0) changed since k3s started" }
     return parts.isEmpty ? "no k3s" : parts.joined(separator: ", ")
   }
 }

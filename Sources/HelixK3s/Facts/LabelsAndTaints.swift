@@ -63,7 +63,7 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
     Fact<[String: LiveLabelsAndTaints]?>(
       "k3s-node-marks", command: template, together: NodeQuery.program,
       parse: { (answer) throws(Diagnostic) in try parse(answer, wanted) },
-      summary: { $0.map(summary) ?? "no answer" })
+      summary: { $0.map(summary) ?? "no response" })
   }
 
   private static let template =
@@ -91,7 +91,8 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
     switch ending {
     case "answered": return nodes
     case "silent": return nil
-    default: throw Diagnostic("the list of nodes is incomplete", reason: "its last line is missing")
+    default:
+      throw Diagnostic("cannot read the node list", reason: "the host's output is incomplete")
     }
   }
 

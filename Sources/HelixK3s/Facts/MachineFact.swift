@@ -50,15 +50,16 @@ package struct MachineFacts: Sendable, Hashable {
     for (space, needed) in [(data, needed.data), (binary, needed.binary)] {
       if space.isReadOnly {
         return (
-          "cannot be written to in \(space.path)", "its file system is mounted read-only",
-          "see why: findmnt -T \(space.path); journalctl -k; then mount it read-write"
+          "has a read-only file system at \(space.path)", "k3s needs to write to that directory",
+          "find the cause with findmnt -T \(space.path) and journalctl -k, then remount"
+            + " it read-write"
         )
       }
       if let free = space.free, free < needed {
         return (
-          "has too little disk space in \(space.path)",
-          "\(purpose == .install ? "a first install" : "another release") of k3s needs"
-            + " \(needed >> 10) MiB there, and \(free >> 10) MiB are free",
+          "has insufficient disk space in \(space.path)",
+          "\(purpose == .install ? "installing" : "upgrading") k3s requires"
+            + " \(needed >> 10) MiB, but only \(free >> 10) MiB are free",
           "free or add disk space"
         )
       }
@@ -80,7 +81,7 @@ package struct MachineFacts: Sendable, Hashable {
     let lines = FactLines(answer.output)
     guard let machine = lines["machine"] else {
       throw Diagnostic(
-        "the host did not report its architecture", reason: "uname -m printed nothing")
+        "cannot detect the host's architecture", reason: "uname -m printed nothing")
     }
     return MachineFacts(
       machine: machine, machineID: lines["machine-id"] ?? "", bootID: lines["boot-id"] ?? "",
@@ -99,7 +100,7 @@ package struct MachineFacts: Sendable, Hashable {
 
   // Omits or rounds values that change on their own, such as uptime, free bytes and pod bridges.
   private var summary: String {
-    let space = obstacle(to: .install) == nil ? "room enough" : "little room"
+    let space = obstacle(to: .install) == nil ? "enough disk space" : "low disk space"
     let memory = memoryKiB.map { "\(($0 + (1 << 20) - 1) >> 20) GiB" } ?? "unknown memory"
     return [
       hostname, machine, system, "machine-id \(machineID)", memory, space,

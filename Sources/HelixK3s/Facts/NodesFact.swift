@@ -36,7 +36,7 @@ package struct NodeList: Sendable, Hashable {
 
   package static let fact = Fact<NodeList?>(
     "k3s-nodes", command: template, together: NodeQuery.program,
-    parse: parse, summary: { $0.map(\.summary) ?? "no answer" })
+    parse: parse, summary: { $0.map(\.summary) ?? "no response" })
 
   // The whole objects of a large cluster would be hundreds of megabytes.
   private static let template =
@@ -73,7 +73,8 @@ package struct NodeList: Sendable, Hashable {
     switch ending {
     case "answered": return NodeList(nodes: nodes)
     case "silent": return nil
-    default: throw Diagnostic("the list of nodes is incomplete", reason: "its last line is missing")
+    default:
+      throw Diagnostic("cannot read the node list", reason: "the host's output is incomplete")
     }
   }
 
@@ -86,16 +87,16 @@ package struct NodeList: Sendable, Hashable {
   private var summary: String {
     let members = nodes.filter { $0.value.etcd != nil }.sorted { $0.key < $1.key }
     let descriptions = members.map { name, node in
-      "\(name) \(node.isVoter == true ? "voter" : "learner") \(node.isReady ? "ready" : "not ready")"
+      "\(name) \(node.isVoter == true ? "voting member" : "learner") \(node.isReady ? "ready" : "not ready")"
         + (node.version.map { " \($0)" } ?? "")
     }
     let ours = nodes.sorted { $0.key < $1.key }.flatMap { name, node in
       [
         node.cordonedFor.map { _ in "\(name) cordoned" },
-        node.pendingHooks.map { "\(name) away for \($0)" },
-        node.hasPendingAfterAll ? "\(name) owes after-all" : nil,
+        node.pendingHooks.map { "\(name) has pending \($0) hooks" },
+        node.hasPendingAfterAll ? "\(name) has pending after-all hooks" : nil,
       ].compactMap(\.self)
     }
-    return (["answers"] + descriptions + ours).joined(separator: ", ")
+    return (["API responding"] + descriptions + ours).joined(separator: ", ")
   }
 }

@@ -23,7 +23,7 @@ struct TokenFile: Sendable, Hashable {
     guard !lines.has("absent") else { return nil }
     guard let mode = lines["mode"], let password = lines["token-password"] else {
       throw Diagnostic(
-        "\(K3sPaths.token) cannot be read", reason: "no fingerprint could be made of it")
+        "cannot read \(K3sPaths.token)", reason: "the host could not compute its fingerprint")
     }
     return TokenFile(
       mode: mode, caHash: lines["token-ca"], password: password,
@@ -31,6 +31,6 @@ struct TokenFile: Sendable, Hashable {
   }
 
   private var summary: String {
-    "\(caHash.map { "full form of \(short($0))" } ?? "short form"), \(short(password)), \(mode)"
+    "\(caHash.map { "secure format with CA \(short($0))" } ?? "short format"), \(short(password)), \(mode)"
   }
 }

@@ -40,7 +40,8 @@ struct InstalledUnit: Sendable, Hashable {
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> InstalledUnit {
     let raw = answer.output.split(separator: "\n")
     guard raw.last == "end" else {
-      throw Diagnostic("the unit of k3s cannot be read", reason: "incomplete answer")
+      throw Diagnostic(
+        "cannot read the k3s systemd unit", reason: "the host's output is incomplete")
     }
     let lines = FactLines(answer.output)
     let text = raw.filter { $0.hasPrefix("|") }.map { $0.dropFirst() + "\n" }.joined()
@@ -66,7 +67,7 @@ struct InstalledUnit: Sendable, Hashable {
 
   private func executed(in text: String) -> String {
     text.split(separator: "\n").first { $0.hasPrefix("ExecStart=") }.map(String.init)
-      ?? "without a start"
+      ?? "without ExecStart"
   }
 }
 
@@ -92,7 +93,7 @@ package struct InstalledBinary: Sendable, Hashable {
     let lines = FactLines(answer.output)
     guard !lines.has("absent") else { return nil }
     guard let sha256 = lines["sha256"] else {
-      throw Diagnostic("\(K3sPaths.binary) cannot be read", reason: "it gave no checksum")
+      throw Diagnostic("cannot read \(K3sPaths.binary)", reason: "sha256sum printed no checksum")
     }
     return InstalledBinary(
       sha256: sha256, version: lines["version"].flatMap { K3sVersion($0) })
@@ -122,15 +123,15 @@ package struct ClockReading: Sendable, Hashable {
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> ClockReading {
     let numbers = words(of: answer.output.split(separator: "\n").first ?? "").map { Int($0) }
     guard let first = numbers.first, let host = first else {
-      throw Diagnostic("the host did not report the time", reason: "date +%s printed no number")
+      throw Diagnostic("cannot read the host's clock", reason: "date +%s printed no number")
     }
     return ClockReading(host: host, local: numbers.count > 1 ? numbers[1] : nil)
   }
 
   // Omits the time itself, which differs on every read.
   private var summary: String {
-    guard local != nil else { return "a clock" }
-    return abs(offset) <= Self.tolerance ? "in time" : "off by more than \(Self.tolerance) s"
+    guard local != nil else { return "skew unknown" }
+    return abs(offset) <= Self.tolerance ? "in sync" : "off by more than \(Self.tolerance) s"
   }
 }
 
@@ -161,7 +162,7 @@ struct TakenPort: Sendable, Hashable {
     let lines = answer.output.split(separator: "\n")
     guard lines.last == "asked" else {
       throw Diagnostic(
-        "the host did not report its used ports", reason: "incomplete answer")
+        "cannot list the ports in use on the host", reason: "the host's output is incomplete")
     }
     return lines.compactMap { line in
       let halves = line.split(separator: " ", maxSplits: 1)

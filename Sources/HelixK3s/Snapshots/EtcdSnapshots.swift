@@ -78,9 +78,9 @@ package struct SnapshotList: Sendable, Hashable {
     keepsResult: Bool = false
   ) -> Step {
     let script = BackgroundScript(
-      "save a snapshot of etcd", script: saving(name, of: cluster, on: host), timeout: 600,
+      "save an etcd snapshot", script: saving(name, of: cluster, on: host), timeout: 600,
       keepsResult: keepsResult)
-    return Step(id, title: "save a snapshot of etcd on \(host)", on: host, [.launch(script)])
+    return Step(id, title: "save an etcd snapshot on \(host)", on: host, [.launch(script)])
   }
 
   /// Returns a script that prints the path of the newest snapshot of a name.
@@ -98,7 +98,7 @@ package struct SnapshotList: Sendable, Hashable {
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> SnapshotList {
     let lines = FactLines(answer.output)
     guard lines.has("asked") else {
-      throw Diagnostic("the snapshots cannot be listed", reason: "incomplete answer")
+      throw Diagnostic("cannot list the etcd snapshots", reason: "the host's output is incomplete")
     }
     let snapshots = lines.all("snapshot").compactMap { line -> EtcdSnapshot? in
       let cells = line.split(separator: " ", maxSplits: 3).map(String.init)

@@ -31,7 +31,7 @@ package struct SnapshotDirectory: Resource {
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if try facts.read(exists, on: node.host) { return .unchanged(reason: "the directory exists") }
+    if try facts.read(exists, on: node.host) { return .unchanged(reason: "directory exists") }
     return .change(
       ResourceChange(
         .create, fields: [FieldChange("path", after: path)],

@@ -16,7 +16,7 @@ extension ClusterState {
     // The recovery needs their addresses, to check that they do not run a second cluster.
     let preparation =
       undeclared.isEmpty
-      ? "" : "put \(undeclared.joined(separator: ", ")) back into the inventory, then "
+      ? "" : "add \(undeclared.joined(separator: ", ")) back to the inventory, then "
     return Diagnostic(
       "etcd has lost quorum",
       reason: "it needs \(voters.count / 2 + 1) of \(voters.count) voting members; "

@@ -77,9 +77,9 @@ package struct ClusterState: Sendable {
     guard !serversWithFormerCA.isEmpty else { return nil }
     let names = serversWithFormerCA.map(\.rawValue).joined(separator: ", ")
     return Diagnostic(
-      "the CA of \(cluster.name) is being replaced",
-      reason: "the new one is still to come on \(names); it is one cluster all the same",
-      remedy: "go on with: helix-infra certificate rotate-ca")
+      "a CA rotation is in progress in cluster \(cluster.name)",
+      reason: "the new CA is not yet in use on \(names)",
+      remedy: "resume the rotation: helix-infra certificate rotate-ca")
   }
 
   /// The refusal for other rotations during one of the Secrets encryption key.
@@ -91,9 +91,9 @@ package struct ClusterState: Sendable {
       return nil
     }
     return Diagnostic(
-      "the key of Secrets is being changed",
-      reason: "the servers are at: \(stages.sorted().joined(separator: ", "))",
-      remedy: "go on with: helix-infra secrets-encrypt rotate-keys")
+      "a rotation of the Secrets encryption key is in progress",
+      reason: "the servers report these stages: \(stages.sorted().joined(separator: ", "))",
+      remedy: "resume the rotation: helix-infra secrets-encrypt rotate-keys")
   }
 
   /// The hash of the first CA, which identifies the cluster across rotations.
@@ -185,12 +185,14 @@ extension ClusterState {
       members.isDisjoint(with: [node.name, EtcdStatus.joining])
     else { return nil }
     return Diagnostic(
-      "the data of etcd on \(node.host) does not belong to the running cluster",
+      "the etcd data on \(node.host) does not belong to the running cluster",
       reason:
-        "etcd on \(runningServers[0].host) does not list \(member), so it was removed, or the cluster was restored"
-        + " since; started with that data it could be a second cluster",
+        "etcd on \(runningServers[0].host) does not list the member \(member), so it was"
+        + " removed or the cluster was restored; starting k3s with this data could create a"
+        + " second cluster",
       remedy:
-        "move \(K3sPaths.database) on \(node.host) to another place and apply again: it rejoins",
+        "move \(K3sPaths.database) aside on \(node.host), then run apply again to rejoin"
+        + " the server",
       at: node.place)
   }
 
@@ -256,9 +258,10 @@ extension ClusterState {
     throw Obstacle(
       outcome: .refused(
         Diagnostic(
-          "\(server.host) keeps its data in SQLite, so no other server can join",
-          reason: "k3s was first started there without cluster-init",
-          remedy: "restart it once with cluster-init: true, which moves the data into etcd",
+          "\(server.host) uses SQLite as its datastore, so no other server can join",
+          reason: "k3s was first started on that host without cluster-init",
+          remedy:
+            "restart k3s on that host once with cluster-init: true to migrate the data to etcd",
           at: server.place)))
   }
 
@@ -274,26 +277,26 @@ extension ClusterState {
   // Source: mayAddMember in https://github.com/etcd-io/etcd/blob/v3.5.12/server/etcdserver/server.go
   private func blocksJoining(_ lost: String, _ node: K3sNode) -> Diagnostic {
     Diagnostic(
-      "\(node.host) cannot join while the server \(lost) does not answer",
-      reason: "etcd takes no new member while one of its members is down",
-      remedy: "start \(lost) again or, if it is gone for good, apply with --lost \(lost)",
+      "\(node.host) cannot join while the server \(lost) is unreachable",
+      reason: "etcd does not add a member while another member is down",
+      remedy: "start \(lost) again or, if it is permanently lost, run apply with --lost \(lost)",
       at: node.place)
   }
 
   private func joinsLater(_ node: K3sNode) -> Diagnostic {
     Diagnostic(
-      "\(node.host) joins when \(cluster.name) answers again",
-      reason: "no server answers for the cluster now, so nothing can be taken out or added",
-      remedy: "apply this plan, then apply again", at: node.place)
+      "\(node.host) cannot join until cluster \(cluster.name) is running again",
+      reason: "no server is responding, so etcd members cannot be added or removed",
+      remedy: "apply this plan, then run apply again", at: node.place)
   }
 
   private var noServerRuns: ComparisonOutcome {
     let first = cluster.servers.first.map(\.host.rawValue) ?? "a server"
     return .deferred(
       Diagnostic(
-        "no server of \(cluster.name) answers yet",
-        reason: "a node joins through a running server",
-        remedy: "start \(first) first: in the same play or one before, and without a limit"))
+        "no server of cluster \(cluster.name) is running yet",
+        reason: "a node can only join through a running server",
+        remedy: "include \(first) in this play or an earlier one, and run without --limit"))
   }
 }
 
@@ -307,10 +310,10 @@ extension ClusterState {
     let hosts = unreachableServers.keys.sorted()
     let names = hosts.map(\.rawValue).joined(separator: ", ")
     return Diagnostic(
-      "no server is changed while \(names) cannot be reached",
+      "cannot change servers while a server is unreachable: \(names)",
       reason: hosts.compactMap { unreachableServers[$0]?.summary }.joined(separator: "; ")
-        + "; an unreachable server may hold the cluster's data or the vote that keeps its quorum",
-      remedy: "bring \(names) back; "
+        + "; an unreachable server may hold the cluster's data or be needed for quorum",
+      remedy: "bring \(names) back online; "
         + LostServers.removal(of: cluster.lost.names.union(hosts.map(\.rawValue)).sorted()),
       at: hosts.first.map { .host($0, address: address(of: $0)) })
   }
@@ -321,8 +324,8 @@ extension ClusterState {
   func runningUpgradeJob(on node: K3sNode) -> Diagnostic? {
     guard states.values.contains(where: { $0.upgrading.contains(node.name) }) else { return nil }
     return Diagnostic(
-      "a job of system-upgrade-controller is running on \(node.host)",
-      reason: "it restarts k3s there at an unknown time",
+      "a system-upgrade-controller job is running on \(node.host)",
+      reason: "the job can restart k3s on that host at any time",
       remedy: QuorumTracker.jobRemedy, at: node.place)
   }
 

@@ -130,11 +130,12 @@ extension ClusterStateReader {
   private func hasMoved(_ server: K3sCluster.Member) -> Diagnostic {
     let site = states[server.host]?.movedTo ?? ""
     return Diagnostic(
-      "\(cluster.name) has moved to \(site), and k3s on \(server.host) was stopped",
-      reason: "started here, the old data would act beside it",
-      remedy: "work with it there: -i inventory/hosts-\(site).yaml; to bring it home: helix-infra"
-        + " failover back \(site); to start the old data all the same, delete \(K3sPaths.moved) on"
-        + " all servers", at: server.place)
+      "cluster \(cluster.name) has failed over to site \(site), and k3s on"
+        + " \(server.host) was stopped",
+      reason: "starting k3s here would run a second cluster with stale data",
+      remedy: "to manage the active site, use -i inventory/hosts-\(site).yaml; to fail back, run"
+        + " helix-infra failover back \(site); to start from the stale data anyway, delete"
+        + " \(K3sPaths.moved) on all servers", at: server.place)
   }
 
   /// The servers and URLs that indicate a cluster, by the hash of its CA; a CA on disk counts even without data.
@@ -198,80 +199,91 @@ extension ClusterStateReader {
 
 extension ClusterStateReader {
   private static let moveAway =
-    "stop k3s there, move \(K3sPaths.server) to another place and apply again"
+    "stop k3s on that host, move \(K3sPaths.server) aside and run apply again"
 
   private func manyClusters(_ claims: [String: [String]]) -> Diagnostic {
     let descriptions = claims.sorted { $0.key < $1.key }.map { ca, sources in
       "\(sources.joined(separator: ", ")): \(short(ca))"
     }
     return Diagnostic(
-      "\(cluster.name) is \(claims.count) clusters",
-      reason: "these CA hashes differ: \(descriptions.joined(separator: "; "))",
+      "found \(claims.count) different clusters where only \(cluster.name) was expected",
+      reason: "the CA hashes differ: \(descriptions.joined(separator: "; "))",
       remedy:
-        "choose the one to keep. On the servers of the others stop k3s, move \(K3sPaths.server) to"
-        + " another place, and apply again: they join, and what the other clusters held stays there"
+        "choose the cluster to keep; on the servers of the others, stop k3s and move"
+        + " \(K3sPaths.server) aside, then run apply again to join them; their old data is not"
+        + " migrated"
     )
   }
 
   private func twoClusters(_ apart: [String]) -> Diagnostic {
     Diagnostic(
-      "\(cluster.name) is two clusters of etcd: \(apart.joined(separator: " and ")) do not know each other",
+      "cluster \(cluster.name) has split into two etcd clusters:"
+        + " \(apart.joined(separator: " and ")) do not list each other as members",
       reason:
-        "each has a majority of its own, as after k3s server --cluster-reset with the other servers running",
-      remedy: "choose the one to keep, and stop k3s on the servers of the other; then move"
-        + " \(K3sPaths.database) to another place there and apply again, so that they rejoin")
+        "each has its own quorum; this happens if k3s server --cluster-reset is run"
+        + " while other servers are running",
+      remedy: "choose the etcd cluster to keep; on the servers of the other, stop k3s and move"
+        + " \(K3sPaths.database) aside, then run apply again to rejoin them")
   }
 
   private func servedElsewhere(_ ca: String, by targets: [String]) -> Diagnostic {
     let urls = targets.joined(separator: ", ")
     return Diagnostic(
-      "\(urls) already serves a cluster that is on no server of the inventory",
+      "\(urls) already serves a cluster whose servers are not in the inventory",
       reason:
-        "its CA hash is \(short(ca)); a new cluster behind the same address would be a second one",
+        "its CA hash is \(short(ca)); continuing would put a second cluster behind the"
+        + " same address",
       remedy: unreachableServers.isEmpty
-        ? "add its servers to the inventory, or choose another endpoint"
-        : "bring \(unreachableServers.keys.sorted().map(\.rawValue).joined(separator: ", ")) back first"
+        ? "add its servers to the inventory, or change k3s.endpoint"
+        : "bring"
+          + " \(unreachableServers.keys.sorted().map(\.rawValue).joined(separator: ", ")) back"
+          + " online first"
     )
   }
 
   private func dataWithoutIdentity(_ holder: K3sCluster.Member) -> Diagnostic {
     Diagnostic(
-      "\(holder.host) holds a cluster's data but not its CA",
+      "\(holder.host) has cluster data but no CA certificate",
       reason:
-        "\(K3sPaths.serverCA) is missing, so it is unknown which cluster the data belongs to",
+        "\(K3sPaths.serverCA) is missing, so helix-infra cannot identify the cluster"
+        + " that the data belongs to",
       remedy: "restore the file from a backup; if the data is not needed, \(Self.moveAway)",
       at: holder.place)
   }
 
   private func identityWithoutData(_ server: K3sCluster.Member, _ ca: String) -> Diagnostic {
     Diagnostic(
-      "\(server.host) holds a cluster's CA but not its data",
+      "\(server.host) has a cluster CA but no cluster data",
       reason:
-        "the cluster of CA hash \(short(ca)) existed before; a new one must not be taken for it",
-      remedy: "restore its data from a snapshot; if the cluster is gone for good, \(Self.moveAway)",
+        "a cluster with CA hash \(short(ca)) existed on this host, and a new, empty"
+        + " cluster must not reuse its identity",
+      remedy:
+        "restore the data from a snapshot; if the cluster is no longer needed, \(Self.moveAway)",
       at: server.place)
   }
 
   private func unreachableServer(_ host: HostName, _ failure: Diagnostic) -> Diagnostic {
     Diagnostic(
-      "\(host) cannot be reached, so no new cluster is started",
+      "cannot create a new cluster while \(host) is unreachable",
       reason:
-        "\(failure.summary); \(host) may hold the cluster already, and there must never be two",
-      remedy: "bring \(host) back, or take it out of the inventory for good",
+        "\(failure.summary); \(host) may already hold the cluster, and a second one must"
+        + " not be created",
+      remedy: "bring \(host) back online, or remove it from the inventory permanently",
       at: .host(host, address: cluster.servers.first { $0.host == host }?.address))
   }
 
   private func stillStarting(_ server: K3sCluster.Member) -> Diagnostic {
     Diagnostic(
-      "k3s has just started on \(server.host) and holds no data of a cluster yet",
-      reason: "starting a cluster elsewhere now could result in two",
-      remedy: "wait a minute, or stop k3s on \(server.host)", at: server.place)
+      "k3s has just started on \(server.host) and has no cluster data yet",
+      reason: "initialising a cluster on another server now could create two clusters",
+      remedy: "retry in a minute, or stop k3s on \(server.host)", at: server.place)
   }
 
   private func cannotProbe(_ target: String) -> Diagnostic {
     Diagnostic(
-      "no server could check https://\(target) for an existing cluster",
-      reason: "none of them has curl, wget or openssl, and a second cluster must never be started",
+      "cannot check https://\(target) for an existing cluster",
+      reason:
+        "no server has curl, wget or openssl; without this check, a second cluster could be created",
       remedy: "install curl on the servers")
   }
 }

@@ -35,7 +35,8 @@ extension K3sHostState {
       }
     return Diagnostic(
       "\(member.host) sets \(key) in \(setting.origin), which is not supported",
-      reason: ConfigRules.unsupportedKeys[key] ?? "settings are expected in \(K3sPaths.config)",
+      reason: ConfigRules.unsupportedKeys[key]
+        ?? "helix-infra expects the settings in \(K3sPaths.config)",
       remedy: remedy, at: member.place)
   }
 }

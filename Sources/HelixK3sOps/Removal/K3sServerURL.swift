@@ -23,21 +23,21 @@ struct K3sServerURL: Resource {
       let removed = node.cluster.servers.first(where: {
         leaving.contains($0.nodeName) && url.hasPrefix(node.cluster.url($0))
       })
-    else { return .unchanged(reason: "its config names no server that leaves") }
+    else { return .unchanged(reason: "config does not point to a server that is being removed") }
     let staying = try ClusterState.read(node.cluster, &facts).runningServers.filter {
       !leaving.contains($0.nodeName) && $0.host != node.host
     }
     guard let server = staying.first else {
-      return .unchanged(reason: "there is no other server that it could name")
+      return .unchanged(reason: "no other server is available")
     }
     let other = node.cluster.url(server)
     return .change(
       ResourceChange(
         .update, fields: [FieldChange("server", before: url, after: other)],
-        reason: "\(removed.host) leaves the cluster",
+        reason: "\(removed.host) is being removed from the cluster",
         steps: [
           step(
-            "write", "let \(node.host) join through \(server.host)", on: node.host,
+            "write", "point the config of \(node.host) to \(server.host)", on: node.host,
             run: script(other))
         ]))
   }

@@ -12,39 +12,39 @@ extension NodeRemoval {
 
   func stillRunning(_ failure: Diagnostic?) -> Diagnostic {
     Diagnostic(
-      "k3s still runs on \(name), and nobody can stop it from here",
-      reason: failure?.summary ?? "it is in no inventory",
-      remedy: "stop k3s there and wait until the node is not ready, or "
-        + (failure == nil ? "add it to the inventory" : "bring the host back"), at: place)
+      "k3s is still running on \(name), and helix-infra cannot stop it",
+      reason: failure?.summary ?? "the node is not in the inventory",
+      remedy: "stop k3s on that host and wait until the node is NotReady, or "
+        + (failure == nil ? "add it to the inventory" : "make the host reachable"), at: place)
   }
 
   var noQuorum: Diagnostic {
     Diagnostic(
-      "etcd has no quorum to remove \(name)",
-      reason: "with two voters it needs both, and they are not both healthy",
-      remedy: "bring both back; or switch \(name) off for good, then run: helix-infra apply"
-        + " --lost \(name)", at: place)
+      "cannot remove \(name): etcd would not have quorum",
+      reason: "etcd has two voting members and needs both, but they are not both healthy",
+      remedy: "restore both servers; or power off \(name) permanently, then run: helix-infra"
+        + " apply --lost \(name)", at: place)
   }
 
   var noServerStays: Diagnostic {
     Diagnostic(
-      "no server of \(cluster.name) that stays answers",
-      reason: "a node is deleted through the cluster's API, and etcd needs a quorum for it",
-      remedy: "bring the other servers back first", at: place)
+      "none of the remaining servers of cluster \(cluster.name) is responding",
+      reason: "deleting a node requires the Kubernetes API and etcd quorum",
+      remedy: "bring the other servers back online first", at: place)
   }
 
   var alreadyGone: Diagnostic {
     Diagnostic(
-      "\(cluster.name) has no node \"\(name)\"",
-      reason: "it is deleted already, or its name is misspelt",
-      remedy: "leave out --lost \(name); see the nodes with: helix-infra status")
+      "node \"\(name)\" does not exist in cluster \(cluster.name)",
+      reason: "it was already deleted, or the name is misspelt",
+      remedy: "omit --lost \(name); list the nodes with: helix-infra status")
   }
 
   func unknown(_ clusterState: ClusterState) -> Diagnostic {
     let known = cluster.members.map(\.nodeName) + clusterState.nodes.keys.sorted()
     return Diagnostic(
-      "\(cluster.name) has no node \"\(name)\"",
-      remedy: suggestion(for: name, among: known) ?? "see its nodes with: helix-infra status")
+      "node \"\(name)\" does not exist in cluster \(cluster.name)",
+      remedy: suggestion(for: name, among: known) ?? "list the nodes with: helix-infra status")
   }
 }
 
@@ -58,8 +58,8 @@ extension NodeRemoval {
       found.isEtcdMember
         ? FieldChange(
           "etcd",
-          before: (live?.isVoter == false ? "learner" : "voter")
-            + (live == nil ? " without a node" : ""))
+          before: (live?.isVoter == false ? "learner" : "voting member")
+            + (live == nil ? " without a Node object" : ""))
         : nil,
       found.installed.map { _ in FieldChange("k3s", before: "installed") },
     ].compactMap(\.self)
@@ -72,7 +72,7 @@ extension NodeRemoval {
     }
     let parts = [
       found.drain?.disruption,
-      found.isEtcdMember ? "leaves etcd with \(left) voter\(left == 1 ? "" : "s")" : nil,
+      found.isEtcdMember ? "leaves etcd with \(left) voting member\(left == 1 ? "" : "s")" : nil,
       found.installed.map { _ in "deletes \(data) and the local volumes on \(leaving.host)" },
     ].compactMap(\.self)
     return parts.isEmpty ? nil : parts.joined(separator: ", ")
@@ -83,28 +83,29 @@ extension NodeRemoval {
     if state == nil, !isLost {
       warnings.append(
         Diagnostic(
-          "k3s stays installed on \(name)", reason: "its machine cannot be reached",
-          remedy: "before it is started again, "
+          "k3s remains installed on \(name)", reason: "the host is unreachable",
+          remedy: "before the host is used again, "
             + NodeScripts.uninstalling(leaving.declared?.role ?? .agent), severity: .warning))
     }
     guard let node = leaving.declared else { return warnings }
     if cluster.rollout.hasCommands {
       warnings.append(
         Diagnostic(
-          "the commands of turns do not run around the removal of \(name)",
-          reason: "it does not come back, so nothing would undo what they do before",
-          remedy: "take it out of load balancers and storage yourself", severity: .warning))
+          "rollout hooks do not run for the removal of \(name)",
+          reason: "the node does not return, so no after hook would undo the before hooks",
+          remedy: "remove the node from load balancers and storage manually", severity: .warning))
     }
     warnings.append(
       Diagnostic(
-        "\(node.host) is still in the inventory", reason: "the next apply would let it join again",
-        remedy: "take it out of the inventory when it is removed", severity: .warning))
+        "\(node.host) is still in the inventory",
+        reason: "the next apply would add it to the cluster again",
+        remedy: "delete it from the inventory after the removal", severity: .warning))
     if cluster.endpoint == node.member.address {
       warnings.append(
         Diagnostic(
           "k3s.endpoint is the address of \(node.host)",
-          reason: "nodes and kubeconfig would go on using it",
-          remedy: "name the address of a server that stays, or of a load balancer",
+          reason: "nodes and the kubeconfig would keep using that address",
+          remedy: "set k3s.endpoint to the address of a remaining server or a load balancer",
           severity: .warning))
     }
     return warnings

@@ -9,7 +9,8 @@ extension NodeRemoval {
   func drainNode(_ found: Findings) -> [Step] {
     guard let drain = found.drain else { return [] }
     return phase(
-      "drain", "drain \(name), on \(found.server)", on: found.server, drain.cordonAndDrain,
+      "drain", "drain \(name) using the API on \(found.server)", on: found.server,
+      drain.cordonAndDrain,
       undo: [drain.uncordon]
     )
   }
@@ -17,10 +18,10 @@ extension NodeRemoval {
   func saveSnapshot(_ found: Findings) -> [Step] {
     guard found.installed != nil else { return [] }
     let save = BackgroundScript(
-      "save a snapshot of etcd",
+      "save an etcd snapshot",
       script: SnapshotList.saving("before-removal", of: cluster, on: found.server), timeout: 600)
     return phase(
-      "save", "save a snapshot of etcd on \(found.server)", on: found.server, [.launch(save)])
+      "save", "save an etcd snapshot on \(found.server)", on: found.server, [.launch(save)])
   }
 
   /// k3s exits when its member is removed from etcd, and would join again if systemd restarted it.
@@ -35,7 +36,7 @@ extension NodeRemoval {
       systemctl daemon-reload
       """
     return phase(
-      "end", "let k3s on \(node.host) not start again once it has ended", on: node.host,
+      "end", "disable automatic restarts of k3s on \(node.host)", on: node.host,
       [.run(script: EtcdLeadership.handOver), .run(script: script)])
   }
 
@@ -55,7 +56,7 @@ extension NodeRemoval {
       rm -f \(K3sPaths.noRestart)
       """
     return phase(
-      "stop", "stop k3s on \(node.host) for good", on: node.host,
+      "stop", "stop and disable k3s on \(node.host)", on: node.host,
       (isStillMember ? [.run(script: EtcdLeadership.handOver)] : []) + [.run(script: script)],
       spends: isStillMember ? .voter(node.host) : nil)
   }
@@ -67,14 +68,14 @@ extension NodeRemoval {
     let server = found.server
     if let live = found.live {
       return phase(
-        "delete", "delete the node \(name), on \(server)", on: server,
+        "delete", "delete node \(name) using the API on \(server)", on: server,
         (isLost ? [.wait(nodeStopsReporting)] : [])
           + NodeDeletion(name: name).deletion(machineID: live.machineID),
         spends: found.isEtcdMember ? (isLost || !live.isReporting ? .removal : .membership) : nil)
     }
     guard found.isEtcdMember else { return [] }
     return phase(
-      "delete", "remove the etcd member of \(name), on \(server)", on: server,
+      "delete", "remove member \(name) from etcd on \(server)", on: server,
       [.run(script: EtcdAPI.removal(ofMember: name))], spends: .removal)
   }
 
@@ -95,7 +96,7 @@ extension NodeRemoval {
   /// The cluster detects an unreachable node with a delay, and a node that keeps reporting is not lost.
   private var nodeStopsReporting: Wait {
     Wait(
-      "the cluster hears nothing of \(name)",
+      "node \(name) is no longer Ready",
       script: """
         ready=$(timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) --ignore-not-found \\
           -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}' 2>&1) || ready="not known: $ready"

@@ -107,7 +107,7 @@ struct NodeRemoval: Resource {
         // An earlier run may have deleted it already.
         return isLost ? .deferred(alreadyGone) : .refused(unknown(clusterState))
       }
-      return .unchanged(reason: "it is not in the cluster")
+      return .unchanged(reason: "node is not in the cluster")
     }
     if let refusal = refusal(live, state, failure, clusterState) { return .refused(refusal) }
     let isDrained = live?.isReporting == true && !isLost
@@ -124,7 +124,8 @@ struct NodeRemoval: Resource {
       isNeededForQuorum: isMember && live != nil && isOneOfTwoVoters(clusterState) && !isLost)
     return .change(
       ResourceChange(
-        .delete, fields: fields(found), reason: "it leaves \(cluster.name)",
+        .delete, fields: fields(found),
+        reason: "node is being removed from cluster \(cluster.name)",
         disruption: disruption(found, clusterState),
         dependencies: Dependency.on(serverURLs, .succeededIfChanged),
         warnings: warnings(state), steps: steps(found)))

@@ -15,9 +15,11 @@ extension ClusterState {
   func foreignCluster(of host: HostName, _ state: K3sHostState) -> Diagnostic? {
     guard ca != nil, let other = state.serverCA ?? state.agentCA, !isOurs(other) else { return nil }
     return Diagnostic(
-      "\(host) belongs to another cluster",
-      reason: "its CA hash is \(short(other)), and its data would be deleted",
-      remedy: "check the inventory", at: .host(host, address: address(of: host)))
+      "\(host) belongs to a different cluster",
+      reason:
+        "its CA hash is \(short(other)); continuing would delete that cluster's data on the host",
+      remedy: "check the host's address in the inventory",
+      at: .host(host, address: address(of: host)))
   }
 
   /// Returns the refusal to remove a node from an unsupported layout; the servers' layout does not affect an agent.

@@ -22,9 +22,10 @@ struct Uninstallation: Resource {
   ) throws(Diagnostic) -> ComparisonOutcome {
     .refused(
       Diagnostic(
-        "\(host) cannot be reached, so k3s would stay on it",
+        "cannot uninstall k3s: \(host) is unreachable",
         reason: failure.summary,
-        remedy: "bring it back, or leave it out if its machine is gone for good: --lost \(host)",
+        remedy:
+          "bring the host back online or, if it is permanently lost, skip it with --lost \(host)",
         at: .host(host, address: nil)))
   }
 
@@ -44,7 +45,7 @@ struct Uninstallation: Resource {
     return .change(
       ResourceChange(
         .delete, fields: [FieldChange("k3s", before: "installed")],
-        reason: "\(cluster.name) is taken down",
+        reason: "cluster \(cluster.name) is being reset",
         disruption: "deletes \(data) and the local volumes on \(host)",
         steps: [
           step(

@@ -33,7 +33,7 @@ struct QuorumRecovery: Resource {
       """,
     parse: { answer throws(Diagnostic) in
       FactLines(answer.output)["revision"].flatMap { Int($0) }
-    }, summary: { _ in "etcd's revision" })
+    }, summary: { _ in "etcd revision" })
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
@@ -43,7 +43,7 @@ struct QuorumRecovery: Resource {
       if clusterState.isStopped, let name = cluster.lost.names.subtracting(known).min() {
         return .refused(unknownRole(name))
       }
-      return .unchanged(reason: "etcd can have its quorum without them")
+      return .unchanged(reason: "etcd can reach quorum without the lost nodes")
     }
     if let layout = clusterState.unsupportedLayout { return .refused(layout) }
     if let refusal = try cluster.runningLostServer(&facts) { return .refused(refusal) }
@@ -58,32 +58,35 @@ struct QuorumRecovery: Resource {
       return .refused(unknownRevision(unknown.server))
     }
     let best = revisions.max { ($0.revision ?? 0) < ($1.revision ?? 0) }
-    guard let server = best?.server else { return .unchanged(reason: "no server has data") }
+    guard let server = best?.server else { return .unchanged(reason: "no server has etcd data") }
     var change = restore.change(
       from: .init(server: server, path: nil),
       .init(agents: cluster.agents.map(\.host).filter(facts.isReachable)))
     let names = lost.joined(separator: ", ")
     change.action = .update
-    change.fields = [FieldChange("etcd", before: "without quorum", after: "\(server.host) alone")]
-    change.reason = "\(names) are lost for good, and etcd has no quorum without them"
+    change.fields = [
+      FieldChange("etcd", before: "no quorum", after: "\(server.host) as the only member")
+    ]
+    change.reason = "etcd has no quorum without the permanently lost \(names)"
     change.disruption =
-      "restarts etcd from the data of \(server.host); what only \(names) had is lost"
+      "restarts etcd from the data on \(server.host); writes that reached only \(names) are lost"
     return .change(change)
   }
 
   private func unknownRole(_ name: String) -> Diagnostic {
     Diagnostic(
-      "no server answers, and it is unknown whether \(name) was one",
-      reason: "etcd is recovered from one server only when most of its servers are lost",
-      remedy: "put \(name) back into the inventory until the cluster answers again")
+      "no server is responding, and it is unknown whether \(name) was a server",
+      reason: "etcd is recovered from a single server only if so many servers are lost that it"
+        + " has no quorum",
+      remedy: "add \(name) back to the inventory until the cluster is running again")
   }
 
   private func unknownRevision(_ server: K3sCluster.Member) -> Diagnostic {
     Diagnostic(
-      "it is unknown whether \(server.host) has newer data than the others",
-      reason: "its etcd does not tell how far its data goes, and the newest must be kept",
-      remedy: "start k3s on it, which need not become ready: systemctl --no-block start k3s;"
-        + " apply again after a minute", at: server.place)
+      "cannot determine whether \(server.host) has newer etcd data than the other servers",
+      reason: "its etcd does not report a revision, and recovery must use the newest data",
+      remedy: "run systemctl --no-block start k3s on that host (k3s need not become ready), wait"
+        + " a minute, then run apply again", at: server.place)
   }
 }
 
@@ -106,10 +109,11 @@ extension K3sCluster {
         continue
       }
       return Diagnostic(
-        "a server that is said to be lost still answers at \(address)",
+        "a server that is marked as lost still responds at \(address)",
         reason:
-          "\(member.host) reaches it; with etcd recovered on another server there would be two clusters",
-        remedy: "mend the network between the servers, or switch that machine off for good",
+          "\(member.host) can reach it, so recovering etcd on another server would"
+          + " create two clusters",
+        remedy: "repair the network between the servers, or power off the lost server permanently",
         at: member.place)
     }
     return nil

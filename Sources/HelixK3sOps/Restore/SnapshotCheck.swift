@@ -40,12 +40,12 @@ package struct SnapshotCheck: Resource {
         "secret_name": cluster.token.rawValue,
       ], using: [.tokenKey, .snapshotFile])
     let check = StdinScript(
-      "check that the token opens \(name)", script: script,
+      "check that the token decrypts \(name)", script: script,
       input: "\(secret: cluster.token.coded(.trimmed))\n\(request)")
     return .change(
       ResourceChange(
         .update, fields: [FieldChange("snapshot", after: url)],
-        reason: "the token must open it before anything is stopped",
+        reason: "the token must be verified against the snapshot before anything is stopped",
         steps: [
           step(
             "check", "download \(name) and check its token on \(host)", on: host, [.feed(check)],
@@ -56,8 +56,8 @@ package struct SnapshotCheck: Resource {
   private var noCredentials: Diagnostic {
     Diagnostic(
       "cannot download \"\(name)\" to check its token",
-      reason: "cluster.yaml does not have the bucket and the keys for S3",
-      remedy: "set etcd-s3, etcd-s3-bucket, etcd-s3-access-key and etcd-s3-secret-key below"
-        + " k3s.server-config, and run the command again", at: location.map { .source($0) })
+      reason: "cluster.yaml does not set the S3 bucket and credentials",
+      remedy: "set etcd-s3, etcd-s3-bucket, etcd-s3-access-key and etcd-s3-secret-key in"
+        + " k3s.server-config, then run the command again", at: location.map { .source($0) })
   }
 }

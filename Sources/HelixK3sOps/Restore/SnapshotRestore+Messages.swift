@@ -6,44 +6,48 @@ import HelixModel
 extension SnapshotRestore {
   func unreachable(_ host: HostName, _ failure: Diagnostic?) -> Diagnostic {
     Diagnostic(
-      "\(host) cannot be reached, so nothing is restored",
+      "cannot restore while \(host) is unreachable",
       reason:
-        "\(failure?.summary ?? "it is silent"); if it still runs, there would be two clusters",
-      remedy: "bring \(host) back; if its machine is off for good, add --lost \(host)",
+        "\(failure?.summary ?? "the host does not respond"); if k3s is still running"
+        + " there, the restore would create a second cluster",
+      remedy: "bring \(host) back online or, if it is permanently powered off, add --lost \(host)",
       at: .host(host, address: nil))
   }
 
   func notInstalled(_ host: HostName) -> Diagnostic {
     Diagnostic(
-      "k3s is not installed on \(host)", reason: "a snapshot is restored by k3s itself",
-      remedy: "on new machines begin with an empty cluster: helix-infra apply, then restore",
+      "k3s is not installed on \(host)", reason: "restoring a snapshot requires k3s",
+      remedy:
+        "on new hosts, create an empty cluster with helix-infra apply, then run the restore again",
       at: .host(host, address: nil))
   }
 
   func anotherToken(_ server: K3sCluster.Member) -> Diagnostic {
     Diagnostic(
-      "the token of \(cluster.name) does not open \(name)",
+      "the token of cluster \(cluster.name) cannot decrypt \(name)",
       reason:
-        "it was saved when another token was in force, which encrypts the cluster's keys in it",
+        "the cluster's keys in the snapshot are encrypted with a different token",
       remedy:
-        "give the secret \"\(cluster.token.rawValue)\" the token of that time, begin with an empty"
-        + " cluster of that token, and restore there", at: server.place)
+        "set the secret \"\(cluster.token.rawValue)\" to the token that was in use when"
+        + " the snapshot was saved, create an empty cluster with it, and restore into that"
+        + " cluster", at: server.place)
   }
 
   /// The refusal that k3s would also report, but only after all servers are stopped (pkg/etcd/s3).
   var settingsInCluster: Diagnostic {
     Diagnostic(
-      "k3s cannot fetch \(name) from S3",
+      "k3s cannot download \(name) from S3",
       reason:
-        "etcd-s3-config-secret names a Secret, which nobody can read while the cluster is stopped",
-      remedy: "copy the snapshot here with the aws CLI, and restore the file")
+        "etcd-s3-config-secret refers to a Secret, which cannot be read while the"
+        + " cluster is stopped",
+      remedy: "download the snapshot to this machine with the aws CLI, then restore from that file")
   }
 
   func unknown(_ names: [String]) -> Diagnostic {
     Diagnostic(
-      "there is no snapshot \"\(name)\"",
+      "snapshot \"\(name)\" does not exist",
       remedy: suggestion(for: name, among: names)
-        ?? "see what there is with: helix-infra etcd list")
+        ?? "list the snapshots with: helix-infra etcd list")
   }
 }
 
@@ -62,30 +66,33 @@ extension SnapshotRestore {
 
   private var unchecked: Diagnostic {
     Diagnostic(
-      "\(name) is fetched from S3 when all servers are stopped",
-      reason: "its release can only be checked there",
-      remedy: "to check it before, copy it here with the aws CLI and restore the file",
+      "\(name) is downloaded from S3 only after all servers have stopped",
+      reason: "its k3s version cannot be checked in advance",
+      remedy:
+        "to check it first, download it to this machine with the aws CLI and restore from that file",
       severity: .warning)
   }
 
   private var bringsOldKeys: Diagnostic {
     Diagnostic(
-      "\(name) brings back the certificate authorities and the key of Secrets of its time",
-      reason: "they were replaced since, and whoever has taken the old ones could use them again",
-      remedy: "when it is restored, rotate them again: helix-infra certificate rotate-ca, and"
-        + " helix-infra secrets-encrypt rotate-keys", severity: .warning)
+      "restoring \(name) also restores the old CAs and the old Secrets encryption key",
+      reason: "keys were rotated after the snapshot was saved, so anyone who has the old keys"
+        + " could use them again",
+      remedy: "after the restore, run helix-infra certificate rotate-ca and helix-infra"
+        + " secrets-encrypt rotate-keys", severity: .warning)
   }
 
   private var hooksSkipped: Diagnostic {
     Diagnostic(
-      "the commands of turns do not run around a restore", reason: "all servers stop at once",
-      remedy: "run them yourself if the nodes need them", severity: .warning)
+      "rollout hooks do not run during a restore", reason: "all servers stop at once",
+      remedy: "run the hook commands manually if the nodes need them", severity: .warning)
   }
 
   private func joinLater(_ others: Int) -> Diagnostic {
     Diagnostic(
-      "\(others) server\(others == 1 ? " joins" : "s join") again with the next apply",
-      reason: "until then etcd has one voter",
-      remedy: "when the snapshot is restored, run: helix-infra apply", severity: .warning)
+      "\(others) server\(others == 1 ? " rejoins" : "s rejoin") the cluster only at the"
+        + " next apply",
+      reason: "until then, etcd has only one voting member",
+      remedy: "after the restore, run: helix-infra apply", severity: .warning)
   }
 }

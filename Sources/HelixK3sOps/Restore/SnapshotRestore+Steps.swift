@@ -21,7 +21,7 @@ extension SnapshotRestore {
     let host = source.server.host
     return [
       step(
-        "check", "check the snapshot, its release and its token on \(host)", on: host,
+        "check", "check the snapshot's integrity, k3s version and token on \(host)", on: host,
         upload(to: path) + [.feed(check)], timeout: 3600)
     ]
   }
@@ -45,7 +45,8 @@ extension SnapshotRestore {
       let keepsData = server.host == host
       return step(
         "stop-\(server.host)",
-        keepsData ? "stop k3s on \(host)" : "stop k3s on \(server.host) and set its data aside",
+        keepsData
+          ? "stop k3s on \(host)" : "stop k3s and move the etcd data aside on \(server.host)",
         on: server.host, keepsData ? [stop] : [stop, moveDataAside], timeout: 300)
     }
   }
@@ -53,6 +54,7 @@ extension SnapshotRestore {
   /// Runs `k3s server --cluster-reset` in the background.
   func resetEtcd(to source: Source) -> [Step] {
     let host = source.server.host
+    let origin = source.path == nil ? "the surviving member's data" : "snapshot \(name)"
     let script = renderScript(
       PackageResources.restore_reset_sh,
       [
@@ -62,10 +64,10 @@ extension SnapshotRestore {
       ])
     return [
       step(
-        "reset", "restore \(name) on \(host)", on: host,
+        "reset", "restore etcd from \(origin) on \(host)", on: host,
         [
           .write(FileWrite(path: K3sPaths.token, content: tokenLine, mode: "0600")),
-          .launch(BackgroundScript("restore \(name)", script: script, timeout: 3600)),
+          .launch(BackgroundScript("restore etcd from \(origin)", script: script, timeout: 3600)),
         ])
     ]
   }
@@ -90,14 +92,14 @@ extension SnapshotRestore {
         script: "set -e\n\(ScriptLibrary.caHash)\nhelix_ca_hash <\(K3sPaths.serverCA)"),
       .feed(
         StdinScript(
-          "record the CA in force",
+          "record the current CA",
           script:
             "\(ScriptLibrary.caHistory)\nread -r wanted\nhelix_record_restored_ca \"$wanted\"",
           input: caHashLine)),
     ]
     return [
       step(
-        "start", "start \(cluster.name) on \(server.host)", on: server.host,
+        "start", "start cluster \(cluster.name) on \(server.host)", on: server.host,
         start + gate.onNode.map { .wait($0) } + recordCA)
     ]
   }
@@ -112,8 +114,8 @@ extension SnapshotRestore {
       ], using: [.kubectl])
     return [
       step(
-        "forget", "delete the nodes of machines that are gone, on \(host)", on: host,
-        [.run(titled: "delete the nodes of machines that are gone", script)], timeout: 300)
+        "forget", "delete stale Node objects using the API on \(host)", on: host,
+        [.run(titled: "delete stale Node objects", script)], timeout: 300)
     ]
   }
 
@@ -124,12 +126,16 @@ extension SnapshotRestore {
         PackageResources.restore_rejoin_sh, ["role": role.rawValue], using: [.caHash, .caHistory])
       return step(
         "detach-\(host)", title, on: host,
-        [.feed(StdinScript("compare the cluster of \(host)", script: script, input: caHashLine))],
+        [
+          .feed(
+            StdinScript(
+              "compare the CA on \(host) with the restored CA", script: script, input: caHashLine))
+        ],
         timeout: 300)
     }
     let servers = cluster.servers.map(\.host).filter { $0 != restored }
-    return servers.map { prepare($0, .server, title: "prepare \($0) to join again") }
-      + peers.agents.map { prepare($0, .agent, title: "let \($0) register again") }
+    return servers.map { prepare($0, .server, title: "prepare \($0) to rejoin the cluster") }
+      + peers.agents.map { prepare($0, .agent, title: "prepare \($0) to register again") }
   }
 
   func node(_ server: K3sCluster.Member) -> K3sNode {

@@ -105,7 +105,7 @@ package struct SnapshotRestore: Resource {
       source = Source(server: first, path: name, isRemote: true)
     case .start:
       guard let server = try findRestoredServer(&facts) else {
-        return .unchanged(reason: "it has started from its data")
+        return .unchanged(reason: "cluster has already started from the restored data")
       }
       source = Source(server: server)
     }
@@ -129,14 +129,14 @@ package struct SnapshotRestore: Resource {
     let steps = steps(from: source, peers)
     if part == .start {
       return ResourceChange(
-        .update, fields: [FieldChange("data", after: "of the snapshot that was restored")],
-        reason: "\(cluster.name) has not started from it yet", steps: steps)
+        .update, fields: [FieldChange("data", after: "restored snapshot")],
+        reason: "cluster \(cluster.name) has not started from the restored data yet", steps: steps)
     }
     return ResourceChange(
       .replace,
-      fields: [FieldChange("data", before: "of now", after: "of \(name)")],
-      reason: "as asked",
-      disruption: "stops all servers; what was written since the snapshot is lost to the cluster",
+      fields: [FieldChange("data", before: "current", after: "snapshot \(name)")],
+      reason: "requested",
+      disruption: "stops all servers; changes made after the snapshot are lost",
       warnings: warnings(source), steps: steps)
   }
 }

@@ -50,9 +50,9 @@ struct AuthorityRotation: Resource {
     let clusterState = try ClusterState.read(cluster, &facts)
     guard try Self.begins(cluster, &facts) else {
       return .unchanged(
-        reason: "it was replaced within the last hour, or nodes have yet to take it")
+        reason: "the CA was rotated within the last hour, or nodes still need to load the new CA")
     }
-    let checks = RotationChecks(cluster: cluster, subject: "the cluster's CA")
+    let checks = RotationChecks(cluster: cluster, subject: "the cluster CA")
     if let why = try checks.obstacle(&facts) ?? checks.oldVersion(clusterState) {
       return .refused(why)
     }
@@ -65,12 +65,12 @@ struct AuthorityRotation: Resource {
       fields: [
         FieldChange("CA hash", before: clusterState.ca.map(short), after: "known after apply")
       ],
-      reason: "as asked",
+      reason: "requested",
       warnings: [
         Diagnostic(
-          "certificates of the old authorities stay good until those expire",
-          reason: "the new ones are signed by them, so that no node is cut off",
-          remedy: "docs/recipes.md says what takes access away from somebody who has left",
+          "certificates issued by the old CAs remain valid until they expire",
+          reason: "the old CAs cross-sign the new ones so that no node loses its connection",
+          remedy: "to revoke a user's access, see docs/guides/rotate-credentials.md",
           severity: .warning)
       ] + pools(clusterState), steps: steps(on: server))
   }
@@ -80,10 +80,11 @@ struct AuthorityRotation: Resource {
     guard !nodes.isEmpty else { return [] }
     return [
       Diagnostic(
-        "\(shortList(nodes)) would not come back from a reboot",
-        reason: "machines of pools keep a token that names the old CA",
+        "\(shortList(nodes)) will not rejoin the cluster after a reboot",
+        reason: "node pool instances keep a join token that contains the hash of the old CA",
         remedy:
-          "afterwards, drain them one by one and delete their machines: the pool makes new ones",
+          "after the rotation, drain these nodes one at a time and delete their"
+          + " instances; the node pool replaces them",
         severity: .warning)
     ]
   }
@@ -114,7 +115,7 @@ extension AuthorityRotation {
     let hash = "\(ScriptLibrary.caHash)\nhelix_ca_hash <\(Self.directory)/tls/server-ca.crt"
     return [
       step(
-        "make", "make a new CA on \(server)", on: server,
+        "make", "create a new CA on \(server)", on: server,
         [
           .run(titled: "create the certificate authorities", Self.createScript),
           .learn(JoinPoint.Identity.name, script: hash),
@@ -144,7 +145,7 @@ extension AuthorityRotation {
       }
       """
     return [
-      step("store", "store the new CA in the datastore, on \(server)", on: server, run: script)
+      step("store", "store the new CA in the datastore on \(server)", on: server, run: script)
     ]
   }
 }
@@ -164,14 +165,14 @@ struct NewAuthoritiesSnapshot: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     guard dependencies.targets(.succeeded).contains(where: { facts.changing($0) != nil }) else {
-      return .unchanged(reason: "no server gets another CA")
+      return .unchanged(reason: "no server switches to a new CA")
     }
     let outcome = try save.compare(&facts)
     guard case .change(var change) = outcome else { return outcome }
     let server = cluster.servers[0].host
     change.steps.append(
       step(
-        "tidy", "delete the copy of their keys on \(server)", on: server,
+        "tidy", "delete the temporary copy of the CA keys on \(server)", on: server,
         run: "rm -rf \(AuthorityRotation.directory)"))
     return .change(change)
   }

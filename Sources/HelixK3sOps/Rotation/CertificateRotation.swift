@@ -27,22 +27,26 @@ struct CertificateRotation: Resource {
       return .unchanged(reason: "all certificates were rotated within the last hour")
     }
     guard let server = clusterState.runningServers.first?.host else {
-      return .refused(Diagnostic("no server of \(cluster.name) answers"))
+      return .refused(Diagnostic("no server of cluster \(cluster.name) is responding"))
     }
-    let checks = RotationChecks(cluster: cluster, subject: "a certificate")
+    let checks = RotationChecks(cluster: cluster, subject: "certificates")
     if let why = try checks.conflict(&facts) { return .refused(why) }
     // k3s issue 9785.
     if let version = clusterState.versions(of: cluster.agents, before: [28: 9, 29: 4]).min() {
       return .refused(
         Diagnostic(
-          "k3s \(version) cannot make the certificates of its agents anew",
-          reason: "its certificate rotate only works on servers",
+          "k3s \(version) cannot rotate agent certificates",
+          reason: "in this version, k3s certificate rotate works only on servers",
           remedy: "upgrade to v1.28.9, v1.29.4 or later first"))
     }
     return .change(
       ResourceChange(
-        .replace, fields: [FieldChange("certificates", after: "new on \(old.count) nodes")],
-        reason: "as asked",
+        .replace,
+        fields: [
+          FieldChange(
+            "certificates", after: "rotated on \(old.count) node\(old.count == 1 ? "" : "s")")
+        ],
+        reason: "requested",
         steps: [
           SnapshotList.save(
             StepID(address, "snapshot"), as: "before-certificates", of: cluster, on: server)

@@ -18,10 +18,10 @@ struct RotationChecks {
     let others = cluster.servers.map(\.host).filter { !running.contains($0) }
     guard others.isEmpty else {
       return Diagnostic(
-        "\(subject) is changed only while all servers run",
+        "cannot rotate \(subject) unless all servers are running",
         reason:
-          "\(others.map(\.rawValue).joined(separator: ", ")) could not be given the new one",
-        remedy: "bring it back, or remove it: helix-infra node remove", at: place)
+          "\(others.map(\.rawValue).joined(separator: ", ")) would miss the rotation",
+        remedy: "start the missing servers, or remove them with helix-infra node remove", at: place)
     }
     return try conflict(&facts)
   }
@@ -38,19 +38,22 @@ struct RotationChecks {
     }
     guard clusterState.states.values.contains(where: { $0.datastore == .etcd }) else {
       return Diagnostic(
-        "\(subject) of a cluster without etcd is not changed by helix-infra",
-        remedy: "see how k3s itself does it: https://docs.k3s.io/cli", at: place)
+        "helix-infra cannot rotate \(subject) in a cluster without etcd",
+        remedy: "use the k3s CLI instead; see https://docs.k3s.io/cli", at: place)
     }
     guard try UpgradeRound.read(cluster, &facts).changes.isEmpty else {
-      return duringUpgrade("servers would restart with new keys and another release at once")
+      return duringUpgrade(
+        "an upgrade is pending, so servers would restart with new keys and a new k3s"
+          + " version at once")
     }
     return nil
   }
 
   func duringUpgrade(_ reason: String) -> Diagnostic {
     Diagnostic(
-      "\(subject) cannot be changed now", reason: reason,
-      remedy: "first bring every server to its release: helix-infra apply\(condition)",
+      "cannot rotate \(subject) now", reason: reason,
+      remedy:
+        "first bring all servers to the configured k3s version: run helix-infra apply\(condition)",
       at: place)
   }
 
@@ -65,9 +68,10 @@ struct RotationChecks {
       return nil
     }
     return Diagnostic(
-      "k3s \(old) is too old to change \(subject)",
-      reason: "its servers can take the old keys from each other when they restart, or not start",
-      remedy: "upgrade to v1.29.15, v1.30.11, v1.31.7, v1.32.3 or any later minor release first",
+      "k3s \(old) is too old to rotate \(subject)",
+      reason: "in this version, a restarting server can copy the old keys from another server,"
+        + " or fail to start",
+      remedy: "upgrade to v1.29.15, v1.30.11, v1.31.7, v1.32.3 or later first",
       at: place)
   }
 }

@@ -63,7 +63,7 @@ package struct RotateSecretsKey: KeyRotation {
     of node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> String? {
     try SecretsKeyStage.read(node.cluster, &facts).restarts(node.host, isNew: isNew)
-      ? "the key of Secrets changes" : nil
+      ? "the Secrets encryption key is being rotated" : nil
   }
 
   /// Returns the operation of the next round.
@@ -113,7 +113,7 @@ package struct RotateCertificates: KeyRotation {
     of node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> String? {
     try facts.read(CertificateRotation.recentlyRotated, on: node.host)
-      ? nil : "its certificates are made anew"
+      ? nil : "certificates are being rotated"
   }
 }
 
@@ -135,7 +135,7 @@ package struct RotateAuthorities: KeyRotation {
   package func restartReason(
     of node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> String? {
-    try createsAuthorities(of: node.cluster, &facts) ? "the certificate authorities change" : nil
+    try createsAuthorities(of: node.cluster, &facts) ? "the CA is being rotated" : nil
   }
 
   package func createsAuthorities(

@@ -19,7 +19,7 @@ struct SecretsKeyRotation: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
     let stage = try SecretsKeyStage.read(cluster, &facts)
-    let checks = RotationChecks(cluster: cluster, subject: "the key of Secrets")
+    let checks = RotationChecks(cluster: cluster, subject: "the Secrets encryption key")
     if stage.stuck.isEmpty, let why = try checks.obstacle(&facts) ?? checks.oldVersion(clusterState)
     {
       return .refused(why)
@@ -42,7 +42,7 @@ struct SecretsKeyRotation: Resource {
     guard command != nil || !stage.stuck.isEmpty else {
       return .unchanged(
         reason: stage.outdated.isEmpty
-          ? "all servers have the same keys" : "an earlier run has changed them")
+          ? "all servers have the same keys" : "an earlier run already changed the keys")
     }
     var change = change(command, stage, on: server ?? cluster.servers[0].host)
     if server == nil { change.warnings.append(onlyCopy) }
@@ -55,14 +55,15 @@ struct SecretsKeyRotation: Resource {
     var fields = stage.stuck.map {
       FieldChange(
         "\(K3sPaths.secretsKey) on \($0)", before: "newer than in etcd",
-        after: "that of etcd; this one is kept beside it")
+        after: "the copy from etcd (the current file is kept as a backup)")
     }
     if let command {
       fields.append(FieldChange("stage", before: stage.name, after: command.result))
     }
     return ResourceChange(
       .replace, fields: fields,
-      reason: command.map { "stage \($0.number) of 3" } ?? "k3s does not start with them",
+      reason: command.map { "stage \($0.number) of 3" }
+        ?? "k3s cannot start with its current encryption keys",
       warnings: command == nil || command == .reencrypt ? [] : [restarts],
       steps: steps(command, stage, on: server))
   }
@@ -70,46 +71,50 @@ struct SecretsKeyRotation: Resource {
   private var restarts: Diagnostic {
     Diagnostic(
       "all servers restart once for each stage",
-      reason: "each must have the keys of a stage before the next begins: "
-        + "prepare, rotate, reencrypt",
-      remedy: "if it is interrupted, run the same command again", severity: .warning)
+      reason: "every server must load the keys of one stage before the next starts: prepare,"
+        + " rotate, reencrypt",
+      remedy: "if the rotation is interrupted, run the same command again", severity: .warning)
   }
 
   private var onlyCopy: Diagnostic {
     Diagnostic(
-      "no server can tell whether Secrets need the keys that are put aside",
-      reason: "they may, if it was k3s's own rotate-keys that was interrupted",
-      remedy: "then do not go on, and see https://github.com/k3s-io/k3s/issues/13763",
+      "cannot check whether any Secret is encrypted with the keys that will be moved aside",
+      reason: "no server is running; Secrets may need these keys if k3s secrets-encrypt"
+        + " rotate-keys was interrupted",
+      remedy: "if that happened, do not continue; see https://github.com/k3s-io/k3s/issues/13763",
       severity: .warning)
   }
 
   private var notEncrypted: Diagnostic {
     Diagnostic(
-      "\(cluster.name) does not encrypt its Secrets",
+      "Secrets encryption is not enabled in cluster \(cluster.name)",
       reason: "k3s was started without secrets-encryption",
-      remedy: "switch it on with k3s itself: https://docs.k3s.io/cli/secrets-encrypt")
+      remedy: "enable it with the k3s CLI; see https://docs.k3s.io/cli/secrets-encrypt")
   }
 
   private func unknownKey(_ host: HostName) -> Diagnostic {
     Diagnostic(
-      "\(host) has a key of Secrets that no other server knows",
-      reason: "k3s's own rotate-keys was interrupted there, and Secrets may need that key already",
+      "\(host) has a Secrets encryption key that no other server has",
+      reason: "k3s secrets-encrypt rotate-keys was interrupted on that host, and Secrets may"
+        + " already be encrypted with the key",
       remedy:
-        "keep \(K3sPaths.secretsKey) of \(host), and see https://github.com/k3s-io/k3s/issues/13763",
+        "do not delete \(K3sPaths.secretsKey) on \(host); see"
+        + " https://github.com/k3s-io/k3s/issues/13763",
       at: .host(host, address: nil))
   }
 
   private func undeclared(_ node: String) -> Diagnostic {
     Diagnostic(
-      "\(node) is a server of \(cluster.name) and in no inventory",
-      reason: "k3s changes the key only when all servers have taken each stage",
+      "\(node) is a server of cluster \(cluster.name) but is not in the inventory",
+      reason: "k3s rotates the key only if every server completes each stage",
       remedy: "remove it: helix-infra node remove \(node)")
   }
 
   private var secretbox: Diagnostic {
     Diagnostic(
-      "the key of secretbox is not changed by helix-infra",
-      reason: "k3s can do it in one command alone, and a crash in that can lose the new key",
+      "helix-infra cannot rotate the key of the secretbox provider",
+      reason:
+        "k3s supports this only with its rotate-keys command, which can lose the new key in a crash",
       remedy: "see https://docs.k3s.io/cli/secrets-encrypt")
   }
 }
@@ -117,7 +122,7 @@ struct SecretsKeyRotation: Resource {
 /// Completes a stage by waiting until all servers have the same keys.
 struct SecretsKeysMatch: Resource {
   static let match = Wait(
-    "all servers have the same keys",
+    "all servers have the same encryption keys",
     script: "\(K3sPaths.binary) secrets-encrypt status -o json | grep -q '\"hashmatch\": *true'",
     timeout: 300, interval: 2)
   let cluster: K3sCluster
@@ -132,14 +137,15 @@ struct SecretsKeysMatch: Resource {
     let clusterState = try ClusterState.read(cluster, &facts)
     let restarts = cluster.servers.contains { facts.changing(ClusterState.service($0.host)) != nil }
     guard restarts, let server = clusterState.runningServers.first?.host else {
-      return .unchanged(reason: "no server is restarted")
+      return .unchanged(reason: "no server needs a restart")
     }
     return .change(
       ResourceChange(
-        .update, reason: "the next stage may begin when they match",
+        .update, reason: "all servers must have the same keys before the next stage",
         steps: [
           step(
-            "check", "check on \(server) that all servers have the same keys", on: server,
+            "check", "verify that all servers have the same encryption keys, on \(server)",
+            on: server,
             [.wait(Self.match)])
         ]))
   }
@@ -159,9 +165,9 @@ extension SecretsKeyRotation {
 
     var title: String {
       switch self {
-      case .prepare: "add a new key for Secrets"
-      case .rotate: "encrypt new Secrets with the new key"
-      case .reencrypt: "encrypt all Secrets with the new key, and drop the old one"
+      case .prepare: "add a new Secrets encryption key"
+      case .rotate: "switch to the new Secrets encryption key"
+      case .reencrypt: "re-encrypt all Secrets and remove the old key"
       }
     }
 
@@ -191,7 +197,7 @@ extension SecretsKeyRotation {
     return hosts.map { host in
       let node = cluster.node(.init(host: host, address: ""), .server, at: cluster.version.location)
       return step(
-        "repair-\(host)", "let k3s on \(host) take its keys from etcd", on: host,
+        "repair-\(host)", "reload the encryption keys from etcd on \(host)", on: host,
         [.run(script: moveKeysAside)] + HealthGate(node: node).onNode.map { .wait($0) },
         brings: host)
     }
@@ -210,12 +216,12 @@ extension SecretsKeyRotation {
       "secrets-encrypt \(command)", script: command.script, timeout: 3 * 3600,
       failures: [
         1: Diagnostic(
-          "k3s on \(server) has not finished the stage \(command)",
-          remedy: "run the same command again: it goes on where the servers are")
+          "k3s on \(server) did not complete the \(command) stage",
+          remedy: "run the same command again to resume the rotation")
       ])
     return [
       step(
-        command.rawValue, "\(command.title), on \(server)", on: server,
+        command.rawValue, "\(command.title) on \(server)", on: server,
         (stage.stuck.isEmpty ? [] : [.wait(SecretsKeysMatch.match)]) + [.launch(script)])
     ]
   }

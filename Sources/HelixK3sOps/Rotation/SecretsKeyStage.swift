@@ -40,7 +40,9 @@ struct SecretsKeyStage: Sendable {
       """,
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
-      guard lines.has("end") else { throw Diagnostic("the keys of Secrets cannot be compared") }
+      guard lines.has("end") else {
+        throw Diagnostic("cannot read the state of the Secrets encryption keys")
+      }
       return Keys(changed: lines.number("changed"), isStuck: lines.has("stuck"))
     },
     summary: { "changed \($0.changed ?? 0)\($0.isStuck ? ", stuck" : "")" })

@@ -24,11 +24,12 @@ struct TokenRotation: Resource {
     let token: TemplateText = "\(secret: try facts.fingerprints.trimmed(cluster.token))"
     let new = try facts.fingerprints.fingerprint(of: token)
     guard clusterState.holder(ofAnotherTokenThan: new) != nil else {
-      return .unchanged(reason: "the cluster has the token of the secret \(cluster.token.rawValue)")
+      return .unchanged(
+        reason: "the cluster token already matches the secret \(cluster.token.rawValue)")
     }
     let checks = RotationChecks(
       cluster: cluster, subject: "the token", place: .source(cluster.version.location),
-      condition: ", with the old token in the secret")
+      condition: " with the secret set to the old token")
     if let why = try checks.obstacle(&facts) { return .refused(why) }
     // A server that did not receive the new token could not start again.
     for file in cluster.serverTokens {
@@ -46,14 +47,15 @@ struct TokenRotation: Resource {
       fields: [
         FieldChange("token", before: "‹another value›", after: "‹secret \(cluster.token.rawValue)›")
       ],
-      reason: "as asked",
+      reason: "requested",
       warnings: [
         Diagnostic(
-          "snapshots of before are opened by the old token alone",
-          reason: "k3s locks the cluster's keys in them with it; a new one is saved in this run",
+          "existing snapshots can only be restored with the old token",
+          reason: "k3s encrypts the cluster's keys in a snapshot with the token; this run saves"
+            + " a new snapshot",
           remedy:
-            "keep the old token as long as you keep them; it is in \(K3sPaths.keptTokens) on every"
-            + " server", severity: .warning)
+            "keep the old token for as long as you keep those snapshots; it is saved in"
+            + " \(K3sPaths.keptTokens) on every server", severity: .warning)
       ],
       steps: steps(to: token, on: server))
   }
@@ -82,7 +84,7 @@ struct NewTokenSnapshot: Resource {
     for token in cluster.serverTokens {
       if case .change = try token.compare(&facts) { return try save.compare(&facts) }
     }
-    return .unchanged(reason: "no server gets another token")
+    return .unchanged(reason: "no server switches to a new token")
   }
 }
 
@@ -94,8 +96,8 @@ extension TokenRotation {
     return cluster.servers.map { member in
       step(
         "keep-\(member.nodeName)",
-        "keep the old and the new token on \(member.host), for root alone", on: member.host,
-        [.feed(StdinScript("keep both tokens", script: script, input: token))])
+        "save the old and new tokens in a root-only file on \(member.host)", on: member.host,
+        [.feed(StdinScript("save both tokens", script: script, input: token))])
     }
   }
 
@@ -104,8 +106,8 @@ extension TokenRotation {
       PackageResources.rotate_token_sh, ["api_port": cluster.apiPort], using: [.etcdAPI, .tokenKey])
     return [
       step(
-        "rotate", "change the token of the cluster, on \(server)", on: server,
-        [.feed(StdinScript("change the token", script: script, input: token))], spends: .membership)
+        "rotate", "rotate the cluster token on \(server)", on: server,
+        [.feed(StdinScript("rotate the token", script: script, input: token))], spends: .membership)
     ]
   }
 }

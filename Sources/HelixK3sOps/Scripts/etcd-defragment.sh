@@ -14,15 +14,15 @@ size() {
     fail 'etcd did not report the size of its database; see: journalctl -u k3s'
 }
 
-helix_members || fail 'etcd did not list its members; see: journalctl -u k3s'
+helix_members || fail 'cannot list the etcd members; see: journalctl -u k3s'
 before=$(size bytes)
 used=$(size use_in_bytes)
 helix_etcd_api maintenance/defragment '{}' 600 >/dev/null ||
-  fail 'etcd did not defragment its database; see: journalctl -u k3s'
+  fail 'failed to defragment the etcd database; see: journalctl -u k3s'
 after=$(size bytes)
 # New writes can immediately consume a small gain.
 if [ $((before - used)) -gt $((before / 4 + 1048576)) ] && [ "$after" -ge "$before" ]; then
-  fail "the database of etcd still has $after bytes, of which $used were in use; see: journalctl -u k3s"
+  fail "the etcd database did not shrink: $after bytes, of which $used were in use; see: journalctl -u k3s"
 fi
 
 # No member accepts writes while any member has this alarm.
@@ -30,7 +30,7 @@ for member in $(helix_full_members); do
   helix_etcd_api maintenance/alarm \
     "{\"action\":\"DEACTIVATE\",\"memberID\":\"$member\",\"alarm\":\"NOSPACE\"}" >/dev/null || true
 done
-remaining=$(helix_full_members) || fail 'etcd did not list its alarms; see: journalctl -u k3s'
+remaining=$(helix_full_members) || fail 'cannot list the etcd alarms; see: journalctl -u k3s'
 # A member that is still over its quota raises its alarm again at the next write (etcd server/etcdserver/apply),
 # so only the last step can require that no member has one.
 if $is_last; then cleared='[0-9]*'; else cleared=$own; fi

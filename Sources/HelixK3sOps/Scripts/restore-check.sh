@@ -22,8 +22,8 @@ newest=$(
   } | sort -uV | tail -n 1
 )
 if ! $allows_newer_version && [ "$newest" != "$own" ]; then
-  echo "k3s $newest has written to the snapshot, and $own is installed: bring the servers to that" \
-    "release first, or if it was only tried and rolled back, use --any-release" >&2
+  echo "the snapshot contains data from k3s $newest, but $own is installed: upgrade the servers" \
+    "first or, if that upgrade was rolled back, use --any-release" >&2
   exit 1
 fi
 

@@ -15,7 +15,7 @@ directory=${directory?}
 s3_flag=${s3_flag?}
 
 if [ "$(cat /var/lib/rancher/k3s/server/db/etcd/helix-restored 2>/dev/null)" = "$marker" ]
-then echo 'an earlier run has restored it'; exit 0; fi
+then echo 'an earlier run already restored the data'; exit 0; fi
 
 umask 077
 # This file contains secrets. Its name is fixed, so that the next run deletes what a killed run left.
@@ -116,8 +116,8 @@ restore "$snapshot" "$@" ${s3_flag:+"$s3_flag"} || {
   *) false ;;
   esac
 } || {
-  echo 'k3s has not restored the data: mend what it says, and run the same command again.'
-  echo 'The old data is kept on each server; docs/backup-and-restore.md has the way back to it.'
+  echo 'k3s failed to restore the data: fix the error above, then run the same command again.'
+  echo 'The old data is kept on each server; to roll back to it, see docs/guides/backup-and-restore.md.'
   exit 1
 } >&2
 printf '%s\n' "$marker" >/var/lib/rancher/k3s/server/db/etcd/helix-restored

@@ -6,7 +6,7 @@
 
 . ca-hash.sh
 
-command -v openssl >/dev/null || { echo 'there is no openssl; install it' >&2; exit 1; }
+command -v openssl >/dev/null || { echo 'openssl is not installed; install it on this host' >&2; exit 1; }
 umask 077
 # The script of a killed run may still be running.
 exec 8</var/lib/rancher/k3s/server

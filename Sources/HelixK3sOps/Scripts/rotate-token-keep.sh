@@ -8,7 +8,7 @@ umask 077
 new=$(cat)
 # Some versions accept a token with which they cannot start (k3s issue 12982).
 if [ -z "$new" ] || printf '%s\n' "$new" | grep -qE '^K10|::|^[a-z0-9]{6}\.[a-z0-9]{16}$'; then
-  echo 'the secret is no token for servers: one word is, such as: openssl rand -hex 32' >&2
+  echo 'the secret is not a valid server token; use a plain password, for example from: openssl rand -hex 32' >&2
   exit 1
 fi
 helix_read_token /var/lib/rancher/k3s/server/token

@@ -14,7 +14,7 @@ key=$(printf '%s' "$new" | helix_snapshot_key)
 quoted() { printf '%s' "$1" | sed 's/[\\"]/\\&/g'; }
 # An interrupted run may have changed it already.
 if [ "$(helix_token_in_etcd)" != "$key" ]; then
-  command -v curl >/dev/null || { echo 'there is no curl; install it' >&2; exit 1; }
+  command -v curl >/dev/null || { echo 'curl is not installed; install it on this host' >&2; exit 1; }
   helix_read_token /var/lib/rancher/k3s/server/token
   # `helix_request` cannot send a PUT, and would put both tokens into arguments.
   curl -fsS --noproxy '*' -m 60 --cacert /var/lib/rancher/k3s/server/tls/server-ca.crt -X PUT -K - \

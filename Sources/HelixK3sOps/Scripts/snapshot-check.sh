@@ -24,7 +24,7 @@ key=$(helix_snapshot_key)
 # `helix_request` cannot sign a request, or read credentials from stdin.
 curl -K - -o "$snapshot" || {
   printf 'cannot download %s\n' "$url"
-  echo 'this host needs curl 7.87 or newer, access to S3, and etcd-s3 keys that may read the snapshot'
+  echo 'this host needs curl 7.87 or newer, access to S3, and etcd-s3 credentials that can read the snapshot'
   exit 1
 } >&2
 helix_verify_snapshot "$snapshot" "$key" "$secret_name"

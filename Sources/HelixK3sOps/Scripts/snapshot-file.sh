@@ -14,10 +14,10 @@ helix_snapshot_content() {
 #
 # KEY is the output of `helix_snapshot_key`, not the token.
 helix_verify_snapshot() {
-  helix_snapshot_content "$1" >/dev/null || { echo 'the snapshot is damaged; use another one' >&2; exit 1; }
+  helix_snapshot_content "$1" >/dev/null || { echo 'the snapshot is corrupt; use another one' >&2; exit 1; }
   helix_snapshot_content "$1" | grep -acF "/bootstrap/$2" >/dev/null || {
-    echo "the snapshot was saved with another token than the secret $3"
-    echo 'use another snapshot, or set the secret to the token of that time'
+    echo "the snapshot was saved with a token that differs from the secret $3"
+    echo 'use another snapshot, or set the secret to the token that was in use when it was saved'
     exit 1
   } >&2
 }

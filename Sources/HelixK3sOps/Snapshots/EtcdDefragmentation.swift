@@ -30,8 +30,9 @@ struct EtcdDefragmentation: Resource {
     guard !members.isEmpty else {
       return .refused(
         Diagnostic(
-          "no etcd of \(cluster.name) answers", reason: "only one that runs can be defragmented",
-          remedy: "start the servers; see: helix-infra status"))
+          "no etcd member of cluster \(cluster.name) is responding",
+          reason: "only a running member can be defragmented",
+          remedy: "start the servers; check them with: helix-infra status"))
     }
     members = members.filter { !$0.etcd.isLeader } + members.filter(\.etcd.isLeader)
     let steps = inOrder(
@@ -43,7 +44,7 @@ struct EtcdDefragmentation: Resource {
           FieldChange(
             "etcd on \(server.host)", before: etcd.databaseBytes.map(Self.size),
             after: etcd.usedBytes.map { "about \(Self.size($0))" })
-        }, reason: "as asked", steps: steps))
+        }, reason: "requested", steps: steps))
   }
 
   private static func size(_ bytes: Int) -> String { "\(bytes >> 20) MiB" }

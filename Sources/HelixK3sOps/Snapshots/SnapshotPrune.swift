@@ -19,16 +19,20 @@ struct SnapshotPrune: Resource {
     }
     let old = all.sorted { ($0.saved, $0.name) > ($1.saved, $1.name) }.dropFirst(keep)
     guard !old.isEmpty else {
-      return .unchanged(reason: "\(all.count) snapshots, \(keep) may stay")
+      return .unchanged(
+        reason:
+          "\(all.count) snapshot\(all.count == 1 ? "" : "s"), within the retention limit of \(keep)"
+      )
     }
     let files = old.map { shellQuoted($0.location) }.joined(separator: " ")
     return .change(
       ResourceChange(
         .delete, fields: old.map { FieldChange($0.name, before: "\($0.size >> 10) KiB") },
-        reason: "\(keep) are kept",
+        reason: "retention limit is \(keep)",
         steps: [
           step(
-            "delete", "delete \(old.count) old snapshots on \(host)", on: host,
+            "delete", "delete \(old.count) old snapshot\(old.count == 1 ? "" : "s") on \(host)",
+            on: host,
             run: "rm -f -- \(files)")
         ]))
   }

@@ -23,33 +23,33 @@ struct SnapshotSave: Resource {
       clusterState.states[$0.host]?.datastore == .etcd
     }
     if isLast, clusterState.serversWithData.isEmpty {
-      return .unchanged(reason: "no server has data of the cluster")
+      return .unchanged(reason: "no server has cluster data")
     }
     guard let host = server?.host else {
       return .refused(
         Diagnostic(
-          "no etcd of \(cluster.name) answers, so none can be saved",
+          "cannot save a snapshot: no etcd member of cluster \(cluster.name) is responding",
           remedy: isLast
-            ? "start the servers, or go on without a last snapshot: --no-snapshot"
-            : "start the servers; earlier snapshots are shown by: helix-infra etcd list"))
+            ? "start the servers, or skip the final snapshot with --no-snapshot"
+            : "start the servers; list existing snapshots with: helix-infra etcd list"))
     }
     var steps = [SnapshotList.save(StepID(address, "save"), as: name, of: cluster, on: host)]
     if let copyDirectory {
       let newest = SnapshotList.newest(name, of: cluster, on: host)
       steps.append(
         step(
-          "copy", "copy it to \(copyDirectory)", on: host, after: steps.map(\.id),
+          "copy", "download the snapshot to \(copyDirectory)", on: host, after: steps.map(\.id),
           [.download(FileDownload(script: newest, folder: copyDirectory))], timeout: 3600))
     }
     if requiresUpload, cluster.copiesSnapshotsToS3(on: host) {
       steps.append(
         step(
-          "upload", "verify that k3s uploaded it to S3", on: host, after: steps.map(\.id),
+          "upload", "verify that k3s uploaded the snapshot to S3", on: host, after: steps.map(\.id),
           [S3Snapshots.verifyUpload(name, of: cluster, on: host)]))
     }
     return .change(
       ResourceChange(
         .create, fields: [FieldChange("snapshot", after: "\(name)-… on \(host)")],
-        reason: "as asked", steps: steps))
+        reason: "requested", steps: steps))
   }
 }

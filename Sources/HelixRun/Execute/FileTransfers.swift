@@ -6,7 +6,7 @@ extension InstructionRunner {
   /// Installs an artifact on the host unless it is there; both ends verify its checksum.
   func install(_ install: ArtifactInstall) async throws {
     guard try await !isThere(install) else {
-      return await note("\(install.path) already is \(install.artifact.release)")
+      return await note("\(install.path) is already at \(install.artifact.release)")
     }
     let file = try await context.artifacts.file(of: install.artifact)
     try await send(
@@ -16,7 +16,7 @@ extension InstructionRunner {
       .inline(
         fence + HostScripts.install, [install.path, install.mode, install.keepingPreviousAt ?? ""],
         input: .nothing, become: become, timeout: remaining),
-      orFail: "could not install \(install.path)")
+      orFail: "failed to install \(install.path)")
   }
 
   /// Uploads a local file and reports its progress.
@@ -62,7 +62,7 @@ extension InstructionRunner {
       .inline(
         fence + HostScripts.check, [install.path, install.mode, install.sha256], input: .nothing,
         become: become, timeout: remaining),
-      orFail: "could not check \(install.path)")
+      orFail: "failed to check \(install.path)")
     return plainLines(output.output).last == install.sha256
   }
 }
@@ -75,7 +75,8 @@ extension InstructionRunner {
   func download(_ download: FileDownload) async throws {
     let found = try await ask(download.script)
     guard let path = plainLines(found).last else {
-      throw Diagnostic("\(host) has no file to copy", reason: "its path was not found")
+      throw Diagnostic(
+        "cannot find the file to download on \(host)", reason: "the host returned no path")
     }
     let size = try await ask("stat -c %s \(shellQuoted(path))")
     let folder = OperatorFile(download.folder, home: context.home).path
@@ -103,13 +104,13 @@ extension InstructionRunner {
       try? LocalFile.remove(draft)
       throw error
     }
-    await note("copied to \(target)")
+    await note("downloaded to \(target)")
   }
 
   private func cutShort(_ path: String, at size: Int) -> Diagnostic {
     Diagnostic(
-      "\(path) could only be read in part", reason: "\(size) bytes arrived",
-      remedy: "check the disk of \(host) with: dmesg, then run it again",
+      "the download of \(path) is incomplete", reason: "received only \(size) bytes",
+      remedy: "check dmesg on \(host) for disk errors, then run the command again",
       at: .host(host, address: nil))
   }
 
@@ -120,8 +121,8 @@ extension InstructionRunner {
     )
     guard let bytes = Base64.decode(output.filter { !$0.isWhitespace }) else {
       throw Diagnostic(
-        "a part of \(path) did not arrive whole", reason: "it is not the Base64 that was asked for",
-        remedy: "run it again", at: .host(host, address: nil))
+        "the download of \(path) is corrupt", reason: "the host returned invalid Base64",
+        remedy: "run the command again", at: .host(host, address: nil))
     }
     return bytes
   }
@@ -129,7 +130,7 @@ extension InstructionRunner {
   private func ask(_ script: String) async throws -> String {
     try await execute(
       .script(ShellScript(script, .stopsOnFailure), .query, become: become, timeout: remaining),
-      orFail: "could not copy the file from \(host)"
+      orFail: "failed to download the file from \(host)"
     ).output
   }
 }

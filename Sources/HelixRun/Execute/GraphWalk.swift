@@ -142,7 +142,7 @@ extension GraphWalk {
         continue
       case .counts: turn.countsVotes = true
       case .waits(let blame):
-        let reason = "until \"\(steps[blame].title)\" has ended"
+        let reason = "\"\(steps[blame].title)\" must finish first"
         if votes.isNews(reason, of: position) { turn.waiting.append((steps[position], reason)) }
       case .waitsForCount: break
       }
@@ -288,8 +288,8 @@ extension GraphWalk {
 
   private func noVote(for step: Step, _ reason: String, _ patience: Int?) -> Diagnostic {
     Diagnostic(
-      "the step \"\(step.title)\" was not started: no etcd voter to spare"
-        + (patience.map { " within \($0) s" } ?? ""),
+      "step \"\(step.title)\" was not started: it could cost etcd its quorum"
+        + (patience.map { " (waited \($0) s)" } ?? ""),
       reason: reason, remedy: votes.remedy,
       at: .resource(step.id.address))
   }
@@ -322,7 +322,8 @@ extension GraphWalk {
       case .granted: tally.undone = undo(position)
       case .waits(let reason):
         guard votes.isNews(reason, of: position) else { continue }
-        tally.waiting.append((steps[position], "it failed, and is undone later: \(reason)"))
+        tally.waiting.append(
+          (steps[position], "the step failed, and its rollback is on hold: \(reason)"))
       case .failed(let reason, _):
         let remedy = votes.remedy
         leave(position, &tally) { failure, _ in
@@ -344,7 +345,8 @@ extension GraphWalk {
     var tally = Tally()
     for position in toUndo {
       leave(position, &tally) { failure, step in
-        failure.notUndone(step.undo, "it was not undone: the run was stopped", on: step.host)
+        failure.notUndone(
+          step.undo, "the step was not rolled back because the run was stopped", on: step.host)
       }
     }
     return tally

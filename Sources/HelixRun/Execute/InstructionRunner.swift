@@ -79,7 +79,7 @@ extension InstructionRunner {
     }
     guard output.status == 0 else {
       throw failure(
-        "the step \"\(step.title)\" failed with exit status \(output.status)", output,
+        "step \"\(step.title)\" failed with exit status \(output.status)", output,
         shownLines: output.output.withoutNotes + output.errors)
     }
   }
@@ -102,7 +102,7 @@ extension InstructionRunner {
         become: become, timeout: remaining))
     guard output.status == 0 else {
       throw failure(
-        "the step \"\(step.title)\" failed with exit status \(output.status)", output,
+        "step \"\(step.title)\" failed with exit status \(output.status)", output,
         shownLines: output.errors)
     }
   }
@@ -112,9 +112,9 @@ extension InstructionRunner {
     if file.isEncoded == true {
       guard let bytes = Base64.decode(String(decoding: content.reveal(), as: UTF8.self)) else {
         throw Diagnostic(
-          "could not write \(file.path)",
-          reason: "its content is not the Base64 that the plan says",
-          remedy: "make the plan again")
+          "failed to write \(file.path)",
+          reason: "its content in the plan is not valid Base64",
+          remedy: "run plan again")
       }
       content = SecretValue(bytes)
     }
@@ -128,18 +128,18 @@ extension InstructionRunner {
           file.directoryMode ?? "",
         ],
         input: .secret(content), become: become, timeout: remaining),
-      orFail: "could not write \(file.path)")
+      orFail: "failed to write \(file.path)")
   }
 
   private func learn(_ name: LearnedName, from script: String) async throws {
     // What is learned may be a token: of a failed attempt only the complaints are shown.
     let output = try await execute(
       .script(ShellScript(script, .stopsOnFailure), .query, become: become, timeout: remaining),
-      orFail: "could not learn \(name.rawValue)")
+      orFail: "failed to read the value \"\(name.rawValue)\"")
     let lines = plainLines(output.output).filter { !$0.isEmpty }
     guard lines.count == 1, let value = lines.first?.drop(while: \.isWhitespace) else {
       throw Diagnostic(
-        "could not learn \(name.rawValue)",
+        "failed to read the value \"\(name.rawValue)\"",
         reason: lines.isEmpty
           ? "the host printed nothing" : "the host printed \(lines.count) lines instead of one")
     }
@@ -151,7 +151,7 @@ extension InstructionRunner {
       .script(
         ShellScript(fetch.script, .stopsOnFailure), .query, become: become, timeout: remaining))
     guard output.status == 0, !output.output.isEmpty, !output.isTruncated else {
-      throw failure("could not fetch \(fetch.localPath)", output, shownLines: output.errors)
+      throw failure("failed to fetch \(fetch.localPath)", output, shownLines: output.errors)
     }
     let file = OperatorFile(fetch.localPath, home: context.home)
     let text =
@@ -165,7 +165,8 @@ extension InstructionRunner {
 
   private func apply(_ change: AnyProviderChange) async throws {
     guard let handler = context.providers.first(where: { $0.provider == change.provider }) else {
-      throw Diagnostic("no handler for the provider \"\(change.provider)\"", remedy: "plan again")
+      throw Diagnostic(
+        "unknown provider \"\(change.provider)\" in the plan", remedy: "run plan again")
     }
     try await handler.apply(change.base) { try await filledIn($0, for: $1) }
   }
@@ -181,9 +182,10 @@ extension InstructionRunner {
 
   private func unlearned(_ name: LearnedName, _ path: String) -> Diagnostic {
     Diagnostic(
-      "could not write \(path): \(name.rawValue) is not known yet",
-      reason: "no step of this run has determined it",
-      remedy: "run apply again; if it stays so, a step that learns it is missing in the plan")
+      "cannot write \(path): the value \"\(name.rawValue)\" is not known yet",
+      reason: "no earlier step of this run has read it",
+      remedy: "run apply again; if the error persists, the plan lacks the step that reads the value"
+    )
   }
 
   /// A failed command as a diagnostic; of its output only `shownLines` may be seen.
@@ -199,7 +201,7 @@ extension InstructionRunner {
     let meaning = meaning(ofStatus: status)
     return Diagnostic(
       summary, reason: meaning?.reason,
-      remedy: meaning?.remedy ?? "resolve the reported error, then run apply again",
+      remedy: meaning?.remedy ?? "fix the reported error, then run apply again",
       evidence: evidence(status: status, lastLines))
   }
 
@@ -227,9 +229,9 @@ extension Instruction {
     case .write(let file): "write \(file.path)"
     case .install(let install): "install \(install.artifact.file) at \(install.path)"
     case .upload(let upload): "upload \(upload.localPath) to \(upload.path)"
-    case .download(let download): "copy a file to \(download.folder)"
+    case .download(let download): "download a file to \(download.folder)"
     case .wait(let wait): "wait until \(wait.condition)"
-    case .learn(let name, let script): "learn \(name.rawValue) from \(firstLine(of: script))"
+    case .learn(let name, let script): "read \(name.rawValue) with \(firstLine(of: script))"
     case .fetch(let fetch): "fetch \(fetch.localPath)"
     case .provider(let change): change.base.summary
     }
@@ -257,10 +259,11 @@ private func titleLines(of script: String) -> [String] {
 /// What an exit status means, and how to fix it.
 private func meaning(ofStatus status: Int) -> (reason: String, remedy: String?)? {
   switch status {
-  case 126: ("a file that should be a program cannot be executed", nil)
-  case 127: ("a program that it calls is missing on the host", nil)
-  case 137: ("it was killed", "see whether the host ran out of memory: journalctl -k")
-  case 143: ("it was terminated", nil)
+  case 126: ("a command is not executable", nil)
+  case 127: ("a command was not found on the host", nil)
+  case 137:
+    ("the process was killed (SIGKILL)", "check whether the host ran out of memory: journalctl -k")
+  case 143: ("the process was terminated (SIGTERM)", nil)
   default: nil
   }
 }

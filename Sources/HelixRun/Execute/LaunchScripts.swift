@@ -100,7 +100,7 @@ struct LaunchState: Hashable {
     status = Int(words[2])
     age = Int(words[3]) ?? 0
     runID = words.count > 4 ? words[4] : ""
-    who = words.count > 5 ? words[5] : "somebody"
+    who = words.count > 5 ? words[5] : "unknown user"
     // Unless the script exited by itself, its last line may stop in the middle of a secret.
     let hasExited = phase == .finished && status != 124 && status != 137
     self.lines = Array((hasExited ? lines : plainLines(output.completeLines)).dropFirst(first + 1))

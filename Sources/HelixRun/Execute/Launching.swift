@@ -34,7 +34,8 @@ extension InstructionRunner {
     } catch {
       if Task.isCancelled {
         await note(
-          "\"\(launch.title)\" keeps running; see it there with: systemctl status \(awaited.unit)"
+          "\"\(launch.title)\" is still running on the host; check it there with:"
+            + " systemctl status \(awaited.unit)"
         )
       }
       throw error
@@ -50,7 +51,7 @@ extension InstructionRunner {
     if state.status == rolledBack, earlier.launch.failures?[rolledBack] != nil {
       throw launchFailure(state, earlier)
     }
-    await note("the earlier run has ended; starting \"\(earlier.launch.title)\"")
+    await note("the earlier run has finished; starting \"\(earlier.launch.title)\"")
   }
 
   /// Starts the step; retries are safe, because the script never starts a step that is already running.
@@ -59,7 +60,7 @@ extension InstructionRunner {
       ShellScript(scripts.begin, .stopsOnFailure, fence: fence), .change, become: become,
       timeout: max(.seconds(1), min(.seconds(60), remaining)))
     return try await retrying {
-      try await launchState(command, orFail: "could not start \"\(scripts.launch.title)\"")
+      try await launchState(command, orFail: "failed to start \"\(scripts.launch.title)\"")
     }
   }
 
@@ -79,14 +80,14 @@ extension InstructionRunner {
     while true {
       do {
         let value = try await work()
-        if failed > 0 { await note("connected again") }
+        if failed > 0 { await note("reconnected") }
         return value
       } catch {
         try Task.checkCancellation()
         let pause = Self.pauses[min(failed, Self.pauses.count - 1)]
         failed += 1
         guard !isFinal(error), failed < attempts, remaining > pause else { throw error }
-        if failed == 1 { await note("the connection was lost, reconnecting") }
+        if failed == 1 { await note("connection lost; reconnecting") }
         try await context.clock.sleep(for: pause)
       }
     }
@@ -105,7 +106,8 @@ extension InstructionRunner {
       await note("still running, started \(state.age) s ago by \(run)")
     case .finished:
       await note(
-        "finished, status \(state.status ?? 0), \(state.age) s ago while disconnected, by \(run)")
+        "exited with status \(state.status ?? 0) while disconnected, \(state.age) s ago;"
+          + " started by \(run)")
     case .begun, .rebooted, .vanished, .none: break
     }
   }
@@ -119,7 +121,7 @@ extension InstructionRunner {
     switch state.phase {
     case .begun, .starting, .running: return try await watch(scripts)
     case .rebooted:
-      await note("the host was rebooted meanwhile; starting over")
+      await note("the host rebooted during the step; restarting the step")
       return try await begin(scripts)
     case .finished where state.status == 0:
       try await acknowledge(scripts)
@@ -139,7 +141,7 @@ extension InstructionRunner {
         timeout: .seconds(wait + 30))
       // The step is still running, so reconnect until the step's timeout expires.
       let state = try await retrying(.max) {
-        try await launchState(command, orFail: "could not monitor \"\(scripts.launch.title)\"")
+        try await launchState(command, orFail: "failed to monitor \"\(scripts.launch.title)\"")
       }
       guard state.phase == .running || state.phase == .starting else { return state }
       polls += 1
@@ -149,9 +151,9 @@ extension InstructionRunner {
       }
     }
     throw Diagnostic(
-      "\"\(scripts.launch.title)\" did not end within the step's \(step.timeout) s",
-      reason: "it keeps running there, and the next run finds it",
-      remedy: "see it there with: systemctl status \(scripts.unit)")
+      "timed out after \(step.timeout) s waiting for \"\(scripts.launch.title)\" to finish",
+      reason: "it is still running on the host, and the next run will reattach to it",
+      remedy: "check it on the host with: systemctl status \(scripts.unit)")
   }
 
   /// Marks a success as seen; otherwise the next run could reuse it and skip the step.
@@ -161,16 +163,18 @@ extension InstructionRunner {
       timeout: .seconds(20))
     guard (try? await retrying { try await execute(command) })?.status != 0 else { return }
     try Task.checkCancellation()
-    await note("it succeeded, but its record in \(scripts.directory) could not be marked as seen")
+    await note(
+      "the step succeeded, but its result in \(scripts.directory) could not be marked as"
+        + " acknowledged")
   }
 
   private func launchFailure(_ state: LaunchState, _ scripts: LaunchScripts) -> Diagnostic {
     let title = scripts.launch.title
     guard state.phase == .finished, let status = state.status else {
       return Diagnostic(
-        "\"\(title)\" was stopped on the host before it was done",
-        reason: "it no longer runs there, and left no exit status",
-        remedy: "see why with: journalctl -u \(scripts.unit); then run apply again",
+        "\"\(title)\" was stopped on the host before it finished",
+        reason: "the process is no longer running and recorded no exit status",
+        remedy: "check journalctl -u \(scripts.unit) on the host, then run apply again",
         evidence: evidence(status: nil, state.lines))
     }
     if var failure = scripts.launch.failures?[status] {
@@ -185,7 +189,7 @@ extension InstructionRunner {
     let hasTimedOut = status == 124
     return failure(
       hasTimedOut
-        ? "\"\(title)\" did not end within \(scripts.launch.timeout) s, and the host ended it"
+        ? "\"\(title)\" timed out after \(scripts.launch.timeout) s and was terminated on the host"
         : "\"\(title)\" failed with exit status \(status)",
       status: status, state.lines)
   }

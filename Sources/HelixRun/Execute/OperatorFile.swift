@@ -15,7 +15,7 @@ struct OperatorFile {
   func text() throws(Diagnostic) -> String? {
     guard let bytes = try contents(of: path) else { return nil }
     guard let text = String(validating: bytes, as: UTF8.self) else {
-      throw Diagnostic("\(path) is not text", at: .host(.controller, address: nil))
+      throw Diagnostic("\(path) is not valid UTF-8 text", at: .host(.controller, address: nil))
     }
     return text
   }
@@ -26,7 +26,7 @@ struct OperatorFile {
   /// it is replaced and the link stays.
   func write(_ text: String, mode: String) throws(Diagnostic) {
     guard let bits = mode_t(mode, radix: 8) else {
-      throw Diagnostic("\"\(mode)\" is not a file mode")
+      throw Diagnostic("invalid file mode \"\(mode)\"")
     }
     let target = target
     if let slash = target.lastIndex(of: "/"), slash != target.startIndex {

@@ -18,8 +18,8 @@ package struct ProviderHandler: Sendable {
     self.apply = { change, fill in
       guard let change = change as? Change else {
         throw Diagnostic(
-          "two types of changes have the provider \(Change.provider)",
-          remedy: "report it: this is a bug in helix-infra")
+          "the provider \(Change.provider) is used by two types of changes",
+          remedy: "report this as a bug in helix-infra")
       }
       try await apply(change, fill)
     }

@@ -11,29 +11,31 @@ extension InstructionRunner {
   func reboot(_ reboot: Reboot) async throws {
     guard !context.shells.isHere(host) else {
       throw Diagnostic(
-        "this would reboot the machine that helix-infra runs on",
-        remedy: "reboot it by hand, then run apply again")
+        "cannot reboot the machine that helix-infra is running on",
+        remedy: "reboot it manually, then run apply again")
     }
     let end = min(context.clock.now + .seconds(reboot.timeout), deadline)
     guard let before = try await requestReboot() else { return }
     await note("rebooting, boot ID was \(before)")
-    var last = "it still answers with the same boot ID"
+    var last = "the host still reports the old boot ID"
     while context.clock.now < end {
       do {
         let boot = try await readBootID(until: end)
-        if boot != before, !boot.isEmpty { return await note("answers again, boot ID \(boot)") }
-        last = "it still answers with the same boot ID"
+        if boot != before, !boot.isEmpty {
+          return await note("host is back online, boot ID \(boot)")
+        }
+        last = "the host still reports the old boot ID"
       } catch {
         // The host is expected to be unreachable while it shuts down and boots.
         try Task.checkCancellation()
         if context.shells.isPermanentFailure(error) { throw error }
-        last = (error as? Diagnostic)?.summary ?? "it does not answer"
+        last = (error as? Diagnostic)?.summary ?? "the host is unreachable"
       }
       try await context.clock.sleep(for: max(.zero, min(Self.interval, end - context.clock.now)))
     }
     throw Diagnostic(
-      "the host did not come back from its reboot within \(reboot.timeout) s", reason: last,
-      remedy: "look at its console; when it is up, run apply again")
+      "timed out after \(reboot.timeout) s waiting for the host to reboot", reason: last,
+      remedy: "check the host's console; when it is up, run apply again")
   }
 
   /// Requests the reboot, at most once for each step and run.
@@ -67,7 +69,7 @@ extension InstructionRunner {
       .split(separator: " ").map(String.init) ?? []
     guard output.status == 0, words.count == 3 else {
       throw failure(
-        "could not order the reboot", output, shownLines: output.output + output.errors)
+        "failed to request the reboot", output, shownLines: output.output + output.errors)
     }
     return words[1] == "done" ? nil : words[2]
   }

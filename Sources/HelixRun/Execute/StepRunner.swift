@@ -17,7 +17,7 @@ struct StepRunner: Sendable {
       try await context.permit?()
     } catch {
       let reason = error as? Diagnostic
-      return .failed(reason ?? Diagnostic("the step may not begin", reason: "\(error)"))
+      return .failed(reason ?? Diagnostic("cannot start the step", reason: "\(error)"))
     }
     let deadline = context.clock.now + .seconds(step.timeout)
     for (index, instruction) in step.instructions.enumerated() {
@@ -41,7 +41,7 @@ struct StepRunner: Sendable {
   ) async throws {
     try Task.checkCancellation()
     guard let host = step.host else {
-      throw Diagnostic("the step has instructions but no host to run them on")
+      throw Diagnostic("the step has instructions but no host")
     }
     let runner = InstructionRunner(
       context: context, learned: learned, events: events, step: step, instruction: instruction,
@@ -59,7 +59,7 @@ extension StepRunner {
   func undo(_ step: Step, after failure: Diagnostic) async -> StepOutcome {
     if await hasComeTrue(step, after: failure) {
       await events.report(
-        .note(.init(step: step.id, text: "its condition is now met; nothing is undone")))
+        .note(.init(step: step.id, text: "the condition is now met; no rollback is needed")))
       return .done
     }
     return .failed(await putBack(step, after: failure))
@@ -90,14 +90,14 @@ extension StepRunner {
   private func putBack(_ step: Step, after failure: Diagnostic) async -> Diagnostic {
     let deadline = context.clock.now + .seconds(step.timeout)
     for (index, instruction) in step.undo.enumerated() {
-      await events.report(.note(.init(step: step.id, text: "undo: \(instruction.summary)")))
+      await events.report(.note(.init(step: step.id, text: "rolling back: \(instruction.summary)")))
       do {
         try await perform(instruction, of: step, deadline: deadline)
       } catch {
         let why = Task.isCancelled ? "the run was stopped" : await message(error, instruction, step)
-        await events.report(.note(.init(step: step.id, text: "could not undo: \(why)")))
+        await events.report(.note(.init(step: step.id, text: "rollback failed: \(why)")))
         return failure.notUndone(
-          Array(step.undo[index...]), "undoing it failed too: \(why)", on: step.host)
+          Array(step.undo[index...]), "the rollback also failed: \(why)", on: step.host)
       }
     }
     return failure.undone
@@ -119,7 +119,7 @@ extension StepRunner {
       switch error {
       case let known as Diagnostic: known
       case is TimeLimitReached: outOfTime(step)
-      default: Diagnostic("the step \"\(step.title)\" failed", reason: "\(error)")
+      default: Diagnostic("step \"\(step.title)\" failed", reason: "\(error)")
       }
     diagnostic.place =
       diagnostic.place ?? step.host.map(context.shells.place) ?? .resource(step.id.address)
@@ -131,8 +131,8 @@ extension StepRunner {
 
   private func outOfTime(_ step: Step) -> Diagnostic {
     Diagnostic(
-      "the step \"\(step.title)\" did not end within \(step.timeout) s",
-      remedy: "see what the host is busy with, then run apply again")
+      "step \"\(step.title)\" timed out after \(step.timeout) s",
+      remedy: "check the host's load and logs, then run apply again")
   }
 
   /// Asked for only when something failed: most runs never need the values for this.
@@ -163,7 +163,7 @@ extension TemplateText {
 
 /// Why a step failed, and whether it was undone.
 extension Diagnostic {
-  var undone: Diagnostic { adding("what the step had done was undone") }
+  var undone: Diagnostic { adding("the step was rolled back") }
 
   /// The same, and what is left to be done by hand.
   func notUndone(_ rest: [Instruction], _ message: String, on host: HostName?) -> Diagnostic {
@@ -173,18 +173,20 @@ extension Diagnostic {
     let changes = rest.filter { if case .wait = $0 { false } else { true } }
     guard !changes.isEmpty || rest.isEmpty else {
       diagnostic.remedy =
-        "everything was undone\(place), but it is unhealthy; see why, then run apply again"
+        "the rollback\(place) completed, but the health check still fails; find the"
+        + " cause, then run apply again"
       return diagnostic
     }
     let summary = changes.map(\.summary).joined(separator: ", ")
     diagnostic.remedy =
-      "undo it by hand\(place): \(summary)" + (remedy.map { "; then \($0)" } ?? "")
+      "roll back manually\(place): \(summary)" + (remedy.map { "; then \($0)" } ?? "")
     return diagnostic
   }
 
   /// The same, where undoing it would have cost a vote; by hand it would cost it just as well.
   func notUndone(lackingQuorum message: String, remedy: String) -> Diagnostic {
-    var diagnostic = adding("it was not undone, since etcd could lose quorum: \(message)")
+    var diagnostic = adding(
+      "the step was not rolled back because etcd could lose quorum: \(message)")
     diagnostic.remedy = remedy
     return diagnostic
   }

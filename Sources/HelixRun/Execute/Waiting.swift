@@ -42,11 +42,11 @@ extension InstructionRunner {
       let pause = min(watch.pause, left)
       if watch.wasSilent {
         await note(
-          "no answer while waiting, retrying in \(inSeconds(pause)), for \(inSeconds(left)) at most"
+          "host is unreachable; retrying in \(inSeconds(pause)) (\(inSeconds(left)) left)"
         )
       } else if !isTold, context.clock.now - start >= Self.quietStart {
         isTold = true
-        await note("waiting until \(wait.condition), for \(inSeconds(left)) at most")
+        await note("waiting until \(wait.condition) (\(inSeconds(left)) left)")
       }
       try await context.clock.sleep(for: pause)
     }
@@ -89,14 +89,14 @@ extension InstructionRunner {
   ) -> Diagnostic {
     let summary =
       watch.isHopeless
-      ? "\"\(wait.condition)\" cannot be met; gave up after \(inSeconds(time))"
-      : "\"\(wait.condition)\" was not met within \(inSeconds(time))"
+      ? "gave up after \(inSeconds(time)) waiting until \(wait.condition): the error is permanent"
+      : "timed out after \(inSeconds(time)) waiting until \(wait.condition)"
     let lines =
       watch.evidence.isEmpty ? plainLines(last.output + last.errors) : watch.evidence
     return Diagnostic(
       summary, reason: watch.finding?.sign.cause,
       remedy: watch.finding?.sign.remedy
-        ?? "see what the host is busy with, then run apply again",
+        ?? "check the host's load and logs, then run apply again",
       evidence: evidence(status: last.status, lines))
   }
 }

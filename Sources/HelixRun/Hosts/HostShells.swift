@@ -66,7 +66,7 @@ package struct HostShells: Sendable {
   ) -> Diagnostic {
     var diagnostic =
       error as? Diagnostic ?? (error as? Diagnostics)?.all.first
-      ?? Diagnostic("\(name) could not be queried", reason: "\(error)")
+      ?? Diagnostic("cannot query \(name)", reason: "\(error)")
     diagnostic.place = diagnostic.place ?? place(of: name)
     let own = [hosts[name]?.secretAddress, hosts[name]?.secretUser].compactMap(\.self)
     return Redactor(values: own + secrets).redacted(diagnostic)
@@ -82,8 +82,8 @@ package struct HostShells: Sendable {
 
   private func unknown(_ name: HostName) -> Diagnostic {
     Diagnostic(
-      "no host named \"\(name)\"",
-      reason: "the plan refers to it, but the inventory does not have it",
+      "unknown host \"\(name)\"",
+      reason: "the plan refers to it, but it is not in the inventory",
       remedy: suggestion(for: name.rawValue, among: hosts.keys.map(\.rawValue).sorted()),
       at: .host(name, address: nil))
   }

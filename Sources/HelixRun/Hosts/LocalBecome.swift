@@ -76,11 +76,11 @@ struct LocalBecome {
   func refusal(_ output: CommandOutput, on host: HostName) -> Diagnostic {
     let said = plainLines(output.errors).last
     return Diagnostic(
-      "\(method.rawValue) does not let you run commands as \(user) on this machine", reason: said,
+      "\(method.rawValue) refused to run commands as \(user) on this machine", reason: said,
       remedy: method == .doas
-        ? "let doas.conf permit it with nopass, or run helix-infra as \(user)"
-        : "give the right password with --ask-become-pass or ansible_become_password, let sudoers"
-          + " permit it with NOPASSWD, or run helix-infra as \(user)",
+        ? "add a nopass rule to doas.conf, or run helix-infra as \(user)"
+        : "provide the correct password with --ask-become-pass or ansible_become_password,"
+          + " add a NOPASSWD rule to sudoers, or run helix-infra as \(user)",
       at: .host(host, address: nil))
   }
 }

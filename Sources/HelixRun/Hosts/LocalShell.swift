@@ -76,7 +76,7 @@ package struct LocalShell: Shell {
       throw CancellationError()
     } catch Program.Failure.timedOut {
       throw Diagnostic(
-        "the command did not end within \(inSeconds(command.timeout))",
+        "the command timed out after \(inSeconds(command.timeout))",
         at: .host(host, address: nil))
     } catch Program.Failure.cannotStart(let error) {
       throw error.diagnostic("cannot start \(call.arguments[0])")
@@ -111,13 +111,13 @@ package struct LocalShell: Shell {
       lastLines: plainLines(output.errors))
     guard output.status == HostScripts.wrongChecksum else {
       return Diagnostic(
-        "could not write \(transfer.destination)", reason: evidence.lastLines.last,
+        "failed to write \(transfer.destination)", reason: evidence.lastLines.last,
         at: .host(host, address: nil), evidence: evidence)
     }
     return Diagnostic(
-      "\(transfer.destination) arrived damaged",
+      "\(transfer.destination) was corrupted during the copy",
       reason: "its SHA-256 does not match; the copy was removed",
-      remedy: "check \(transfer.source), the disk and memory, then run it again",
+      remedy: "check \(transfer.source), the disk and memory, then run the command again",
       at: .host(host, address: nil), evidence: evidence)
   }
 
@@ -133,7 +133,7 @@ extension LocalShell {
       do throws(SystemError) {
         return try ProgramEnvironment(adding: own, ["HELIX_PID": "\(getpid())"])
       } catch {
-        throw error.diagnostic("cannot hand a secret to a program")
+        throw error.diagnostic("cannot pass a secret to a child process")
       }
     }
     // What sudo says before the command begins is read, so it has to be in English.

@@ -4,7 +4,7 @@ package import HelixPlan
 /// The lock of a cluster: one run at a time changes it, wherever that run was started.
 ///
 /// It is held on a majority of the cluster's servers, so that no two runs can have it, and no server
-/// has to be up for it. docs/locking.md tells the protocol.
+/// has to be up for it. docs/design/locking.md describes the protocol.
 package struct ClusterLock: Sendable {
   /// Why a run may not begin.
   package enum AcquireError: Error {
@@ -46,8 +46,8 @@ package struct ClusterLock: Sendable {
     guard let held = try await attempt() else {
       throw AcquireError.taken(
         Diagnostic(
-          "other runs want the lock of cluster \(service.cluster) at the same time",
-          remedy: "run it again"))
+          "other runs are competing for the lock on cluster \(service.cluster)",
+          remedy: "run the command again"))
     }
     return held
   }

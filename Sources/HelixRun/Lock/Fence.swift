@@ -44,8 +44,10 @@ package struct Fence: Hashable, Sendable {
     guard words.count > 1, let seen = Int(words[1]) else { return nil }
     let owner = words.count > 2 ? ", by \(words[2])" : ""
     return Diagnostic(
-      "a newer run (number \(seen)\(owner)) has taken over",
-      reason: "\(host) has seen that number and refuses this run's, \(number); nothing was done",
-      remedy: "wait until that run has ended (see helix-infra unlock), then run apply again")
+      "a newer run (number \(seen)\(owner)) has taken over the lock",
+      reason: "\(host) refused the command because this run has the older number \(number); the"
+        + " command was not run",
+      remedy: "wait for that run to finish (helix-infra unlock shows the lock holder), then run"
+        + " apply again")
   }
 }

@@ -9,31 +9,30 @@ extension LockService {
     let place = places.isEmpty ? "" : " on \(listed(places))"
     return .taken(
       Diagnostic(
-        "another run holds the lock of cluster \(cluster)",
-        reason: "\(holder.description) has it\(place), and renewed it \(holder.renewed) s ago",
-        remedy: """
-          wait until that run has ended; the lock of a killed run is free \
-          \(holder.timeToLive) s after its last renewal (helix-infra unlock shows it)
-          """))
+        "cluster \(cluster) is locked by another run",
+        reason:
+          "\(holder.description) holds the lock\(place) and renewed it \(holder.renewed) s ago",
+        remedy: "wait for that run to finish; if it was killed, the lock expires"
+          + " \(holder.timeToLive) s after its last renewal (helix-infra unlock shows the lock"
+          + " holder)"))
   }
 
   /// Too few servers answer.
   func unreachable(_ lockState: LockState, lost: [String] = []) -> ClusterLock.AcquireError {
     let silent = servers.filter { lockState.locks[$0] == nil }
-    let verb = silent.count == 1 ? "does not answer" : "do not answer"
+    let verb = silent.count == 1 ? "is unreachable" : "are unreachable"
     let otherwise =
       silent.count < servers.count
       ? LostServers.recovery(from: lost + silent.map(\.rawValue))
-      : "if all are gone for good, restore a snapshot on new machines: docs/backup-and-restore.md"
+      : "if all are permanently lost, restore a snapshot on new hosts; see"
+        + " docs/guides/backup-and-restore.md"
     return .unreachable(
       [
         Diagnostic(
-          "the lock of cluster \(cluster) cannot be taken",
-          reason: """
-            the lock is held on a majority: \(majority) of \(servers.count), and \
-            \(listed(silent)) \(verb)
-            """,
-          remedy: "make them reachable; \(otherwise)")
+          "cannot acquire the lock on cluster \(cluster)",
+          reason: "the lock requires a quorum of servers (\(majority) of \(servers.count)), but"
+            + " \(listed(silent)) \(verb)",
+          remedy: "make the servers reachable; \(otherwise)")
       ] + silent.compactMap { lockState.connectionErrors[$0] })
   }
 
@@ -42,11 +41,9 @@ extension LockService {
     .unreachable(
       [
         Diagnostic(
-          "the lock of cluster \(cluster) cannot be taken",
-          reason: """
-            the lock is held on a majority: \(majority) of \(servers.count), and too many \
-            of them failed at it
-            """)
+          "cannot acquire the lock on cluster \(cluster)",
+          reason: "the lock requires a quorum of servers (\(majority) of \(servers.count)), but"
+            + " locking failed on too many of them")
       ] + faults)
   }
 
@@ -54,29 +51,29 @@ extension LockService {
   func lost(
     kept: [HostName], to thief: LockHolder?, taken: [HostName], after pause: Duration? = nil
   ) -> Diagnostic {
-    let need = "it needs \(majority) of \(servers.count) servers"
-    let left = kept.isEmpty ? "none is left" : "\(listed(kept)) alone is left"
-    let summary = "the lock of cluster \(cluster) was lost, so no further step was started"
+    let need = "the lock requires \(majority) of \(servers.count) servers"
+    let left =
+      kept.isEmpty
+      ? "this run no longer holds it on any" : "this run holds it only on \(listed(kept))"
+    let summary = "lost the lock on cluster \(cluster); no further steps were started"
     if let thief {
       return Diagnostic(
         summary,
-        reason: "\(thief.description) has it now on \(listed(taken)): \(need), and \(left)",
-        remedy: "wait until that run has ended, then run apply again")
+        reason: "\(thief.description) now holds the lock on \(listed(taken)); \(need), and \(left)",
+        remedy: "wait for that run to finish, then run apply again")
     }
     if let pause, taken.isEmpty {
       return Diagnostic(
         summary,
-        reason: """
-          this machine slept, or the run was stopped, for \(pause.components.seconds) s, and the lock \
-          is kept for \(LockService.timeToLive) s without a renewal
-          """,
+        reason: "this machine or the process was suspended for \(pause.components.seconds) s,"
+          + " and the lock expires after \(LockService.timeToLive) s without renewal",
         remedy: "run apply again, and keep the machine awake")
     }
     return Diagnostic(
       summary,
       reason: taken.isEmpty
-        ? "the servers could not be reached to renew it: \(need), and \(left)"
-        : "it was removed on \(listed(taken)): \(need), and \(left)",
+        ? "the servers were unreachable for renewal; \(need), and \(left)"
+        : "the lock was removed on \(listed(taken)); \(need), and \(left)",
       remedy: "check the lock with helix-infra unlock, then run apply again")
   }
 

@@ -59,7 +59,8 @@ extension ClusterLock {
     let servers = service.servers.map { server -> (HostName, LockReport.Answer) in
       if let lock = lockState.locks[server] { return (server, .seen(lock)) }
       return (
-        server, .silent(lockState.connectionErrors[server] ?? Diagnostic("\(server) was not asked"))
+        server,
+        .silent(lockState.connectionErrors[server] ?? Diagnostic("\(server) was not queried"))
       )
     }
     return LockReport(servers: servers, majority: service.majority, highest: lockState.highest)
@@ -95,7 +96,7 @@ extension ClusterLock {
       let answer = try await service.ask(server, script)
       guard answer.verdict == .changed else { return nil }
       return Diagnostic(
-        "the lock has changed meanwhile", remedy: "run it again",
+        "the lock changed while it was being removed", remedy: "run the command again",
         at: service.shells.place(of: server))
     } catch {
       return service.shells.connectionError(of: server, error)

@@ -37,14 +37,14 @@ struct LockService: Sendable {
         timeout: Self.patience))
     do throws(Diagnostic) {
       guard output.status == 0 else {
-        throw Diagnostic("the lock on \(host) cannot be accessed")
+        throw Diagnostic("cannot access the lock on \(host)")
       }
       return try ServerLock(output.output)
     } catch {
       var diagnostic = error
       diagnostic.place = shells.place(of: host)
       diagnostic.evidence = Diagnostic.Evidence(
-        command: "the script of the lock in \(HostPaths.state)", status: output.status,
+        command: "lock script in \(HostPaths.state)", status: output.status,
         lastLines: plainLines(output.withoutPartialLines.errors))
       throw diagnostic
     }

@@ -88,31 +88,33 @@ extension ObservationScript {
 
   private func tooLong(_ request: FactRequest) -> Diagnostic {
     Diagnostic(
-      "the answers are longer than \(limit >> 10) KiB",
-      reason: "\(request.id) did not finish before that",
-      remedy: "check on the host what it reads, then plan again")
+      "the facts from the host exceed the limit of \(limit >> 10) KiB",
+      reason: "the limit was reached while reading the fact \(request.id)",
+      remedy: "check on the host why that fact is so large, then run plan again")
   }
 
   private var toolMissing: Diagnostic {
     Diagnostic(
       "sha256sum is not installed on the host",
-      reason: "files and secrets there are compared by their SHA-256",
-      remedy: "install coreutils there, then run it again")
+      reason: "helix-infra compares files and secrets by their SHA-256 checksums",
+      remedy: "install coreutils on the host, then run the command again")
   }
 
   private var beginningLost: Diagnostic {
     Diagnostic(
-      "the answers are not reliable",
-      reason: "the script did not arrive completely; a start-up file of the login's shell, such as"
-        + " .bashrc, may read standard input",
-      remedy: "let start-up files read no input in non-interactive shells, then plan again")
+      "the facts from the host are unreliable",
+      reason: "the host received only part of the script; a shell start-up file such as .bashrc"
+        + " may be reading standard input",
+      remedy:
+        "make sure that start-up files read no input in non-interactive shells, then run plan again"
+    )
   }
 
   private func brokenOff(after count: Int, total: Int) -> Diagnostic {
     Diagnostic(
-      "the answers end after \(count) of \(total) facts",
-      reason: "the connection or the shell on the host ended too early",
-      remedy: "check that sh runs there without an error, then plan again")
+      "the host returned only \(count) of \(total) facts",
+      reason: "the connection closed or the remote shell exited early",
+      remedy: "check that sh runs on the host without errors, then run plan again")
   }
 }
 

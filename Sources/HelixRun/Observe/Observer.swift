@@ -86,12 +86,14 @@ extension Observer {
     let complaints = plainLines(output.withoutPartialLines.errors)
     var explained = diagnostic
     explained.evidence = Diagnostic.Evidence(
-      command: "sh -s, the facts on its standard input", status: output.status,
+      command: "sh -s (fact-gathering script on standard input)", status: output.status,
       lastLines: complaints)
     if let refusal = complaints.first(where: { $0.hasPrefix("sudo:") }) {
-      explained.summary = "sudo does not let the login run commands as root"
+      explained.summary = "sudo refused to run commands as root for the login user"
       explained.reason = refusal
-      explained.remedy = "let it use sudo, with --ask-become-pass for a password, or log in as root"
+      explained.remedy =
+        "grant the user sudo access (use --ask-become-pass if it needs a password), or log"
+        + " in as root"
     }
     return explained
   }

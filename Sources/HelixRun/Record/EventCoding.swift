@@ -93,7 +93,7 @@ extension Event.StepEnded: Codable {
       outcome = .skipped(blame: try container.decode(StepID.self, forKey: .blame))
     default:
       throw DecodingError.dataCorruptedError(
-        forKey: .outcome, in: container, debugDescription: "\"\(word)\" is not an outcome")
+        forKey: .outcome, in: container, debugDescription: "unknown outcome \"\(word)\"")
     }
   }
 }

@@ -50,15 +50,15 @@ package enum RunHistory {
     let found = entries.filter { [$0.started, $0.name, "\($0.name).jsonl"].contains(text) }
     if found.count > 1 {
       throw Diagnostic(
-        "\(found.count) runs began at \(text)",
-        remedy: "name one: \(found.map(\.name).joined(separator: ", "))")
+        "\(found.count) runs started at \(text)",
+        remedy: "specify one of: \(found.map(\.name).joined(separator: ", "))")
     }
     if let entry = found.first { return entry }
     guard access(text, F_OK) == 0 else {
       throw Diagnostic(
-        "no run record \(text)",
+        "run record \"\(text)\" does not exist",
         remedy: suggestion(for: file, among: entries.map(\.name))
-          ?? "helix-infra history lists them")
+          ?? "list the runs with: helix-infra history")
     }
     return entries.first { $0.path == text } ?? Entry(path: text, started: "", pid: 0)
   }
@@ -75,7 +75,9 @@ package enum RunHistory {
 
   /// - Throws: a `Diagnostic` when there is no such record, or a line in its middle is none.
   package static func read(_ path: String) throws(Diagnostic) -> Reading {
-    guard let bytes = try contents(of: path) else { throw Diagnostic("no run record \(path)") }
+    guard let bytes = try contents(of: path) else {
+      throw Diagnostic("run record \"\(path)\" does not exist")
+    }
     let rows = bytes.split(separator: UInt8(ascii: "\n"))
     let isUnended = bytes.last.map { $0 != UInt8(ascii: "\n") } ?? false
     var lines: [RunRecord.Line] = []
@@ -103,12 +105,12 @@ package enum RunHistory {
   private static func unreadable(_ path: String, line: Int, _ error: any Error) -> Diagnostic {
     let location = SourceLocation(file: path, line: line, column: 1)
     guard let newer = error as? NewerVersion else {
-      return Diagnostic("this line is not an event", reason: "\(error)", at: location)
+      return Diagnostic("invalid event in the run record", reason: "\(error)", at: location)
     }
     return Diagnostic(
-      "the record has version \(newer.version)",
-      reason: "this helix-infra reads version \(RunRecord.currentVersion) and older",
-      remedy: "read it with the helix-infra that wrote it, or a later one", at: location)
+      "run record version \(newer.version) is not supported",
+      reason: "this helix-infra supports version \(RunRecord.currentVersion) and older",
+      remedy: "use the version of helix-infra that wrote the record, or a newer one", at: location)
   }
 }
 
@@ -132,7 +134,7 @@ package enum StateFolder {
     do {
       try LocalFile.createFolder(path)
     } catch {
-      throw error.diagnostic("cannot create the folder \(path)")
+      throw error.diagnostic("cannot create the directory \(path)")
     }
   }
 }

@@ -46,7 +46,7 @@ package enum RunLock {
       guard let value else { throw taken(path) }
       return value
     } catch let error as SystemError {
-      throw error.diagnostic("cannot take the lock \(path)")
+      throw error.diagnostic("cannot acquire the lock \(path)")
     }
   }
 
@@ -82,7 +82,7 @@ package enum RunLock {
       holder: holder,
       diagnostic: Diagnostic(
         "another run holds the lock \(path)",
-        reason: "it is held by \(who ?? "a process that has just begun")",
-        remedy: "wait until that run has ended; its lock ends with its process"))
+        reason: "the lock holder is \(who ?? "a process that has just started")",
+        remedy: "wait for that run to finish; the lock is released when its process exits"))
   }
 }

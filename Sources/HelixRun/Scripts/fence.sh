@@ -14,12 +14,12 @@ helix_fence() (
   read_fence "$3"
   if [ "$seen" -lt "$1" ]; then
     if ! { mkdir -p "${3%/*}" && exec 9>>"${3%/*}/mutex" && flock -w 10 9; }; then
-      echo "the run's number could not be kept: it needs flock of util-linux, and ${3%/*}/mutex" >&2
+      echo "cannot record the run number: cannot lock ${3%/*}/mutex (requires flock from util-linux)" >&2
       exit 86
     fi
     read_fence "$3"
     if [ "$seen" -lt "$1" ]; then
-      helix_write_atomically "$3" "$1 $2" || { echo "the run's number could not be kept in $3" >&2; exit 86; }
+      helix_write_atomically "$3" "$1 $2" || { echo "cannot record the run number in $3" >&2; exit 86; }
       seen=$1
     fi
   fi

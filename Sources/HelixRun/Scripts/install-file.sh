@@ -11,7 +11,7 @@ umask 022
 path=$1
 part=$path.part
 keep=$3
-if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
+if [ -d "$path" ]; then echo "$path is a directory" >&2; exit 1; fi
 chown 0:0 "$part"
 chmod "$2" "$part"
 sync "$part" 2>/dev/null || sync

@@ -7,7 +7,7 @@
 set -eu
 umask 077
 case $1 in */*) (umask 022; mkdir -p "${1%/*}/") ;; esac
-if [ -d "$1" ]; then echo "$1 is a folder" >&2; exit 1; fi
+if [ -d "$1" ]; then echo "$1 is a directory" >&2; exit 1; fi
 trap 'rm -f "$1"' EXIT
 trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 143' TERM
 rm -f "$1"
@@ -15,7 +15,7 @@ cat >"$1"
 sum=$(sha256sum <"$1")
 sum=${sum%% *}
 if [ "$sum" != "$2" ]; then
-  echo "arrived with SHA-256 $sum instead of $2" >&2
+  echo "checksum mismatch: got SHA-256 $sum, expected $2" >&2
   exit 66
 fi
 wc -c <"$1"

@@ -16,7 +16,7 @@ umask 077
 path=$1 mode=$2 owner=$3 group=$4 size=$5 kept=$7 check=$8 directory_mode=$9
 directory=${path%/*}
 part=$directory/.${path##*/}.helix-$6
-if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
+if [ -d "$path" ]; then echo "$path is a directory" >&2; exit 1; fi
 set --
 missing=$directory
 while [ -n "$missing" ] && [ ! -d "$missing/" ]; do
@@ -32,7 +32,7 @@ trap 'rm -f "$part"' EXIT
 trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 143' TERM
 cat >"$part"
 arrived=$(wc -c <"$part")
-if [ "$arrived" -ne "$size" ]; then echo "only $arrived of $size bytes arrived" >&2; exit 1; fi
+if [ "$arrived" -ne "$size" ]; then echo "received only $arrived of $size bytes" >&2; exit 1; fi
 # A directory with the set-group-ID bit has given its group to the temporary file.
 case " $kept " in *" group "*) group=$(stat -c %g "$part") ;; esac
 [ ! -e "$path" ] || case " $kept " in *" content "*) exit 0 ;; esac

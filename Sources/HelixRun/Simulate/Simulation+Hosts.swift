@@ -79,7 +79,7 @@ extension Simulation {
       happen(.stops(server, byUs: true), after: stop)
       happen(.starts(server), after: random.number(stop...length))
     }
-    trace("its change is bad, and is taken back")
+    trace("the change fails its health check and is rolled back")
     finish(position, .failed, after: length)
   }
 
@@ -103,7 +103,7 @@ extension Simulation {
       affect(position, length * 4)
       finish(position, .adrift, after: random.number(0...length))
     }
-    trace("the connection is lost during it")
+    trace("the connection is lost during the step")
   }
 
   private mutating func happen(_ event: EventQueue.HostEvent, after delay: Int) {
@@ -124,7 +124,7 @@ extension Simulation {
     case .starts(let server):
       guard !isLost(server), !cluster.servers[server].isUp else { return }
       cluster.start(server, at: now)
-      trace("etcd on \(name(server)) is back: \(votersUp)")
+      trace("etcd on \(name(server)) is up again: \(votersUp)")
     case .learns(let server):
       guard !isLost(server) else { return }
       cluster.beginLearning(server)
@@ -134,18 +134,18 @@ extension Simulation {
           || cluster.voters == 0
       else { return }
       cluster.beginVoting(server)
-      trace("\(name(server)) votes: \(votersUp)")
+      trace("\(name(server)) becomes a voting member: \(votersUp)")
     case .leaves(let server):
       guard cluster.servers[server].isVoter, cluster.up >= cluster.majority else { return }
       cluster.takeOut(server)
-      trace("\(name(server)) is no member any more: \(votersUp)")
+      trace("\(name(server)) is removed from etcd: \(votersUp)")
     case .silent(let server, let isSilent):
       if isSilent || !isLost(server) { cluster.silence(server, isSilent) }
     }
   }
 
   private func name(_ server: Int) -> String { cluster.servers[server].seat.host.rawValue }
-  private var votersUp: String { "\(cluster.up) of \(cluster.voters) voters up" }
+  private var votersUp: String { "\(cluster.up) of \(cluster.voters) voting members up" }
   private func isLost(_ server: Int) -> Bool {
     lostHosts.contains(cluster.servers[server].seat.host)
   }
@@ -157,11 +157,11 @@ extension Simulation {
     case .fail, .badChange, .broken, .disconnect: break
     case .lost:
       guard let host = fault.host, lostHosts.insert(host).inserted else { return }
-      trace("\(host) is lost")
+      trace("\(host) is permanently lost")
       goDown(host, server)
     case .reboot:
       guard let host = fault.host, !lostHosts.contains(host) else { return }
-      trace("\(host) reboots by itself")
+      trace("\(host) reboots unexpectedly")
       goDown(host, server)
       let back = random.number(60_000...180_000)
       if let server {
@@ -170,13 +170,13 @@ extension Simulation {
       }
     case .voterDies:
       guard let server else { return }
-      trace("etcd on \(name(server)) dies by itself")
+      trace("etcd on \(name(server)) crashes")
       take(.stops(server, byUs: false))
       if random.once(in: 2) { happen(.starts(server), after: random.number(10_000...300_000)) }
     case .ctrlC:
       guard walk.stop(.afterRunning) else { return }
       isStopping = true
-      trace("the operator asks to stop: running steps may end")
+      trace("the operator presses Ctrl-C: running steps are allowed to finish")
       if random.once(in: 2) { queue.add(.mustStop, at: now + random.number(0...60_000)) }
     }
   }

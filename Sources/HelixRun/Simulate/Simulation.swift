@@ -69,7 +69,7 @@ package struct Simulation {
       beginSteps()
       if walk.isOver { break }
       guard let (time, event) = queue.next(), queue.count < SimulationChecks.mostEvents else {
-        checks.violate("the run does not end: nothing happens any more")
+        checks.violate("the run is stuck and never finishes")
         break
       }
       now = time
@@ -100,7 +100,7 @@ extension Simulation {
 
   private mutating func beginSteps() {
     let turn = walk.begin(atMost: parallelism, now: time)
-    for (step, reason) in turn.waiting { trace("\(step.title) waits: \(reason)") }
+    for (step, reason) in turn.waiting { trace("\(step.title) is waiting: \(reason)") }
     for (step, _) in turn.undone { undo(step, countedAt: now) }
     for step in turn.begun { begin(step, countedAt: now) }
     if turn.countsVotes { beginCount() }
@@ -127,7 +127,7 @@ extension Simulation {
     case .fault(let fault): inject(fault)
     case .mustStop:
       guard walk.stop(.atOnce) else { return }
-      trace("the operator asks again: running steps are ended")
+      trace("the operator presses Ctrl-C again: running steps are interrupted")
       take(walk.leaveUndone())
       for position in running.keys.sorted() { end(position, failures[position] ?? .interrupted) }
     }
@@ -141,9 +141,9 @@ extension Simulation {
   }
 
   private mutating func take(_ tally: GraphWalk.Tally) {
-    for (step, reason) in tally.waiting { trace("\(step.title) waits: \(reason)") }
+    for (step, reason) in tally.waiting { trace("\(step.title) is waiting: \(reason)") }
     for (step, diagnostic) in tally.failed {
-      trace("\(step.title) is given up: \(diagnostic.reason ?? diagnostic.summary)")
+      trace("\(step.title) is abandoned: \(diagnostic.reason ?? diagnostic.summary)")
       note(step.id, .failed)
     }
     skip(tally.skipped)
@@ -151,7 +151,7 @@ extension Simulation {
 
   private mutating func begin(_ step: Step, countedAt moment: Int) {
     guard let position = setup.positions[step.id] else { return }
-    trace("\(step.title) begins")
+    trace("\(step.title) starts")
     checkBegin(position, countedAt: moment)
     states[position] = .running
     play(position)
@@ -162,7 +162,7 @@ extension Simulation {
 
   private mutating func undo(_ step: Step, countedAt moment: Int) {
     guard let position = setup.positions[step.id] else { return }
-    trace("\(step.title) is undone")
+    trace("\(step.title) is being rolled back")
     checkUndo(position, countedAt: moment)
     playUndo(position)
   }
@@ -177,10 +177,10 @@ extension Simulation {
       trace("\(step.title) is done")
     case .failed:
       outcome = .failed(
-        Diagnostic("it failed", evidence: .init(command: "", status: 1, lastLines: [])))
+        Diagnostic("the step failed", evidence: .init(command: "", status: 1, lastLines: [])))
       trace("\(step.title) fails")
     case .adrift:
-      outcome = .failed(Diagnostic("its result is unknown"))
+      outcome = .failed(Diagnostic("the step's result is unknown"))
       trace("\(step.title) fails: its result is unknown")
     case .interrupted:
       outcome = .interrupted
@@ -196,7 +196,7 @@ extension Simulation {
 
   private mutating func skip(_ skipped: [(step: Step, blame: StepID)]) {
     for (step, blame) in skipped {
-      trace("\(step.title) is skipped, since \(blame) failed")
+      trace("\(step.title) is skipped because \(blame) failed")
       note(step.id, .skipped)
       checkBlame(step.id, blame)
     }

@@ -20,22 +20,24 @@ extension Simulation {
   mutating func checkBegin(_ position: Int, countedAt moment: Int) {
     let step = setup.graph.steps[position]
     guard case .waiting = states[position] else {
-      return checks.violate("\(step.id) began twice")
+      return checks.violate("\(step.id) started twice")
     }
     for other in setup.after[position] {
       guard case .done = states[other] else {
-        return checks.violate("\(step.id) began before \(setup.graph.steps[other].id) succeeded")
+        return checks.violate("\(step.id) started before \(setup.graph.steps[other].id) succeeded")
       }
     }
     for other in setup.follows[position] {
       switch states[other] {
       case .waiting, .running:
-        return checks.violate("\(step.id) began before \(setup.graph.steps[other].id) ended")
+        return checks.violate("\(step.id) started before \(setup.graph.steps[other].id) finished")
       case .done, .failed, .skipped, .interrupted: break
       }
     }
-    if running.count >= parallelism { checks.violate("more than \(parallelism) steps run") }
-    if isStopping { checks.violate("\(step.id) began after the operator asked to stop") }
+    if running.count >= parallelism {
+      checks.violate("more than \(parallelism) steps are running at once")
+    }
+    if isStopping { checks.violate("\(step.id) started after the operator interrupted the run") }
     if step.spends != nil { checkVotes(position, countedAt: moment) }
   }
 
@@ -43,7 +45,7 @@ extension Simulation {
   mutating func checkUndo(_ position: Int, countedAt moment: Int) {
     let step = setup.graph.steps[position]
     guard failures[position] != nil, running[position] == nil else {
-      return checks.violate("\(step.id) is undone, and it is not there to be")
+      return checks.violate("\(step.id) was rolled back although no rollback was pending")
     }
     if step.spends != nil { checkVotes(position, countedAt: moment) }
   }
@@ -60,7 +62,7 @@ extension Simulation {
       case .none, .starts: break
       case .stops(let server): claimed.insert(server)
       case .adds, .takesOut:
-        return checks.violate("\(step.id) began while etcd's members were changed")
+        return checks.violate("\(step.id) started during an etcd membership change")
       }
     }
     let isUp = { (server: SimulatedCluster.Server) in
@@ -73,7 +75,8 @@ extension Simulation {
     case .adds(let server), .takesOut(let server):
       own = server
       guard claimed.isEmpty else {
-        return checks.violate("\(step.id) changes etcd's members beside other steps")
+        return checks.violate(
+          "\(step.id) changes etcd membership while other steps are stopping members")
       }
       if case .adds = setup.effects[position] { return }
     }
@@ -86,14 +89,16 @@ extension Simulation {
     let isEnough =
       cluster.voters > 2 ? safe.count >= cluster.majority : safe.count == others.count
     guard !isEnough else { return }
-    checks.violate("\(step.id) began when \(safe.count) of \(cluster.voters) voters were left")
+    checks.violate(
+      "\(step.id) started with only \(safe.count) of \(cluster.voters) voting members remaining")
   }
 
   /// What we have taken down, we could spare.
   mutating func checkAllowance(_ server: Int) {
     guard cluster.downByUs > cluster.allowance else { return }
     checks.violate(
-      "\(cluster.downByUs) of \(cluster.voters) voters are down by our doing, the last on "
+      "the run has stopped \(cluster.downByUs) of \(cluster.voters) voting members, most"
+        + " recently on "
         + cluster.servers[server].seat.host.rawValue)
   }
 
@@ -101,7 +106,7 @@ extension Simulation {
   mutating func checkBlame(_ id: StepID, _ blame: StepID) {
     guard let position = setup.positions[id], let culprit = setup.positions[blame] else { return }
     guard case .failed = states[culprit] else {
-      return checks.violate("\(id) is skipped for \(blame), which did not fail")
+      return checks.violate("\(id) was skipped because of \(blame), which did not fail")
     }
     var seen: Set<Int> = []
     var waiting = setup.after[position]
@@ -109,7 +114,7 @@ extension Simulation {
       if other == culprit { return }
       if seen.insert(other).inserted { waiting += setup.after[other] }
     }
-    checks.violate("\(id) is skipped for \(blame), for which it does not wait")
+    checks.violate("\(id) was skipped because of \(blame), which it does not depend on")
   }
 
   /// Every step has ended, but in a run that was stopped.
@@ -124,7 +129,7 @@ extension Simulation {
         case (.waiting, .notBegun): isStopping
         default: false
         }
-      if !isRight { checks.violate("\(step.id) ended as \(outcome.name), which cannot be") }
+      if !isRight { checks.violate("\(step.id) ended with the unexpected outcome \(outcome.name)") }
     }
   }
 }
