@@ -24,8 +24,10 @@ package enum InventoryReader {
     guard let names else {
       throw Diagnostics(
         Diagnostic(
-          "there is no folder \(folder)/", reason: "it holds hosts.yaml and cluster.yaml",
-          remedy: "name the inventory's folder with --inventory, or run in the folder above it",
+          "inventory directory \(folder)/ does not exist",
+          reason: "helix-infra reads hosts.yaml and cluster.yaml from it",
+          remedy:
+            "select the directory with --inventory, or run helix-infra from its parent directory",
           at: SourceLocation(file: folder)))
     }
     var ansible = AnsibleReader(inventorySource, reader: reader, extraVariables: extraVariables)

@@ -55,7 +55,8 @@ struct PlayReading {
       switch engine {
       case .native: nil as Diagnostic?
       case .ansible:
-        Diagnostic("\(Self.engineName) is ansible", at: .source(wish?.location ?? entry.location))
+        Diagnostic(
+          "\(Self.engineName) is set to ansible", at: .source(wish?.location ?? entry.location))
       case nil: first
       }
     guard let reason else {
@@ -97,7 +98,8 @@ struct PlayReading {
         guard let name = secrets.first(where: { vaultedValues?.hasTemplate($0) == true }) else {
           continue
         }
-        return Diagnostic("\(name.rawValue) has a template in it", at: entry.value.location)
+        return Diagnostic(
+          "the secret \(name.rawValue) contains a template", at: entry.value.location)
       }
     }
     return nil
@@ -105,11 +107,11 @@ struct PlayReading {
 
   private func besideRole(_ reason: Diagnostic) -> Diagnostic {
     var diagnostic = reason
-    diagnostic.reason = "ansible-playbook could do this, but not the role beside it"
+    diagnostic.reason = "this requires ansible-playbook, which cannot run the play's built-in role"
     diagnostic.remedy =
       entry.followsUnknown
-      ? "import it behind the play in line \(entry.location.line) of \(entry.file)"
-      : "give it a play of its own, without \(play?.roles.first?.role.name ?? "the role")"
+      ? "move the import after the play on line \(entry.location.line) of \(entry.file)"
+      : "move it to a separate play, without \(play?.roles.first?.role.name ?? "the role")"
     return diagnostic
   }
 
@@ -117,8 +119,9 @@ struct PlayReading {
     let known = Engine.allCases.map(\.rawValue)
     return Diagnostic(
       "\"\(Self.engineName)\" must be \(known.joined(separator: " or "))",
-      reason: "it says who runs the play",
-      remedy: suggestion(for: wish.text ?? "", among: known) ?? "write one of these, or remove it",
+      reason: "it selects the engine that runs the play",
+      remedy: suggestion(for: wish.text ?? "", among: known)
+        ?? "use one of these values, or remove it",
       at: wish.location)
   }
 }

@@ -239,9 +239,9 @@ final class Problems {
     let others = entry.hosts.count - 1
     let seen =
       switch others {
-      case 0: "seen on \(first)"
-      case 1: "seen on \(first) and \(entry.hosts[1])"
-      default: "seen on \(first) and \(others) other hosts"
+      case 0: "occurs on \(first)"
+      case 1: "occurs on \(first) and \(entry.hosts[1])"
+      default: "occurs on \(first) and \(others) other hosts"
       }
     diagnostic.reason = diagnostic.reason.map { "\($0); \(seen)" } ?? seen
     return diagnostic

@@ -61,8 +61,8 @@ package struct Template: Sendable {
   private static func expression(_ tokens: [Token]) throws(TemplateError) -> Expression {
     guard tokens.count <= maxTokens else {
       throw TemplateError(
-        "this expression is too long", reason: "it has \(tokens.count) parts",
-        remedy: "write the value as a variable", at: tokens[0].span)
+        "this expression is too long", reason: "it has \(tokens.count) tokens",
+        remedy: "move parts of it into variables", at: tokens[0].span)
     }
     var parser = Parser(tokens)
     return try parser.parse()

@@ -96,7 +96,7 @@ struct NodeConverter {
       Diagnostic(
         "this file expands to too many values",
         reason: "nested aliases multiply the values",
-        remedy: "write fewer aliases, or split the file", at: place))
+        remedy: "use fewer aliases, or split the file", at: place))
   }
 }
 
@@ -147,15 +147,15 @@ extension NodeConverter {
   private func keyProblem(_ node: TextNode, at place: SourceLocation) -> Diagnostic {
     if node.start > 0, scalar.text[(node.start - 1)...].starts(with: "{{".utf8) {
       return Diagnostic(
-        "a value that begins with {{ is not quoted",
+        "a value that starts with {{ must be quoted",
         reason: "YAML reads an unquoted { as the beginning of a mapping",
-        remedy: "write \"{{ … }}\"",
+        remedy: "quote the whole value: \"{{ … }}\"",
         at: SourceLocation(
           file: place.file, line: place.line, column: place.column - 1, length: 2))
     }
     return Diagnostic(
-      "a key must be text", reason: "here it is a list or a mapping",
-      remedy: "write the key as one word, in quotes if needed", at: place)
+      "a key must be a string", reason: "this key is a list or a mapping",
+      remedy: "use a string as the key, quoted if necessary", at: place)
   }
 
   /// What `<<` brings in: a mapping, or a list of mappings of which the first wins.
@@ -169,8 +169,8 @@ extension NodeConverter {
     default:
       problems.append(
         Diagnostic(
-          "\"<<\" takes a mapping, and this is \(value.value.typeName)",
-          remedy: "name an anchored mapping, for example <<: *defaults", at: value.location))
+          "\"<<\" must be a mapping, not \(value.value.typeName)",
+          remedy: "use an alias of a mapping, for example <<: *defaults", at: value.location))
       return Mapping()
     }
   }
@@ -179,9 +179,9 @@ extension NodeConverter {
     _ key: String, at place: SourceLocation, first: SourceLocation
   ) -> Diagnostic {
     Diagnostic(
-      "\"\(key)\" is a duplicate key",
-      reason: "it was already set in line \(first.line), and only one can be used",
-      remedy: "keep one of them", at: place)
+      "duplicate key \"\(key)\"",
+      reason: "it is already set on line \(first.line)",
+      remedy: "remove one of them", at: place)
   }
 }
 
@@ -236,7 +236,8 @@ extension NodeConverter {
     let shown = tag.hasPrefix(standard) ? "!!" + tag.dropFirst(standard.count) : tag
     problems.append(
       Diagnostic(
-        "the tag \(shown) is not known", reason: "inventories and playbooks need no tags",
+        "unknown YAML tag \(shown)",
+        reason: "custom tags are not supported in inventories and playbooks",
         remedy: "remove the tag, or quote the value if it should begin with an exclamation mark",
         at: place))
   }

@@ -23,20 +23,20 @@ package struct ParseError: Error {
 
 /// What is often wrong with YAML.
 enum YAMLProblem: String {
-  case badAnchor = "an anchor's name is letters, digits, \"-\" and \"_\""
-  case controlCharacter = "there is a control character"
+  case badAnchor = "an anchor name can contain only letters, digits, \"-\" and \"_\""
+  case controlCharacter = "control characters are not allowed"
   case keyWithoutColon = "a key has no \":\" after it"
-  case misplacedItem = "a list's item cannot start here"
+  case misplacedItem = "a list item cannot start here"
   case misplacedValue = "a value cannot start here"
-  case missingComma = "a \",\" or \"}\" is expected"
-  case missingCommaInList = "a \",\" or \"]\" is expected"
-  case missingItem = "a list's next item, or its end, is expected"
-  case missingKey = "a map's next key, or its end, is expected"
-  case missingStart = "a document starts with \"---\""
-  case noAnchor = "no anchor has this name"
-  case noEscape = "there is no such escape in double quotes"
-  case noToken = "no token starts with this character"
-  case openQuotes = "the quotes that open here are never closed"
+  case missingComma = "expected \",\" or \"}\""
+  case missingCommaInList = "expected \",\" or \"]\""
+  case missingItem = "expected a list item or the end of the list"
+  case missingKey = "expected a key or the end of the mapping"
+  case missingStart = "a document must start with \"---\""
+  case noAnchor = "the alias refers to an undefined anchor"
+  case noEscape = "unknown escape sequence in a double-quoted string"
+  case noToken = "this character cannot start a token"
+  case openQuotes = "unclosed quotation mark"
   case tab = "a tab is used where YAML needs spaces"
 }
 

@@ -27,7 +27,7 @@ struct SyntaxProblem {
     return Diagnostic(
       message?.summary ?? error.reason,
       reason: message?.reason ?? error.container.map(beginning),
-      remedy: message?.remedy ?? "correct the YAML at this place", at: location(offset))
+      remedy: message?.remedy ?? "correct the YAML syntax at this position", at: location(offset))
   }
 
   private func location(_ offset: Int) -> SourceLocation {
@@ -43,7 +43,7 @@ struct SyntaxProblem {
       case (_, .flow): "flow mapping"
       default: "block mapping"
       }
-    return "while parsing a \(name) that began in line \(location(container.start).line)"
+    return "while parsing a \(name) that starts on line \(location(container.start).line)"
   }
 
   // MARK: - Lines
@@ -93,7 +93,7 @@ struct SyntaxProblem {
         summary:
           "the character U+\(String(character(at: offset).value, radix: 16, uppercase: true))"
           + " is not allowed in YAML",
-        reason: "control characters are not text", remedy: "remove it")
+        reason: "YAML allows only printable characters", remedy: "remove it")
     case .badAnchor:
       Message(
         summary: "\"\(word(at: offset))\" is read as an anchor or alias",
@@ -101,7 +101,7 @@ struct SyntaxProblem {
         remedy: "put the value in quotes")
     case .noAnchor:
       Message(
-        summary: "the alias \(word(at: offset)) names no anchor",
+        summary: "the alias \(word(at: offset)) refers to an undefined anchor",
         reason: "an anchor (&name) must come before its aliases",
         remedy: "define the anchor, or quote the text if it should begin with an asterisk")
     case .noToken:
@@ -111,31 +111,31 @@ struct SyntaxProblem {
         remedy: "put the value in quotes")
     case .noEscape:
       Message(
-        summary: "\"\(word(at: offset))\" is not an escape sequence",
+        summary: "invalid escape sequence \"\(word(at: offset))\"",
         remedy: "write \\\\ for a backslash, or use single quotation marks")
     case .openQuotes:
-      Message(summary: "the quotes that open here are never closed", remedy: "close them")
+      Message(summary: "unclosed quotation mark", remedy: "add the closing quotation mark")
     case .misplacedValue:
       Message(
-        summary: "a \": \" is not allowed here",
-        reason: "the line is indented more than the one before it, or its text holds \": \"",
-        remedy: "align the key with its neighbours, or put the text in quotes")
+        summary: "\": \" is not allowed here",
+        reason: "the line is indented more than the one before it, or its value contains \": \"",
+        remedy: "align the key with the other keys, or quote the value")
     case .keyWithoutColon:
       Message(
-        summary: "the line before has no \": \" after its key",
-        reason: "a line of a mapping reads \"key: value\", with a space after the colon",
+        summary: "the previous line has no \": \" after its key",
+        reason: "a mapping entry must have the form \"key: value\", with a space after the colon",
         remedy: "add the colon and the space, or correct the indentation")
     case .missingKey:
       Message(
-        summary: "a key was expected here",
-        remedy: "check the indentation of this line and the quotation marks of the one before")
+        summary: "expected a key",
+        remedy: "check the indentation of this line and the quotation marks on the previous line")
     case .missingItem:
       Message(
-        summary: "a list element (\"- \") was expected here",
+        summary: "expected a list item (\"- \")",
         remedy: "begin the line with \"- \", or correct its indentation")
     case .misplacedItem:
       Message(
-        summary: "a list element (\"- \") cannot stand here",
+        summary: "a list item (\"- \") is not allowed here",
         remedy: "begin the list on its own line, below its key")
     case .missingComma, .missingCommaInList:
       Message(
@@ -143,7 +143,7 @@ struct SyntaxProblem {
         remedy: "close the bracket, or separate the values with commas")
     case .missingStart:
       Message(
-        summary: "something follows the end of the document",
+        summary: "unexpected content after the end of the document",
         remedy: "check the indentation of this line and the one before")
     }
   }

@@ -87,8 +87,8 @@ package enum TextLimit {
   /// How many obstacles are told of; nobody reads more.
   package static let obstacles = 100
 
-  package static let tooDeep = "maps and lists are nested more than \(depth) levels deep"
-  package static let tooMany = "there are too many values for a text of this size"
+  package static let tooDeep = "mappings and lists are nested more than \(depth) levels deep"
+  package static let tooMany = "the file has too many values for its size"
 }
 
 extension TextTree {

@@ -5,7 +5,7 @@ extension TextTree {
   package static func parseJSON(_ bytes: [UInt8]) throws(ParseError) -> (
     tree: TextTree, padded: [UInt8]
   ) {
-    guard UTF8Step.isValid(bytes) else { throw ParseError("the bytes are not UTF-8", at: 0) }
+    guard UTF8Step.isValid(bytes) else { throw ParseError("the file is not valid UTF-8", at: 0) }
     guard !bytes.starts(with: [0xEF, 0xBB, 0xBF]) else {
       throw ParseError("the file starts with a byte-order mark; save it as UTF-8 without it", at: 0)
     }
@@ -37,7 +37,7 @@ extension TextTree {
       }
     } while !open.isEmpty
     guard !parser.hasMoreInput() else {
-      throw ParseError("something follows the document", at: parser.position)
+      throw ParseError("unexpected content after the end of the document", at: parser.position)
     }
     return (tree, parser.text)
   }

@@ -3,7 +3,7 @@ package enum YAMLCharacters {
   /// Refuses what go-yaml refuses: bytes that are not UTF-8, and control characters.
   static func check(_ bytes: [UInt8]) throws(ParseError) {
     if bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF]) {
-      throw ParseError("it is UTF-16; write it as UTF-8", at: 0)
+      throw ParseError("the file is encoded as UTF-16; save it as UTF-8", at: 0)
     }
     let fault = bytes.withUnsafeBufferPointer { text -> ParseError? in
       var index = 0
@@ -16,7 +16,7 @@ package enum YAMLCharacters {
         guard byte >= 0x80, let (scalar, length) = UTF8Step.decode(text, at: index) else {
           return byte < 0x80
             ? ParseError(.controlCharacter, at: index)
-            : ParseError("the bytes are not UTF-8", at: index)
+            : ParseError("the file is not valid UTF-8", at: index)
         }
         guard isAllowed(scalar) else {
           return ParseError(.controlCharacter, at: index)

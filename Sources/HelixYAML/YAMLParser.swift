@@ -188,7 +188,7 @@ package struct YAMLParser {
     case "%YAML" where words.count == 2 && words[1] == "1.2":
       tree.newerVersion = tree.newerVersion ?? token.start
     case "%TAG", "%YAML": throw ParseError("this directive is not supported", at: token.start)
-    default: throw ParseError("there is no such directive", at: token.start)
+    default: throw ParseError("unknown directive", at: token.start)
     }
   }
 
@@ -284,13 +284,13 @@ package struct YAMLParser {
     let bytes = scanner.text[token.start..<token.end]
     if token.kind == .anchor {
       guard properties.extras.anchor == nil else {
-        throw ParseError("a value has one anchor", at: token.start)
+        throw ParseError("a value can have only one anchor", at: token.start)
       }
       properties.extras.anchor = String(decoding: bytes.dropFirst(), as: UTF8.self)
       properties.extras.anchorRange = token.start..<token.end
     } else {
       guard properties.extras.tag == nil else {
-        throw ParseError("a value has one tag", at: token.start)
+        throw ParseError("a value can have only one tag", at: token.start)
       }
       properties.extras.tag = token.start..<token.end
       properties.extras.meaning = meaning(ofTag: String(decoding: bytes, as: UTF8.self))

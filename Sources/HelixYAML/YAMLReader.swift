@@ -51,7 +51,8 @@ package enum YAMLReader {
     if documents.count > 1 {
       throw Diagnostics(
         Diagnostic(
-          "this file holds more than one document", reason: "only the first would count",
+          "this file contains more than one YAML document",
+          reason: "only the first document would be used",
           remedy: "remove the \"---\" between them, or split the file",
           at: documents[1].location))
     }

@@ -87,14 +87,14 @@ extension YAMLScanner {
     if text[position] == UInt8(ascii: "<") {
       while text[position] != UInt8(ascii: ">"), !isBlankOrEnd(position) { position += 1 }
       guard text[position] == UInt8(ascii: ">") else {
-        throw ParseError("a tag has no \">\" at its end", at: start)
+        throw ParseError("a tag has no closing \">\"", at: start)
       }
       position += 1
     } else {
       while Self.isTagByte(text[position]) { position += 1 }
     }
     guard isBlankOrEnd(position) || flowLevel > 0 && text[position] == UInt8(ascii: ",") else {
-      throw ParseError("a tag needs a space after it", at: start)
+      throw ParseError("a tag must be followed by a space", at: start)
     }
     return YAMLToken(.tag, start: start, end: position, column: startColumn)
   }
@@ -133,7 +133,8 @@ extension YAMLScanner {
   private mutating func skipBreakInQuotes(_ start: Int) throws(ParseError) {
     skipBreak()
     if isDocumentMark {
-      throw ParseError("the quotes that open here are not closed in their document", at: start)
+      throw ParseError(
+        "this quotation mark is not closed before the end of the document", at: start)
     }
   }
 
@@ -195,7 +196,7 @@ extension YAMLScanner {
       // Where brackets follow, readers do not agree what this is.
       let next = text[position + 1]
       if flowLevel > 0, Self.isFlowMark(next) || next == UInt8(ascii: "?") {
-        throw ParseError("a \":\" needs a space after it", at: position)
+        throw ParseError("\":\" must be followed by a space", at: position)
       }
       return true
     }
@@ -246,7 +247,7 @@ extension YAMLScanner {
         guard increment == nil else { return increment }
         increment = Int(text[position] - UInt8(ascii: "0"))
       case UInt8(ascii: "0"):
-        throw ParseError("a block's indentation is 1 to 9", at: position)
+        throw ParseError("the indentation indicator of a block scalar must be 1 to 9", at: position)
       default: return increment
       }
       position += 1

@@ -112,8 +112,9 @@ struct AnsibleReader {
     guard !found.isEmpty else {
       problems.append(
         Diagnostic(
-          "there is no hosts.yaml in \(folder)/", reason: "it lists the hosts",
-          remedy: "write one, or name another folder or file with --inventory",
+          "\(folder)/hosts.yaml does not exist",
+          reason: "this file must list the inventory's hosts",
+          remedy: "create it, or select another directory or file with --inventory",
           at: SourceLocation(file: "\(folder)/hosts.yaml")))
       return []
     }
@@ -126,8 +127,8 @@ struct AnsibleReader {
     for name in found where found.count > 1 && name.hasSuffix(".ini") {
       warnings.append(
         Diagnostic(
-          "Ansible before 2.19 does not read \(name) in a folder",
-          reason: "the same folder then has other hosts",
+          "Ansible before 2.19 does not read \(name) in an inventory directory",
+          reason: "those versions would not see the hosts in this file",
           remedy: "rename it to \(name.dropLast(4))",
           at: SourceLocation(file: "\(folder)/\(name)"), severity: .warning))
     }
@@ -183,9 +184,9 @@ struct AnsibleReader {
       }
       guard !inventory.draft.hostNames.isEmpty else {
         throw Diagnostic(
-          "ansible-inventory lists no host",
+          "ansible-inventory returned no hosts",
           reason: "it read \(hostsFiles.joined(separator: ", "))",
-          remedy: "see what it says: \(answer.source)", at: .source(top))
+          remedy: "check the output of: \(answer.source)", at: .source(top))
       }
       return inventory.draft
     } catch {
@@ -215,8 +216,9 @@ struct AnsibleReader {
       guard let document = try YAMLReader.readOne(text, file: path) else {
         problems.append(
           Diagnostic(
-            "\(path) is empty", reason: "it lists the hosts",
-            remedy: "write the group all: with its hosts: below", at: SourceLocation(file: path)))
+            "\(path) is empty", reason: "this file must list the inventory's hosts",
+            remedy: "add the group \"all:\" and list the hosts under \"hosts:\"",
+            at: SourceLocation(file: path)))
         return nil
       }
       var inventory = YAMLInventory(draft)
@@ -237,9 +239,9 @@ struct AnsibleReader {
       if let first = byName[host.name.rawValue.lowercased()] {
         problems.append(
           Diagnostic(
-            "\"\(host.name)\" and \"\(first.name)\" differ only in upper and lower case",
+            "\"\(host.name)\" and \"\(first.name)\" differ only in case",
             reason: "host and node names are not case-sensitive",
-            remedy: "give one of them another name", at: host.location))
+            remedy: "rename one of them", at: host.location))
       }
       byName[host.name.rawValue.lowercased()] = host
     }

@@ -55,7 +55,7 @@ struct ConnectionReader {
     guard !text.isEmpty else {
       problems.append(
         Diagnostic(
-          "\(entry.key) is empty", remedy: "write a value, or remove the line",
+          "\(entry.key) is empty", remedy: "set a value, or remove the line",
           at: entry.value.location))
       return nil
     }
@@ -67,8 +67,9 @@ struct ConnectionReader {
       problems.append(
         Diagnostic(
           "\(entry.key) cannot be a secret",
-          reason: "of the connection variables, only addresses, users and passwords can be secrets",
-          remedy: "write it in a file that is not encrypted", at: entry.value.location))
+          reason:
+            "the only connection variables that can be secrets are addresses, users and passwords",
+          remedy: "move it to an unencrypted file", at: entry.value.location))
       return nil
     }
     guard let text = entry.value.scalarText else {
@@ -84,8 +85,8 @@ struct ConnectionReader {
     guard let port = Int(text), (1...65535).contains(port) else {
       problems.append(
         Diagnostic(
-          "\(entry.key) must be a port from 1 to 65535, and this is \"\(text)\"",
-          remedy: "write a number, for example 22", at: entry.value.location))
+          "\(entry.key) must be a port from 1 to 65535, not \"\(text)\"",
+          remedy: "use a number, for example 22", at: entry.value.location))
       return nil
     }
     return port
@@ -110,8 +111,8 @@ struct ConnectionReader {
 
   func wrongType(_ entry: Mapping.Entry, wants: String) -> Diagnostic {
     Diagnostic(
-      "\(entry.key) must be \(wants), and this is \(entry.value.value.typeName)",
-      remedy: "write \(wants)", at: entry.value.location)
+      "\(entry.key) must be \(wants), not \(entry.value.value.typeName)",
+      remedy: "set it to \(wants)", at: entry.value.location)
   }
 
   /// Ansible hands its own limit of time to ssh, before the arguments that may follow.
@@ -130,10 +131,10 @@ struct ConnectionReader {
       if !isLocal && !["ssh", "smart", "ansible.builtin.ssh"].contains(text) {
         problems.append(
           Diagnostic(
-            "this version connects over ssh only, not \"\(text)\"",
+            "connection type \"\(text)\" is not supported, only ssh",
             remedy: text == "local"
-              ? "only the host \"localhost\" may be local"
-              : "remove ansible_connection, or take the host out of this inventory",
+              ? "remove ansible_connection; only the host \"localhost\" can use a local connection"
+              : "remove ansible_connection, or remove the host from this inventory",
             at: entry.value.location))
       }
     }
@@ -142,8 +143,9 @@ struct ConnectionReader {
       problems.append(
         Diagnostic(
           "\(name) cannot be disabled",
-          reason: "without host keys, a man in the middle could get the cluster's token",
-          remedy: "remove it, and collect the keys once with --accept-new-host-keys",
+          reason:
+            "without host key checking, a man-in-the-middle attacker could steal the cluster token",
+          remedy: "remove it, and run once with --accept-new-host-keys",
           at: entry.value.location))
     }
   }
@@ -155,8 +157,9 @@ struct ConnectionReader {
       else { continue }
       warnings.append(
         Diagnostic(
-          "\"\(entry.key)\" is not a variable of Ansible or helix-infra",
-          reason: "it would be ignored", remedy: remedy, at: entry.keyLocation, severity: .warning))
+          "unknown connection variable \"\(entry.key)\"",
+          reason: "neither Ansible nor helix-infra uses it", remedy: remedy, at: entry.keyLocation,
+          severity: .warning))
     }
   }
 
@@ -167,7 +170,7 @@ struct ConnectionReader {
     guard let words = ShellWords.split(text) else {
       problems.append(
         Diagnostic(
-          "\(name) has an unclosed quotation mark", remedy: "close it",
+          "\(name) has an unclosed quotation mark", remedy: "add the closing quotation mark",
           at: entry.value.location))
       return []
     }
@@ -180,7 +183,7 @@ struct ConnectionReader {
           "\(unchecked.map { $0.arguments[1] }.joined(separator: " and "))"
             + " \(unchecked.count > 1 ? "are" : "is") ignored",
           reason: "helix-infra always checks host keys",
-          remedy: "remove it, and collect the keys once with --accept-new-host-keys",
+          remedy: "remove it, and run once with --accept-new-host-keys",
           at: entry.value.location, severity: .warning))
     }
     return options.filter { !unchecked.contains($0) }.flatMap(\.arguments).map {
@@ -270,8 +273,9 @@ extension ConnectionReader {
     }
     problems.append(
       Diagnostic(
-        "this version cannot become another user with \"\(text)\"",
-        reason: "it supports sudo and doas", remedy: "write one of these, or remove the line",
+        "become method \"\(text)\" is not supported",
+        reason: "helix-infra supports only sudo and doas",
+        remedy: "use sudo or doas, or remove the line",
         at: entry.value.location))
     return .sudo
   }
@@ -283,8 +287,8 @@ extension ConnectionReader {
     warnings.append(
       Diagnostic(
         "\(name) is only used by ansible-playbook",
-        reason: "helix-infra runs sudo and doas by name, with its own options",
-        remedy: "check that plain sudo or doas is enough", at: entry.value.location,
+        reason: "helix-infra runs sudo or doas from PATH, with its own options",
+        remedy: "check that sudo or doas works without this setting", at: entry.value.location,
         severity: .warning))
   }
 
@@ -303,8 +307,8 @@ extension ConnectionReader {
     if let choice = entry.value.scalarText.flatMap(TransportChoice.init) { return choice }
     warnings.append(
       Diagnostic(
-        "\"transport\" is treated as your own variable",
-        reason: "helix-infra selects the ssh transport with it, and supports"
+        "\"transport\" has an unknown value and is treated as an ordinary variable",
+        reason: "to select the SSH transport, it must be one of:"
           + " \(words.joined(separator: ", "))",
         remedy: entry.value.scalarText.flatMap { correction(of: $0, among: words) },
         at: entry.value.location, severity: .warning))

@@ -89,7 +89,7 @@ struct ConnectionTemplates {
 
   private func renderingProblem(_ name: String, _ problem: Diagnostic) -> Diagnostic {
     var problem = problem
-    let use = "\(name) needs it to reach the host"
+    let use = "it is used by the connection variable \(name)"
     problem.reason = problem.reason.map { "\($0); \(use)" } ?? use
     let flag =
       ConnectionVariables.loginPasswords.contains(name)
@@ -97,7 +97,7 @@ struct ConnectionTemplates {
       : ConnectionVariables.becomePasswords.contains(name) ? "--ask-become-pass" : nil
     if let flag {
       problem.remedy =
-        "set it in an encrypted file of group_vars, or remove \(name) and use \(flag)"
+        "set it in an encrypted group_vars file, or remove \(name) and use \(flag)"
     }
     return problem
   }

@@ -39,8 +39,9 @@ package enum EncryptedVariables {
       throw Diagnostics(
         error.all.map {
           Diagnostic(
-            "\(file) cannot be read as YAML here", reason: "its content is not shown",
-            remedy: "restore it from git, and change it with helix-infra secrets edit",
+            "\(file) is not valid YAML",
+            reason: "details are hidden because the file contains secrets",
+            remedy: "restore it from git, and edit it only with helix-infra secrets edit",
             at: $0.location ?? top)
         })
     }
@@ -53,7 +54,7 @@ package enum EncryptedVariables {
     guard isEncrypted(document) else {
       throw Diagnostics(
         Diagnostic(
-          "\(file) is not encrypted", reason: "its name says that it is, and it has no sops block",
+          "\(file) is not encrypted", reason: "it is named like a SOPS file but has no sops block",
           remedy: "encrypt it: helix-infra secrets encrypt -i \(shellQuoted(file))", at: top))
     }
     var reading = Reading()
@@ -109,13 +110,15 @@ package enum EncryptedVariables {
       case "type:time]":
         problems.append(
           Diagnostic(
-            "this secret is a timestamp", reason: "as text it could be written in several ways",
-            remedy: "put it in quotes: helix-infra secrets edit "
+            "a secret cannot be an unquoted timestamp",
+            reason: "a timestamp can be converted to a string in several ways",
+            remedy: "quote the value: helix-infra secrets edit "
               + shellQuoted(node.location.file), at: node.location))
       default:
         problems.append(
           Diagnostic(
-            "this value is damaged", reason: "it looks like a value encrypted with SOPS",
+            "encrypted value is corrupt",
+            reason: "it looks like SOPS ciphertext but has no valid type field",
             remedy: "restore the file from git", at: node.location))
       }
       return nil

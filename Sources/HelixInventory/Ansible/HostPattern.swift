@@ -125,10 +125,10 @@ private struct HostLookup {
       let position = index < 0 ? hosts.count + index : index
       guard hosts.indices.contains(position) else {
         throw Diagnostic(
-          "\"\(term.expression)\" has no host [\(index)]",
+          "\"\(term.expression)\" has no host at index \(index)",
           reason: hosts.count == 1
-            ? "it has one host" : "it has \(hosts.count) hosts, counted from 0",
-          remedy: "choose an existing index", at: term.location)
+            ? "it matches one host" : "it matches \(hosts.count) hosts, and indexes start at 0",
+          remedy: "use an index within that range", at: term.location)
       }
       return [hosts[position]]
     case .range(let first, let last):
@@ -142,13 +142,13 @@ private struct HostLookup {
     if expression.hasPrefix("~") || Glob.isPattern(expression) {
       return Diagnostic(
         "no host or group matches \"\(expression)\"",
-        remedy: "\"helix-infra inventory --graph\" lists hosts and groups", at: term.location)
+        remedy: "list hosts and groups: helix-infra inventory --graph", at: term.location)
     }
     let candidates = names.map(\.rawValue) + tree.names
     return Diagnostic(
-      "no host or group is named \"\(expression)\"",
+      "unknown host or group \"\(expression)\"",
       remedy: suggestion(for: expression, among: Set(candidates).sorted())
-        ?? "\"helix-infra inventory --graph\" lists hosts and groups",
+        ?? "list hosts and groups: helix-infra inventory --graph",
       at: term.location)
   }
 }

@@ -21,7 +21,7 @@ struct HostPatternParser {
     }
     guard !terms.isEmpty else {
       throw Diagnostic(
-        "the host pattern is empty", remedy: "name hosts or groups, or write \"all\"",
+        "the host pattern is empty", remedy: "specify hosts or groups, or use \"all\"",
         at: text.location)
     }
     return terms
@@ -87,7 +87,8 @@ struct HostPatternParser {
     let body = sign == .plain ? piece : trimmed(piece.dropFirst())
     guard !body.isEmpty else {
       throw Diagnostic(
-        "\"\(piece)\" names no host", remedy: "write a host or group right after it", at: place)
+        "incomplete host pattern \"\(piece)\"",
+        remedy: "add a host or group name directly after it", at: place)
     }
     guard body.first != "~" else {
       _ = try Self.regex(body.dropFirst(), at: place)
@@ -133,7 +134,8 @@ struct HostPatternParser {
     guard let last = number(tail) else { return nil }
     guard first <= last else {
       throw Diagnostic(
-        "the range [\(inner)] runs backwards", remedy: "write [\(last):\(first)]", at: place)
+        "the start of range [\(inner)] is after its end", remedy: "use [\(last):\(first)]",
+        at: place)
     }
     return .range(first, last)
   }
@@ -151,8 +153,8 @@ struct HostPatternParser {
       return try RE2Pattern(String(pattern), isAnchored: true)
     } catch {
       throw Diagnostic(
-        "\"~\(pattern)\" is not a regular expression",
-        reason: "RE2 cannot read it: \(error.summary)",
+        "invalid regular expression \"~\(pattern)\"",
+        reason: "RE2 syntax error: \(error.summary)",
         remedy: "correct the expression, or use a glob such as web*; !~regex excludes hosts",
         at: place)
     }

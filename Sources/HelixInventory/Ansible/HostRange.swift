@@ -34,7 +34,7 @@ enum HostRange {
       guard names.count <= maxNames else {
         throw Diagnostic(
           "\"\(text.value)\" expands to more than \(maxNames) hosts",
-          remedy: "check the ends of its ranges", at: text.location)
+          remedy: "check the start and end of each range", at: text.location)
       }
     }
     return names
@@ -65,10 +65,10 @@ enum HostRange {
   ) throws(Diagnostic) -> [String] {
     let bounds = inner.split(separator: ":", omittingEmptySubsequences: false)
     guard bounds.count == 2 || bounds.count == 3 else {
-      throw malformed(inner, "a range has a start, an end and maybe a step", at: place)
+      throw malformed(inner, "a range must be [start:end] or [start:end:step]", at: place)
     }
     let step = bounds.count == 3 ? Int(bounds[2]) ?? 0 : 1
-    guard step > 0 else { throw malformed(inner, "the step must be a number above 0", at: place) }
+    guard step > 0 else { throw malformed(inner, "the step must be a positive integer", at: place) }
     let first = bounds[0].isEmpty ? "0" : bounds[0]
     let last = bounds[1]
     guard !last.isEmpty else { throw malformed(inner, "the range has no end", at: place) }
@@ -84,12 +84,13 @@ enum HostRange {
     at place: SourceLocation
   ) throws(Diagnostic) -> [String] {
     guard let start = Int(first), let end = Int(last) else {
-      throw malformed(inner, "its ends are neither two numbers nor two letters", at: place)
+      throw malformed(inner, "start and end must both be numbers or both be letters", at: place)
     }
     guard start <= end else { throw backwards(inner, first, last, at: place) }
     let isPadded = first.hasPrefix("0") && first.count > 1
     guard !isPadded || first.count == last.count else {
-      throw malformed(inner, "ends with leading zeros must be equally long", at: place)
+      throw malformed(
+        inner, "with leading zeros, start and end must have the same length", at: place)
     }
     let length = end.subtractingReportingOverflow(start)
     guard !length.overflow, length.partialValue / step < maxNames else {
@@ -114,16 +115,16 @@ enum HostRange {
     _ inner: Substring, _ reason: String, at place: SourceLocation
   ) -> Diagnostic {
     Diagnostic(
-      "\"[\(inner)]\" is not a range of hosts", reason: reason,
-      remedy: "write a range such as [1:20], [01:20] or [a:d]", at: place)
+      "invalid host range \"[\(inner)]\"", reason: reason,
+      remedy: "use a range such as [1:20], [01:20] or [a:d]", at: place)
   }
 
   private static func backwards(
     _ inner: Substring, _ first: Substring, _ last: Substring, at place: SourceLocation
   ) -> Diagnostic {
     Diagnostic(
-      "the range [\(inner)] runs backwards", reason: "it expands to no hosts",
-      remedy: "write [\(last):\(first)]", at: place)
+      "the start of range [\(inner)] is after its end", reason: "it expands to no hosts",
+      remedy: "use [\(last):\(first)]", at: place)
   }
 
   private static func check(_ name: String, in text: Located<String>) throws(Diagnostic) {
@@ -132,8 +133,8 @@ enum HostRange {
     }
     guard !isPlain || name.isEmpty else { return }
     throw Diagnostic(
-      name.isEmpty ? "a host has an empty name" : "\"\(name)\" is not a host name",
-      reason: "a name has letters, digits, dots, dashes and underscores",
-      remedy: "correct the name; an address goes into ansible_host", at: text.location)
+      name.isEmpty ? "a host has an empty name" : "invalid host name \"\(name)\"",
+      reason: "a host name can contain only letters, digits, dots, dashes and underscores",
+      remedy: "correct the name, and set the host's address in ansible_host", at: text.location)
   }
 }

@@ -132,7 +132,7 @@ enum FactNames {
     let fact = name.dropFirst("ansible_".count)
     guard fact == "facts" || fact == "local" || facts.contains(String(fact)) else { return nil }
     return .refused(
-      reason: "Ansible gathers it during the run, and a plan needs it before",
-      remedy: "set a variable of your own in the inventory")
+      reason: "Ansible gathers this fact at run time, but the plan needs its value earlier",
+      remedy: "define your own variable in the inventory")
   }
 }

@@ -77,8 +77,9 @@ struct INIInventory {
       !name.contains(where: \.isWhitespace)
     else {
       throw Diagnostic(
-        "\"\(line)\" is not a section", reason: "a section names a group, without spaces",
-        remedy: "write [group], [group:children] or [group:vars]", at: place)
+        "invalid section header \"\(line)\"",
+        reason: "a section header must be a group name without spaces",
+        remedy: "use [group], [group:children] or [group:vars]", at: place)
     }
     section =
       switch parts.count == 1 ? "hosts" : parts[1] {
@@ -87,7 +88,7 @@ struct INIInventory {
       case "vars": .variables
       case let other:
         throw Diagnostic(
-          "\"\(other)\" is not a type of section",
+          "unknown section type \"\(other)\"",
           remedy: suggestion(for: String(other), among: ["children", "hosts", "vars"]), at: place)
       }
     group = String(name)
@@ -102,7 +103,8 @@ struct INIInventory {
   private mutating func readHost(_ line: String, at place: SourceLocation) throws(Diagnostic) {
     guard let words = ShellWords.split(line, comments: true), let name = words.first else {
       throw Diagnostic(
-        "this line has an unclosed quotation mark", remedy: "close it", at: place)
+        "this line has an unclosed quotation mark", remedy: "add the closing quotation mark",
+        at: place)
     }
     let namePlace = SourceLocation(
       file: file, line: place.line, column: place.column, length: name.count)
@@ -110,8 +112,8 @@ struct INIInventory {
     for word in words.dropFirst() {
       guard let equals = word.firstIndex(of: "=") else {
         throw Diagnostic(
-          "\"\(word)\" is not a variable", reason: "only variables can follow a host name",
-          remedy: "write name=value, with quotes around a value that has spaces",
+          "invalid host variable \"\(word)\"", reason: "only variables can follow a host name",
+          remedy: "use name=value, and quote values that contain spaces",
           at: wordPlace(word, in: line, at: place))
       }
       let value = String(word[word.index(after: equals)...])
@@ -141,7 +143,8 @@ struct INIInventory {
   ) throws(Diagnostic) {
     guard let equals = line.firstIndex(of: "=") else {
       throw Diagnostic(
-        "\"\(line)\" is not a variable", remedy: "write name=value, or name = value", at: place)
+        "invalid variable assignment \"\(line)\"", remedy: "use name=value or name = value",
+        at: place)
     }
     let key = line[..<equals].trimmingBlanks
     let value = line[line.index(after: equals)...].trimmingBlanks
@@ -160,7 +163,8 @@ struct INIInventory {
         Diagnostic(
           "the group \"\(one.name)\" is not defined",
           reason: one.isChild
-            ? "a child must have a section of its own" : "variables need a group to belong to",
+            ? "a child group must have its own section"
+            : "a :vars section must refer to a defined group",
           remedy: correction(of: one.name, among: defined)
             ?? "add a section [\(one.name)]", at: one.location))
     }

@@ -56,8 +56,8 @@ struct InventoryDraft {
         Diagnostic(
           child == parent
             ? "the group \"\(child)\" is its own child"
-            : "the group \"\(child)\" is already above \"\(parent)\"",
-          reason: "groups cannot contain themselves, directly or through others",
+            : "the group \"\(child)\" is already an ancestor of \"\(parent)\"",
+          reason: "groups cannot contain themselves, directly or indirectly",
           remedy: "remove one of the two children: entries", at: location))
       return
     }
@@ -96,8 +96,8 @@ struct InventoryDraft {
     guard case .integer(let priority) = value.value else {
       problems.append(
         Diagnostic(
-          "ansible_group_priority must be a whole number, and this is \(value.value.typeName)",
-          remedy: "write a number, for example 10", at: value.location))
+          "ansible_group_priority must be an integer, not \(value.value.typeName)",
+          remedy: "use a number, for example 10", at: value.location))
       return
     }
     groups[name]?.priority = priority
@@ -166,9 +166,10 @@ extension InventoryDraft {
       guard let host = hosts[HostName(name)] else { continue }
       warnings.append(
         Diagnostic(
-          "\"\(name)\" names both a group and a host",
-          reason: "a host pattern \"\(name)\" then means the host only, and \"!\(name)\" the group",
-          remedy: "give one of them another name", at: host.location, severity: .warning))
+          "\"\(name)\" is the name of both a group and a host",
+          reason:
+            "the pattern \"\(name)\" selects only the host, but \"!\(name)\" excludes the group",
+          remedy: "rename one of them", at: host.location, severity: .warning))
     }
   }
 

@@ -28,9 +28,9 @@ package enum InventoryListing {
   ) throws(Diagnostic) -> String {
     guard let host = inventory.host(name) else {
       throw Diagnostic(
-        "no host is named \"\(name)\"",
+        "unknown host \"\(name)\"",
         remedy: suggestion(for: name.rawValue, among: inventory.hosts.map(\.name.rawValue))
-          ?? "\"helix-infra inventory --graph\" lists hosts and groups")
+          ?? "list hosts and groups: helix-infra inventory --graph")
     }
     return JSONText.write(.mapping(listed(host)))
   }
@@ -45,9 +45,9 @@ package enum InventoryListing {
       inventory.groups.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
     guard groups[group] != nil else {
       throw Diagnostic(
-        "no group is named \"\(group)\"",
+        "unknown group \"\(group)\"",
         remedy: suggestion(for: group, among: Array(groups.keys))
-          ?? "\"helix-infra inventory --graph\" lists hosts and groups")
+          ?? "list hosts and groups: helix-infra inventory --graph")
     }
     return lines(of: group, in: groups, depth: 0).joined(separator: "\n")
   }

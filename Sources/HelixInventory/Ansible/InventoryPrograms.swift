@@ -37,14 +37,17 @@ struct InventoryPrograms {
     let top = SourceLocation(file: path)
     if VaultedValues.isEncrypted(String(decoding: bytes.prefix(20), as: UTF8.self)) {
       return Diagnostic(
-        "\(path) is not read: ansible-vault has encrypted it as a whole",
-        reason: "if it lists hosts, they are missing",
-        remedy: "encrypt single values in it, or move its variables to group_vars/all/", at: top)
+        "cannot read \(path): the whole file is encrypted with ansible-vault",
+        reason: "any hosts that it lists would be missing from the inventory",
+        remedy: "encrypt individual values instead, or move its variables to group_vars/all/",
+        at: top)
     }
     guard isScript(bytes, path), !reader.isExecutable(path) else { return nil }
     return Diagnostic(
-      "\(path) is not run: it is not executable", reason: "if it lists hosts, they are missing",
-      remedy: "chmod +x \(shellQuoted(path)), or move it out of the folder", at: top)
+      "dynamic inventory script \(path) is not executable",
+      reason: "any hosts that it lists would be missing from the inventory",
+      remedy: "run chmod +x \(shellQuoted(path)), or move it out of the inventory directory",
+      at: top)
   }
 }
 
@@ -60,9 +63,9 @@ extension InventoryPrograms {
       guard let option = options?.entry("use_vars_plugins"), option.value.value == .bool(true)
       else { continue }
       throw Diagnostic(
-        "use_vars_plugins cannot be used here",
-        reason: "helix-infra reads group_vars and host_vars itself, to keep their secrets",
-        remedy: "remove it, and set the variables that the plugin needs in the hosts files",
+        "use_vars_plugins is not supported",
+        reason: "helix-infra reads group_vars and host_vars itself, to protect the secrets in them",
+        remedy: "remove it, and set the variables that the plugin needs in the inventory files",
         at: option.keyLocation)
     }
     return try reader.inventory(of: files)
@@ -136,7 +139,7 @@ extension InventoryPrograms {
   ) -> Diagnostic {
     guard problem.location?.file == answer.source else { return problem }
     var problem = problem
-    let origin = "it comes from \(files.joined(separator: " or "))"
+    let origin = "the value comes from \(files.joined(separator: " or "))"
     problem.place = .host(host, address: nil)
     problem.reason = problem.reason.map { "\($0); \(origin)" } ?? origin
     return problem

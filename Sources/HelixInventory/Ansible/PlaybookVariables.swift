@@ -89,9 +89,10 @@ extension Inventory {
       return entries.0?.value.value == entries.1?.value.value ? nil : entries.1 ?? entries.0
     }.first
     return Diagnostic(
-      "two playbooks reach \"\(host.name)\" in different ways",
-      reason: "their group_vars or host_vars differ, and one run logs in to a host in one way",
-      remedy: "move what differs to the inventory, or apply the playbooks one after the other",
+      "two playbooks have different connection settings for \"\(host.name)\"",
+      reason:
+        "their group_vars or host_vars differ, but a run uses one set of connection settings per host",
+      remedy: "move these settings to the inventory, or apply the playbooks separately",
       at: entry?.keyLocation ?? other.location)
   }
 }

@@ -91,9 +91,9 @@ struct VariableFiles {
     for shadowed in ranked.dropFirst() {
       problems.append(
         Diagnostic(
-          "\(root)/\(shadowed) is never read",
-          reason: "Ansible stops at \(root)/\(first), which is next to it",
-          remedy: "move one into the other", at: SourceLocation(file: "\(root)/\(shadowed)")))
+          "\(root)/\(shadowed) is ignored",
+          reason: "Ansible reads only the first match, \(root)/\(first)",
+          remedy: "merge the two", at: SourceLocation(file: "\(root)/\(shadowed)")))
     }
     return "\(root)/\(first)"
   }
@@ -160,8 +160,8 @@ struct VariableFiles {
     guard EncryptedVariables.isEncrypted(variables) else { return }
     problems.append(
       Diagnostic(
-        "\(path) is encrypted with SOPS, and its name does not say so",
-        reason: "hosts would get the ciphertext, with Ansible too",
+        "\(path) is encrypted with SOPS, but is not named like a SOPS file",
+        reason: "both helix-infra and Ansible would send the ciphertext to the hosts",
         remedy: "rename it to end with .sops.yaml", at: SourceLocation(file: path)))
   }
 
@@ -169,9 +169,9 @@ struct VariableFiles {
     let word = kind == "group_vars" ? "group" : "host"
     warnings.append(
       Diagnostic(
-        "\(count) files and folders in \(root)/ belong to no \(word)",
-        reason: "the first \(Self.maxWarnings) are named; the \(word)s may have other names now",
-        remedy: "name them after \(word)s in hosts.yaml, or remove them",
+        "\(count) files and directories in \(root)/ do not match any \(word)",
+        reason: "only the first \(Self.maxWarnings) are listed; the \(word)s may have been renamed",
+        remedy: "rename them to match \(word)s in hosts.yaml, or remove them",
         at: SourceLocation(file: root),
         severity: .warning))
   }
@@ -182,9 +182,10 @@ struct VariableFiles {
     let word = kind == "group_vars" ? "group" : "host"
     warnings.append(
       Diagnostic(
-        "\(path) belongs to no \(word)", reason: "no \(word) is named \"\(owner)\"",
+        "\(path) does not match any \(word)",
+        reason: "the inventory has no \(word) named \"\(owner)\"",
         remedy: correction(of: owner, among: known)
-          ?? "name it after a \(word) in hosts.yaml, or remove it",
+          ?? "rename it to match a \(word) in hosts.yaml, or remove it",
         at: SourceLocation(file: path), severity: .warning))
   }
 }
@@ -212,7 +213,7 @@ package enum VariableFile {
     if let mapping = document.mapping { return mapping }
     throw Diagnostics(
       Diagnostic(
-        "a file of variables must be a mapping, and this is \(document.value.typeName)",
+        "a variables file must be a mapping, not \(document.value.typeName)",
         remedy: "write each variable as \"name: value\"", at: document.location))
   }
 }

@@ -64,7 +64,8 @@ package final class VaultedValues: SecretStore {
     } catch {
       let line = error.all.first?.location.map { ", line \($0.line)" } ?? ""
       throw Diagnostic(
-        "the variables in \(file) cannot be read\(line)", reason: "its content is not shown",
+        "cannot parse the variables in \(file)\(line)",
+        reason: "details are hidden because the file contains secrets",
         remedy: "correct it: ansible-vault edit \(shellQuoted(file))", at: top)
     }
   }
@@ -93,8 +94,8 @@ extension VaultedValues {
   package func value(of name: SecretName) throws(Diagnostic) -> SecretValue {
     guard let file = name.vaultedFile, let content = try contents(of: file)[name] else {
       throw Diagnostic(
-        "there is no \(name.rawValue) any more", reason: "the file has changed in the meantime",
-        remedy: "run it again")
+        "the secret \(name.rawValue) no longer exists", reason: "its file changed during this run",
+        remedy: "run the command again")
     }
     switch content {
     case .encrypted(let text, let place):
@@ -103,8 +104,10 @@ extension VaultedValues {
       // Ansible fills templates in there, and not in values that are encrypted among others.
       guard !TemplatedNode.mayBeTemplate(text) else {
         throw Diagnostic(
-          "\(name.rawValue) has a template in it", reason: "only Ansible fills in what it decrypts",
-          remedy: "keep only its secret part in \(file), and write the template where it is used",
+          "the secret \(name.rawValue) contains a template",
+          reason: "only Ansible renders templates in vault-encrypted values",
+          remedy:
+            "keep only the secret value in \(file), and move the template to where the value is used",
           at: SourceLocation(file: file))
       }
       return SecretValue(text)
@@ -187,7 +190,7 @@ extension VaultedValues {
 
   private func decrypted(_ text: String, at place: SourceLocation) throws(Diagnostic) -> [UInt8] {
     guard let bytes = try reader.decrypted(text, at: place, toHide: false) else {
-      throw Diagnostic("\(place.file) is not decrypted by this command", at: place)
+      throw Diagnostic("this command does not decrypt \(place.file)", at: place)
     }
     return bytes
   }

@@ -44,10 +44,10 @@ struct YAMLInventory {
       default:
         draft.problems.append(
           Diagnostic(
-            "\"\(section.key)\" is not a key of a group",
-            reason: "Ansible ignores it and everything below it",
+            "unknown key \"\(section.key)\" in a group",
+            reason: "Ansible ignores it and everything under it",
             remedy: correction(of: section.key, among: Self.sections)
-              ?? "put hosts below \"hosts:\", groups below \"children:\"",
+              ?? "put hosts under \"hosts:\" and groups under \"children:\"",
             at: section.keyLocation))
       }
     }
@@ -124,7 +124,7 @@ struct YAMLInventory {
     _ node: YAMLNode, what: String, wants: String, example: String
   ) -> Diagnostic {
     Diagnostic(
-      "\(what) must be \(wants), and this is \(node.value.typeName)",
-      remedy: "write \"\(example)\", indented below it", at: node.location)
+      "\(what) must be \(wants), not \(node.value.typeName)",
+      remedy: "use indented lines such as \"\(example)\"", at: node.location)
   }
 }

@@ -92,7 +92,7 @@ struct CallParser {
     let known = module.parameters.flatMap { [$0.name] + $0.aliases }
     problems.add(
       Diagnostic(
-        "\"\(self.entry.key)\" has no argument \"\(entry.key)\" in this version",
+        "\"\(self.entry.key)\" does not support the argument \"\(entry.key)\"",
         reason: "ignoring it would change what the task does",
         remedy: suggestion(for: entry.key, among: known) ?? "remove it", at: entry.keyLocation
       ).delegated(UnsupportedArguments.has(entry.key, self.entry.key) ? .always : .never))
@@ -164,14 +164,14 @@ struct CallParser {
     case (nil, nil):
       problems.add(
         Diagnostic(
-          "\"\(entry.key)\" needs the argument \"\(Self.contentName)\" or \"\(file)\"",
+          "\"\(entry.key)\" requires the argument \"\(Self.contentName)\" or \"\(file)\"",
           remedy: "add one of them", at: entry.keyLocation))
       return false
     case (let content?, let source?):
       problems.add(
         Diagnostic(
           "\"\(Self.contentName)\" and \"\(file)\" are mutually exclusive",
-          remedy: "keep one of them", at: max(content.keyLocation, source.keyLocation)))
+          remedy: "remove one of them", at: max(content.keyLocation, source.keyLocation)))
       return false
     default: return true
     }
@@ -180,10 +180,10 @@ struct CallParser {
   private func twice(
     _ entry: Mapping.Entry, _ first: Mapping.Entry, _ parameter: ModuleSpec.Parameter
   ) -> Diagnostic {
-    let other = first.key == entry.key ? "it" : "\"\(first.key)\", another name for it,"
+    let other = first.key == entry.key ? "it" : "its alias \"\(first.key)\""
     return Diagnostic(
-      "the argument \"\(entry.key)\" is given twice",
-      reason: "\(other) is in line \(first.keyLocation.line) already",
-      remedy: "keep one of them", at: entry.keyLocation)
+      "the argument \"\(entry.key)\" is set twice",
+      reason: "\(other) is already set on line \(first.keyLocation.line)",
+      remedy: "remove one of them", at: entry.keyLocation)
   }
 }

@@ -27,9 +27,9 @@ struct Coercion {
       !parameter.choices.contains(text)
     else { return node }
     throw Diagnostic(
-      "\"\(parameter.name)\" of \"\(module)\" cannot be \"\(text)\"",
-      reason: "it can be: " + parameter.choices.joined(separator: ", "),
-      remedy: correction(of: text, among: parameter.choices) ?? "write one of these",
+      "argument \"\(parameter.name)\" of \"\(module)\" cannot be \"\(text)\"",
+      reason: "valid values: " + parameter.choices.joined(separator: ", "),
+      remedy: correction(of: text, among: parameter.choices) ?? "use one of these values",
       at: node.location
     ).delegated(
       UnsupportedArguments.has(text, in: parameter.name, of: module) ? .always : .never)
@@ -62,22 +62,22 @@ struct Coercion {
       let text = node.value.templateText
       guard let written = node.written, written != text else { return text }
       throw Diagnostic(
-        "\"\(written)\" would become \(text)", reason: "YAML reads it as a number",
-        remedy: "put it in quotes", at: node.location)
+        "\"\(written)\" would be converted to \(text)", reason: "YAML reads it as a number",
+        remedy: "quote the value", at: node.location)
     case .bool:
       let text = node.value.templateText
       guard node.written != nil else {
         throw Diagnostic(
-          "\"\(parameter.name)\" is text, and this expression gives \(text)",
-          reason: "it is not clear how to write a boolean: True, true or yes",
-          remedy: "write what is meant, for example {{ … | string }} or {{ … | string | lower }}",
+          "\"\(parameter.name)\" must be a string, but this expression returns \(text)",
+          reason: "the conversion is ambiguous: a boolean could become True, true or yes",
+          remedy: "convert it explicitly, for example {{ … | string }} or {{ … | string | lower }}",
           at: node.location)
       }
       throw Diagnostic(
-        "\"\(node.written ?? "")\" would become \"\(text)\"",
-        reason: "YAML reads it as true or false, and \"\(parameter.name)\" is text",
-        remedy: "put it in quotes", at: node.location)
-    default: throw wrong(node, wanted: "text")
+        "\"\(node.written ?? "")\" would be converted to \"\(text)\"",
+        reason: "YAML reads it as a boolean, but \"\(parameter.name)\" must be a string",
+        remedy: "quote the value", at: node.location)
+    default: throw wrong(node, wanted: "a string")
     }
   }
 
@@ -88,7 +88,7 @@ struct Coercion {
       if let number = Int(text) { return number }
     default: break
     }
-    throw wrong(node, wanted: "a whole number")
+    throw wrong(node, wanted: "an integer")
   }
 
   private func list(of node: YAMLNode) throws(Diagnostic) -> [YAMLNode] {
@@ -104,19 +104,20 @@ struct Coercion {
 
   private func mayNotHold(_ name: SecretName, at place: SourceLocation) -> Diagnostic {
     Diagnostic(
-      "\"\(parameter.name)\" of \"\(module)\" cannot hold the secret \(name.rawValue)",
-      reason: "plans show it, and hosts get it as the argument of a command",
-      remedy: "write the secret into a file with copy or template, and name the file here",
+      "argument \"\(parameter.name)\" of \"\(module)\" cannot contain the secret \(name.rawValue)",
+      reason: "this argument is shown in plans and passed to the host on a command line",
+      remedy: "write the secret to a file with copy or template, and use that file's path here",
       at: place
     ).delegated(name.isVaulted ? .always : .never)
   }
 
   private func wrong(_ node: YAMLNode, wanted: String) -> Diagnostic {
     Diagnostic(
-      "\"\(parameter.name)\" of \"\(module)\" must be \(wanted)",
-      reason: "it is \(node.text.map { "\"\($0)\"" } ?? node.value.typeName)",
-      remedy: wanted == "text" && node.text == nil
-        ? "write text; to_json converts a list or mapping" : "write \(wanted)", at: node.location
+      "argument \"\(parameter.name)\" of \"\(module)\" must be \(wanted)",
+      reason: "the value is \(node.text.map { "\"\($0)\"" } ?? node.value.typeName)",
+      remedy: wanted == "a string" && node.text == nil
+        ? "use a string, or convert a list or mapping with to_json" : "set it to \(wanted)",
+      at: node.location
     ).delegated(node.value.secrets.contains(where: \.isVaulted) ? .always : .never)
   }
 }
@@ -165,10 +166,10 @@ enum FileMode {
     default: break
     }
     throw Diagnostic(
-      "\"\(node.written ?? node.value.templateText)\" is not a file mode",
+      "invalid file mode \"\(node.written ?? node.value.templateText)\"",
       remedy: node.text == "preserve"
-        ? "write the mode that the file has here, for example \"0755\" for a script"
-        : "write \(name) as \"0644\"", at: node.location
+        ? "set the source file's mode explicitly, for example \"0755\" for a script"
+        : "set \(name) to a quoted octal value such as \"0644\"", at: node.location
     ).delegated(node.text == "preserve" ? .always : .never)
   }
 
@@ -209,6 +210,6 @@ enum FileMode {
     Diagnostic(
       "\"\(written)\" is a decimal number, not the mode 0\(written)",
       reason: "YAML reads only numbers that begin with 0 as octal",
-      remedy: "write \"0\(written)\", in quotes", at: place)
+      remedy: "use \"0\(written)\", including the quotes", at: place)
   }
 }

@@ -115,16 +115,17 @@ struct ModuleCall {
     if case .sensitive = result.value { return YAMLNode(result.value, at: place) }
     guard let text = result.value.written else {
       throw Diagnostic(
-        "this template writes a list or mapping with secrets in it",
-        reason: "how Python writes a text depends on what it holds",
-        remedy: "pass it through to_json", at: place)
+        "cannot render a list or mapping that contains secrets",
+        reason:
+          "Python's quoting of a string depends on its value, and secret values are unknown at plan time",
+        remedy: "add the to_json filter", at: place)
     }
     return YAMLNode(.text(text.plain ?? ""), at: place)
   }
 
   func missing(_ parameter: ModuleSpec.Parameter) -> Diagnostic {
     Diagnostic(
-      "\"\(writtenName)\" needs the argument \"\(parameter.name)\"",
+      "\"\(writtenName)\" requires the argument \"\(parameter.name)\"",
       remedy: "add \(parameter.name)",
       at: location
     ).delegated(UnsupportedArguments.isOptional(parameter.name, writtenName) ? .always : .never)

@@ -66,8 +66,9 @@ final class SourceFiles {
   ) throws(Diagnostic) -> [CopySource.Item] {
     guard depth < Self.maxDepth else {
       throw Diagnostic(
-        "folders are nested too deeply", reason: "a link may lead back to a folder above it",
-        remedy: "remove that link; \(Self.maxDepth) levels of folders are copied")
+        "directories are nested too deeply",
+        reason: "a symbolic link may point to one of its parent directories",
+        remedy: "remove that link; at most \(Self.maxDepth) directory levels are copied")
     }
     var items: [CopySource.Item] = []
     if !name.isEmpty { items.append(.init(name: String(name.dropLast()), content: .folder)) }
@@ -125,7 +126,7 @@ final class SourceFiles {
     for candidate in candidates {
       guard try !isFolder(candidate) else {
         throw Diagnostic(
-          "\"\(candidate)\" is a folder", remedy: "name a file in it", at: place)
+          "\"\(candidate)\" is a directory", remedy: "specify a file in it", at: place)
       }
       do throws(Diagnostic) {
         if let text = try text(of: candidate) { return (candidate, text) }
@@ -158,10 +159,10 @@ final class SourceFiles {
   ) -> Diagnostic {
     let near = names(in: FilePath.folder(of: candidates[0]))
     return Diagnostic(
-      "there is no file \"\(path)\"",
+      "file \"\(path)\" does not exist",
       reason: "looked for " + candidates.joined(separator: " and "),
       remedy: correction(of: FilePath.name(of: path), among: near)
-        ?? "write the file, or correct the path", at: place
+        ?? "create the file, or correct the path", at: place
     ).delegated(path.hasPrefix("~") || path.contains("$") ? .always : .never)
   }
 }

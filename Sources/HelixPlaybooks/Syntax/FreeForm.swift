@@ -37,15 +37,16 @@ package struct FreeForm {
       guard let sign = word.first(where: { scalars[$0] == "=" }), sign > word.lowerBound else {
         problems.append(
           Diagnostic(
-            "\"\(slice(word))\" is no \(noun)", reason: "\(noun)s in one line are name=value",
-            remedy: "write name=value, or \(otherForm)", at: place(word)))
+            "invalid \(noun) \"\(slice(word))\"",
+            reason: "inline \(noun)s must have the form name=value",
+            remedy: "use name=value, or \(otherForm)", at: place(word)))
         continue
       }
       if let backslash = word.first(where: isEscape) {
         problems.append(
           Diagnostic(
-            "this backslash is not allowed in \(noun)s of one line",
-            reason: "Ansible would read it as an escape", remedy: "write \(otherForm)",
+            "this backslash is not allowed in inline \(noun)s",
+            reason: "Ansible would read it as an escape sequence", remedy: "use \(otherForm)",
             at: place(backslash..<backslash + 1)))
         continue
       }
@@ -98,7 +99,7 @@ package struct FreeForm {
 
   private func neverClosed(_ quote: Int) -> Diagnostic {
     Diagnostic(
-      "this quote is never closed", remedy: "close it, or write \(otherForm)",
+      "unclosed quotation mark", remedy: "add the closing quotation mark, or use \(otherForm)",
       at: place(quote..<quote + 1))
   }
 

@@ -23,8 +23,8 @@ struct KeywordReader {
     if let flag = Coercion.boolean(node.value) { return flag }
     problems.add(
       Diagnostic(
-        "\"\(key)\" must be true or false", reason: "it is \(node.value.typeName)",
-        remedy: "write true or false", at: node.location))
+        "\"\(key)\" must be true or false", reason: "the value is \(node.value.typeName)",
+        remedy: "set it to true or false", at: node.location))
     return nil
   }
 
@@ -32,8 +32,8 @@ struct KeywordReader {
     guard let node = mapping[key], node.text != only else { return }
     problems.add(
       Diagnostic(
-        "\"\(key)\" can only be \"\(only)\" in this version",
-        remedy: "write \(only), or remove the key", at: node.location
+        "\"\(key)\" supports only the value \"\(only)\"",
+        remedy: "set it to \(only), or remove the key", at: node.location
       ).delegated())
   }
 
@@ -45,8 +45,8 @@ struct KeywordReader {
       guard let text = text(of: element), !TemplatedNode.mayBeTemplate(text) else {
         problems.add(
           Diagnostic(
-            "a tag must be plain text", reason: "it is \(Self.word(for: element))",
-            remedy: "write the tag itself", at: element.location))
+            "a tag must be a literal string", reason: "the value is \(Self.word(for: element))",
+            remedy: "use the tag's name", at: element.location))
         continue
       }
       tags.formUnion(Coercion.separated(text))
@@ -102,8 +102,8 @@ struct KeywordReader {
 
   static func wrongType(of key: String, _ node: YAMLNode, wanted: String) -> Diagnostic {
     Diagnostic(
-      "\"\(key)\" must be \(wanted)", reason: "it is \(node.value.typeName)",
-      remedy: "write \(wanted)", at: node.location
+      "\"\(key)\" must be \(wanted)", reason: "the value is \(node.value.typeName)",
+      remedy: "set it to \(wanted)", at: node.location
     ).delegated(node.value.secrets.contains(where: \.isVaulted) ? .always : .never)
   }
 
@@ -119,15 +119,15 @@ struct KeywordReader {
 
   private static func reservedName(_ entry: Mapping.Entry) -> Diagnostic {
     Diagnostic(
-      "\"\(entry.key)\" is a magic variable",
-      reason: "Ansible lets playbooks override some of these, which is confusing",
-      remedy: "choose another name", at: entry.keyLocation)
+      "\"\(entry.key)\" is reserved for an Ansible magic variable",
+      reason: "overriding magic variables is not supported, although Ansible allows it for some",
+      remedy: "rename the variable", at: entry.keyLocation)
   }
 
   private static func badName(_ entry: Mapping.Entry) -> Diagnostic {
     Diagnostic(
-      "\"\(entry.key)\" cannot be the name of a variable",
-      reason: "templates could not name it: names have letters, digits and underscores",
-      remedy: "choose another name", at: entry.keyLocation)
+      "invalid variable name \"\(entry.key)\"",
+      reason: "templates can refer only to names that consist of letters, digits and underscores",
+      remedy: "rename the variable", at: entry.keyLocation)
   }
 }

@@ -61,7 +61,7 @@ struct PlayParser {
     problems.add(
       Diagnostic(
         "\"any_errors_fatal: true\" is not supported in native plays",
-        reason: "a failed step stops only its dependent steps", remedy: "remove it",
+        reason: "a failed step stops only the steps that depend on it", remedy: "remove it",
         at: entry.keyLocation
       ).delegated())
   }
@@ -86,8 +86,8 @@ struct PlayParser {
     guard let name = nameNode.text else {
       problems.add(
         Diagnostic(
-          "a role needs a name", reason: "this is \(nameNode.value.typeName)",
-          remedy: "write its name, or \"role:\" and its name", at: nameNode.location))
+          "a role name must be a string", reason: "the value is \(nameNode.value.typeName)",
+          remedy: "specify the role as NAME or \"role: NAME\"", at: nameNode.location))
       return nil
     }
     guard let role = context.catalogue.role(name) else {
@@ -107,9 +107,10 @@ struct PlayParser {
   private func unknownRole(_ name: String, at place: SourceLocation) -> Diagnostic {
     let known = context.catalogue.roles.map(\.name)
     let unknown = Diagnostic(
-      "no role is named \"\(name)\"",
-      reason: "this version of helix-infra has only built-in roles, none made of tasks",
-      remedy: suggestion(for: name, among: known) ?? "write its tasks into the play", at: place)
+      "unknown role \"\(name)\"",
+      reason: "native plays support only built-in roles",
+      remedy: suggestion(for: name, among: known) ?? "move the role's tasks into the play",
+      at: place)
     return unknown.delegated(name.hasPrefix("helix.infra.") ? .never : .always)
   }
 }

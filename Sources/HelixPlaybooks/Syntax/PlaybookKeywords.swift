@@ -14,7 +14,7 @@ struct PlaybookKeywords {
     guard others.contains(entry.key) || entry.key.hasPrefix("with_") else { return unknown(entry) }
     return Diagnostic(
       "\"\(entry.key)\" is not supported in native plays",
-      reason: "ignoring it would change what \(owner) does",
+      reason: "ignoring it would change the behavior of \(owner)",
       remedy: Self.remedies[entry.key] ?? "remove it, or run this playbook with ansible-playbook",
       at: entry.keyLocation
     ).delegated()
@@ -22,7 +22,7 @@ struct PlaybookKeywords {
 
   func unknown(_ entry: Mapping.Entry) -> Diagnostic {
     Diagnostic(
-      "\(owner) has no key \"\(entry.key)\"",
+      "unknown key \"\(entry.key)\" in \(owner)",
       remedy: suggestion(for: entry.key, among: supported.union(others)) ?? "remove it",
       at: entry.keyLocation)
   }
@@ -81,18 +81,19 @@ extension PlaybookKeywords {
   ]
 
   private static let remedies: [String: String] = [
-    "block": "write the tasks one after the other",
+    "block": "move the tasks out of the block",
     "connection": "set ansible_connection in the inventory",
     "handlers": "remove them, and set the state of each service in a task",
-    "include_tasks": "write the tasks here",
-    "import_tasks": "write the tasks here",
+    "include_tasks": "move the tasks into this play",
+    "import_tasks": "move the tasks into this play",
     "notify": "remove it, and set the state of the service in a task",
     "port": "set ansible_port in the inventory",
     "register": "remove it, and every use of the variable",
     "remote_user": "set ansible_user in the inventory",
     "vars_prompt": "pass the values with -e",
     "when": "select the hosts with the play's hosts:",
-    "with_dict": "write the elements as a list under loop",
-    "max_fail_percentage": "remove it: a failed step already stops only its dependent steps",
+    "with_dict": "use loop with a list",
+    "max_fail_percentage":
+      "remove it: a failed step already stops only the steps that depend on it",
   ]
 }

@@ -109,8 +109,8 @@ struct PlaybookLoader {
     guard let mapping = node.mapping else {
       problems.add(
         Diagnostic(
-          "a play must be a mapping", reason: "it is \(node.value.typeName)",
-          remedy: "begin it with \"- hosts:\" or \"- import_playbook:\"", at: node.location))
+          "a play must be a mapping", reason: "the value is \(node.value.typeName)",
+          remedy: "start the play with \"- hosts:\" or \"- import_playbook:\"", at: node.location))
       return []
     }
     let keys = ["import_playbook", "ansible.builtin.import_playbook"]
@@ -152,7 +152,7 @@ struct PlaybookLoader {
     guard isKnown(name, as: target) else {
       unknown =
         unknown
-        ?? Diagnostic("only Ansible can follow this import", at: imported.location).delegated()
+        ?? Diagnostic("only Ansible can resolve this import", at: imported.location).delegated()
       return [entry(mapping, at: imported.location, in: path, inherited)]
     }
     return plays(of: target, namedAt: imported.location, inheriting: inherited)
@@ -175,21 +175,23 @@ struct PlaybookLoader {
     let start = chain.firstIndex(of: path) ?? 0
     return Diagnostic(
       "the playbook \"\(path)\" imports itself",
-      reason: (chain[start...] + [path]).joined(separator: " → "), remedy: "remove one import",
+      reason: (chain[start...] + [path]).joined(separator: " → "),
+      remedy: "remove one of these imports",
       at: place.map(Diagnostic.Place.source))
   }
 
   private func tooDeep(at place: SourceLocation?) -> Diagnostic {
     Diagnostic(
-      "playbooks import each other too deeply",
-      reason: "\(Self.maxDepth) levels of imports are read",
-      remedy: "import them side by side", at: place.map(Diagnostic.Place.source))
+      "playbook imports are nested too deeply",
+      reason: "the limit is \(Self.maxDepth) levels",
+      remedy: "import the playbooks from the top-level playbook",
+      at: place.map(Diagnostic.Place.source))
   }
 
   private func tooMany(at place: SourceLocation?) -> Diagnostic {
     Diagnostic(
       "too many playbooks are imported",
-      reason: "\(Self.maxPlaybooks) are read; one that is imported twice counts twice",
+      reason: "the limit is \(Self.maxPlaybooks), including repeated imports",
       remedy: "import each playbook once", at: place.map(Diagnostic.Place.source))
   }
 
@@ -198,9 +200,9 @@ struct PlaybookLoader {
     let names = context.sources.names(in: folder)
     let nearest = nearestName(to: FilePath.name(of: path), among: names)
     return Diagnostic(
-      "there is no playbook \"\(path)\"",
+      "playbook \"\(path)\" does not exist",
       remedy: nearest.map { "did you mean \"\(FilePath.joined(folder, $0))\"?" }
-        ?? "correct the path, or write the playbook", at: place.map(Diagnostic.Place.source))
+        ?? "correct the path, or create the playbook", at: place.map(Diagnostic.Place.source))
   }
 
   private func folderNamed(_ path: String, at place: SourceLocation?) -> Diagnostic {
@@ -209,16 +211,16 @@ struct PlaybookLoader {
     }
     let first = names.contains("site.yaml") ? "site.yaml" : names.first
     return Diagnostic(
-      "\"\(path)\" is a folder, not a playbook",
-      remedy: first.map { "name a file in it, for example \(FilePath.joined(path, $0))" }
-        ?? "name a playbook", at: place.map(Diagnostic.Place.source))
+      "\"\(path)\" is a directory, not a playbook",
+      remedy: first.map { "specify a file in it, for example \(FilePath.joined(path, $0))" }
+        ?? "specify a playbook file", at: place.map(Diagnostic.Place.source))
   }
 
   private func noPlays(in path: String, _ root: YAMLNode?) -> Diagnostic {
     Diagnostic(
-      "\"\(path)\" holds no plays",
-      reason: root.map { "a playbook is a list of plays, this is \($0.value.typeName)" },
-      remedy: "begin with \"- hosts:\" or \"- import_playbook:\"",
+      "\"\(path)\" contains no plays",
+      reason: root.map { "a playbook must be a list of plays, not \($0.value.typeName)" },
+      remedy: "start the file with \"- hosts:\" or \"- import_playbook:\"",
       at: root?.location ?? SourceLocation(file: path))
   }
 }

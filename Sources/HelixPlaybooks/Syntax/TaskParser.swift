@@ -15,8 +15,8 @@ struct TaskParser {
     guard let mapping = node.mapping else {
       context.problems.add(
         Diagnostic(
-          "a task must be a mapping", reason: "it is \(node.value.typeName)",
-          remedy: "write a module and its arguments", at: node.location))
+          "a task must be a mapping", reason: "the value is \(node.value.typeName)",
+          remedy: "specify a module and its arguments", at: node.location))
       return nil
     }
     self.mapping = mapping
@@ -99,20 +99,20 @@ struct TaskParser {
     let isTypingMistake = near != nil || nearest != nil && entry.key.hasPrefix("ansible.builtin.")
     let remedy =
       nearest.map { "did you mean \"\($0)\"?" }
-      ?? "known: "
+      ?? "use a supported module: "
       + context.catalogue.modules.compactMap(\.names.first).sorted()
       .joined(separator: ", ")
     return Diagnostic(
-      "no module is named \"\(entry.key)\"",
-      reason: "this version of helix-infra supports only modules whose changes it can show",
+      "unknown module \"\(entry.key)\"",
+      reason: "native plays support only modules whose changes can be shown in a plan",
       remedy: remedy, at: entry.keyLocation
     ).delegated(isTypingMistake ? .never : .always)
   }
 
   private func twoModules(_ first: Mapping.Entry, _ second: Mapping.Entry) -> Diagnostic {
     Diagnostic(
-      "a task has one module, this is the second",
-      reason: "\"\(first.key)\" is in line \(first.keyLocation.line) already",
+      "a task can have only one module",
+      reason: "\"\(first.key)\" is already used on line \(first.keyLocation.line)",
       remedy: "split it into two tasks", at: second.keyLocation)
   }
 
@@ -124,7 +124,7 @@ struct TaskParser {
       if let control = mapping.entry("loop_control") {
         problems.add(
           Diagnostic(
-            "\"loop_control\" has no loop to control", remedy: "add \"loop:\", or remove it",
+            "\"loop_control\" requires a loop", remedy: "add \"loop:\", or remove it",
             at: control.keyLocation))
       }
       return nil
@@ -132,7 +132,7 @@ struct TaskParser {
     if entry.key == "loop", let other = mapping.entry("with_items") {
       problems.add(
         Diagnostic(
-          "a task has one loop, this is the second", remedy: "keep one of them",
+          "a task can have only one loop", remedy: "remove one of them",
           at: other.keyLocation))
     }
     guard let elements = context.template(entry.value) else { return nil }
@@ -157,7 +157,7 @@ struct TaskParser {
     }
     if let variable = control["loop_var"], variable.text == nil {
       problems.add(
-        KeywordReader.wrongType(of: "loop_var", variable, wanted: "the name of a variable"))
+        KeywordReader.wrongType(of: "loop_var", variable, wanted: "a variable name"))
     }
     return control
   }

@@ -32,18 +32,20 @@ enum UnsupportedModules {
   }
 
   static func reason(for name: String) -> String {
-    if imports.contains(name) { return "a play's tasks must be in the play itself" }
-    if states.contains(name) { return "it is not implemented yet, so its changes cannot be shown" }
-    return "it runs an action instead of describing a state, and a plan could not show it"
+    if imports.contains(name) { return "a native play must list its tasks inline" }
+    if states.contains(name) {
+      return "helix-infra does not implement it yet, so a plan cannot show its changes"
+    }
+    return "it runs an action instead of declaring a state, so a plan cannot show its changes"
   }
 
   static func remedy(for name: String) -> String {
     switch name {
     case "package", "dnf", "yum": "use ansible.builtin.apt"
     case "lineinfile", "blockinfile", "replace", "ini_file", "get_url":
-      "write the whole file with ansible.builtin.copy or ansible.builtin.template"
-    case _ where imports.contains(name): "write the tasks here"
-    default: "use a module that describes a state, or run it with ansible-playbook"
+      "manage the whole file with ansible.builtin.copy or ansible.builtin.template"
+    case _ where imports.contains(name): "move the tasks into this play"
+    default: "use a declarative module, or run the play with ansible-playbook"
     }
   }
 }

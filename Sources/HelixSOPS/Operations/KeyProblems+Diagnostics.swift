@@ -6,20 +6,20 @@ extension MetadataProblem {
     let place = SourceLocation.start(of: file)
     return switch self {
     case .notFields:
-      Diagnostic("the sops block is not a list of fields", at: place)
+      Diagnostic("the sops block must be a mapping", at: place)
     case .field(let name):
       Diagnostic(
-        "the sops block's \(name) is missing or invalid",
-        remedy: "restore the block from before it was changed", at: place)
+        "\(name) in the sops block is missing or invalid",
+        remedy: "restore the sops block from git or a backup", at: place)
     case .severalRules(let names):
       Diagnostic(
-        "the sops block has more than one rule: \(names.joined(separator: ", "))",
-        reason: "it is then ambiguous which values are encrypted",
-        remedy: "restore the block from before it was changed", at: place)
+        "the sops block has more than one encryption rule: \(names.joined(separator: ", "))",
+        reason: "only one rule can select the values to encrypt",
+        remedy: "restore the sops block from git or a backup", at: place)
     case .noKeys:
       Diagnostic(
         "the sops block has no keys to decrypt the file",
-        remedy: "restore the block from before it was changed", at: place)
+        remedy: "restore the sops block from git or a backup", at: place)
     }
   }
 }
@@ -34,8 +34,8 @@ extension DataKeyProblem {
     }
     let summary =
       attempts.count > 1
-      ? "\(found) of the \(needed) key groups that the file needs can be decrypted here"
-      : "no available key decrypts the file"
+      ? "cannot decrypt the file: \(found) of the \(needed) required key groups can be decrypted"
+      : "cannot decrypt the file with any available key"
     return Diagnostic(
       summary, reason: lines.joined(separator: "; "),
       remedy: "provide the identity of one of these recipients, for example with SOPS_AGE_KEY_FILE",
@@ -53,15 +53,15 @@ extension MasterKey {
 extension MasterKeyAttempt.Outcome {
   var message: String {
     switch self {
-    case .opened: "opened"
+    case .opened: "decrypted"
     case .notNeeded: "not tried"
     case .noIdentity: "no matching identity"
     case .age(let problem): problem.reason
-    case .noProgram: "gpg is not used"
+    case .noProgram: "gpg is not available"
     case .pgp(let problem): problem.message
     case .remote: "cloud KMS and Vault are not supported"
-    case .empty: "the file holds no key for it"
-    case .noDataKey: "it does not decrypt to a data key"
+    case .empty: "the file has no encrypted data key for this recipient"
+    case .noDataKey: "the decrypted value is not a valid data key"
     }
   }
 }
@@ -69,11 +69,12 @@ extension MasterKeyAttempt.Outcome {
 extension PGPProblem {
   var message: String {
     switch self {
-    case .cannotStart(let program): "\(program) cannot be started"
+    case .cannotStart(let program): "cannot start \(program)"
     case .failed(let status, let lines):
-      "gpg exited with \(status)" + (lines.isEmpty ? "" : ": " + lines.joined(separator: " / "))
-    case .notFingerprint: "it is not a fingerprint of 16 or more hexadecimal digits"
-    case .tooLong: "the message is too long to hold a data key"
+      "gpg exited with status \(status)"
+        + (lines.isEmpty ? "" : ": " + lines.joined(separator: " / "))
+    case .notFingerprint: "a fingerprint must have at least 16 hexadecimal digits"
+    case .tooLong: "the PGP message is too long to be a data key"
     }
   }
 }
@@ -83,7 +84,7 @@ extension WrapProblem {
     let place = SourceLocation.start(of: file)
     func cannot(_ key: MasterKey, _ reason: String, _ remedy: String) -> Diagnostic {
       Diagnostic(
-        "the data key cannot be wrapped for \(key.kind) \(key.shortName)", reason: reason,
+        "cannot encrypt the data key for \(key.kind) \(key.shortName)", reason: reason,
         remedy: remedy, at: place)
     }
     return switch self {
@@ -93,16 +94,16 @@ extension WrapProblem {
     case .noProgram(let key): cannot(key, "gpg is not available", "install gpg")
     case .remote(let key):
       cannot(
-        key, "only the cloud KMS or Vault that holds it can do that",
-        "do this with sops, or remove the key from the rule and from the file")
+        key, "cloud KMS and Vault keys are not supported",
+        "use sops instead, or remove the key from the rule and from the file")
     case .noKeys:
       Diagnostic(
         "there is no recipient to encrypt the file for",
         reason: "a file, and each of its key groups, needs at least one key",
-        remedy: "name a recipient with --age or in .sops.yaml", at: place)
+        remedy: "specify a recipient with --age or in .sops.yaml", at: place)
     case .threshold(let threshold, let groups):
       Diagnostic(
-        "a threshold of \(threshold) is not possible with \(groups) key groups",
+        "invalid shamir_threshold \(threshold) for \(groups) key groups",
         remedy: "set shamir_threshold to at least 2 and at most the number of groups", at: place)
     }
   }

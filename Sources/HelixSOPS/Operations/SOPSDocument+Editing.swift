@@ -35,9 +35,9 @@ extension SOPSDocument {
     {
       throw .obstacles([
         Diagnostic(
-          "dotenv cannot hold this value",
-          reason: "it has a backslash and an n, which there mean"
-            + " the end of a line", remedy: "keep it in a YAML file")
+          "cannot store this value in a dotenv file",
+          reason: "it contains \\n, which dotenv reads as"
+            + " a line break", remedy: "store it in a YAML file")
       ])
     }
     let below = leaves.indices.filter { index in

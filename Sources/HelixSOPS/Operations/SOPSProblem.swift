@@ -80,51 +80,55 @@ extension SOPSProblem {
       ]
     case .macMissing(let file):
       about(
-        file, "the file has no MAC", reason: "without it, removed or added values go unnoticed",
-        remedy: "restore the file from before it was edited by hand")
+        file, "the file has no MAC",
+        reason: "without a MAC, added or removed values cannot be detected",
+        remedy: "restore the file from git or a backup")
     case .macNotAuthentic(let file):
       about(
         file, "the file's MAC does not match its data key and lastmodified",
         reason: "lastmodified or mac was changed by hand or by a merge",
-        remedy: "take the whole file from one side of the merge, and edit it with secrets edit")
+        remedy:
+          "take the whole file from one side of the merge, and edit it with helix-infra secrets edit"
+      )
     case .macMismatch(let file):
       about(
         file, "the values do not match the file's MAC",
         reason: "a value was changed, removed, added or moved without SOPS",
-        remedy: "restore the file from before that, and edit it with secrets edit")
+        remedy: "restore the file from git, and edit it with helix-infra secrets edit")
     case .empty(let file):
       about(file, "the file is empty", reason: "there is nothing to encrypt")
     case .notEncrypted(let file):
       about(
         file, "the file is not encrypted with SOPS", reason: "it has no sops block",
-        remedy: "encrypt it with secrets encrypt")
+        remedy: "encrypt it with helix-infra secrets encrypt")
     case .truncated(let file):
       about(
-        file, "the file has encrypted values and no sops block",
-        reason: "the block at its end holds the keys that open them: it was cut off",
+        file, "the file has encrypted values but no sops block",
+        reason: "the file was probably truncated; the sops block at its end contains the data key",
         remedy: "restore the whole file from git or a backup")
     case .alreadyEncrypted(let file):
       about(
-        file, "the file is encrypted already", reason: "it has a sops block",
-        remedy: "change it with secrets edit or secrets set")
+        file, "the file is already encrypted", reason: "it has a sops block",
+        remedy: "change it with helix-infra secrets edit or helix-infra secrets set")
     case .nothingSelected(let rule, let file):
       about(
         file, "nothing in the file would be encrypted",
-        reason: "\(rule.fieldName) \"\(rule.text)\" matches no value that is not empty",
+        reason: "\(rule.fieldName) \"\(rule.text)\" does not select any non-empty value",
         remedy: "correct the rule, or leave the file as plain text")
     case .noSuchPlace(let steps, let file):
       about(
-        file, "the file has no \(steps.sopsPath)",
-        reason: "a key of the path is missing, or has no such entry",
-        remedy: "show the file: helix-infra secrets decrypt")
+        file, "\(steps.sopsPath) does not exist in the file",
+        reason: "a key or list index in the path was not found",
+        remedy: "view the file: helix-infra secrets decrypt \(shellQuoted(file))")
     case .notOneValue(let steps, let file):
       about(
-        file, "\(steps.sopsPath) holds several values", reason: "only a single one can be set",
-        remedy: "write the path of one value")
+        file, "\(steps.sopsPath) contains multiple values",
+        reason: "only a single value can be set",
+        remedy: "specify the path of a single value")
     case .roundTripFailed(let file):
       about(
-        file, "the new text would not read back correctly",
-        reason: "the file's text has a form that cannot be changed in place, so nothing was written"
+        file, "the edited file failed verification and was not written",
+        reason: "the file uses formatting that cannot be edited in place"
       )
     }
   }
@@ -144,21 +148,21 @@ extension ValueProblem {
       switch self {
       case .notEncrypted, .notText:
         (
-          "the file's rule says it is encrypted, but it is in plain text",
-          "remove it and add it with secrets set; anyone who saw the file saw the value"
+          "the file's encryption rule selects it, but it is in plain text",
+          "remove it, add it again with helix-infra secrets set, and treat the value as exposed"
         )
       case .notAuthentic:
         (
-          "it was changed, or moved here from another key or another file",
-          "restore the value from before that, or set it again with secrets set"
+          "it was modified, or moved from another key or another file",
+          "restore the value from git, or set it again with helix-infra secrets set"
         )
       case .unknownType(let type):
-        ("it says it is of type \"\(type)\", which is unknown", "open it with a newer version")
+        ("it has the unknown type \"\(type)\"", "use a newer version of helix-infra")
       case .wrongContent(let type):
-        ("it decrypts, but not to a value of type \(type)", "set it again with secrets set")
+        ("the decrypted value is not of type \(type)", "set it again with helix-infra secrets set")
       }
     return Diagnostic(
-      "the value at \(path) cannot be decrypted", reason: reason, remedy: remedy,
+      "cannot decrypt the value at \(path)", reason: reason, remedy: remedy,
       at: place.location)
   }
 }

@@ -18,9 +18,9 @@ extension SOPSConfigReader {
     guard let fields = entries(node, of: "a rule") else { return nil }
     for field in fields where !Self.known.contains(field.key) {
       warn(
-        "\"\(field.key)\" has no effect", reason: "SOPS has no such key in a rule",
+        "\"\(field.key)\" has no effect", reason: "SOPS ignores unknown keys in a creation rule",
         remedy: nearestName(to: field.key, among: Self.known).map { "did you mean \"\($0)\"?" }
-          ?? "remove it, or move it to the top of the file", at: field.place)
+          ?? "remove it, or move it to the top level of the file", at: field.place)
     }
     let keys = keyGroups(of: fields)
     var pattern: RE2Pattern?
@@ -47,7 +47,7 @@ extension SOPSConfigReader {
     } catch {
       refuse(
         error.diagnostic(
-          in: field.key, danger: "SOPS stops at this rule, for every file that gets here",
+          in: field.key, danger: "SOPS fails for every file that no earlier rule matches",
           at: field.value.location))
       return nil
     }
@@ -70,7 +70,7 @@ extension SOPSConfigReader {
     for other in found.dropFirst() {
       refuse(
         "\"\(other.field.key)\" cannot be used with \"\(found[0].field.key)\"",
-        reason: "a file has one rule for what is encrypted", remedy: "keep one of them",
+        reason: "only one setting can select the values to encrypt", remedy: "remove one of them",
         at: other.field.place)
     }
     return found.first?.rule
@@ -80,15 +80,17 @@ extension SOPSConfigReader {
     guard let number = number(field), number > 0 else { return nil }
     guard groups > 1 else {
       warn(
-        "\"shamir_threshold\" has no effect", reason: "the rule has one group of keys",
-        remedy: "write several key_groups, or remove it", at: field.place)
+        "\"shamir_threshold\" has no effect", reason: "the rule has only one key group",
+        remedy: "define at least two key_groups, or remove it", at: field.place)
       return number
     }
     if number < 2 || number > groups {
       refuse(
-        "\(number) of \(groups) key groups is not possible",
-        reason: "a data key is split into a share for each group, of which at least two are needed",
-        remedy: groups == 2 ? "write 2" : "write a number from 2 to \(groups)", at: field.value)
+        "invalid shamir_threshold \(number) for \(groups) key groups",
+        reason:
+          "the data key has one share per group, so the threshold must be between 2 and the number of groups",
+        remedy: groups == 2 ? "set it to 2" : "set it to a number from 2 to \(groups)",
+        at: field.value)
     }
     return number
   }
@@ -120,7 +122,9 @@ extension SOPSConfigReader {
     let flat = fields.filter { field in Self.flatKeys.contains { $0.0 == field.key } }
     if let field = fields.first(where: { $0.key == "key_groups" }), field.value.value != .null {
       guard let groups = field.value.list else {
-        refuse("key_groups is a list of groups", remedy: "begin each with \"- \"", at: field.value)
+        refuse(
+          "key_groups must be a list of groups", remedy: "start each group with \"- \"",
+          at: field.value)
         return keys
       }
       for group in groups { keys.add(keyGroup(group, depth: 0)) }
@@ -143,21 +147,23 @@ extension SOPSConfigReader {
   private mutating func warnAboutFlatKeys(_ flat: [Field]) {
     for field in flat where field.value.value != .null {
       warn(
-        "\"\(field.key)\" has no effect beside \"key_groups\"",
-        reason: "SOPS takes the keys of the groups only",
+        "\"\(field.key)\" is ignored when \"key_groups\" is set",
+        reason: "SOPS uses only the keys in the groups",
         remedy: "move its keys into a group, or remove it", at: field.place)
     }
   }
 
   private mutating func keyGroup(_ node: YAMLNode, depth: Int) -> [Located<MasterKey>] {
     guard depth < Self.maxGroupDepth else {
-      refuse("the groups merge too deeply", remedy: "merge them directly", at: node)
+      refuse(
+        "key group merges are nested too deeply", remedy: "merge the groups without nesting",
+        at: node)
       return []
     }
     guard let fields = entries(node, of: "a key group") else { return [] }
     for field in fields where !Self.groupKeys.contains(field.key) {
       warn(
-        "\"\(field.key)\" has no effect", reason: "SOPS has no such key in a key group",
+        "\"\(field.key)\" has no effect", reason: "SOPS ignores unknown keys in a key group",
         remedy: nearestName(to: field.key, among: Self.groupKeys).map { "did you mean \"\($0)\"?" }
           ?? "remove it", at: field.place)
     }
@@ -172,7 +178,9 @@ extension SOPSConfigReader {
   private mutating func merged(_ field: Field, depth: Int) -> [Located<MasterKey>] {
     if field.value.value == .null { return [] }
     guard let groups = field.value.list else {
-      refuse("\"merge\" is a list of groups", remedy: "begin each with \"- \"", at: field.value)
+      refuse(
+        "\"merge\" must be a list of groups", remedy: "start each group with \"- \"",
+        at: field.value)
       return []
     }
     return groups.flatMap { keyGroup($0, depth: depth + 1) }
@@ -196,17 +204,17 @@ extension SOPSConfigReader {
     if field.value.value == .null { return [] }
     guard let list = field.value.list else {
       refuse(
-        "in a key group, \"\(field.key)\" is a list", remedy: "begin each key with \"- \"",
+        "in a key group, \"\(field.key)\" must be a list", remedy: "start each key with \"- \"",
         at: field.value)
       return []
     }
     return list.compactMap { node in
-      guard let fields = entries(node, of: "a key of \(field.key)") else { return nil }
+      guard let fields = entries(node, of: "each \(field.key) entry") else { return nil }
       let names = parts.compactMap { part in
         fields.first { $0.key == part }?.value.scalarText
       }.filter { !$0.isEmpty }
       guard !names.isEmpty else {
-        refuse("this key has no \"\(parts[0])\"", remedy: "write it", at: node)
+        refuse("this key has no \"\(parts[0])\"", remedy: "add the missing field", at: node)
         return nil
       }
       let name = names.joined(separator: "/")
@@ -219,9 +227,11 @@ extension SOPSConfigReader {
   ) -> Located<MasterKey>? {
     if name.value.uppercased().hasPrefix("AGE-SECRET-KEY") {
       refuse(
-        "there is a secret key in place of a recipient",
-        reason: "this file is not secret, and anyone who reads it can now decrypt",
-        remedy: "write the recipient that age-keygen -y prints, and replace the old key",
+        "found an age secret key instead of a recipient",
+        reason:
+          "this file is not encrypted, so anyone who reads it can decrypt the files that use this key",
+        remedy:
+          "replace the exposed key, and use the recipient that age-keygen -y prints for the new one",
         at: name.location)
       return nil
     }
@@ -229,8 +239,8 @@ extension SOPSConfigReader {
     case "age":
       guard ["age1", "ssh-"].contains(where: name.value.hasPrefix) else {
         refuse(
-          "this is not an age recipient", reason: "recipients begin with age1, or with ssh-",
-          remedy: "write what age-keygen prints as the public key", at: name.location)
+          "invalid age recipient", reason: "a recipient must start with age1 or ssh-",
+          remedy: "use the public key that age-keygen prints", at: name.location)
         return nil
       }
       return Located(.age(name.value), at: name.location)

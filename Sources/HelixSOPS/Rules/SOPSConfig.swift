@@ -118,9 +118,9 @@ extension SOPSConfig {
       guard let config = try read(named, reader) else {
         throw Diagnostics(
           Diagnostic(
-            "there is no config \"\(named)\"",
-            reason: path == nil ? "the environment's SOPS_CONFIG names it" : nil,
-            remedy: "name a file that exists, or omit it to search for \(name)"))
+            "SOPS config file \"\(named)\" does not exist",
+            reason: path == nil ? "the SOPS_CONFIG environment variable points to it" : nil,
+            remedy: "specify an existing file, or omit the setting to search for \(name)"))
       }
       return Search(config: config, warnings: config.warnings)
     }
@@ -158,7 +158,7 @@ extension SOPSConfig {
     guard let path else { return [] }
     return [
       Diagnostic(
-        "\"\(path)\" is not read",
+        "\"\(path)\" is ignored",
         reason: "SOPS looks only for \(name)" + (config.map { ", and found \($0)" } ?? ""),
         remedy: "rename it to \(name)", at: .start(of: path), severity: .warning)
     ]

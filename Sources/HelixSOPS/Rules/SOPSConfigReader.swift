@@ -29,7 +29,9 @@ struct SOPSConfigReader {
       return nil
     }
     guard let list = field.value.list else {
-      refuse("creation_rules is a list of rules", remedy: "begin each with \"- \"", at: field.value)
+      refuse(
+        "creation_rules must be a list of rules", remedy: "start each rule with \"- \"",
+        at: field.value)
       return nil
     }
     return list.enumerated().compactMap { rule($0.element, number: $0.offset + 1) }
@@ -39,7 +41,7 @@ struct SOPSConfigReader {
   private mutating func warnAboutMisspelling(in top: [Field]) {
     for field in top where nearestName(to: field.key, among: ["creation_rules"]) != nil {
       warn(
-        "\"\(field.key)\" has no effect", reason: "SOPS does not know it",
+        "\"\(field.key)\" has no effect", reason: "SOPS ignores unknown keys",
         remedy: "did you mean \"creation_rules\"?", at: field.place)
     }
   }
@@ -99,13 +101,14 @@ extension SOPSConfigReader {
   mutating func text(_ field: Field) -> String? {
     if field.value.value == .null { return nil }
     guard let text = field.value.scalarText else {
-      refuse("\"\(field.key)\" takes text", remedy: "write one text", at: field.value)
+      refuse(
+        "\"\(field.key)\" must be a string", remedy: "set it to a single string", at: field.value)
       return nil
     }
     guard text.isEmpty else { return text }
     warn(
       "\"\(field.key)\" is empty and has no effect", reason: "SOPS treats it as not set",
-      remedy: "remove it, or write what it should be", at: field.place)
+      remedy: "set a value, or remove it", at: field.place)
     return nil
   }
 
@@ -113,7 +116,7 @@ extension SOPSConfigReader {
     if field.value.value == .null { return nil }
     if case .integer(let number) = field.value.value, (0...255).contains(number) { return number }
     refuse(
-      "\"\(field.key)\" takes a whole number", remedy: "write a number from 0 to 255",
+      "\"\(field.key)\" must be an integer", remedy: "set it to a number from 0 to 255",
       at: field.value)
     return nil
   }
@@ -124,7 +127,9 @@ extension SOPSConfigReader {
     case "true", "True", "TRUE", "y", "Y", "yes", "on": return true
     case "false", "False", "FALSE", "n", "N", "no", "off": return false
     default:
-      refuse("\"\(field.key)\" is true or false", remedy: "write true or false", at: field.value)
+      refuse(
+        "\"\(field.key)\" must be true or false", remedy: "set it to true or false", at: field.value
+      )
       return nil
     }
   }
@@ -139,8 +144,8 @@ extension SOPSConfigReader {
     }
     guard !onlyList else {
       refuse(
-        "in a key group, \"\(field.key)\" is a list",
-        remedy: "begin each key with \"- \" on a line of its own", at: field.value)
+        "in a key group, \"\(field.key)\" must be a list",
+        remedy: "put each key on its own line, starting with \"- \"", at: field.value)
       return []
     }
     return names(in: field.value, of: field, allowsNumbers: false)
@@ -150,13 +155,15 @@ extension SOPSConfigReader {
     in node: YAMLNode, of field: Field, allowsNumbers: Bool
   ) -> [Located<String>] {
     guard let text = node.scalarText, node.value != .null else {
-      refuse("\"\(field.key)\" takes the names of keys", remedy: "write texts", at: node)
+      refuse(
+        "\"\(field.key)\" must contain key identifiers", remedy: "specify each key as a string",
+        at: node)
       return []
     }
     if !allowsNumbers, isPlain(node), Double(text) != nil {
       refuse(
-        "this key reads as a number", reason: "it has only digits, or digits and an \"e\"",
-        remedy: "put it in quotes", at: node)
+        "YAML reads this key as a number", reason: "it has only digits, or digits and an \"e\"",
+        remedy: "quote the key", at: node)
       return []
     }
     return text.split(separator: ",").map(\.trimmingBlanks).filter { !$0.isEmpty }

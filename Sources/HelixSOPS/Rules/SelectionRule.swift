@@ -104,8 +104,8 @@ extension RE2Problem {
   /// of it.
   func diagnostic(in field: String, danger: String, at location: SourceLocation) -> Diagnostic {
     Diagnostic(
-      "\(field) is not a pattern SOPS can read: \(summary)", reason: danger,
-      remedy: "write it in RE2's syntax, which has no lookaround and no back references",
+      "invalid regular expression in \(field): \(summary)", reason: danger,
+      remedy: "use RE2 syntax, which does not support lookaround or backreferences",
       at: location)
   }
 }

@@ -66,7 +66,7 @@ extension TreeValue {
       default: return .text(name(of: node))
       }
     case .alias:
-      throw ParseError("there is an alias in the sops block", at: tree.nodes[node].start)
+      throw ParseError("aliases are not supported in the sops block", at: tree.nodes[node].start)
     case .list:
       return .list(
         try tree.children(of: node).map { item throws(ParseError) in try metadata(item) })

@@ -45,21 +45,26 @@ extension SOPSText {
     _ value: SOPSTree, at path: [PathStep]
   ) throws(Diagnostic) -> [UInt8] {
     guard !path.isEmpty, path.first != .key("sops") else {
-      throw refusal("nothing can be set here", because: "a path of a value is needed")
+      throw refusal(
+        "cannot set a value at this path",
+        because: "the path must not be empty or start with \"sops\"")
     }
     switch body {
-    case .whole: throw refusal("nothing can be set here", because: "a binary file has no parts")
+    case .whole:
+      throw refusal("cannot set a value at this path", because: "a binary file has no keys")
     case .lines(let lines): return try LinesEdit.setting(self, lines, value, at: path)
     case .tree(let tree):
       guard format != .binary else {
-        throw refusal("nothing can be set here", because: "a binary file has no parts")
+        throw refusal("cannot set a value at this path", because: "a binary file has no keys")
       }
       return try TreeEdit.setting(self, tree, value, at: path)
     }
   }
 
   private func missing(_ path: [PathStep]) -> Diagnostic {
-    refusal("there is nothing at this path", because: "a key or index of it is missing")
+    refusal(
+      "the path does not exist in the file",
+      because: "a key or list index in the path was not found")
   }
 
   /// Why an item, or the file, cannot be changed as wanted.

@@ -34,7 +34,7 @@ package struct SOPSText: Sendable {
   }
 
   /// The reason that is given for a list.
-  package static let noMap = "SOPS supports only documents that are maps of keys and values"
+  package static let noMap = "SOPS supports only documents with a mapping at the top level"
 
   /// Reads a file; what cannot be read at all is thrown.
   package static func parse(
@@ -136,7 +136,7 @@ extension SOPSFormat {
     case .json: "JSON"
     case .dotenv: "dotenv"
     case .ini: "INI"
-    case .binary: "a binary file's JSON"
+    case .binary: "an encrypted binary file (JSON)"
     }
   }
 }
@@ -146,6 +146,6 @@ extension ParseError {
   func diagnostic(format: SOPSFormat, file: String, bytes: [UInt8]) -> Diagnostic {
     var cursor = LocationCursor(file: file, bytes: bytes)
     return Diagnostic(
-      "cannot be read as \(format.title)", reason: reason, at: cursor.location(of: offset))
+      "cannot parse the file as \(format.title)", reason: reason, at: cursor.location(of: offset))
   }
 }

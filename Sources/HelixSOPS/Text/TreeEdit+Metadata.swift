@@ -104,8 +104,8 @@ extension TreeEdit {
         || root.kind == .map
     else {
       throw Diagnostic(
-        "nothing can be added to a document that is null",
-        remedy: "leave the document empty, or write a map",
+        "cannot add keys to a null document",
+        remedy: "leave the document empty, or make it a mapping",
         at: .start(of: source.file))
     }
     if isInBrackets(document) { return insertInBrackets(metadata, document) }

@@ -8,7 +8,7 @@ extension TreeEdit {
   ) throws(Diagnostic) -> [UInt8] {
     var edit = TreeEdit(source, body)
     guard var node = body.tree.documents.first?.root else {
-      throw source.refusal("nothing can be set here", because: "the file is empty")
+      throw source.refusal("cannot set a value at this path", because: "the file is empty")
     }
     for (index, step) in path.enumerated() {
       let rest = path[(index + 1)...]
@@ -21,10 +21,12 @@ extension TreeEdit {
         node = child
       case (.map, _), (.list, _):
         throw source.refusal(
-          "nothing can be set at this path", because: "a map has keys, and a list has indices")
+          "cannot set a value at this path",
+          because: "the path uses an index on a mapping, or a key on a list")
       case (.alias, _):
         throw source.refusal(
-          "nothing can be set at this path", because: "an alias refers to what contains it")
+          "cannot set a value at this path",
+          because: "an alias refers to a value that contains the alias")
       case (.scalar, _):
         try edit.put(value.nested(under: path[index...]), in: node)
         return edit.splices.applied(to: source.bytes)
@@ -53,7 +55,7 @@ extension TreeEdit {
     }
     guard tree.extras[index]?.tag == nil else {
       throw source.refusal(
-        "nothing can be set at this path", because: "the value there has a custom tag")
+        "cannot set a value at this path", because: "the existing value has a custom tag")
     }
     if isScalar { putBlock(value, inScalar: index) } else { putBlock(value, inBlock: index) }
   }
@@ -63,7 +65,8 @@ extension TreeEdit {
     let document = tree.documents[0]
     let root = tree.nodes[document.root]
     guard case .map(let fields) = value, root.start == root.end else {
-      throw source.refusal("nothing can be set here", because: "the document is not a map")
+      throw source.refusal(
+        "cannot set a value at this path", because: "the document is not a mapping")
     }
     let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, base: 0, step: indentation)
     let lacksBreak = document.end == layout.bytes.count && layout.lacksLastBreak

@@ -79,7 +79,8 @@ struct TreeEdit {
       else { continue }
       let item = body.spots.firstIndex(of: .node(inside)) ?? 0
       throw source.refusal(
-        "a value cannot change here", because: "it is part of a map or list that an alias repeats",
+        "cannot change this value",
+        because: "it is part of a mapping or list that an alias refers to",
         at: item)
     }
   }
@@ -89,8 +90,9 @@ struct TreeEdit {
     case .comment(let comment): replaceComment(comment, replacement)
     case .alias:
       throw source.refusal(
-        "a value cannot change where an alias is used for it",
-        because: "its text is elsewhere; write the map or list out in place of the alias",
+        "cannot change a value through an alias",
+        because:
+          "the value is defined at the anchor; replace the alias with a copy of the mapping or list",
         at: index)
     case .node(let node):
       let value = replacement.newValue
@@ -139,8 +141,8 @@ struct TreeEdit {
   ) throws(Diagnostic) {
     guard let text = JSONScalarEncoder.encode(value) else {
       throw source.refusal(
-        "JSON cannot represent a value",
-        because: "it is not a number, text or comment that JSON has",
+        "cannot store the value in a JSON file",
+        because: "JSON cannot represent this number, string or comment",
         at: item)
     }
     splices.replace(tree.nodes[node].start..<tree.nodes[node].end, with: text)
@@ -251,7 +253,7 @@ struct TreeEdit {
       layout.bytes[(dash + 1)..<place.start].allSatisfy({ $0 == UInt8(ascii: " ") })
     else {
       throw source.refusal(
-        "a comment cannot be written here", because: "it must be on a line of its own", at: item)
+        "cannot write a comment here", because: "it must be on its own line", at: item)
     }
     var written = commentLines(text, column: dash - lineStart)
     if node == lastItem(of: list), becomesEmpty(list) {

@@ -11,7 +11,7 @@ extension TreeWalk {
     if tree.nodes[key].kind == .alias, let target = tree.extras[key]?.target { source = target }
     let node = tree.nodes[source]
     guard node.kind == .scalar else {
-      throw ParseError("a key is a map or list, which SOPS does not support", at: node.start)
+      throw ParseError("SOPS does not support a mapping or list as a key", at: node.start)
     }
     let bytes = values.scalar.value(of: node, extras: tree.extras[source])
     if frames[frames.count - 1].alias == nil, format == .yaml { note(key: key, source, bytes) }
@@ -20,17 +20,17 @@ extension TreeWalk {
 
   private mutating func note(key: Int, _ source: Int, _ bytes: [UInt8]) {
     if key != source {
-      obstacle("an alias is used as a key", at: key, because: "SOPS writes keys as text")
+      obstacle("an alias is used as a key", at: key, because: "SOPS writes keys as plain strings")
     }
     let tag = tree.extras[source]?.meaning ?? "!"
     if tree.nodes[source].style == .plain, bytes == Array("<<".utf8), tag == "!" {
       obstacle(
         "a merge key cannot be encrypted", at: key,
-        because: "SOPS writes it as a key of its own, and the merge is lost")
+        because: "SOPS would write it as an ordinary key, and the merge would be lost")
     } else if case .text = values.value(of: source) {
       note(tagOf: source)
     } else {
-      obstacle("a key is not text", at: key, because: "SOPS supports only keys that are text")
+      obstacle("a key is not a string", at: key, because: "SOPS supports only string keys")
     }
   }
 
@@ -38,14 +38,15 @@ extension TreeWalk {
   mutating func note(tagOf node: Int) {
     if holdsLongInteger(node) {
       return obstacle(
-        "an integer has more digits than SOPS keeps", at: node,
-        because: "beyond 9223372036854775807 it becomes a fraction, and loses digits")
+        "an integer is too large for SOPS", at: node,
+        because: "above 9223372036854775807, SOPS converts it to a float and loses precision")
     }
     if format == .json { return note(json: node) }
     if tree.nodes[node].kind == .scalar, values.isUnknown(node) {
       return obstacle(
-        "a value is not of a type that SOPS has", at: node,
-        because: "integers end at 9223372036854775807, and a value must be what its tag says")
+        "a value has a type that SOPS does not support", at: node,
+        because: "integers must not exceed 9223372036854775807, and a value must match its YAML tag"
+      )
     }
     guard let meaning = tree.extras[node]?.meaning, meaning != "!" else { return }
     if !meaning.hasPrefix(Self.core) {
@@ -70,14 +71,14 @@ extension TreeWalk {
     guard place.kind == .scalar else { return }
     if place.style == .plain, values.isUnknown(node) {
       obstacle(
-        "a number is larger than any that SOPS has", at: node,
-        because: "SOPS reads numbers as 64 bit integers or floating point numbers")
+        "a number is too large for SOPS", at: node,
+        because: "SOPS reads numbers as 64-bit integers or floating-point numbers")
     } else if place.style == .double,
       !JSONString.decode(text, (place.start + 1)..<(place.end - 1)).isLossless
     {
       obstacle(
-        "a string holds half of a character", at: node,
-        because: "SOPS replaces it, and the file would not come back as it was")
+        "a string contains an unpaired UTF-16 surrogate", at: node,
+        because: "SOPS replaces it, so the decrypted file would differ from the original")
     }
   }
 }

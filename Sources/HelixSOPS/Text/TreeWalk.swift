@@ -66,7 +66,7 @@ struct TreeWalk {
   mutating func walk() throws(ParseError) {
     if let place = tree.newerVersion {
       obstacle(
-        "the file says that it is YAML 1.2", from: place, because: "SOPS opens only YAML 1.1")
+        "the file declares YAML 1.2", from: place, because: "SOPS supports only YAML 1.1")
     }
     for (number, place) in tree.documents.enumerated() {
       document = number
@@ -166,9 +166,10 @@ struct TreeWalk {
       noteInlineComment(of: key, before: tree.nodes[child].start)
       if !keys[keys.count - 1].insert(ExactText(name)).inserted {
         obstacle(
-          "a key occurs twice in one map", at: key,
+          "duplicate key in a mapping", at: key,
           because: format == .json
-            ? "programs that read JSON take only one of the two values" : "SOPS refuses such files")
+            ? "JSON parsers keep only one of the two values"
+            : "SOPS rejects files with duplicate keys")
       }
     }
     try visit(child, .key(name))

@@ -25,7 +25,7 @@ extension Evaluation {
     case .written(let node): return try renderer.operand(for: node, named: name, in: scope)
     case .refused(let reason, let remedy):
       let error = TemplateError(
-        "\"\(name)\" is not supported by this version yet", reason: reason, remedy: remedy)
+        "\"\(name)\" is not supported", reason: reason, remedy: remedy)
       throw source.diagnostic(error.delegated(), at: span)
     }
   }
@@ -133,9 +133,9 @@ extension Evaluation {
       return try renderer.resolved(node, named: name, in: scope)
     case .scope:
       let error = TemplateError(
-        "this is all variables of a host, or all hosts",
-        reason: "only single values can be read from it",
-        remedy: "name one: hostvars['host'].variable")
+        "cannot use hostvars or hostvars['host'] as a whole",
+        reason: "only individual variables can be read from it",
+        remedy: "select one variable: hostvars['host'].variable")
       throw source.diagnostic(error, at: span)
     }
   }

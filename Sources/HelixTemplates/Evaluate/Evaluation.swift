@@ -106,7 +106,7 @@ struct Evaluation {
       try placed(pair.key.span) { () throws(TemplateError) in try SecretText.refuse([written]) }
       guard case .text(let key) = written else {
         let error = TemplateError(
-          "a key must be text", remedy: "put it in quotes", at: pair.key.span)
+          "a key must be a string", remedy: "quote the key", at: pair.key.span)
         throw source.diagnostic(error, at: pair.key.span)
       }
       let value = node(try value(of: pair.value))

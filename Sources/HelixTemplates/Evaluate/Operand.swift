@@ -48,26 +48,28 @@ struct Undefined {
     switch kind {
     case .variable(let name):
       TemplateError(
-        "no variable is named \"\(name)\"",
+        "undefined variable \"\(name)\"",
         remedy: correction(of: name, among: known())
-          ?? "define it, or write \(name) | default(…)")
+          ?? "define it, or use \(name) | default(…)")
     case .key(let name):
       TemplateError(
-        "there is no \"\(name)\" in this value",
-        remedy: suggestion(for: name, among: known()) ?? "add it, or write … | default(…)")
+        "this value has no key \"\(name)\"",
+        remedy: suggestion(for: name, among: known()) ?? "add it, or use … | default(…)")
     case .position(let position, let count):
       TemplateError(
-        "there is no element \(position) in this list",
-        reason: count == 1 ? "it has one element" : "it has \(count) elements, counted from 0",
-        remedy: "choose another, or write … | default(…)")
+        "list index \(position) is out of range",
+        reason: count == 1
+          ? "the list has one element" : "the list has \(count) elements, and indexes start at 0",
+        remedy: "correct the index, or use … | default(…)")
     case .method(let name):
       TemplateError(
         "\".\(name)\" is a method in Jinja2, not a key",
-        reason: "this version supports filters, but no functions, lookups or methods",
-        remedy: "write ['\(name)'] for a key of that name")
+        reason: "helix-infra supports filters, but not functions, lookups or methods",
+        remedy: "use ['\(name)'] to read a key with that name")
     case .member(let name, let type):
       TemplateError(
-        "\(type) has no \"\(name)\"", remedy: "take it from a mapping, or write … | default(…)")
+        "\(type) has no attribute \"\(name)\"",
+        remedy: "check that the value is a mapping, or use … | default(…)")
     }
   }
 }

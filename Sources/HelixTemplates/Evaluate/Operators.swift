@@ -32,7 +32,8 @@ enum Operators {
     case .number(let number): return .number(negative ? -number : number)
     default:
       throw TemplateError(
-        "\(value.typeName) has no sign", remedy: "use int or float to turn it into a number")
+        "cannot apply unary + or - to \(value.typeName)",
+        remedy: "convert it to a number with the int or float filter")
     }
   }
 
@@ -129,33 +130,37 @@ enum Operators {
       (.multiply, .integer(let count), .text(let text)):
       guard text.utf8.count * max(0, min(count, maxRepetition)) <= maxRepetition,
         count <= maxRepetition
-      else { throw TemplateError("this text would be too long", remedy: "repeat it less often") }
+      else {
+        throw TemplateError(
+          "the repeated string would be too long", remedy: "reduce the repeat count")
+      }
       return .text(String(repeating: text, count: max(0, count)))
     case (.remainder, .text, _):
       throw TemplateError(
-        "formatting text with % is not supported by this version yet",
-        remedy: "join the parts with ~"
+        "string formatting with % is not supported",
+        remedy: "concatenate the parts with ~"
       ).delegated()
     default:
       throw TemplateError(
-        "\"\(operation.rawValue)\" cannot join \(left.typeName) and \(right.typeName)",
-        remedy: "join texts with ~, or use int or float to turn text into a number")
+        "\"\(operation.rawValue)\" cannot be applied to \(left.typeName) and \(right.typeName)",
+        remedy:
+          "concatenate strings with ~, or convert them to numbers with the int or float filter")
     }
   }
 
   private static func divisionByZero() -> TemplateError {
-    TemplateError("this divides by zero", remedy: "test the divisor first")
+    TemplateError("division by zero", remedy: "check that the divisor is not zero")
   }
 
   private static func tooLarge() -> TemplateError {
     TemplateError(
-      "the result is larger than this version can hold", remedy: "write the value as text")
+      "the result is out of the supported numeric range", remedy: "specify the value as a string")
   }
 
   private static func noPower() -> TemplateError {
     TemplateError(
-      "\"**\" with fractions or negative exponents is not supported by this version yet",
-      remedy: "write the result as a variable"
+      "\"**\" with floats or negative exponents is not supported",
+      remedy: "set the result in a variable"
     ).delegated()
   }
 }
@@ -228,7 +233,7 @@ extension Operators {
       return first.count < second.count
     default:
       throw TemplateError(
-        "\(left.typeName) and \(right.typeName) cannot be ordered",
+        "cannot compare \(left.typeName) with \(right.typeName)",
         remedy: "use int, float or string to convert them to the same type")
     }
   }
@@ -242,8 +247,8 @@ extension Operators {
       return text.contains(part)
     default:
       throw TemplateError(
-        "\"in\" cannot look for \(value.typeName) in \(container.typeName)",
-        remedy: "look in a list, a mapping, or for text in text")
+        "\"in\" cannot search for \(value.typeName) in \(container.typeName)",
+        remedy: "use \"in\" with a list, a mapping or two strings")
     }
   }
 

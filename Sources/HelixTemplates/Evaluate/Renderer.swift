@@ -168,9 +168,9 @@ package final class Renderer {
   private func tooLong(at link: Link) -> Diagnostic {
     let ends = (chain.prefix(3) + chain.suffix(2)).map(\.name)
     return Diagnostic(
-      "the variable \"\(link.name)\" is reached through more than \(Self.maxDepth) others",
+      "the variable \"\(link.name)\" is nested more than \(Self.maxDepth) variable references deep",
       reason: (ends.prefix(3) + ["…"] + ends.suffix(2) + [link.name]).joined(separator: " → "),
-      remedy: "write its value where it is used", at: link.location)
+      remedy: "use its value directly", at: link.location)
   }
 
   private func recursion(to link: Link) -> Diagnostic {
@@ -178,7 +178,8 @@ package final class Renderer {
     let names = (chain[start...] + [link]).map(\.name)
     return Diagnostic(
       "the variable \"\(link.name)\" refers to itself",
-      reason: names.joined(separator: " → "), remedy: "give one of them a value of its own",
+      reason: names.joined(separator: " → "),
+      remedy: "set one of these variables to a literal value",
       at: link.location)
   }
 }

@@ -22,10 +22,11 @@ enum SecretText {
 
   static func needsValue(of name: SecretName) -> TemplateError {
     TemplateError(
-      "this needs the value of the secret \(name.rawValue)",
-      reason: "plans are made and shown without knowing secrets",
-      remedy: "a secret can be joined with text, passed through b64encode, b64decode, urlencode,"
-        + " to_json, quote or trim, and written into a file"
+      "this expression requires the value of the secret \(name.rawValue)",
+      reason: "secret values are not available at plan time",
+      remedy:
+        "use a secret only in supported ways: concatenate it, pass it through b64encode, b64decode, urlencode,"
+        + " to_json, quote or trim, or write it to a file"
     ).delegated(name.isVaulted ? .always : .never)
   }
 
@@ -47,7 +48,7 @@ enum SecretText {
     _ value: Value, _ coding: SecretName.Coding
   ) throws(TemplateError) -> Value {
     guard let coded = try text(of: value).coded(coding) else {
-      throw TemplateError("this text cannot be passed through \(coding.rawValue)")
+      throw TemplateError("cannot apply \(coding.rawValue) to this string")
     }
     return self.value(of: coded)
   }

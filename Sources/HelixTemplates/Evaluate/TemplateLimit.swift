@@ -14,18 +14,18 @@ enum TemplateLimit {
   static func check(size: Int) throws(TemplateError) {
     guard size > bytes else { return }
     throw TemplateError(
-      "this template's result is too long",
-      reason: "it would have more than \(bytes >> 20) MiB",
-      remedy: "check which variable it repeats, or copy a finished file")
+      "the rendered template is too long",
+      reason: "it would exceed \(bytes >> 20) MiB",
+      remedy: "check for a variable that is expanded repeatedly, or copy a pre-rendered file")
   }
 
   static func check(_ value: Value) throws(TemplateError) {
     var left = (bytes: bytes, elements: elements)
     guard !fits(value, &left) else { return }
     throw TemplateError(
-      "this template's result is too large",
-      reason: "it would have more than \(elements) elements, or \(bytes >> 20) MiB of text",
-      remedy: "check which variable it repeats")
+      "the rendered template is too large",
+      reason: "it would exceed \(elements) elements or \(bytes >> 20) MiB of text",
+      remedy: "check for a variable that is expanded repeatedly")
   }
 
   /// Takes a value off what is left; stops as soon as nothing is.

@@ -37,8 +37,8 @@ extension Filter {
     switch value {
     case .list, .mapping:
       throw TemplateError(
-        "urlencode is supported for text only by this version",
-        remedy: "write the query's parts, each through urlencode, joined with ~")
+        "urlencode does not support lists or mappings",
+        remedy: "apply urlencode to each part of the query, and concatenate the parts with ~")
     default: break
     }
   }
@@ -93,7 +93,8 @@ extension Filter {
     if ["yes", "on", "1", "true", "t", "y", "1.0"].contains(word) { return .bool(true) }
     if ["no", "off", "0", "false", "f", "n", "0.0"].contains(word) { return .bool(false) }
     throw TemplateError(
-      "\"\(word)\" is neither true nor false", reason: "Ansible treats it as false, with a warning",
-      remedy: "write true or false")
+      "cannot convert \"\(word)\" to a boolean",
+      reason: "Ansible treats it as false, with a warning",
+      remedy: "use true or false")
   }
 }

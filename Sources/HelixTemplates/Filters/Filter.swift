@@ -63,10 +63,10 @@ extension Filter {
   static func unknown(_ name: String, at span: Span) -> TemplateError {
     let known = byName.keys.sorted()
     return TemplateError(
-      "no filter is named \"\(name)\"",
-      reason: "this version of helix-infra supports: \(known.joined(separator: ", "))",
+      "unknown filter \"\(name)\"",
+      reason: "supported filters: \(known.joined(separator: ", "))",
       remedy: correction(of: name, among: known)
-        ?? "use one of these, or write the result as a variable", at: span
+        ?? "use one of these, or set the result in a variable", at: span
     ).delegated()
   }
 
@@ -77,7 +77,7 @@ extension Filter {
       guard position < parameters.count else {
         throw TemplateError(
           "the filter \"\(name)\" takes \(counted(parameters.count))",
-          remedy: "remove this one", at: expression.span
+          remedy: "remove this argument", at: expression.span
         ).delegated()
       }
       bound[position] = expression
@@ -92,15 +92,15 @@ extension Filter {
       }
       guard bound[position] == nil else {
         throw TemplateError(
-          "the argument \"\(parameter)\" is given twice", remedy: "keep one",
+          "the argument \"\(parameter)\" is set twice", remedy: "remove one of them",
           at: expression.span)
       }
       bound[position] = expression
     }
     if let missing = bound.prefix(required).firstIndex(where: { $0 == nil }) {
       throw TemplateError(
-        "the filter \"\(name)\" needs the argument \"\(parameters[missing])\"",
-        remedy: "write \(name)(\(parameters.prefix(required).joined(separator: ", ")))", at: span)
+        "the filter \"\(name)\" requires the argument \"\(parameters[missing])\"",
+        remedy: "use \(name)(\(parameters.prefix(required).joined(separator: ", ")))", at: span)
     }
     return bound
   }
@@ -134,7 +134,7 @@ extension Filter.Use {
     switch arguments[position] {
     case nil, .null?: return nil
     case .integer(let number)?: return number
-    case let other?: throw TemplateError("\(other.typeName) is not a whole number")
+    case let other?: throw TemplateError("\(other.typeName) is not an integer")
     }
   }
 
@@ -147,7 +147,7 @@ extension Filter.Use {
     default:
       try SecretText.refuse([value])
       throw TemplateError(
-        "\(value.typeName) has no elements", remedy: "use this filter on a list or on text")
+        "\(value.typeName) is not iterable", remedy: "use this filter on a list or a string")
     }
   }
 }

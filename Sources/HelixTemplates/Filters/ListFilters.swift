@@ -29,7 +29,7 @@ extension Filter {
     default:
       try SecretText.refuse([use.value])
       throw TemplateError(
-        "\(use.value.typeName) has no length", remedy: "use this filter on a list or on text")
+        "\(use.value.typeName) has no length", remedy: "use this filter on a list or a string")
     }
   }
 
@@ -38,7 +38,7 @@ extension Filter {
   ) throws(TemplateError) -> Value {
     guard let element = choose(try use.elements()) else {
       throw TemplateError(
-        "this is empty", remedy: "test its length first, or add an element")
+        "the sequence is empty", remedy: "check its length first, or add an element")
     }
     return element
   }

@@ -27,8 +27,8 @@ struct Lexer {
       skipBlanks()
       guard position < scalars.count else {
         throw TemplateError(
-          "this expression is never closed", reason: "\"{{\" needs a \"}}\" after it",
-          remedy: "write \"}}\" where the expression ends",
+          "unclosed expression", reason: "\"{{\" has no matching \"}}\"",
+          remedy: "add \"}}\" at the end of the expression",
           at: Span(start: max(0, start - 2), end: start))
       }
       let token = try next()
@@ -78,7 +78,7 @@ struct Lexer {
     guard let found = Self.symbols.first(where: { rest.starts(with: $0) }) else {
       throw TemplateError(
         "\"\(scalars[position])\" is not valid in an expression",
-        remedy: "remove it, or put text in quotes",
+        remedy: "remove it, or put it in a quoted string",
         at: Span(start: position, end: position + 1))
     }
     let span = Span(start: position, end: position + found.count)
@@ -95,11 +95,12 @@ struct Lexer {
     guard let opening = pairs[symbol] else { return }
     guard let last = open.popLast() else {
       throw TemplateError(
-        "\"\(symbol)\" closes nothing", remedy: "remove it, or open it before", at: token.span)
+        "unmatched \"\(symbol)\"", remedy: "remove it, or add the opening bracket", at: token.span)
     }
     guard last.form == .symbol(opening) else {
       throw TemplateError(
-        "\"\(symbol)\" cannot close \(last.shown)", remedy: "close brackets in order",
+        "\"\(symbol)\" does not match the opening \(last.shown)",
+        remedy: "close the innermost bracket first",
         at: token.span)
     }
   }
@@ -169,8 +170,8 @@ extension Lexer {
     let bare = digits.filter { $0 != "_" }
     guard let value = Int(bare, radix: base) else {
       throw TemplateError(
-        "\(slice(span)) is not a whole number this version can hold",
-        remedy: "write it as text, in quotes", at: span)
+        "\(slice(span)) is not a valid 64-bit integer",
+        remedy: "quote it to use it as a string", at: span)
     }
     return Token(form: .integer(value), span: span)
   }
@@ -191,7 +192,7 @@ extension Lexer {
     }
     guard position < scalars.count else {
       throw TemplateError(
-        "this string is never closed", remedy: "write \(quote) where it ends",
+        "unclosed string", remedy: "add \(quote) at the end of the string",
         at: Span(start: start, end: start + 1))
     }
     position += 1
@@ -209,8 +210,8 @@ extension Lexer {
     }
     guard !("0"..."7").contains(letter) else {
       throw TemplateError(
-        "\"\\\(letter)\" is not supported in strings", reason: "it would be an octal escape",
-        remedy: "write \\x and two hexadecimal digits",
+        "\"\\\(letter)\" is not supported in strings", reason: "Jinja2 reads it as an octal escape",
+        remedy: "use \\x followed by two hexadecimal digits",
         at: Span(start: position - 2, end: position)
       ).delegated()
     }
@@ -261,7 +262,7 @@ struct Token: Sendable {
   var shown: String {
     switch form {
     case .name(let name): "\"\(name)\""
-    case .text: "a text"
+    case .text: "a string"
     case .integer, .number: "a number"
     case .symbol(let symbol): "\"\(symbol)\""
     case .end: "the end of the expression"

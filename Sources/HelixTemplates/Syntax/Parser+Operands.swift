@@ -19,8 +19,8 @@ extension Parser {
     case .symbol("{"): return try mapping()
     case .symbol("."):
       throw TemplateError(
-        "\".\" is not expected here", reason: "only another program's templates begin with a dot",
-        remedy: #"write {{ "{{.name}}" }} where it should get {{.name}}"#, at: token.span)
+        "\".\" is not expected here", reason: "a leading dot is Go template syntax, not Jinja2",
+        remedy: #"use {{ "{{.name}}" }} to output a literal {{.name}}"#, at: token.span)
     case .symbol, .end: throw unexpected(wanted: "a value")
     }
   }
@@ -66,7 +66,7 @@ extension Parser {
 
   private func tuple(_ span: Span) -> TemplateError {
     TemplateError(
-      "tuples are not supported by this version yet", remedy: "write a list: [a, b]", at: span
+      "tuples are not supported", remedy: "use a list: [a, b]", at: span
     ).delegated()
   }
 
@@ -132,7 +132,7 @@ extension Parser {
       return Expression(form: .item(base, key), span: base.span...token.span)
     default:
       throw TemplateError(
-        "\(token.shown) is not expected here", reason: "a name should follow the dot",
+        "\(token.shown) is not expected here", reason: "expected a name after the dot",
         remedy: "correct the expression", at: token.span)
     }
   }
@@ -149,8 +149,8 @@ extension Parser {
 
   private func slice() -> TemplateError {
     TemplateError(
-      "slices are not supported by this version yet",
-      remedy: "use first or last, or write the list as a variable", at: current.span
+      "slices are not supported",
+      remedy: "use first or last, or set the list in a variable", at: current.span
     ).delegated()
   }
 
@@ -161,11 +161,11 @@ extension Parser {
       case .member(_, let name): name
       default: ""
       }
-    let subject = name.isEmpty ? "a call" : "\"\(name)(…)\""
+    let subject = name.isEmpty ? "a function call" : "\"\(name)(…)\""
     return TemplateError(
-      "\(subject) is not supported by this version yet",
-      reason: "this version supports filters, but no functions, lookups or methods",
-      remedy: "use a filter, or write the value as a variable", at: expression.span
+      "\(subject) is not supported",
+      reason: "helix-infra supports filters, but not functions, lookups or methods",
+      remedy: "use a filter, or set the value in a variable", at: expression.span
     ).delegated()
   }
 
@@ -246,13 +246,13 @@ extension Parser {
     let known = ValueTest.allCases.map(\.rawValue)
     guard let test = ValueTest(rawValue: name) else {
       throw TemplateError(
-        "no test is named \"\(name)\"",
-        reason: "this version of helix-infra supports: \(known.sorted().joined(separator: ", "))",
+        "unknown test \"\(name)\"",
+        reason: "supported tests: \(known.sorted().joined(separator: ", "))",
         remedy: correction(of: name, among: known)
           ?? "compare with ==, or compute the value in vars", at: span
       ).delegated()
     }
-    if isSymbol("(") { throw unexpected(wanted: "an operator or the end") }
+    if isSymbol("(") { throw unexpected(wanted: "an operator or the end of the expression") }
     return Expression(form: .test(base, test, negated: negated), span: base.span...span)
   }
 }

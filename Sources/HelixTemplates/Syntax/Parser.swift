@@ -15,11 +15,13 @@ struct Parser {
   mutating func parse() throws(TemplateError) -> Expression {
     if current.form == .end {
       throw TemplateError(
-        "there is nothing between \"{{\" and \"}}\"", remedy: "name a variable",
+        "empty expression between \"{{\" and \"}}\"", remedy: "add a variable or an expression",
         at: current.span)
     }
     let expression = try choice()
-    guard current.form == .end else { throw unexpected(wanted: "an operator or the end") }
+    guard current.form == .end else {
+      throw unexpected(wanted: "an operator or the end of the expression")
+    }
     return expression
   }
 
@@ -48,7 +50,7 @@ struct Parser {
 
   func unexpected(wanted: String) -> TemplateError {
     TemplateError(
-      "\(current.shown) is not expected here", reason: "\(wanted) should follow",
+      "\(current.shown) is not expected here", reason: "expected \(wanted)",
       remedy: "correct the expression", at: current.span)
   }
 

@@ -61,9 +61,9 @@ struct Scanner {
       default:
         errors.append(
           TemplateError(
-            "this setting of Jinja2 is not supported",
+            "this #jinja2 header setting is not supported",
             reason:
-              "this version of helix-infra supports trim_blocks and lstrip_blocks, True or False",
+              "only trim_blocks and lstrip_blocks are supported, set to True or False",
             remedy: "remove it from the first line", at: Span(start: 0, end: end)
           ).delegated())
       }
@@ -134,7 +134,7 @@ struct Scanner {
     guard let end = index(of: "#}", from: position + 2) else {
       errors.append(
         TemplateError(
-          "this comment is never closed", remedy: "write \"#}\" where it ends",
+          "unclosed comment", remedy: "add \"#}\" at the end of the comment",
           at: Span(start: start, end: start + 2)))
       position = scalars.count
       return
@@ -169,8 +169,8 @@ struct Scanner {
     guard !word.hasPrefix("end"), word != "else", word != "elif" else { return }
     errors.append(
       TemplateError(
-        "the statement \"{% \(word) %}\" is not supported by this version yet",
-        reason: "this version of helix-infra supports \"{{ … }}\" and \"{# … #}\" in templates",
+        "the statement \"{% \(word) %}\" is not supported",
+        reason: "helix-infra supports only \"{{ … }}\" and \"{# … #}\" in templates",
         remedy: "compute the value in vars, for example with \"x if y else z\"",
         at: Span(start: start, end: start + 2)
       ).delegated())

@@ -45,7 +45,7 @@ extension SOPSText {
     guard let metadata else { return bytes }
     guard let data = JSONScalarEncoder.encode(.text(bytes)) else {
       throw Diagnostic(
-        "bytes cannot be written into JSON in clear", at: items[index].location)
+        "cannot store unencrypted binary data in JSON", at: items[index].location)
     }
     let writer = JSONWriter(unit: [0x09], lineBreak: [0x0A])
     let fields = Array("{\n\t\"data\": ".utf8) + data + Array(",\n\t".utf8)

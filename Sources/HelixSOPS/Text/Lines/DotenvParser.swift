@@ -6,10 +6,10 @@ enum DotenvParser {
   static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
   static let markText = "the file starts with a byte-order mark"
   private static let markReason =
-    "SOPS takes it for a part of the first line; save the file as UTF-8 without it"
+    "SOPS reads it as part of the first line; save the file as UTF-8 without it"
 
   static func parse(_ bytes: [UInt8], file: String) throws(ParseError) -> SOPSText {
-    guard UTF8Step.isValid(bytes) else { throw ParseError("the bytes are not UTF-8", at: 0) }
+    guard UTF8Step.isValid(bytes) else { throw ParseError("the file is not valid UTF-8", at: 0) }
     var lines = LineItems(bytes, file: file)
     if bytes.starts(with: byteOrderMark) {
       lines.obstacle(markText, because: markReason, at: 0)

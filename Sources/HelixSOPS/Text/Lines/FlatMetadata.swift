@@ -66,13 +66,13 @@ enum FlatMetadata {
       guard tokens.count <= maxTokens else { throw ParseError(TextLimit.tooDeep, at: entry.offset) }
       for token in tokens { place = place.child(token) }
       guard place.text == nil else {
-        throw ParseError("a field of SOPS's metadata is duplicated", at: entry.offset)
+        throw ParseError("duplicate SOPS metadata field", at: entry.offset)
       }
       place.text = entry.text
     }
     guard let value = root.value else {
       throw ParseError(
-        "a field of SOPS's metadata is both text and something else", at: entries[0].offset)
+        "a SOPS metadata field is defined with conflicting types", at: entries[0].offset)
     }
     return value
   }

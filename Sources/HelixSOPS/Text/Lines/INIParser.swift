@@ -12,10 +12,10 @@ struct INIParser {
   /// The comment lines since the last key or section.
   private var pending: [Range<Int>] = []
 
-  static let separatorText = "go-ini, the parser of SOPS, would lose it"
+  static let separatorText = "the INI parser that SOPS uses (go-ini) would drop it"
 
   static func parse(_ bytes: [UInt8], file: String) throws(ParseError) -> SOPSText {
-    guard UTF8Step.isValid(bytes) else { throw ParseError("the bytes are not UTF-8", at: 0) }
+    guard UTF8Step.isValid(bytes) else { throw ParseError("the file is not valid UTF-8", at: 0) }
     var parser = INIParser(bytes: bytes, file: file)
     try parser.parse()
     return try SOPSText(parser.lines, bytes: bytes, format: .ini, file: file)
@@ -75,7 +75,7 @@ struct INIParser {
 
   private mutating func startSection(_ text: Range<Int>, _ line: Range<Int>) throws(ParseError) {
     guard let close = bytes[text].lastIndex(of: UInt8(ascii: "]")) else {
-      throw ParseError("a section has no \"]\"", at: text.lowerBound)
+      throw ParseError("a section header has no closing \"]\"", at: text.lowerBound)
     }
     if isMetadata { endMetadata(at: pending.first?.lowerBound ?? line.lowerBound) }
     let name = string((text.lowerBound + 1)..<close)
@@ -85,7 +85,7 @@ struct INIParser {
     isMetadata = name == "sops"
     if isMetadata {
       guard lines.body.section == nil else {
-        throw ParseError("the section sops is duplicated", at: text.lowerBound)
+        throw ParseError("duplicate [sops] section", at: text.lowerBound)
       }
       lines.body.section = line
       if let first = pending.first {
@@ -101,7 +101,7 @@ struct INIParser {
     }
     if close + 1 < text.upperBound {
       lines.obstacle(
-        "something follows a section's name", because: Self.separatorText, at: close + 1)
+        "unexpected text after a section header", because: Self.separatorText, at: close + 1)
     }
   }
 
@@ -139,11 +139,13 @@ struct INIParser {
     }
     if name == "-" {
       lines.obstacle(
-        "a key is a bare dash", because: "go-ini gives it a number", at: text.lowerBound)
+        "\"-\" is not supported as a key",
+        because: "the INI parser that SOPS uses (go-ini) replaces it with a number",
+        at: text.lowerBound)
     }
     if !keys.insert(name).inserted {
       lines.obstacle(
-        "a key occurs twice in one section", because: Self.separatorText, at: text.lowerBound)
+        "duplicate key in a section", because: Self.separatorText, at: text.lowerBound)
     }
     try lines.add(content, key: name, in: section, at: value)
     if lines.body.sections.isEmpty { lines.body.sections.append(("DEFAULT", position)) }
@@ -161,7 +163,7 @@ struct INIParser {
       start += quote.count
       let close = bytes[start..<max(start, text.upperBound)].firstRange(of: quote)
       guard let close else {
-        throw ParseError("a key's quotes are never closed", at: text.lowerBound)
+        throw ParseError("unclosed quotation mark in a key", at: text.lowerBound)
       }
       nameEnd = close.lowerBound
     }
@@ -197,12 +199,13 @@ struct INIParser {
     }) {
       lines.obstacle(
         "\"#\" and \";\" in a value start a comment",
-        because: "the rest would be lost; put the value in backquotes", at: mark)
+        because: "the rest of the value would be lost; enclose the value in backticks", at: mark)
       end = trimmedEnd(text.lowerBound..<mark)
     }
     if end > text.lowerBound, bytes[text.upperBound - 1] == UInt8(ascii: "\\") {
       lines.obstacle(
-        "a backslash ends a line", because: "go-ini joins the next line to it",
+        "a line ends with a backslash",
+        because: "the INI parser that SOPS uses (go-ini) joins it with the next line",
         at: text.upperBound - 1)
     }
     let range = text.lowerBound..<end
@@ -226,7 +229,7 @@ struct INIParser {
     var lineEnd = text.upperBound
     while close == nil {
       guard position < bytes.count else {
-        throw ParseError("the quotes that open here are never closed", at: start)
+        throw ParseError("unclosed quotation mark", at: start)
       }
       let next = takeLine()
       close = lastIndex(of: mark, in: next)
@@ -235,7 +238,7 @@ struct INIParser {
     let end = (close ?? start) + mark.count
     if end < lineEnd {
       lines.obstacle(
-        "something follows a value's quotes", because: Self.separatorText, at: end)
+        "unexpected text after a quoted value", because: Self.separatorText, at: end)
     }
     return LinesBody.Spot(range: start..<end, quote: quote)
   }

@@ -25,7 +25,8 @@ struct LinesEdit {
     _ source: SOPSText, _ body: LinesBody, _ value: SOPSTree, at path: [PathStep]
   ) throws(Diagnostic) -> [UInt8] {
     guard case .leaf(let leaf) = value else {
-      throw source.refusal("a map or list cannot be set here", because: "this format has none")
+      throw source.refusal(
+        "cannot set a mapping or list", because: "this file format does not support nested values")
     }
     if let index = source.items.firstIndex(where: { $0.place == path && !$0.isComment }) {
       return try replacing(source, body, [index: .value(leaf)], metadata: source.metadata)
@@ -44,8 +45,9 @@ struct LinesEdit {
       !key.hasPrefix("sops_"), names.first != "sops"
     else {
       throw source.refusal(
-        "nothing can be set at this path",
-        because: isDotenv ? "a path in dotenv is one key" : "a path in INI is a section and a key")
+        "cannot set a value at this path",
+        because: isDotenv
+          ? "a dotenv path must be a single key" : "an INI path must be a section and a key")
     }
     guard !isDotenv else {
       let line =
@@ -54,7 +56,8 @@ struct LinesEdit {
       return insert(line, at: body.metadata.first?.line.lowerBound ?? layout.bytes.count)
     }
     guard let spelled = INIScalarEncoder.encode(text, quote: .none) else {
-      throw source.refusal("a value cannot be written as INI", because: "no quotes can hold it")
+      throw source.refusal(
+        "cannot store the value in an INI file", because: "no INI quoting style can represent it")
     }
     let line = Array(key.utf8) + Array(" = ".utf8) + spelled
     if let section = body.sections.first(where: { $0.name == names[0] }) {
@@ -81,7 +84,8 @@ struct LinesEdit {
     let spot = body.spots[index]
     guard UTF8Step.isValid(text) else {
       throw source.refusal(
-        "a value is not text", because: "this format holds UTF-8 only", at: index)
+        "the value is not valid UTF-8", because: "this file format does not support binary data",
+        at: index)
     }
     if spot.isComment { return splices.replace(spot.range, with: commentLines(text)) }
     if source.format == .dotenv {
@@ -90,8 +94,8 @@ struct LinesEdit {
     }
     guard let spelled = INIScalarEncoder.encode(text, quote: spot.quote) else {
       throw source.refusal(
-        "a value cannot be written as INI",
-        because: "it holds three quotes and a line break or backquote", at: index)
+        "cannot store the value in an INI file",
+        because: "it contains triple quotes and also a line break or backtick", at: index)
     }
     // An empty value stands right behind its "=".
     let touches =
