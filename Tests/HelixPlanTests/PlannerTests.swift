@@ -42,7 +42,7 @@ struct PlannerTests {
     #expect(made.deferred.map(\.address.description) == ["a/file:1", "b/file:1"])
     #expect(made.refusals.isEmpty)
     guard case .deferred(let why) = made.deferred[1].status else { return }
-    #expect(why.reason == "it waits for a/file:1: a is not reachable")
+    #expect(why.reason == "it depends on a/file:1: a is not reachable")
   }
 
   @Test("dependents of a refused change are not in the graph, and the refusal is reported once")
@@ -121,7 +121,7 @@ struct PlannerTests {
       try plan([[[.new("a/file:1", after: ["a/file:2"])]]])
     } throws: { error in
       (error as? Diagnostics)?.all.map(\.summary) == [
-        "a/file:1 waits for a/file:2, which is not declared before it"
+        "a/file:1 depends on a/file:2, which is not declared before it"
       ]
     }
   }

@@ -66,17 +66,18 @@ struct QuorumForecastTests {
         ],
       ]
     ])
-    let tally = "2 of 3 voters are healthy, not m3; "
+    let tally = "2 of 3 etcd members are healthy (not healthy: m3); "
     #expect(
       statuses(made) == [
-        "m1/restart: refused, \(tally)without m1, 1 would be left, but quorum is 2",
-        "m1/file: deferred, it waits for m1/restart: restarting k3s on m1 would stop the cluster",
+        "m1/restart: refused, \(tally)stopping m1 would leave 1, but quorum requires 2",
+        "m1/file: deferred, it depends on m1/restart: restarting k3s on m1 would make the cluster unavailable",
         "m2/file: create",
-        "m2/join: refused, \(tally)etcd's members change only while all voters are healthy",
+        "m2/join: refused, \(tally)etcd membership can change only while all voting members are healthy",
       ])
     #expect(waits(made) == ["m2/file#make"])
     #expect(made.refusals.count == 2)
-    #expect(made.refusals.first?.summary == "restarting k3s on m1 would stop the cluster")
+    #expect(
+      made.refusals.first?.summary == "restarting k3s on m1 would make the cluster unavailable")
   }
 
   @Test("a voter counts if a step brings it back before or in parallel, not after")
@@ -117,7 +118,8 @@ struct QuorumForecastTests {
     let made = try plan([
       [[restart(1, votes), restart(3, behind: ["m1/restart", "m2/restart"], votes)]]
     ])
-    #expect(made.refusals.map(\.summary) == ["restarting k3s on m1 would stop the cluster"])
+    #expect(
+      made.refusals.map(\.summary) == ["restarting k3s on m1 would make the cluster unavailable"])
     #expect(waits(made) == ["m3/restart#make"])
   }
 
@@ -129,7 +131,7 @@ struct QuorumForecastTests {
     #expect(made.graph.steps.isEmpty)
     #expect(
       statuses(made).first
-        == "m1/file: deferred, it needs m1/restart: restarting k3s on m1 would stop the cluster"
+        == "m1/file: deferred, it requires m1/restart: restarting k3s on m1 would make the cluster unavailable"
     )
     let well = Self.votes(3, down: [])
     let fine = change("m1/file", leadsTo: ["m1/restart"], votes: well)
@@ -160,7 +162,7 @@ struct QuorumForecastTests {
     #expect(made.graph.steps.isEmpty)
     #expect(
       made.refusals.map(\.summary) == [
-        "cannot check etcd's quorum for this step: \(StubResource.step(forgetful.address).title)"
+        "cannot check etcd quorum for this step: \(StubResource.step(forgetful.address).title)"
       ])
     let told = Self.votes(3, down: [])
     let counted = try plan([[[restart(2, told)], [forgetful]]])

@@ -64,7 +64,8 @@ struct QuorumTrackerTests {
     #expect(
       tracker.decide(claim(1), held: [held(2)])
         == .refused(
-          "4 of 5 voters are healthy, not m4; m2 is busy; without m1, 2 would be left, but quorum is 3"
+          "4 of 5 etcd members are healthy (not healthy: m4); a step is in progress on m2; "
+            + "stopping m1 would leave 2, but quorum requires 3"
         ))
   }
 
@@ -124,7 +125,7 @@ struct QuorumTrackerTests {
     let asleep = words(3, down: [2, 3], absent: [1])
     #expect(
       tracker(3, asleep).decide(begin, held: [])
-        == .refused("no server answers for the cluster, so its votes cannot be counted"))
+        == .refused("no server's API is responding, so etcd quorum cannot be checked"))
   }
 
   @Test("a voter that a failed step stopped counts as down until it has been healthy for a while")
@@ -264,8 +265,8 @@ struct QuorumTrackerTests {
     }
     #expect(words.contains("m2, which an upgrade job may restart"))
     // That server is up: bringing it back would mend nothing.
-    #expect(tracker.remedy.hasPrefix("see with helix-infra upgrade status"))
-    #expect(self.tracker(3, self.words(3, down: [2])).remedy.hasPrefix("bring the unhealthy"))
+    #expect(tracker.remedy.hasPrefix("run helix-infra upgrade status"))
+    #expect(self.tracker(3, self.words(3, down: [2])).remedy.hasPrefix("recover the unhealthy"))
     #expect(tracker.obstacle(to: claim(1)) != nil)
     #expect(isGranted(tracker.decide(claim(2), held: [])))
     var five = self.words(5)

@@ -40,7 +40,7 @@ struct StepGraphTests {
     } throws: { error in
       (error as? Diagnostics)?.all.map(\.summary) == [
         "the step cluster/t#a is declared twice",
-        "the step cluster/t#b waits for cluster/t#nowhere, which is not in the plan",
+        "the step cluster/t#b depends on cluster/t#nowhere, which is not in the plan",
       ]
     }
   }
@@ -54,8 +54,8 @@ struct StepGraphTests {
       ])
     } throws: { error in
       (error as? Diagnostics)?.all.map(\.summary) == [
-        "steps wait for each other: cluster/t#a waits for cluster/t#b waits for cluster/t#c "
-          + "waits for cluster/t#a"
+        "dependency cycle between steps: cluster/t#a depends on cluster/t#b depends on cluster/t#c "
+          + "depends on cluster/t#a"
       ]
     }
   }

@@ -104,7 +104,7 @@ struct EtcdAPITests {
     let server = try Server(variant)
     for name in ["master-1", "master-2"] {
       let ran = try server.run(EtcdAPI.removal(ofMember: name))
-      #expect(ran.status == 1 && ran.errors.contains("still runs"), "\(ran.all)")
+      #expect(ran.status == 1 && ran.errors.contains("k3s is running on its host"), "\(ran.all)")
     }
     #expect(try server.calls(with: "member/remove") == 0)
   }
@@ -112,7 +112,7 @@ struct EtcdAPITests {
   @Test("a removal fails if the member is still listed afterwards")
   func ineffectiveRemoval() throws {
     let ran = try Server().run(EtcdAPI.removal(ofMember: "master-3"))
-    #expect(ran.status == 1 && ran.errors.contains("still a member"), "\(ran.all)")
+    #expect(ran.status == 1 && ran.errors.contains("still an etcd member"), "\(ran.all)")
   }
 
   @Test("a removal fails if the response lists no member")

@@ -50,7 +50,7 @@ struct K3sPlaysTests {
     let problems = #expect(throws: Diagnostics.self) {
       try Catalogue.core.resources(for: call, inventory: cluster.inventory)
     }
-    #expect(problems?.all.first?.summary == "balancer-1: neither server nor agent of helix")
+    #expect(problems?.all.first?.summary == "balancer-1: not a server or agent of cluster helix")
   }
 
   @Test("a plan narrowed to an agent takes along the servers it joins through")
@@ -99,7 +99,7 @@ struct K3sPlaysTests {
       snapshot: ClusterRecord.Snapshot(name: "on-demand-1", folder: "home", saved: 0, from: "home"))
     let plan = try FeatureTests.plan(cluster, cluster.observation { _, _ in nil })
     #expect(plan.refusals.isEmpty && plan.pending.contains { $0.address.kind == "restore" })
-    #expect(plan.warnings.contains { $0.summary.hasSuffix("do not run around a restore") })
+    #expect(plan.warnings.contains { $0.summary.hasSuffix("do not run during a restore") })
   }
 
   private func plan(

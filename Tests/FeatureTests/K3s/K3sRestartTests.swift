@@ -131,7 +131,7 @@ struct K3sRestartTests {
     let ran = try run(
       restart(with: [Self.config: "good\n", Self.registries: "mirrors\n"], watch: 2))
     #expect(ran.status == 0, "\(ran.all)")
-    #expect(ran.output.contains("watching worker-1 for 2 s"))
+    #expect(ran.output.contains("watching canary worker-1 for 2 s"))
     #expect(try host.read(Self.config) == "good\n" && host.read(Self.registries) == "mirrors\n")
     let files = try files.keys.filter { !$0.hasSuffix("/k3s") && !$0.hasSuffix(".lock") }.sorted()
     #expect(files == [Self.config, Self.registries])
@@ -264,7 +264,9 @@ struct K3sRestartTests {
       node(.server), with: [Self.config: "new\n"], release: K3sVersion("v1.30.8+k3s1"))
     let kept = try run(restart)
     #expect(kept.status == 83, "\(kept.all)")
-    #expect(kept.output.contains("waiting until master-1 is ready and votes, with v1.30.8+k3s1"))
+    #expect(
+      kept.output.contains(
+        "waiting until master-1 is ready at version v1.30.8+k3s1 and is a voting etcd member"))
     #expect(try host.read(Self.config) == "new\n")
     try host.program("curl", "exit 7")
     #expect(try run(restart).status == 82)
@@ -321,7 +323,7 @@ struct K3sRestartTests {
     #expect(try run(watch).status == 0)
     try host.write("bad\n", to: Self.config)
     let ran = try run(watch)
-    #expect(ran.status == 1 && ran.output.hasSuffix("k3s has ended meanwhile\n"), "\(ran.all)")
+    #expect(ran.status == 1 && ran.output.hasSuffix("k3s exited on the canary\n"), "\(ran.all)")
   }
 
   /// Kills the script with the n-th command that changes something, as a host does that loses its power.

@@ -131,7 +131,7 @@ struct LeavingAndRestoreTests {
     let count = { try host.calls.count { $0.hasPrefix("server ") } }
     #expect(try host.run(reset).status == 0)
     #expect(try count() == 1)
-    #expect(try host.run(reset).output.contains("an earlier run has restored it"))
+    #expect(try host.run(reset).output.contains("an earlier run already restored the data"))
     #expect(try count() == 1)
   }
 }

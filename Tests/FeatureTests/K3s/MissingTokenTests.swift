@@ -49,7 +49,7 @@ struct MissingTokenTests {
     let refusals = plan.refusals.filter { $0.summary.contains("k3s-token") }
     #expect(!refusals.isEmpty)
     #expect(
-      refusals.allSatisfy { $0.remedy?.hasPrefix("give the secret the value in") == true },
+      refusals.allSatisfy { $0.remedy?.hasPrefix("set the secret to the text after") == true },
       "\(refusals)")
   }
 }

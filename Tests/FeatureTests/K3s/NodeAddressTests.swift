@@ -105,7 +105,9 @@ struct NodeAddressTests {
     #expect(try agent.plan().restartedHosts == ["worker-1"])
     var server = try running(server: "also=100.64.0.11", "host-config master-1 node-ip 100.64.0.11")
     try server.setConfig(of: "master-1")
-    #expect(try server.plan().refusals.first?.summary.contains("in etcd as 192.0.2.11") == true)
+    #expect(
+      try server.plan().refusals.first?.summary.contains(
+        "etcd member address of master-1 cannot be changed from 192.0.2.11") == true)
   }
 
   @Test("a dual-stack node that cannot start with its IPv4 node-ip is repaired")

@@ -20,7 +20,7 @@ struct QuorumLossTests {
     let remedies = result.refusals.compactMap(\.remedy)
     #expect(result.graph.steps.map(\.id) == [])
     #expect(remedies.contains { $0.hasSuffix("helix-infra apply --lost master-2 --lost master-3") })
-    #expect(!remedies.contains { $0.contains("out of the inventory") })
+    #expect(!remedies.contains { $0.contains("from the inventory") })
   }
 
   @Test(

@@ -43,7 +43,7 @@ struct RealEtcdTests {
     guard case .feed(let feed)? = check.instructions.last else { throw Diagnostic("no check") }
     for (release, token, words) in [
       ("v1.29.1+k3s2", "secret", ""), ("v1.30.2+k3s1", "secret", "v1.30.2+k3s1"),
-      ("v1.29.1+k3s2", "another", "another token"),
+      ("v1.29.1+k3s2", "another", "a token that differs"),
     ] {
       let saved = try host.run(.run(script: try saving(release)))
       try #require(saved.status == 0, "\(saved.all)")
@@ -100,7 +100,8 @@ struct RealEtcdTests {
       (\(asking(ScriptLibrary.etcdStatus.description))
       helix_etcd) | grep -x -e corrupt -e 'etcd .*'
       """)
-    let refused = String(repeating: "it answers: k3s still runs on its machine\n", count: 3)
+    let refused = String(
+      repeating: "the etcd member is still active: k3s is running on its host\n", count: 3)
     #expect(
       ran.output == "key\ndefragmented\n3\n3\n\(refused)3\n2\netcd unhealthy\ncorrupt\n",
       "\(ran.all)")

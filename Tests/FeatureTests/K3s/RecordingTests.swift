@@ -244,7 +244,7 @@ struct RecordingTests {
     "a server that ended often while others were away, and runs by now, is not put back",
     arguments: [
       (true, "no fault"),
-      (false, "k3s keeps exiting on this node; waiting is in vain"),
+      (false, "k3s is in a crash loop on this node; waiting is in vain"),
     ])
   func endings(_ isActive: Bool, _ meaning: String) throws {
     try host.program(

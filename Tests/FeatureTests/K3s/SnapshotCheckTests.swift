@@ -73,13 +73,14 @@ struct SnapshotCheckTests {
     #expect(accepted.status == 0, "\(accepted.all)")
     try fillBucket(password: "older")
     let refused = try check(name)
-    #expect(refused.status == 1 && refused.errors.contains("another token"), "\(refused.all)")
+    #expect(
+      refused.status == 1 && refused.errors.contains("a token that differs"), "\(refused.all)")
   }
 
   @Test(
     "reports a snapshot that is missing or damaged",
     arguments: [
-      ("missing", "cannot download s3://backups/at home/missing"), ("truncated.zip", "damaged"),
+      ("missing", "cannot download s3://backups/at home/missing"), ("truncated.zip", "corrupt"),
     ])
   func unusable(name: String, message: String) throws {
     try fillBucket(password: "k3s-token-value")

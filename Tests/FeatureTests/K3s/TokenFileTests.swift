@@ -52,7 +52,7 @@ struct TokenFileTests {
     let removed = try running("", serverConfig: "agent-token: agent-secret")
     for scenario in [changed, added, removed] {
       let refusal = try scenario.plan().refusals.first
-      #expect(refusal?.summary.contains("would change agent-token") == true)
+      #expect(refusal?.summary.contains("cannot change agent-token") == true)
       #expect(refusal?.remedy?.contains("helix-infra token rotate") == true)
     }
   }

@@ -35,10 +35,13 @@ struct VirtualIPTests {
   @Test(
     "is refused while somebody else has it",
     arguments: [
-      ("answered\n\(unheld)", "another machine holds \(address)"),
-      (held, "\(address) is held by master-2 already"),
-      ("elsewhere\n\(unheld)", "\(address) is in another network than master-2"),
-      ("\(unheld)config vrrp_instance mine {\n", "master-2 has a keepalived of its own"),
+      ("answered\n\(unheld)", "virtual IP \(address) is in use by another machine"),
+      (held, "virtual IP \(address) is already assigned to master-2"),
+      ("elsewhere\n\(unheld)", "virtual IP \(address) is not on the same network as master-2"),
+      (
+        "\(unheld)config vrrp_instance mine {\n",
+        "master-2 has an unmanaged keepalived configuration"
+      ),
     ])
   func refused(answer: String, summary: String) throws {
     let refusals = try plan(["master-2": answer]).refusals
@@ -55,7 +58,7 @@ struct VirtualIPTests {
       "check #!/bin/sh\ncheck exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version\n"
     let plan = try plan(answers.mapValues { $0 + check })
     #expect(
-      plan.warnings.contains { $0.reason?.contains("drops VRRP") == true }, "\(plan.warnings)")
+      plan.warnings.contains { $0.reason?.contains("dropping VRRP") == true }, "\(plan.warnings)")
   }
 
   @Test("a server reports its own address and interface, whether or not it holds the virtual IP")
