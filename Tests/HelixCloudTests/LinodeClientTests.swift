@@ -93,7 +93,7 @@ struct LinodeClientTests {
   func taken() async throws {
     try await create("burst-1", cluster: String(repeating: "cd", count: 32))
     let why = await #expect(throws: Diagnostic.self) { try await create("burst-1") }
-    #expect(why?.summary == "the name burst-1 is taken at Linode")
+    #expect(why?.summary == "Linode label burst-1 is already in use")
   }
 
   @Test("750 machines are read on two pages, each once; 500 are read by one request")
@@ -146,7 +146,7 @@ struct LinodeClientTests {
     let why = await #expect(throws: Diagnostic.self) {
       try await client.type("g6-huge-1", region: "eu-central")
     }
-    #expect(why?.summary == "Linode has no type \"g6-huge-1\"")
+    #expect(why?.summary == "unknown Linode type \"g6-huge-1\"")
   }
 
   @Test("a token that Linode does not accept is named, and never shown")
@@ -156,7 +156,7 @@ struct LinodeClientTests {
     let why = await #expect(throws: Diagnostic.self) {
       try await client.machines(cluster: "helix", pools: [])
     }
-    #expect(why?.summary == "Linode does not accept the token")
+    #expect(why?.summary == "Linode rejected the API token")
     #expect(!"\(String(describing: why))".contains("canary0f"))
     #expect(!linode.requests.joined().contains("canary0f"))
   }
@@ -165,7 +165,7 @@ struct LinodeClientTests {
   func missingScope() async throws {
     try Data("linodes:read_write".utf8).write(to: linode.state.appending(path: "scopes"))
     let why = await #expect(throws: Diagnostic.self) { try await create("burst-1") }
-    #expect(why?.reason?.contains("firewall:read_only is needed") == true)
+    #expect(why?.reason?.contains("required: firewall:read_only") == true)
     #expect(why?.remedy?.contains("firewall:read_write") == true)
   }
 
@@ -202,7 +202,7 @@ struct LinodeClientTests {
       try await client.machines(cluster: "helix", pools: [])
     }
     #expect(
-      why?.summary == "Linode's API redirects to another address", "\(String(describing: why))")
+      why?.summary == "the Linode API returned a redirect", "\(String(describing: why))")
     #expect(other.requests.isEmpty)
   }
 

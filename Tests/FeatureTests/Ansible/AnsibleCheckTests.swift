@@ -243,7 +243,7 @@ struct AnsibleCheckTests {
           """)
     #expect(tasks.count == templates.count + 2)
     for (task, template) in zip(tasks, templates + ["a template", "a loop"]) {
-      let message = "the difference is not shown: it contains a value made from a secret"
+      let message = "diff hidden: it contains a value derived from a secret"
       #expect(task.fields == [FieldChange("\(folder.path)/new", diff: message)], "\(template)")
     }
   }

@@ -95,7 +95,7 @@ struct TextToAWSTests {
     #expect(found.all.map(\.isSetUp) == [false, false])
     var booting = found
     let why = try #require(throws: Diagnostic.self) { try booting.naming("pilot", region: "r") }
-    #expect(why.summary == "the SSH host key of the machine i-0a is not known")
+    #expect(why.summary == "the SSH host key of instance i-0a is unknown")
     found.all[0].hostKey = "ssh-ed25519 AAAA"
     let script = try found.naming("pilot", region: "r")
     let call = try #require(script?.split(separator: "\n").first { $0.contains("i-0a") })
@@ -116,7 +116,7 @@ struct TextToAWSTests {
     let why = try #require(throws: Diagnostic.self) {
       try machines(tags: #"{"Key": "\#(key)", "Value": "\#(value)"}"#)
     }
-    #expect(why.summary.contains("the tag \(key) of the machine i-0a"))
+    #expect(why.summary.contains("in tag \(key) of instance i-0a"))
   }
 
   @Test("what the CLI complains about is one message, whatever it quotes")

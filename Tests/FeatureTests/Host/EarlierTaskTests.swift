@@ -129,7 +129,7 @@ struct EarlierTaskTests {
     #expect(
       try systemctlCalls(change("service", renewed), renewed).contains("restart -- real.service"))
     let alone = try plan([service], ["unit": Self.noUnit])
-    #expect(alone.leftOut.map(\.reason) == ["there is no unit rpcbind.service on node-1"])
+    #expect(alone.leftOut.map(\.reason) == ["unit rpcbind.service does not exist on node-1"])
   }
 
   @Test("what a new package may bring, and should not be there, is removed behind it")
@@ -213,7 +213,7 @@ struct EarlierTaskTests {
         ("service", ["name": .text("ssh"), "state": .text("stopped")]),
       ], ["file": Self.nothing, "followed-attributes": Self.nothing, "unit": Self.running])
     #expect(plan.changes.map(\.address.kind) == ["file", "package", "permissions", "service"])
-    #expect(try change("permissions", plan).reason == "file:/srv/a brings it")
+    #expect(try change("permissions", plan).reason == "path will be created by file:/srv/a")
     #expect(try change("service", plan).fields.map(\.after) == ["stopped"])
   }
 

@@ -83,7 +83,9 @@ struct HostScriptTests {
     #expect(try apply(planned).status == 0)
     try stubApt(removed: "jq jq-doc yq")
     let refused = try apply(planned)
-    #expect(refused.status == 1 && refused.all.contains("this would also remove: jq-doc yq\n"))
+    #expect(
+      refused.status == 1
+        && refused.all.contains("apt would also remove these packages: jq-doc yq\n"))
     #expect(host.calls == ["\(Self.aptChange) purge jq ntp"])
     #expect(try plan("apt", task).leftOut.count == 1)
   }

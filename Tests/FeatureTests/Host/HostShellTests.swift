@@ -58,7 +58,7 @@ struct HostShellTests {
       #expect(!text.contains("YzRuNHJ5"))
       #expect(!text.contains("d2ViOmM0bjRyeS"))
     }
-    #expect(seen[0].contains("other content, which stays on the host"))
+    #expect(seen[0].contains("current content, not read from the host"))
   }
 
   @Test("a file that differs by one byte is found and fixed")

@@ -6,11 +6,11 @@ import Testing
 
 @testable import HelixApp
 
-@Suite("the modules in docs/playbooks.md")
+@Suite("the modules in docs/reference/playbooks.md")
 struct ModuleTableTests {
   @Test("have the arguments that their code has")
   func table() throws {
-    let page = repository.appending(path: "docs/playbooks.md")
+    let page = repository.appending(path: "docs/reference/playbooks.md")
     let text = try String(contentsOf: page, encoding: .utf8)
     let header = "| module | arguments | |\n|---|---|---|\n"
     let start = try #require(text.range(of: header)).upperBound

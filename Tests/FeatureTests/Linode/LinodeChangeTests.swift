@@ -10,10 +10,10 @@ struct LinodeChangeTests {
   @Test(
     "reads and writes the released format",
     arguments: [
-      (#"{"linode":{"delete":{"id":7,"name":"burst-1"}}}"#, "delete the machine burst-1 at Linode"),
+      (#"{"linode":{"delete":{"id":7,"name":"burst-1"}}}"#, "delete Linode instance burst-1"),
       (
         #"{"linode":{"firewall":{"label":"helix-home","networks":["192.0.2.0/24"]}}}"#,
-        "write the firewall helix-home at Linode"
+        "configure Linode firewall helix-home"
       ),
     ])
   func releasedFormat(json: String, summary: String) throws {

@@ -84,7 +84,7 @@ struct ChartWaitTests {
     let evidence = diagnosis.evidence.joined(separator: "\n")
     #expect(evidence.contains(error) && !evidence.contains("hunter2"))
     #expect(evidence.contains("kubectl -n shop logs job/helm-install-web"))
-    #expect(diagnosis.finding?.sign.cause.contains("helm") == true)
+    #expect(diagnosis.finding?.sign.cause.contains("Helm") == true)
     #expect(diagnosis.finding?.sign.isFatal == isFatal)
   }
 

@@ -277,13 +277,13 @@ struct ClusterObjectShellTests {
       ),
       (
         "apps/v1 DaemonSet", "generation: 2, seen: 2, wanted: 3, updated: 1, available: 3",
-        "1 are up to date"
+        "1 of 3 pods updated"
       ),
       ("apps/v1 DaemonSet", "generation: 2, seen: 2, wanted: 3, updated: 3, available: 2", nil),
       (
         "apps/v1 StatefulSet",
         "generation: 2, seen: 2, wanted: 3, updated: 1, ready: 2, now: a, next: b",
-        "1 are up to date"
+        "1 of 3 pods updated"
       ),
       (
         "apps/v1 StatefulSet",
@@ -294,7 +294,7 @@ struct ClusterObjectShellTests {
       (
         "apps/v1 StatefulSet",
         "generation: 2, seen: 2, wanted: 3, updated: 1, ready: 0, now: a, next: a, all: 1",
-        "1 are up to date"
+        "1 of 3 pods updated"
       ),
       ("helm.cattle.io/v1 HelmChart", "", "not complete"),
       ("helm.cattle.io/v1 HelmChart", "complete: True", nil),

@@ -51,7 +51,7 @@ struct ObjectsQueryTests {
         (.kindMissing, .absent(.kind)), (.namespaceMissing, .absent(.namespace)):
         true
       case (.left, .same(let unfinished)):
-        unfinished?.contains("of 3 pods 1 are up to date") == true
+        unfinished?.contains("1 of 3 pods updated") == true
       case (.differs, .present(let live, let after, nil)),
         (.edited, .present(let live, let after, nil)),
         (.taken, .present(let live, let after, nil)):

@@ -59,7 +59,7 @@ struct OthersObjectsTests {
     ])
   func left(object: String, phases: String, phase: [[String]]) throws {
     let reasons = try reasons(object: object, phases: phases, phase: phase)
-    #expect(reasons[Self.chart] == "it is left to others")
+    #expect(reasons[Self.chart] == "object was handed over to another manager")
   }
 
   @Test("an install of ours that failed is still ours")
@@ -67,7 +67,7 @@ struct OthersObjectsTests {
     let reasons = try reasons(
       object: "live\n\(Self.ours)\nafter\n\(Self.live("helix-infra", version: "1.0.0"))",
       phases: "release kube-system/cilium\n", phase: [["network", "1", "once"]])
-    #expect(reasons[Self.chart] == "it differs")
+    #expect(reasons[Self.chart] == "object differs from the manifest")
   }
 
   @Test("what joins a phase later is waited for, and left")
@@ -76,7 +76,8 @@ struct OthersObjectsTests {
       object: "absent", phases: "ready network\n", phase: [["network", "1", "once"]])
     #expect(
       reasons["cluster/phase:network"]
-        == "later phases wait until it is ready, and is then left to others")
+        == "later phases wait until this phase is ready; its objects are then handed over to other managers"
+    )
   }
 
   @Test("they are not deleted when their files and phases are gone")
@@ -87,6 +88,6 @@ struct OthersObjectsTests {
       object: "same", phases: "left \(Self.entry)\n", applied: applied, phase: [], isListed: false)
     #expect(kept[Self.chart] == nil)
     let deleted = try reasons(object: "same", applied: applied, phase: [], isListed: false)
-    #expect(deleted[Self.chart]?.contains("no longer in any file") == true)
+    #expect(deleted[Self.chart]?.hasPrefix("object was removed from the manifests") == true)
   }
 }

@@ -11,7 +11,7 @@ struct ReadyCheckTests {
     arguments: [
       ("deployment", "is rolled out"), ("deployments.apps", "is rolled out"),
       ("sts", "is rolled out"), ("job", "is complete"), ("crd", "is established"),
-      ("ns", "is active"), ("configmap", "is there"), ("ingresses.networking.k8s.io", "is there"),
+      ("ns", "is active"), ("configmap", "exists"), ("ingresses.networking.k8s.io", "exists"),
       ("pod", "is ready"), ("ks", "is ready"), ("issuers.cert-manager.io", "is ready"),
       ("helmcharts", "is installed and ready"),
     ])

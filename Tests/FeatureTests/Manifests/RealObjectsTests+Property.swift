@@ -65,7 +65,8 @@ extension RealObjectsTests {
     for (index, object) in objects.enumerated() {
       let change = try #require(plan.changes.first { $0.address == object.address })
       if case .deferred(let why) = change.status {
-        let isConflict = why.summary.hasSuffix("manages") && !object.options.forcesConflicts
+        let isConflict =
+          why.summary.contains(" has field conflicts with ") && !object.options.forcesConflicts
         // The other program's defaults keep a probe whose port has left the manifest.
         let isIncomplete = why.reason?.contains("httpGet.port: Invalid value: 0") == true
         #expect(

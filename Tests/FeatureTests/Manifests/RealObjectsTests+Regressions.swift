@@ -267,7 +267,7 @@ extension RealObjectsTests {
         Issue.record("\(change.address) is not deferred")
         continue
       }
-      #expect(why.summary.hasSuffix("cannot be changed in this way"), "\(why)")
+      #expect(why.summary.hasPrefix("cannot change an immutable field of "), "\(why)")
       #expect((why.reason ?? "").count < 400, "\(why)")
     }
   }

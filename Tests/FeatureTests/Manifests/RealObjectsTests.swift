@@ -54,6 +54,6 @@ struct RealObjectsTests {
     try api.kubectl(#"patch configmap web -p '{"data":{"a":"2"}}'"#)
     let plan = try converge([object], on: api)
     #expect(plan.pending.map(\.fields) == [[FieldChange("data.a", before: "2", after: "1")]])
-    #expect(plan.pending.map(\.reason) == ["it was changed with kubectl-patch"])
+    #expect(plan.pending.map(\.reason) == ["object was changed with kubectl-patch"])
   }
 }

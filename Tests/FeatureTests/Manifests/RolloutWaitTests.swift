@@ -33,7 +33,7 @@ struct RolloutWaitTests {
     #expect(ObjectRollout(of: try WaitCase.manifest("\(group)/v1beta3 \(kind)")) == nil)
     #expect(ObjectRollout(of: try WaitCase.manifest("\(group)/v1 Receiver")) != nil)
     for type in [kind, "\(kind)s.\(group)"] {
-      #expect(ObjectRollout(type: type, namespace: "shop", name: "web").check.end == "is there")
+      #expect(ObjectRollout(type: type, namespace: "shop", name: "web").check.end == "exists")
     }
   }
 
@@ -76,7 +76,8 @@ struct RolloutWaitTests {
 
   @Test("a saved plan depends on the completions of Jobs")
   func summary() {
-    #expect(PhaseRecord.fact.summary(PhaseRecord(ready: ["a"], left: ["b"])) == "left b, ready a")
+    #expect(
+      PhaseRecord.fact.summary(PhaseRecord(ready: ["a"], left: ["b"])) == "handed over b, ready a")
     #expect(PhaseRecord.fact.summary(PhaseRecord(done: ["job 1"])) == "done job 1")
   }
 

@@ -99,7 +99,10 @@ struct ControllerFilesTests {
   @Test("a folder without the controller is refused where it is named")
   func noController() {
     let problem = Self.refusal(Self.objects().filter { $0.kind != "Deployment" })
-    #expect(problem?.summary == "there is no Deployment system-upgrade/system-upgrade-controller")
+    #expect(
+      problem?.summary
+        == "the controller's manifests do not contain Deployment system-upgrade/system-upgrade-controller"
+    )
     #expect(problem?.place == .source(Self.folder))
     #expect(problem?.remedy?.contains("system-upgrade-controller.yaml") == true)
   }
@@ -109,7 +112,7 @@ struct ControllerFilesTests {
     let plan = Self.object("Plan", "server-plan", group: UpgradePlanObject.apiVersion)
     let problem = Self.refusal(Self.objects() + [plan])
     #expect(
-      problem?.summary == "the UpgradePlan server-plan is among the controller's manifests")
+      problem?.summary == "the controller's manifests must not contain UpgradePlan server-plan")
     #expect(problem?.place == .source(Self.own))
   }
 
@@ -117,7 +120,8 @@ struct ControllerFilesTests {
   func otherVersion() {
     let problem = Self.refusal(Self.objects(), version: "v0.13.4")
     #expect(
-      problem?.summary == "the controller's manifests are of v0.16.3, and version says v0.13.4")
+      problem?.summary
+        == "the controller's manifests are for v0.16.3, but upgrade.controller.version is v0.13.4")
     #expect(problem?.place == .source(Self.written))
     #expect(Self.refusal(Self.objects(), version: "v0.16.3") == nil)
     #expect(Self.refusal(Self.objects()) == nil)

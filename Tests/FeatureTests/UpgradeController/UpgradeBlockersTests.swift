@@ -177,8 +177,8 @@ struct UpgradeBlockersTests {
     let pods = try host.ask(UpgradeBlockers.fact).pods
     #expect(pods.count == Self.count)
     #expect(pods.last?.name == "apply-m1-41")
-    #expect(pods.last?.failure == "upgrade ended with 1: out of space")
-    #expect(pods.first?.failure == "upgrade ended with 1")
+    #expect(pods.last?.failure == "upgrade exited with status 1: out of space")
+    #expect(pods.first?.failure == "upgrade exited with status 1")
     #expect(try host.calls.count <= 4)
   }
 }

@@ -32,15 +32,17 @@ struct UpgradeChannelTests {
       ("v1.30.4-k3s1", "master-1 v1.30.4+k3s1", nil),
       (
         "v1.30.4-k3s1", "master-1 v1.30.1+k3s1\nworker-1 v1.28.1+k3s1",
-        "past a minor release of worker-1"
+        "would skip a minor version: worker-1 runs"
       ),
-      ("v1.30.4-k3s1", "master-1 v1.30.5+k3s1", "older than what master-1 runs"),
-      ("v1.30.4-k3s1", "master-1 v1.31.1+k3s1", "older than what master-1 runs"),
-      ("v1.30.4-k3s1", "master-1 ", "which is no release"),
-      ("latest", "master-1 v1.29.15+k3s1", "which is no release"),
-      ("", "master-1 v1.29.15+k3s1", "it is unknown where the channel leads"),
-      ("v1.30.4-k3s1", "", "named no node"),
-      ("v1.30.4-k3s1", "fails", "did not return"),
+      ("v1.30.4-k3s1", "master-1 v1.30.5+k3s1", "would be a downgrade: master-1 runs"),
+      ("v1.30.4-k3s1", "master-1 v1.31.1+k3s1", "would be a downgrade: master-1 runs"),
+      ("v1.30.4-k3s1", "master-1 ", "which is not a k3s version"),
+      ("latest", "master-1 v1.29.15+k3s1", "which is not a k3s version"),
+      (
+        "", "master-1 v1.29.15+k3s1", "the controller has not resolved the channel to a k3s version"
+      ),
+      ("v1.30.4-k3s1", "", "returned no nodes"),
+      ("v1.30.4-k3s1", "fails", "cannot read the k3s versions"),
     ] as [(String, String, String?)])
   func guards(_ latest: String, _ nodes: String, _ words: String?) throws {
     let answer = nodes == "fails" ? "exit 1" : "printf '%s\\n' '\(nodes)'"

@@ -79,7 +79,7 @@ struct UpgradePathTests {
       Issue.record("\(next)")
       return
     }
-    #expect(why.summary == "worker-1 runs v1.29.1+k3s2, newer than v1.29.1+k3s1")
+    #expect(why.summary == "cannot downgrade worker-1 from v1.29.1+k3s2 to v1.29.1+k3s1")
     #expect(why.place == .source(Self.place))
   }
 
@@ -130,7 +130,7 @@ struct UpgradePathTests {
     ])
   func etcd(from: String, to: String, fix: String) throws {
     let refused = Self.words(try Self.next(servers: [from, from], wanted: to))
-    #expect(refused.contains("it brings etcd 3.") && refused.contains(fix), "\(refused)")
+    #expect(refused.contains("includes etcd 3.") && refused.contains(fix), "\(refused)")
     // One server has it already: there is nothing left to be careful of.
     let underWay = Self.words(try Self.next(servers: [to, from], wanted: to))
     #expect(underWay == "\(from) to \(to), hop 1 of 1")

@@ -69,7 +69,7 @@ struct UpgradeStatusTests {
     }
     #expect(try self.status(text).state == .done)
     #expect(status.state == .stuck)
-    #expect(status.problems.map(\.summary) == ["master-2 does not answer"])
+    #expect(status.problems.map(\.summary) == ["master-2 is unreachable"])
     #expect(status.problems.first?.reason == "cannot connect")
   }
 
@@ -96,6 +96,6 @@ struct UpgradeStatusTests {
       Issue.record("\(broken)")
       return
     }
-    #expect(why.reason == "the answer about upgrades is incomplete")
+    #expect(why.reason == "cannot read the upgrade state: incomplete response")
   }
 }
