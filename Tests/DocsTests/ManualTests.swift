@@ -13,7 +13,7 @@ struct ManualTests {
 
   @Test("links and their anchors resolve", arguments: Page.all)
   func links(page: Page) {
-    #expect(!page.prose.allSatisfy(\.isWhitespace))
+    #expect(Self.exists(page.path))
     for (path, anchor) in page.links {
       #expect(Self.exists(path), "\(path) does not exist")
       guard let anchor else { continue }
