@@ -82,7 +82,7 @@ struct AgeFileTests {
     let head = file.count - 40 * 65_552
     file[head + 33 * 65_552 + 7] ^= 1
     var (released, rest): ([UInt8], ArraySlice<UInt8>) = ([], file[...])
-    #expect(throws: AgeProblem.payload("it is damaged")) {
+    #expect(throws: AgeProblem.payload("the payload failed authentication")) {
       try AgeFile.decrypt(
         from: { memory in
           let count = min(memory.count, rest.count)

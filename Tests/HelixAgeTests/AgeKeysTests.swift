@@ -40,39 +40,41 @@ struct AgeKeysTests {
     "are refused with the reason and without a quote",
     arguments: [
       (
-        "AGE-SECRET-KEY-1QQ", "it is an identity, which must stay secret, where a recipient belongs"
+        "AGE-SECRET-KEY-1QQ",
+        "expected a recipient (public key), but found an identity (private key), which must stay secret"
       ),
       (
-        "age-secret-key-1qq", "it is an identity, which must stay secret, where a recipient belongs"
+        "age-secret-key-1qq",
+        "expected a recipient (public key), but found an identity (private key), which must stay secret"
       ),
       (
         "-----BEGIN OPENSSH PRIVATE KEY-----",
-        "it is an identity, which must stay secret, where a recipient belongs"
+        "expected a recipient (public key), but found an identity (private key), which must stay secret"
       ),
-      ("age1yubikey1qqqqqqq", "its checksum is wrong: a character is missing or mistyped"),
+      ("age1yubikey1qqqqqqq", "invalid key checksum: a character is missing or mistyped"),
       (
         "age15W4n2ru3zwejx7u00cq5pxm64fx38dwsk94l75mj5eehlsumk4sqgckt07",
-        "it mixes upper and lower case"
+        "the key mixes upper and lower case"
       ),
       (
         "age15w4n2ru3zwejx7u00cq5pxm64fx38dwsk94l75mj5eehlsumk4sqgckt08",
-        "its checksum is wrong: a character is missing or mistyped"
+        "invalid key checksum: a character is missing or mistyped"
       ),
       (
         "age15w4n2ru3zwejx7u00cq5pxm64fx38dwsk94l75mj5eehlsumk4sqgckt07 ",
-        "it has an invalid character"
+        "the key contains an invalid character"
       ),
       (
         "AGE15W4N2RU3ZWEJX7U00CQ5PXM64FX38DWSK94L75MJ5EEHLSUMK4SQGCKT07",
-        "it is not an age recipient"
+        "the value is not an age recipient"
       ),
-      ("ssh-ed25519 AAAA", "it is not an SSH public key"),
+      ("ssh-ed25519 AAAA", "the value is not an SSH public key"),
       (
         "ecdsa-sha2-nistp256 AAAAE2VjZHNhLXNoYTItbmlzdHAyNTY=",
-        "of SSH keys, only ed25519 and RSA are supported"
+        "only ed25519 and RSA SSH keys are supported"
       ),
-      ("hello", "it is neither an age key nor an SSH key"),
-      ("", "it is neither an age key nor an SSH key"),
+      ("hello", "the value is neither an age key nor an SSH key"),
+      ("", "the value is neither an age key nor an SSH key"),
     ])
   func refused(text: String, reason: String) {
     #expect(throws: AgeProblem.key(reason)) { try keys.recipient(text) }

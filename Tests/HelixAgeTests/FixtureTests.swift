@@ -83,7 +83,7 @@ struct FixtureTests {
     let asked = Asked(nil)
     let identities = try asked.keys.identities("ed25519-locked")
     for _ in 0..<2 {
-      #expect(throws: AgeProblem.key("no passphrase was given for the key file ed25519-locked")) {
+      #expect(throws: AgeProblem.key("no passphrase was entered for the key file ed25519-locked")) {
         try AgeFile.decrypt(try fixture("locked.age"), with: identities)
       }
     }

@@ -63,7 +63,7 @@ struct HeaderTests {
       sealed + sealed[head...], cutTo: sealed.count + 2 * Payload.sealedSize,
       releases: pattern(2 * size))
     let problem = try #require(throws: AgeProblem.self) { try open(Array(sealed[..<(head - 1)])) }
-    #expect(problem == .header("it is cut off before the payload"))
+    #expect(problem == .header("the file is truncated before the payload"))
   }
 
   @Test("an empty chunk ends nothing but an empty payload")

@@ -41,7 +41,7 @@ struct BrokenConfigTests {
       let found = ConnectionCheck.problems(
         of: hosts, changing: Set(changed.map { HostName($0) }), local: local)
       #expect(found.map(\.severity) == [severity])
-      #expect(found.map(\.summary) == ["\"b\" has the address of \"a\", 10.0.0.2"])
+      #expect(found.map(\.summary) == ["\"b\" has the same address as \"a\", 10.0.0.2"])
     }
   }
 
@@ -49,27 +49,27 @@ struct BrokenConfigTests {
     "all errors are reported at once, each with its position",
     arguments: [
       ("Usr ops", "1:1-3: unknown ssh option \"Usr\" · did you mean \"User\"?"),
-      ("  Port\tmany # all", "1:8-4: \"many\" is not a port"),
-      ("User ö\nPort=\"x y\"", "2:6-5: \"x y\" is not a port"),
+      ("  Port\tmany # all", "1:8-4: \"many\" is not a valid port"),
+      ("User ö\nPort=\"x y\"", "2:6-5: \"x y\" is not a valid port"),
       ("User", "1:1-4: User has no value"),
-      ("User a b", "1:8-1: User takes one value, and \"b\" is a second one"),
-      ("User \"a", "1:6-1: a quotation mark is not closed"),
+      ("User a b", "1:8-1: User takes one value, but has the extra value \"b\""),
+      ("User \"a", "1:6-1: unclosed quotation mark"),
       (
         "Host a\n  ConnectTimeout soon\n  IdentitiesOnly perhaps",
-        "2:18-4: \"soon\" is not a time\n3:18-7: \"perhaps\" is neither yes nor no"
+        "2:18-4: \"soon\" is not a valid duration\n3:18-7: \"perhaps\" is not a valid value"
       ),
-      ("Match hots a", "1:7-4: \"hots\" is not a criterion of Match · did you mean \"host\"?"),
+      ("Match hots a", "1:7-4: \"hots\" is not a valid Match criterion · did you mean \"host\"?"),
       ("Match user", "1:7-4: the criterion \"user\" has no value"),
       ("Match all user a", "1:7-3: \"all\" is combined with other criteria"),
       ("ProxyJump a@,b", "1:11-4: \"a@,b\" is not a valid jump host"),
       ("HostName %p", "1:10-2: \"%p\" in \"%p\" is not supported"),
       (
         "UserKnownHostsFile ${X_Y_Z}",
-        "1:20-8: the environment has no variable \"X_Y_Z\""
+        "1:20-8: the environment variable \"X_Y_Z\" is not set"
       ),
-      ("UserKnownHostsFile a none", "1:20-1: UserKnownHostsFile lists files beside \"none\""),
+      ("UserKnownHostsFile a none", "1:20-1: UserKnownHostsFile lists both files and \"none\""),
       ("Ciphers ,", "1:9-1: \",\" lists no algorithms"),
-      ("ServerAliveCountMax -1", "1:21-2: \"-1\" is not a count"),
+      ("ServerAliveCountMax -1", "1:21-2: \"-1\" is not a valid count"),
     ])
   func mistakes(text: String, expected: String) throws {
     let path = try folder.write(text + "\n", to: ".ssh/config")
@@ -86,10 +86,10 @@ struct BrokenConfigTests {
   @Test("a configuration that others can write is not read")
   func unsafe() throws {
     let path = try folder.write("User ops\n", to: ".ssh/config", mode: 0o602)
-    #expect(problems().map(\.summary) == ["other users can write ssh's configuration \(path)"])
+    #expect(problems().map(\.summary) == ["the SSH config file \(path) is writable by other users"])
     try folder.write("Include more\n", to: ".ssh/config")
     let more = try folder.write("User ops\n", to: ".ssh/more", mode: 0o666)
-    #expect(problems().map(\.summary) == ["other users can write ssh's configuration \(more)"])
+    #expect(problems().map(\.summary) == ["the SSH config file \(more) is writable by other users"])
   }
 
   @Test("an include loop is reported once")
@@ -106,7 +106,7 @@ struct BrokenConfigTests {
     try runLocally("/bin/mkdir", folder.file(".ssh/config"))
     #expect(
       problems().map(\.summary)
-        == ["cannot read ssh's configuration \(folder.file(".ssh/config"))"])
+        == ["cannot read the SSH config file \(folder.file(".ssh/config"))"])
   }
 
   @Test("random bytes are read or refused, and harm nothing")

@@ -68,7 +68,7 @@ struct DialerTests {
       Issue.record("\(String(describing: error))")
       return
     }
-    #expect(attempts.map(\.reason) == ["no answer within 1 s", "connection refused"])
+    #expect(attempts.map(\.reason) == ["timed out after 1 s", "connection refused"])
     #expect(attempts.first?.address.hasPrefix("127.0.0.2") == true)
   }
 

@@ -166,7 +166,7 @@ struct LiveCertificateTests {
         Issue.record("libssh2 was not used")
         continue
       }
-      #expect(problem.message(settings).remedy?.contains("leave out transport: libssh2") == true)
+      #expect(problem.message(settings).remedy?.contains("remove transport: libssh2") == true)
     }
   }
 }

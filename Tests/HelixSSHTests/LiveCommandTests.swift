@@ -162,7 +162,7 @@ struct LiveCommandTests {
       try await shell.run(
         Command("\(nap.command); echo late", become: .never, timeout: .milliseconds(300)))
     }
-    #expect(error?.summary == "the command took longer than 0.3 s")
+    #expect(error?.summary == "the command timed out after 0.3 s")
     #expect(try await nap.isGone(shell))
     #expect(events.logins == 1)
     await provider.closeAll()
@@ -225,7 +225,7 @@ struct LiveCommandTests {
       try await shell.run(
         Command("true " + String(repeating: "x", count: 40_000), become: .never))
     }
-    #expect(error?.remedy == "send it as the input of sh")
+    #expect(error?.remedy == "pass the script to sh on standard input")
     await provider.closeAll()
   }
 

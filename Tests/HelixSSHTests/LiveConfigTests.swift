@@ -49,7 +49,7 @@ struct LiveConfigTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await answer(server, host("elsewhere.invalid"))
     }
-    #expect(error?.summary == "the address \"elsewhere.invalid\" cannot be resolved")
+    #expect(error?.summary == "cannot resolve \"elsewhere.invalid\"")
   }
 
   @Test("a key that only a file names may be missing, one that the inventory names may not")
@@ -61,7 +61,7 @@ struct LiveConfigTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await answer(server, host("there", named))
     }
-    #expect(error?.summary == "no private key at \(server.folder.file("nowhere"))")
+    #expect(error?.summary == "the private key \(server.folder.file("nowhere")) does not exist")
   }
 
   @Test("the algorithms that a file leaves are the only ones that are offered")

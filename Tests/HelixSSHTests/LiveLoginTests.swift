@@ -146,7 +146,7 @@ struct LiveLoginTests {
     #expect(alone == .keyFile(.encrypted(path: key, .nobody)))
     #expect(
       alone?.diagnostic(settings).remedy
-        == "load it into the agent: ssh-add \(key); or run in a terminal")
+        == "run in a terminal, or add the key to ssh-agent: ssh-add \(key)")
   }
 
   @Test("a locked default key is asked for only when nothing else lets in")
@@ -219,7 +219,7 @@ struct LiveLoginTests {
       ["first", "second"], config: ["AuthenticationMethods publickey,publickey"], prompter)
     #expect(error == .loginGraceTimeExpired(said: nil))
     let words = try error?.diagnostic(bench.settings())
-    #expect(words?.remedy == "load the key into an agent beforehand: ssh-add")
+    #expect(words?.remedy == "add the key to ssh-agent first: ssh-add")
     #expect(prompter.questions.count == 2)
     #expect(logins == 2)
   }

@@ -155,7 +155,7 @@ struct LivePasswordTests {
     let keyboardInteractive = KeyboardInteractive(password: SecretValue("x"))
     #expect(keyboardInteractive.answer("Verification code: ", isShown: false) == nil)
     #expect(keyboardInteractive.answer("Password: ", isShown: true) == nil)
-    #expect(keyboardInteractive.refusal == "it asks \"Verification code: \", not a password")
+    #expect(keyboardInteractive.refusal == "unsupported prompt \"Verification code: \"")
     #expect(keyboardInteractive.answer("(a@b) Password: ", isShown: false) == SecretValue("x"))
     #expect(keyboardInteractive.answer("Password: ", isShown: false) == nil)
     #expect(!keyboardInteractive.isExpired)

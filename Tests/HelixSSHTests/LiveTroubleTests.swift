@@ -30,7 +30,9 @@ struct LiveTroubleTests {
       try await shell.run(Command("true", become: .never))
     }
     #expect(error?.summary == "the host did not run the command")
-    #expect(error?.reason == "it said \"This account is not available\" and exit 1")
+    #expect(
+      error?.reason
+        == "the login shell printed \"This account is not available\" and exited with status 1")
     #expect(error?.evidence?.command == "true")
     await provider.closeAll()
   }
@@ -74,7 +76,7 @@ struct LiveTroubleTests {
             + " p=$(cut -d' ' -f4 /proc/$p/stat); done; kill -9 $p; sleep 2; echo never",
           become: .never))
     }
-    #expect(error?.summary.hasSuffix("ended the connection while it was in use") == true)
+    #expect(error?.summary.hasSuffix("closed the connection during the session") == true)
     let output = try await shell.run(Command("echo again", become: .never))
     #expect(output.output == "again\n")
     #expect(events.logins == 2)
@@ -138,7 +140,7 @@ struct LiveTroubleTests {
             + " p=$(cut -d' ' -f4 /proc/$p/stat); done; (sleep 8; kill -CONT $p) >/dev/null 2>&1"
             + " </dev/null & kill -STOP $p; sleep 20", become: .never))
     }
-    #expect(error?.summary.hasPrefix("lost ") == true)
+    #expect(error?.summary.hasPrefix("lost the connection to ") == true)
     await provider.closeAll()
   }
 

@@ -45,7 +45,7 @@ struct LiveTrustTests {
     let empty = try server.folder.write("", to: "empty")
     let error = try await refusal(server.host(knownHosts: empty))
     let fingerprint = HostKey(line: server.publicKey()).fingerprint
-    #expect(error.summary == "the host key of [127.0.0.1]:\(server.port) is not known")
+    #expect(error.summary == "the host key of [127.0.0.1]:\(server.port) is unknown")
     #expect(error.reason?.contains("ED25519 \(fingerprint)") == true)
     #expect(error.remedy?.contains("--accept-new-host-keys") == true)
     #expect(
@@ -125,7 +125,7 @@ struct LiveTrustTests {
     let onlyRSA = try server.host(
       knownHosts: server.knownHosts(["rsa"]), transport: .libssh2)
     let error = try await refusal(onlyRSA)
-    #expect(error.summary.contains("cannot be checked"))
+    #expect(error.summary.contains("cannot be verified"))
     // As ssh does, it passes over a type whose known key is revoked; RSA is for the system's ssh.
     for good in ["ecdsa", "rsa"] {
       let known = try String(contentsOfFile: server.knownHosts(["ed25519", good]), encoding: .utf8)
@@ -153,7 +153,7 @@ struct LiveTrustTests {
     #expect(
       error.reason?.contains(HostKey(line: server.folder.text(of: "stranger.pub")).fingerprint)
         == true)
-    #expect(error.reason?.contains("it allows publickey") == true)
+    #expect(error.reason?.contains("allowed methods: publickey") == true)
   }
 
   @Test("a user that the server does not have is refused in the same words")
@@ -183,7 +183,9 @@ struct LiveTrustTests {
     let text = try server.folder.write("hello\n", to: "text")
     #expect(try await refusal(server.host(key: text)).summary.hasSuffix("is not a private key"))
     let missing = server.folder.file("missing")
-    #expect(try await refusal(server.host(key: missing)).summary == "no private key at \(missing)")
+    #expect(
+      try await refusal(server.host(key: missing)).summary
+        == "the private key \(missing) does not exist")
   }
 
   @Test("an agent's keys log in, whatever their type", arguments: ["ed25519", "ecdsa", "rsa"])
@@ -205,7 +207,7 @@ struct LiveTrustTests {
     ]
     #expect(try await connect(any) == "in\n")
     any.connection.sshArguments = [Located("-oIdentityAgent=none", at: host.location)]
-    #expect(try await refusal(any, agent: agent.socket).summary.hasPrefix("no key to log in"))
+    #expect(try await refusal(any, agent: agent.socket).summary.hasPrefix("no usable SSH key for"))
   }
 
   @Test("an encrypted key works once the agent holds it")
@@ -242,17 +244,18 @@ struct LiveTrustTests {
   func noCommonAlgorithm() async throws {
     let server = try SSHServer(config: ["Ciphers chacha20-poly1305@openssh.com"])
     let error = try await refusal(server.host(transport: .libssh2))
-    #expect(error.summary == "no cipher algorithm in common")
+    #expect(error.summary == "no cipher algorithm in common with the server")
     #expect(error.reason?.contains("chacha20-poly1305@openssh.com") == true)
     #expect(error.reason?.contains("aes128-ctr") == true)
     let macs = try SSHServer(config: ["MACs umac-128-etm@openssh.com"])
     #expect(
-      try await refusal(macs.host(transport: .libssh2)).summary == "no MAC algorithm in common")
+      try await refusal(macs.host(transport: .libssh2)).summary
+        == "no MAC algorithm in common with the server")
     let rsa = try SSHServer(hostKeys: ["rsa"])
     let unknown = try rsa.folder.write("", to: "empty")
     #expect(
       try await refusal(rsa.host(knownHosts: unknown, transport: .libssh2)).summary
-        == "no host key algorithm in common")
+        == "no host key algorithm in common with the server")
   }
 
   @Test("a refused connection and an unknown host name")
@@ -262,7 +265,7 @@ struct LiveTrustTests {
     #expect(try await refusal(host).reason == "127.0.0.1: connection refused")
     host.connection.address = "no-such-host.invalid"
     let error = try await refusal(host)
-    #expect(error.summary == "the address \"no-such-host.invalid\" cannot be resolved")
+    #expect(error.summary == "cannot resolve \"no-such-host.invalid\"")
   }
 }
 

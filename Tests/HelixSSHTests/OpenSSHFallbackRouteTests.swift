@@ -39,7 +39,7 @@ struct OpenSSHFallbackRouteTests {
     let unknown = try await failure()
     #expect(
       unknown.summary
-        == "through jump host second: the host key of [127.0.0.1]:\(second.port) is not known")
+        == "through jump host second: the host key of [127.0.0.1]:\(second.port) is unknown")
     #expect(
       unknown.reason?.contains(HostKey(line: second.publicKey()).fingerprint) == true)
     settings.jumps = jumpHosts

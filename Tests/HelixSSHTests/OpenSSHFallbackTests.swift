@@ -67,7 +67,7 @@ struct OpenSSHFallbackTests {
     guard let error = try await nativeRefusal(server, server.host(transport: .libssh2)) else {
       return
     }
-    #expect(error.summary == "no \(purpose) algorithm in common")
+    #expect(error.summary == "no \(purpose) algorithm in common with the server")
     let (output, events) = try await ask(server, server.host())
     #expect(output == "in\n")
     #expect(reasons(events) == ["libssh2 has no \(purpose) algorithm in common with the host"])
@@ -98,11 +98,11 @@ struct OpenSSHFallbackTests {
       let error = try await nativeRefusal(
         server, server.host(knownHosts: file, transport: .libssh2))
     else { return }
-    #expect(error.summary.contains("cannot be checked"))
+    #expect(error.summary.contains("cannot be verified"))
     let (output, events) = try await ask(server, server.host(knownHosts: file))
     #expect(output == "in\n")
     #expect(reasons(events).count == 1)
-    #expect(reasons(events).first?.contains("cannot check the known host key") == true)
+    #expect(reasons(events).first?.contains("cannot verify the known host key") == true)
   }
 
   @Test("a host certificate is checked, and one of another authority refused")
@@ -115,7 +115,7 @@ struct OpenSSHFallbackTests {
     let (output, events) = try await ask(server, server.host(knownHosts: file))
     #expect(output == "in\n")
     #expect(reasons(events).count == 1)
-    #expect(reasons(events).first?.hasSuffix("cannot check host certificates") == true)
+    #expect(reasons(events).first?.hasSuffix("cannot verify host certificates") == true)
     let error = try await refusal(server, server.host(knownHosts: file, transport: .libssh2))
     #expect(error.summary.contains("certificate authority"))
 
@@ -123,7 +123,7 @@ struct OpenSSHFallbackTests {
     let stranger = try server.folder.write(
       "@cert-authority * \(authority.text(of: "other.pub"))", to: "strangers")
     let refusal = try await refusal(server, server.host(knownHosts: stranger))
-    #expect(refusal.summary == "the host key of [127.0.0.1]:\(server.port) is not known")
+    #expect(refusal.summary == "the host key of [127.0.0.1]:\(server.port) is unknown")
     let elsewhere = try SSHServer(authority: key, certified: "elsewhere")
     let mismatch = try await self.refusal(elsewhere, elsewhere.host(knownHosts: file))
     #expect(mismatch.summary.hasPrefix("the host certificate of "))
@@ -217,7 +217,7 @@ struct OpenSSHFallbackTests {
       _ = try makeKey(in: server.folder, "other-\(type)", type: type)
       settings.pinnedKey = HostKey(line: server.folder.text(of: "other-\(type).pub"))
       let refused = try await failure()
-      #expect(refused.system?.summary.hasSuffix("is not the one in the inventory") == true)
+      #expect(refused.system?.summary.hasSuffix("does not match the inventory") == true)
       if type == "ed25519" { #expect(refused.system == refused.ours) }
     }
   }
@@ -230,7 +230,7 @@ struct OpenSSHFallbackTests {
       server, server.host(key: stranger, options: ["IdentitiesOnly=yes"], transport: .ssh))
     #expect(error.summary.hasSuffix("refused the login"))
     #expect(error.reason?.contains("\(stranger) ED25519 SHA256:") == true)
-    #expect(error.reason?.contains("it allows publickey") == true)
+    #expect(error.reason?.contains("allowed methods: publickey") == true)
   }
 
   @Test("an unreachable host, or one without ssh, is reported as with libssh2")
@@ -241,12 +241,12 @@ struct OpenSSHFallbackTests {
     #expect(error == (try await refusal(server, server.host(transport: .libssh2))))
     let unknown = try await refusal(
       server, server.host(address: "no-such-host.invalid", transport: .ssh))
-    #expect(unknown.summary == "the address \"no-such-host.invalid\" cannot be resolved")
+    #expect(unknown.summary == "cannot resolve \"no-such-host.invalid\"")
     let web = try Listener { say("HTTP/1.1 400 Bad Request\r\nServer: x\r\n\r\n", to: $0) }
     defer { web.stop() }
     var host = try server.host(transport: .ssh)
     host.connection.port = web.port
-    #expect(try await refusal(server, host).summary.hasSuffix("does not speak ssh"))
+    #expect(try await refusal(server, host).summary.hasSuffix("is not an SSH server"))
   }
 
   @Test("an unresponsive server times out with the login")

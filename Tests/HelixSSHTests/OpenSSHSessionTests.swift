@@ -98,7 +98,7 @@ struct OpenSSHSessionTests {
     #expect(await eventually { FileManager.default.fileExists(atPath: mark) })
     for master in try masters(server) { kill(master, SIGKILL) }
     let error = await #expect(throws: Diagnostic.self) { try await task.value }
-    #expect(error?.summary.hasSuffix("ended the connection while it was in use") == true)
+    #expect(error?.summary.hasSuffix("closed the connection during the session") == true)
     #expect(try await shell.run(Command("echo again", become: .never)).output == "again\n")
     for master in try masters(server) { kill(master, SIGKILL) }
     try await Task.sleep(for: .milliseconds(200))

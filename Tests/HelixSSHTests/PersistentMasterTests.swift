@@ -234,7 +234,7 @@ struct PersistentMasterTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await runs.complete(runs.start(server), on: server.host())
     }
-    #expect(error?.summary == "connections cannot be kept in \(runs.directory)")
+    #expect(error?.summary == "cannot store SSH control sockets in \(runs.directory)")
     await #expect(throws: Diagnostic.self) { try await runs.connections().list() }
     await #expect(throws: Diagnostic.self) { try await runs.connections().closeAll() }
     #expect(!server.log.contains("Accepted"))

@@ -104,7 +104,7 @@ struct SSHConfigTests {
     #expect(try settings("-F;\(other)").target == "other@web-1")
     #expect(try settings("-F;none").target == "me@web-1")
     let error = #expect(throws: Diagnostics.self) { try settings("-F;/nowhere/config") }
-    #expect(error?.all.map(\.summary) == ["cannot read ssh's configuration /nowhere/config"])
+    #expect(error?.all.map(\.summary) == ["cannot read the SSH config file /nowhere/config"])
     #expect(error?.all.first?.location?.file == "hosts.yaml")
   }
 
@@ -174,7 +174,7 @@ struct SSHConfigTests {
       let error = #expect(throws: Diagnostics.self) {
         try self.settings { $0.hostKey = Located(wrong, at: place) }
       }
-      #expect(error?.all.map(\.summary) == ["host_key is not a public key"])
+      #expect(error?.all.map(\.summary) == ["host_key is not a valid public key"])
       #expect(error?.all.first?.location == place)
     }
   }

@@ -99,7 +99,7 @@ struct SSHOptionsTests {
     let error = #expect(throws: Diagnostics.self) {
       try settings("-oStrictHostKeyChecking=accept-new;-oUserKnownHostsFile=/dev/null")
     }
-    #expect(error?.all.first?.summary == "new host keys cannot be accepted into /dev/null")
+    #expect(error?.all.first?.summary == "cannot store new host keys in /dev/null")
   }
 
   @Test(
@@ -112,15 +112,16 @@ struct SSHOptionsTests {
         "-oConnectTimeout=", "-Cz", "-oStrictHostKeyChecking=perhaps",
       ],
       [
-        "host keys are always checked", "the ssh option LocalForward is not supported",
+        "host key checking cannot be disabled", "the ssh option LocalForward is not supported",
         "\"a@\" is not a valid jump host", "unknown ssh option \"ProxyComand\"",
-        "\"0\" is not a port", "\"soon\" is not a time", "\"maybe\" is neither yes nor no",
+        "\"0\" is not a valid port", "\"soon\" is not a valid duration",
+        "\"maybe\" is not a valid value",
         "the ssh option \"-o\" has no value", "the ssh option \"Port\" has no value",
         "\"bastion\" is not an ssh option", "the ssh option \"-W\" is not supported",
         "Host cannot be given as an argument", "\",\" lists no algorithms",
         "the ssh option \"-F\" has no value",
         "the ssh option \"ConnectTimeout=\" has no value", "the ssh option \"-z\" is not supported",
-        "\"perhaps\" is not a value of StrictHostKeyChecking",
+        "\"perhaps\" is not a valid value for StrictHostKeyChecking",
       ]))
   func refusals(words: String, summary: String) {
     let problems = problems(of: words)

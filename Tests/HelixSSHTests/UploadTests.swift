@@ -157,7 +157,7 @@ struct UploadTests {
     let damaged = await #expect(throws: Diagnostic.self) {
       try await send(cargo.transfer(), to: spoiling)
     }
-    #expect(damaged?.summary == "\(cargo.destination) arrived damaged")
+    #expect(damaged?.summary == "\(cargo.destination) was corrupted during the upload")
     #expect(cargo.namesThere == [])
   }
 
@@ -186,7 +186,7 @@ struct UploadTests {
           try? source?.write(contentsOf: Data("other".utf8))
         }, to: try SSHServer())
     }
-    #expect(error?.summary == "\(cargo.source) changed while it was being sent")
+    #expect(error?.summary == "\(cargo.source) changed during the upload")
   }
 
   @Test("a folder in the way, and a place where nobody may write, are named")
@@ -196,10 +196,10 @@ struct UploadTests {
     var transfer = cargo.transfer()
     transfer.destination = cargo.folder.path
     let folder = await #expect(throws: Diagnostic.self) { try await send(transfer, to: server) }
-    #expect(folder?.reason == "\(cargo.folder.path) is a folder")
+    #expect(folder?.reason == "\(cargo.folder.path) is a directory")
     transfer.destination = "/proc/helix/part"
     let refused = await #expect(throws: Diagnostic.self) { try await send(transfer, to: server) }
-    #expect(refused?.summary == "could not write /proc/helix/part")
+    #expect(refused?.summary == "cannot write /proc/helix/part")
   }
 
   @Test(
@@ -215,9 +215,9 @@ struct UploadTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await send(cargo.transfer(), to: server)
     }
-    #expect(error?.summary == "could not write \(cargo.destination)")
+    #expect(error?.summary == "cannot write \(cargo.destination)")
     #expect(error?.reason?.contains("No space left on device") == true)
-    #expect(error?.remedy == "free space on the host's disk, then run it again")
+    #expect(error?.remedy == "free space on the host's disk, then try again")
     #expect(cargo.namesThere == [])
   }
 
@@ -230,7 +230,7 @@ struct UploadTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await send(cargo.transfer(timeout: .seconds(1)), to: relay.host(server), server)
     }
-    #expect(error?.summary == "sending \(cargo.destination) took longer than 1 s")
+    #expect(error?.summary == "the upload of \(cargo.destination) timed out after 1 s")
     try await send(cargo.transfer(), to: server)
     #expect(cargo.arrived == cargo.bytes)
   }
@@ -311,7 +311,7 @@ extension UploadTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await send(cargo.transfer(), to: server)
     }
-    #expect(error?.remedy == "install what is missing on the host")
+    #expect(error?.remedy == "install the missing program on the host")
     #expect(cargo.namesThere == [])
   }
 

@@ -101,8 +101,8 @@ struct AnsibleVaultTests {
           == "no vault password decrypts group_vars/all/vault.yml (vault id \"prod\")")
       #expect(
         error.reason == "tried \(path)/wrong (vault id \"default\"); "
-          + "\(path)/empty (vault id \"a\"): it is empty; "
-          + "\(path)/broken (vault id \"default\"): it ended with status 3; "
+          + "\(path)/empty (vault id \"a\"): the password is empty; "
+          + "\(path)/broken (vault id \"default\"): the script exited with status 3; "
           + "\(path)/none (vault id \"b\"): no such file or directory")
       #expect(error.remedy?.hasSuffix("--vault-id prod@FILE") == true)
     }

@@ -45,7 +45,7 @@ struct AtomicFileTests {
     let file = try write("old", to: "a")
     _ = try write("theirs", to: "a")
     let error = #expect(throws: Diagnostic.self) { try file.replace(with: Array("ours".utf8)) }
-    #expect(error?.summary.hasSuffix("was changed in the meantime") == true)
+    #expect(error?.summary.hasSuffix("changed after it was read") == true)
     #expect(try text("a") == "theirs")
     #expect(names == ["a"])
   }

@@ -49,15 +49,15 @@ struct DoctorTests {
 
   @Test("a Secret that is missing, or in another namespace, is not Flux's")
   func missing() {
-    #expect(problems([])[0].hasPrefix("the cluster has no Secret flux-system/sops-age"))
+    #expect(problems([])[0].hasPrefix("Secret flux-system/sops-age does not exist in the cluster"))
     let elsewhere = problems([entry("default", "age.agekey", [pair.recipient])])
-    #expect(elsewhere[0].hasSuffix("there is one in default"))
+    #expect(elsewhere[0].hasSuffix("a Secret with this name exists in default"))
   }
 
   @Test("an entry whose name does not end in .agekey is ignored by Flux")
   func name() {
     let found = problems([entry("flux-system", "age.key", [pair.recipient])])
-    #expect(found[0].hasPrefix("Flux finds no key in the Secret flux-system/sops-age"))
+    #expect(found[0].hasPrefix("Secret flux-system/sops-age contains no age key for Flux"))
     #expect(found[0].hasSuffix("age.key"))
   }
 

@@ -132,7 +132,7 @@ struct FingerprintKeyFileTests {
   func notAKey(text: String) throws {
     let path = try scratch.write(text, to: "fingerprint-key")
     let problem = try #require(throws: Diagnostic.self) { try FingerprintKeyFile(path: path).key() }
-    #expect(problem.summary == "\(path) is not a fingerprint key")
+    #expect(problem.summary == "\(path) is not a valid fingerprint key")
     #expect(try String(contentsOfFile: path, encoding: .utf8) == text)
     #expect(!shown(problem).contains("canary"))
   }
@@ -149,7 +149,7 @@ struct FingerprintKeyFileTests {
   func noFolder() throws {
     let file = FingerprintKeyFile(path: "\(scratch.path)/not/there/key")
     let problem = try #require(throws: Diagnostic.self) { try file.key() }
-    #expect(problem.summary.hasSuffix("cannot be kept"))
+    #expect(problem.summary.hasPrefix("cannot save the fingerprint key "))
   }
 
   @Test("the environment can name another file; an empty value names none")

@@ -89,7 +89,7 @@ struct FolderSecretStoreTests {
     "what is not one line of text is refused",
     arguments: [
       ("", "is empty"), ("\n", "is empty"), (" \t\n", "is empty"),
-      ("\(canary)\nmore", "more than one line"), ("\(canary)\n\n", "more than one line"),
+      ("\(canary)\nmore", "multiple lines"), ("\(canary)\n\n", "multiple lines"),
       ("\(canary)\r\n", "carriage return"), ("\(canary)\0", "NUL"),
     ])
   func contents(text: String, words: String) throws {
@@ -114,7 +114,7 @@ struct FolderSecretStoreTests {
     arguments: ["", ".", "..", "../outside", "a/b", "/etc/shadow", ".hidden", "a\0b", "a\nb"])
   func names(name: String) throws {
     try scratch.write(canary, to: "outside")
-    #expect(try refusal(of: name).summary.contains("cannot be a secret's name"))
+    #expect(try refusal(of: name).summary.contains("invalid secret name"))
   }
 
   @Test("a symlink that points outside the folder is refused, one within it is followed")
