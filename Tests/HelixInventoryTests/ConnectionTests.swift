@@ -130,14 +130,14 @@ struct ConnectionTests {
       ])
     #expect(
       inventory.host("web-1")?.connectionProblems.plainText == """
-        inventory/hosts.yaml:3:74: error: no variable is named "sudo_pass"
-        why: ansible_become_password needs it to reach the host
-        fix: set it in an encrypted file of group_vars, or remove ansible_become_password and use \
+        inventory/hosts.yaml:3:74: error: undefined variable "sudo_pass"
+        why: it is used by the connection variable ansible_become_password
+        fix: set it in an encrypted group_vars file, or remove ansible_become_password and use \
         --ask-become-pass
 
-        inventory/hosts.yaml:3:32: error: no variable is named "nowhere"
-        why: ansible_host needs it to reach the host
-        fix: define it, or write nowhere | default(…)
+        inventory/hosts.yaml:3:32: error: undefined variable "nowhere"
+        why: it is used by the connection variable ansible_host
+        fix: define it, or use nowhere | default(…)
 
         """)
   }

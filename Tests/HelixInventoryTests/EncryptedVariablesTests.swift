@@ -121,7 +121,7 @@ struct EncryptedVariablesTests {
         "group_vars/web.sops.yml": Self.encrypted("a: 1"),
         "group_vars/web.sops.yaml": Self.encrypted("a: 2"),
       ]) == [
-        "inventory/group_vars/web.sops.yaml:1:1: inventory/group_vars/web.sops.yaml is never read"
+        "inventory/group_vars/web.sops.yaml:1:1: inventory/group_vars/web.sops.yaml is ignored"
       ])
   }
 
@@ -134,8 +134,8 @@ struct EncryptedVariablesTests {
         ])
     #expect(
       mistakes(["group_vars/all.yaml": Self.encrypted("password: SECRET")]) == [
-        "inventory/group_vars/all.yaml:1:1: inventory/group_vars/all.yaml is encrypted with SOPS, and "
-          + "its name does not say so"
+        "inventory/group_vars/all.yaml:1:1: inventory/group_vars/all.yaml is encrypted with SOPS, but "
+          + "is not named like a SOPS file"
       ])
     let odd = Self.encrypted(
       """
@@ -145,19 +145,18 @@ struct EncryptedVariablesTests {
     let found = mistakes(["group_vars/all.sops.yaml": odd])
     #expect(
       found == [
-        "inventory/group_vars/all.sops.yaml:1:4: this secret is a timestamp",
-        "inventory/group_vars/all.sops.yaml:2:4: this value is damaged",
+        "inventory/group_vars/all.sops.yaml:1:4: a secret cannot be an unquoted timestamp",
+        "inventory/group_vars/all.sops.yaml:2:4: encrypted value is corrupt",
       ])
     #expect(!"\(found)".contains(Self.canary))
     #expect(
       mistakes(["group_vars/all.sops.yaml": "a: b\n\(Self.canary): \"c"]) == [
-        "inventory/group_vars/all.sops.yaml:2:11: inventory/group_vars/all.sops.yaml cannot be read "
-          + "as YAML here"
+        "inventory/group_vars/all.sops.yaml:2:11: inventory/group_vars/all.sops.yaml is not "
+          + "valid YAML"
       ])
     #expect(
       mistakes(["group_vars/all.sops.yaml": "[\(Self.canary)]"]) == [
-        "inventory/group_vars/all.sops.yaml:1:1: a file of variables must be a mapping, and this is "
-          + "a list"
+        "inventory/group_vars/all.sops.yaml:1:1: a variables file must be a mapping, not a list"
       ])
   }
 

@@ -57,13 +57,13 @@ struct HostPatternTests {
   @Test(
     "refuse what selects nothing or makes no sense",
     arguments: [
-      ("worker:!mastr", "p:1:12: no host or group is named \"mastr\"", "did you mean \"master\"?"),
+      ("worker:!mastr", "p:1:12: unknown host or group \"mastr\"", "did you mean \"master\"?"),
       ("web*", "p:1:5: no host or group matches \"web*\"", nil),
-      ("master[3]", "p:1:5: \"master\" has no host [3]", "choose an existing index"),
-      ("master[2:1]", "p:1:5: the range [2:1] runs backwards", "write [1:2]"),
+      ("master[3]", "p:1:5: \"master\" has no host at index 3", "use an index within that range"),
+      ("master[2:1]", "p:1:5: the start of range [2:1] is after its end", "use [1:2]"),
       ("", "p:1:5: the host pattern is empty", nil),
-      ("all:!", "p:1:9: \"!\" names no host", nil),
-      ("~(", "p:1:5: \"~(\" is not a regular expression", nil),
+      ("all:!", "p:1:9: incomplete host pattern \"!\"", nil),
+      ("~(", "p:1:5: invalid regular expression \"~(\"", nil),
     ] as [(String, String, String?)])
   func refusals(pattern: String, summary: String, remedy: String?) throws {
     do {

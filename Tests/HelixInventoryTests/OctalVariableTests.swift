@@ -63,7 +63,7 @@ struct OctalVariableTests {
     let error = #expect(throws: Diagnostics.self) {
       try read("{ write-kubeconfig-mode: \(value) }")
     }
-    #expect(error?.all.map(\.remedy) == ["write \"0640\""])
+    #expect(error?.all.map(\.remedy) == ["use \"0640\", in quotes"])
   }
 
   @Test(

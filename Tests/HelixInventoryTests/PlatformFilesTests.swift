@@ -6,7 +6,7 @@ import Testing
 
 @testable import HelixInventory
 
-/// The files of playbooks/platform, in the phases of docs/platform.md.
+/// The files of playbooks/platform, in the phases of docs/guides/platform.md.
 @Suite("the example platform")
 struct PlatformFilesTests {
   private static let folder = "playbooks/platform"
@@ -16,7 +16,7 @@ struct PlatformFilesTests {
   private let recorded: Mapping
 
   init() throws {
-    let manual = try Self.text("docs/platform.md")
+    let manual = try Self.text("docs/guides/platform.md")
     let cluster = try #require(
       manual.components(separatedBy: "```").first { $0.contains("files: [\(Self.folder)/") })
     var files = [

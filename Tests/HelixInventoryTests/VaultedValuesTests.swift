@@ -127,7 +127,7 @@ struct VaultedValuesTests {
       } catch let error as Diagnostics {
         let said = error.all.map(\.plainText).joined()
         #expect(
-          said.contains("error: the variables in inventory/group_vars/all.yml cannot be read"))
+          said.contains("error: cannot parse the variables in inventory/group_vars/all.yml"))
         #expect(!said.contains("canary"))
       }
     }

@@ -97,7 +97,7 @@ struct AnsibleModulesTests {
   func names() throws {
     let names = try Ansible.modules()
     try #require(names.count > 1000)
-    let mistakes = try mistakes(names.map { "\($0): {}" }).filter { $0.contains("is named") }
+    let mistakes = try mistakes(names.map { "\($0): {}" }).filter { $0.contains("unknown module") }
     #expect(mistakes.isEmpty, "\(mistakes.joined(separator: "\n"))")
   }
 

@@ -120,7 +120,7 @@ struct SOPSConfigTests {
       ])
     #expect(
       try warnings(text) == [
-        "2:5 \"age\" has no effect beside \"key_groups\" - move its keys into a group, or remove it"
+        "2:5 \"age\" is ignored when \"key_groups\" is set - move its keys into a group, or remove it"
       ])
   }
 
@@ -129,23 +129,23 @@ struct SOPSConfigTests {
     arguments: [
       (
         "a: b: c",
-        ["1:5 a \": \" is not allowed here"]
+        ["1:5 \": \" is not allowed here"]
       ),
       ("- a", ["1:1 the file must be a mapping"]),
-      ("a: 1\na: 2", ["2:1 \"a\" is a duplicate key"]),
-      ("creation_rules: x", ["1:17 creation_rules is a list of rules"]),
+      ("a: 1\na: 2", ["2:1 duplicate key \"a\""]),
+      ("creation_rules: x", ["1:17 creation_rules must be a list of rules"]),
       ("creation_rules: [x]", ["1:18 a rule must be a mapping"]),
       (
         "creation_rules:\n- path_regex: a(?=b)\n- path_regex: 'a**'",
         [
-          "2:15 path_regex is not a pattern SOPS can read: invalid perl operator: (?=",
-          "3:15 path_regex is not a pattern SOPS can read: bad repetition operator: **",
+          "2:15 invalid regular expression in path_regex: invalid perl operator: (?=",
+          "3:15 invalid regular expression in path_regex: bad repetition operator: **",
         ]
       ),
       (
         "creation_rules:\n- encrypted_regex: \"^(?!metadata)\"",
         [
-          "2:20 encrypted_regex is not a pattern SOPS can read: invalid perl operator: (?!"
+          "2:20 invalid regular expression in encrypted_regex: invalid perl operator: (?!"
         ]
       ),
       (
@@ -155,34 +155,37 @@ struct SOPSConfigTests {
           "4:3 \"unencrypted_regex\" cannot be used with \"encrypted_regex\"",
         ]
       ),
-      ("creation_rules:\n- age: 12", ["2:8 this key reads as a number"]),
-      ("creation_rules:\n- age: {a: b}", ["2:8 \"age\" takes the names of keys"]),
-      ("creation_rules:\n- age: [[a]]", ["2:9 \"age\" takes the names of keys"]),
-      ("creation_rules:\n- age: me@example.com", ["2:8 this is not an age recipient"]),
+      ("creation_rules:\n- age: 12", ["2:8 YAML reads this key as a number"]),
+      ("creation_rules:\n- age: {a: b}", ["2:8 \"age\" must contain key identifiers"]),
+      ("creation_rules:\n- age: [[a]]", ["2:9 \"age\" must contain key identifiers"]),
+      ("creation_rules:\n- age: me@example.com", ["2:8 invalid age recipient"]),
       (
         "creation_rules:\n- age: AGE-SECRET-KEY-1QQQ",
-        ["2:8 there is a secret key in place of a recipient"]
+        ["2:8 found an age secret key instead of a recipient"]
       ),
       (
         "creation_rules:\n- key_groups:\n  - age: age1a\n  - pgp: x",
-        ["3:10 in a key group, \"age\" is a list", "4:10 in a key group, \"pgp\" is a list"]
+        [
+          "3:10 in a key group, \"age\" must be a list",
+          "4:10 in a key group, \"pgp\" must be a list",
+        ]
       ),
-      ("creation_rules:\n- key_groups: {age: []}", ["2:15 key_groups is a list of groups"]),
-      ("creation_rules:\n- key_groups:\n  - merge: x", ["3:12 \"merge\" is a list of groups"]),
+      ("creation_rules:\n- key_groups: {age: []}", ["2:15 key_groups must be a list of groups"]),
+      ("creation_rules:\n- key_groups:\n  - merge: x", ["3:12 \"merge\" must be a list of groups"]),
       ("creation_rules:\n- key_groups:\n  - kms: [{role: x}]", ["3:11 this key has no \"arn\""]),
       (
         "creation_rules:\n- shamir_threshold: 3\n  key_groups: [{age: [age1a]}, {age: [age1b]}]",
-        ["2:21 3 of 2 key groups is not possible"]
+        ["2:21 invalid shamir_threshold 3 for 2 key groups"]
       ),
       (
         "creation_rules:\n- shamir_threshold: \"2\"",
-        ["2:21 \"shamir_threshold\" takes a whole number"]
+        ["2:21 \"shamir_threshold\" must be an integer"]
       ),
       (
         "creation_rules:\n- mac_only_encrypted: maybe",
-        ["2:23 \"mac_only_encrypted\" is true or false"]
+        ["2:23 \"mac_only_encrypted\" must be true or false"]
       ),
-      ("creation_rules:\n- path_regex: [a]", ["2:15 \"path_regex\" takes text"]),
+      ("creation_rules:\n- path_regex: [a]", ["2:15 \"path_regex\" must be a string"]),
     ])
   func mistakePlaces(text: String, expected: [String]) {
     #expect(mistakes(text) == expected)
@@ -206,7 +209,7 @@ struct SOPSConfigTests {
       try warnings("creation_rules:\n- encrypted_regexp: ^data$\n  age: age1a\n  zzz: 1")
         == [
           "2:3 \"encrypted_regexp\" has no effect - did you mean \"encrypted_regex\"?",
-          "4:3 \"zzz\" has no effect - remove it, or move it to the top of the file",
+          "4:3 \"zzz\" has no effect - remove it, or move it to the top level of the file",
         ])
     #expect(
       try warnings("creation-rules: []")
@@ -214,7 +217,7 @@ struct SOPSConfigTests {
     #expect(
       try warnings("creation_rules:\n- encrypted_regex: ''")
         == [
-          "2:3 \"encrypted_regex\" is empty and has no effect - remove it, or write what it should be"
+          "2:3 \"encrypted_regex\" is empty and has no effect - set a value, or remove it"
         ])
     #expect(try warnings("creation_rules:\n- shamir_threshold: 2").count == 1)
     #expect(try warnings("keys: [a]\ndestination_rules: []\nstores: {}").isEmpty)
@@ -350,7 +353,7 @@ struct ConfigSearchTests {
   func otherName() throws {
     let with = try find([".sops.yml", "../.sops.yaml"])
     #expect(with.config?.file == "../.sops.yaml")
-    #expect(with.warnings.map(\.summary) == ["\".sops.yml\" is not read"])
+    #expect(with.warnings.map(\.summary) == ["\".sops.yml\" is ignored"])
     let without = try find(["/a/.sops.yml"], from: "/a/b")
     #expect(without.config == nil)
     #expect(without.warnings.count == 1)

@@ -96,8 +96,8 @@ struct SecretTests {
     } throws: { error in
       guard let problem = error as? Diagnostic else { return false }
       return problem.location?.column == column
-        && (problem.summary.hasPrefix("this needs the value of the secret pw")
-          || problem.summary.hasPrefix("urlencode is supported"))
+        && (problem.summary.hasPrefix("this expression requires the value of the secret pw")
+          || problem.summary.hasPrefix("urlencode does not support lists or mappings"))
     }
   }
 

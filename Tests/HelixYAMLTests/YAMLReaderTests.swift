@@ -74,8 +74,8 @@ struct YAMLReaderTests {
     let text = "a: 1\nb:\n  c: 1\n  \"c\": 2\n  c: 3\na: 2\n"
     #expect(
       problems(text) == [
-        "a.yaml:4:3 \"c\" is a duplicate key", "a.yaml:5:3 \"c\" is a duplicate key",
-        "a.yaml:6:1 \"a\" is a duplicate key",
+        "a.yaml:4:3 duplicate key \"c\"", "a.yaml:5:3 duplicate key \"c\"",
+        "a.yaml:6:1 duplicate key \"a\"",
       ])
     #expect(throws: Diagnostics.self) { try YAMLReader.read(text, file: "a.yaml") }
   }
@@ -84,14 +84,14 @@ struct YAMLReaderTests {
     "says what is wrong with text that is no YAML",
     arguments: [
       ("a:\n\tb: 1\n", "a.yaml:2:1 a tab is used where YAML needs spaces"),
-      ("a: b: c\n", "a.yaml:1:5 a \": \" is not allowed here"),
-      ("a: {{ b }}\n", "a.yaml:1:4 a value that begins with {{ is not quoted"),
-      ("a: *b\n", "a.yaml:1:4 the alias *b names no anchor"),
-      ("a: 'b\n", "a.yaml:1:4 the quotes that open here are never closed"),
+      ("a: b: c\n", "a.yaml:1:5 \": \" is not allowed here"),
+      ("a: {{ b }}\n", "a.yaml:1:4 a value that starts with {{ must be quoted"),
+      ("a: *b\n", "a.yaml:1:4 the alias *b refers to an undefined anchor"),
+      ("a: 'b\n", "a.yaml:1:4 unclosed quotation mark"),
       ("a: @b\n", "a.yaml:1:4 \"@\" cannot begin a value"),
       ("a: *.b\n", "a.yaml:1:4 \"*.b\" is read as an anchor or alias"),
-      ("a: !secret b\n", "a.yaml:1:4 the tag !secret is not known"),
-      ("a: ! test -e b\n", "a.yaml:1:4 the tag ! is not known"),
+      ("a: !secret b\n", "a.yaml:1:4 unknown YAML tag !secret"),
+      ("a: ! test -e b\n", "a.yaml:1:4 unknown YAML tag !"),
       ("a: [1, 2\nb: 3\n", "a.yaml:2:2 a comma or the closing bracket is missing"),
       ("a: \u{1}\n", "a.yaml:1:4 the character U+1 is not allowed in YAML"),
     ])

@@ -136,7 +136,7 @@ struct KeyChangeTests {
     #expect(problem?.exitCode == 128)
     let reason = problem?.diagnostics.first?.reason ?? ""
     #expect(reason.contains("\(try TestKey(seed: 1).recipient): no matching identity"))
-    #expect(reason.contains("pgp ABCDEF0123456789: gpg is not used"))
+    #expect(reason.contains("pgp ABCDEF0123456789: gpg is not available"))
     #expect(reason.contains("kms arn:1: cloud KMS and Vault are not supported"))
   }
 

@@ -9,11 +9,11 @@ struct ObstacleTests {
     "in YAML",
     arguments: [
       ("a: &x {b: 1}\nc:\n  <<: *x\n", "a merge key cannot be encrypted", 3),
-      ("1: x\n", "a key is not text", 1), ("true: x\n", "a key is not text", 1),
-      ("~: x\n", "a key is not text", 1), ("2001-01-02: x\n", "a key is not text", 1),
-      ("a: 1\n\"a\": 2\n", "a key occurs twice in one map", 2),
-      ("a: 9223372036854775808\n", "a value is not of a type that SOPS has", 1),
-      ("a: !!int x\n", "a value is not of a type that SOPS has", 1),
+      ("1: x\n", "a key is not a string", 1), ("true: x\n", "a key is not a string", 1),
+      ("~: x\n", "a key is not a string", 1), ("2001-01-02: x\n", "a key is not a string", 1),
+      ("a: 1\n\"a\": 2\n", "duplicate key in a mapping", 2),
+      ("a: 9223372036854775808\n", "a value has a type that SOPS does not support", 1),
+      ("a: !!int x\n", "a value has a type that SOPS does not support", 1),
       ("a: !custom x\n", "a custom tag cannot be encrypted", 1),
       ("a: !custom\n  b: 1\n", "a custom tag cannot be encrypted", 2),
       ("a: &k b\n*k : 1\n", "an alias is used as a key", 2),
@@ -28,9 +28,9 @@ struct ObstacleTests {
   @Test(
     "in JSON",
     arguments: [
-      (#"{"a": 1, "a": 2}"#, "a key occurs twice in one map"),
-      (#"{"a": 1e999}"#, "a number is larger than any that SOPS has"),
-      (#"{"a": "x\ud800y"}"#, "a string holds half of a character"),
+      (#"{"a": 1, "a": 2}"#, "duplicate key in a mapping"),
+      (#"{"a": 1e999}"#, "a number is too large for SOPS"),
+      (#"{"a": "x\ud800y"}"#, "a string contains an unpaired UTF-16 surrogate"),
     ])
   func json(text: String, summary: String) throws {
     #expect(try SOPSText.parse(text, .json).obstacles.map(\.summary) == [summary])
@@ -41,11 +41,12 @@ struct ObstacleTests {
     arguments: [
       ("c = a;b\n", "\"#\" and \";\" in a value start a comment"),
       ("c = \"a#b\"\n", "\"#\" and \";\" in a value start a comment"),
-      ("c = a\\\nd = 1\n", "a backslash ends a line"), ("- = 1\n", "a key is a bare dash"),
-      ("a = 1\na = 2\n", "a key occurs twice in one section"),
+      ("c = a\\\nd = 1\n", "a line ends with a backslash"),
+      ("- = 1\n", "\"-\" is not supported as a key"),
+      ("a = 1\na = 2\n", "duplicate key in a section"),
       ("a = 1\n; end\n", "a comment follows the last key"),
-      ("[x] ; y\na = 1\n", "something follows a section's name"),
-      ("a = `x` y\n", "something follows a value's quotes"),
+      ("[x] ; y\na = 1\n", "unexpected text after a section header"),
+      ("a = `x` y\n", "unexpected text after a quoted value"),
     ])
   func ini(text: String, summary: String) throws {
     #expect(try SOPSText.parse(text, .ini).obstacles.map(\.summary) == [summary])
