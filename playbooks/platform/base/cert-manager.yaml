@@ -1,4 +1,4 @@
-# Certificates. An Issuer for yours can be a file beside this one.
+# Issues TLS certificates. Add your Issuer as another file in this directory.
 apiVersion: helm.cattle.io/v1
 kind: HelmChart
 metadata: { name: cert-manager, namespace: kube-system }

@@ -1,4 +1,4 @@
-# Sends the logs of all pods to Loki, from each node.
+# Collects pod logs on each node and sends them to Loki.
 apiVersion: helm.cattle.io/v1
 kind: HelmChart
 metadata: { name: alloy, namespace: kube-system }

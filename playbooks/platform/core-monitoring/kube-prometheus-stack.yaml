@@ -1,5 +1,5 @@
 # Metrics, alerts and dashboards: Prometheus, Alertmanager and Grafana.
-# Grafana's password is made by the chart, in the Secret monitoring/kube-prometheus-stack-grafana.
+# The chart generates Grafana's password in the Secret monitoring/kube-prometheus-stack-grafana.
 apiVersion: helm.cattle.io/v1
 kind: HelmChart
 metadata: { name: kube-prometheus-stack, namespace: kube-system }

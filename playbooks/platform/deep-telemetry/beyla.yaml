@@ -1,4 +1,4 @@
-# Metrics and traces of every HTTP and gRPC service, without a change to it. Linux 5.8 or newer.
+# Collects metrics and traces from HTTP and gRPC services without code changes. Requires Linux 5.8 or later.
 apiVersion: helm.cattle.io/v1
 kind: HelmChart
 metadata: { name: beyla, namespace: kube-system }

@@ -1,4 +1,4 @@
-# Takes traces from programs, at opentelemetry-collector.monitoring:4317, and sends them to Tempo.
+# Receives traces at opentelemetry-collector.monitoring:4317 and forwards them to Tempo.
 apiVersion: helm.cattle.io/v1
 kind: HelmChart
 metadata: { name: opentelemetry-collector, namespace: kube-system }

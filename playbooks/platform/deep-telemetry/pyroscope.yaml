@@ -1,4 +1,4 @@
-# Profiles: which function takes the time and the memory.
+# Continuous CPU and memory profiling.
 apiVersion: helm.cattle.io/v1
 kind: HelmChart
 metadata: { name: pyroscope, namespace: kube-system }

@@ -1,4 +1,4 @@
-# The network between pods. k3s needs `flannel-backend: none` and `disable-network-policy: true` for it.
+# The CNI plugin. Requires `flannel-backend: none` and `disable-network-policy: true` in k3s.
 apiVersion: helm.cattle.io/v1
 kind: HelmChart
 metadata: { name: cilium, namespace: kube-system }
@@ -6,7 +6,7 @@ spec:
   repo: https://helm.cilium.io/
   chart: cilium
   version: 1.15.19
-  bootstrap: true # runs before there is a network
+  bootstrap: true # installs before the pod network exists
   failurePolicy: abort # the default uninstalls the chart when an upgrade fails
   valuesContent: |
     ipam: { mode: kubernetes } # the addresses that k3s gives each node

@@ -1,4 +1,4 @@
-# Answers every request with what it got: whether DNS, network and certificates work.
+# Echoes HTTP requests, for testing DNS, networking and certificates.
 apiVersion: helm.cattle.io/v1
 kind: HelmChart
 metadata: { name: echo-server, namespace: kube-system }
