@@ -27,10 +27,10 @@ struct FolderOriginTests {
   @Test("a missing file is reported with its path")
   func missing() async throws {
     let noList = try await refusal { try await store.file(of: k3s) }
-    #expect(noList.summary.hasSuffix("airgap/v1.29.1+k3s2/sha256sum-amd64.txt"))
+    #expect(noList.summary.hasSuffix("airgap/v1.29.1+k3s2/sha256sum-amd64.txt does not exist"))
     try scratch.write(list(), to: "airgap/v1.29.1+k3s2/sha256sum-amd64.txt")
     let noFile = try await refusal { try await store.file(of: k3s) }
-    #expect(noFile.summary.hasSuffix("airgap/v1.29.1+k3s2/k3s"))
+    #expect(noFile.summary.hasSuffix("airgap/v1.29.1+k3s2/k3s does not exist"))
   }
 
   @Test("a file with another checksum is refused and left alone")

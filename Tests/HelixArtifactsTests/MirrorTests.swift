@@ -41,20 +41,20 @@ struct MirrorTests {
     ])
   func refused(text: String) throws {
     let problem = try #require(throws: Diagnostic.self) { try ReleaseMirror(text) }
-    #expect(problem.summary.hasSuffix("is not an address for release files"))
+    #expect(problem.summary.hasPrefix("invalid mirror URL "))
     #expect(!"\(problem)".contains("canary"))
   }
 
   @Test(
     "each failure has a reason and a fix",
     arguments: [
-      (TransferFailure.status(404), "answered 404"), (.status(403), "authentication"),
-      (.status(503), "could not serve"), (.status(302), "not encrypted"),
+      (TransferFailure.status(404), "returned HTTP 404"), (.status(403), "authentication"),
+      (.status(503), "could not serve"), (.status(302), "unencrypted URL"),
       (.broken(URLError(.cannotFindHost)), "cannot be resolved"),
-      (.broken(URLError(.cannotConnectToHost)), "nothing accepts"),
+      (.broken(URLError(.cannotConnectToHost)), "the connection failed"),
       (.broken(URLError(.timedOut)), "stopped responding"),
       (.broken(URLError(.networkConnectionLost)), "was lost"),
-      (.broken(URLError(.serverCertificateUntrusted)), "not trusted"),
+      (.broken(URLError(.serverCertificateUntrusted)), "does not trust"),
     ])
   func reasons(failure: TransferFailure, words: String) throws {
     let file = try ReleaseMirror("https://mirror.example/k3s").address(of: "k3s", in: "v1")

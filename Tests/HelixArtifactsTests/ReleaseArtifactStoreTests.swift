@@ -101,7 +101,7 @@ struct ReleaseArtifactStoreTests {
       return reply
     }
     let problem = try await refusal { try await store(server).file(of: k3s) }
-    #expect(problem.remedy?.contains("the download resumes") == true)
+    #expect(problem.remedy?.contains("resume the download") == true)
     isWell.store(true, ordering: .relaxed)
     let path = try await store(server).file(of: k3s)
     #expect(try String(contentsOfFile: path, encoding: .utf8) == binary)
@@ -188,8 +188,8 @@ struct ReleaseArtifactStoreTests {
     server.stop()
     try await Task.sleep(for: .milliseconds(100))
     let problem = try await refusal { try await store(server).checksum(of: k3s) }
-    #expect(problem.summary == "\(server.address)\(listPath) cannot be fetched")
-    #expect(problem.reason == "nothing accepts the connection")
+    #expect(problem.summary == "cannot download \(server.address)\(listPath)")
+    #expect(problem.reason == "the connection failed")
     #expect(problem.remedy?.contains("artifacts: { folder: DIR }") == true)
   }
 
@@ -232,7 +232,7 @@ struct ReleaseArtifactStoreTests {
     let server = try ScratchServer { .file($0.path == listPath ? list() : "evil", for: $0) }
     let problem = try await refusal { try await store(server).file(of: k3s) }
     #expect(
-      problem.summary == "k3s of v1.29.1+k3s2 does not match the checksum of the release")
+      problem.summary == "checksum mismatch for k3s of release v1.29.1+k3s2")
     let reason = try #require(problem.reason)
     for part in [sha256(binary), sha256("evil"), "\(server.address)\(filePath)"] {
       #expect(reason.contains(part))
@@ -258,7 +258,7 @@ struct ReleaseArtifactStoreTests {
         : Reply(status: "404 Not Found", body: Array("no such thing".utf8))
     }
     let problem = try await refusal { try await store(server).file(of: k3s) }
-    #expect(problem.summary == "there is no \(server.address)\(filePath)")
+    #expect(problem.summary == "\(server.address)\(filePath) does not exist")
     #expect(!scratch.files(below: "cache/sha256").contains(sha256(binary)))
   }
 
@@ -266,7 +266,7 @@ struct ReleaseArtifactStoreTests {
   func pageForList() async throws {
     let server = try ScratchServer { .file("<html>\n", for: $0) }
     let problem = try await refusal { try await store(server).checksum(of: k3s) }
-    #expect(problem.summary == "\(server.address)\(listPath) is not a list of checksums")
+    #expect(problem.summary == "\(server.address)\(listPath) is not a valid checksum list")
     #expect(scratch.files(below: "cache").isEmpty)
   }
 
@@ -286,7 +286,7 @@ struct ReleaseArtifactStoreTests {
     let reference = ArtifactReference(
       release: k3s.release, file: "k3s-arm46", checksums: k3s.checksums)
     let problem = try await refusal { try await store(server).checksum(of: reference) }
-    #expect(problem.summary == "v1.29.1+k3s2 lists no file \"k3s-arm46\"")
+    #expect(problem.summary == "release v1.29.1+k3s2 has no file \"k3s-arm46\"")
     #expect(problem.remedy == "did you mean \"k3s-arm64\"?")
   }
 

@@ -114,7 +114,7 @@ struct AWSStacksTests {
 
     try declare(target.replacingOccurrences(of: "agents: 2", with: "agents: 3"))
     let changed = try helix("plan", with: moto)
-    #expect(changed.output.contains("its template has changed"), "\(changed.all)")
+    #expect(changed.output.contains("template has changed"), "\(changed.all)")
     #expect(try helix("apply", "--auto-approve", with: moto).status == 0)
     #expect(try helix("plan", with: moto).output == "No changes. 1 host matches.\n")
 
@@ -141,20 +141,20 @@ struct AWSStacksTests {
     arguments: [
       (
         "Unable to locate credentials. You can configure credentials by running \"aws configure\".",
-        "there are no credentials for AWS"
+        "no AWS credentials were found"
       ),
       (
         "Error when retrieving token from sso: Token has expired and refresh failed",
-        "the credentials of the profile default have expired"
+        "the credentials of AWS profile default have expired"
       ),
       (
         "An error occurred (AccessDenied) when calling the DescribeStacks operation: User: "
           + "arn:aws:iam::123456789012:user/me is not authorized to perform: "
-          + "cloudformation:DescribeStacks", "AWS denies DescribeStacks to the profile default"
+          + "cloudformation:DescribeStacks", "AWS denied DescribeStacks for profile default"
       ),
       (
         "An error occurred (Throttling) when calling the GetCallerIdentity operation (reached max "
-          + "retries: 4): Rate exceeded", "AWS has refused GetCallerIdentity"
+          + "retries: 4): Rate exceeded", "the aws CLI reported an error for GetCallerIdentity"
       ),
     ])
   func unanswered(_ message: String, _ summary: String) throws {
@@ -195,7 +195,7 @@ struct AWSStacksTests {
   func busy() throws {
     for status in ["UPDATE_IN_PROGRESS", "UPDATE_ROLLBACK_FAILED"] {
       let ran = try plan("\(Self.known)\n*describe-stacks*) echo '\"\(status)\"' ;;")
-      #expect(ran.status == 4 && ran.output.contains("its status is \(status)"), "\(ran.all)")
+      #expect(ran.status == 4 && ran.output.contains("the stack status is \(status)"), "\(ran.all)")
     }
   }
 
@@ -216,7 +216,8 @@ struct AWSStacksTests {
         *list-clusters*) echo arn ;;
         *describe-clusters*) echo '[{"name": "helix-home-old", "size": \(tasks)}]' ;;
         """)
-      #expect(ran.status == 4 && ran.output.contains("tasks run in helix-home-old"), "\(ran.all)")
+      let refusal = "cannot delete stack helix-home-old: its target was removed from aws.yaml"
+      #expect(ran.status == 4 && ran.output.contains(refusal), "\(ran.all)")
     }
   }
 
@@ -240,7 +241,7 @@ struct AWSStacksTests {
       *\(call)*) echo 'An error occurred (\(code))' >&2; exit 254 ;;
       *list-clusters*) echo arn ;;
       """)
-    #expect(ran.output.contains("deletes all that is in them") == isDeleted, "\(ran.all)")
+    #expect(ran.output.contains("deletes all resources in these stacks") == isDeleted, "\(ran.all)")
     #expect(ran.output.contains(code) != isDeleted, "\(ran.all)")
   }
 
@@ -264,7 +265,9 @@ struct AWSStacksTests {
       "*get-caller-identity*) echo '\"999999999999\"' ;;\n*) echo 'does not exist' >&2; exit 254 ;;"
     )
     #expect(ran.status == 4, "\(ran.all)")
-    #expect(ran.output.contains("belong to the account 999999999999, not to 123456789012"))
+    #expect(
+      ran.output.contains(
+        "are for account 999999999999, but aws.yaml specifies account 123456789012"))
   }
 
   // MARK: - Templates

@@ -105,9 +105,11 @@ struct DelegatedPlaysTests {
 
       """, to: "asking.yaml")
     let refused = try helix("plan", "asking.yaml")
-    #expect(refused.errors.contains("fix: give it on the command line: -e who="), "\(refused.all)")
+    #expect(refused.errors.contains("fix: set it on the command line: -e who="), "\(refused.all)")
     let alone = try helix("apply", "--auto-approve", "-e", "who=ann pin=1234", "asking.yaml")
-    #expect(alone.status == 4 && alone.errors.contains("asks \"Is all ready?\""), "\(alone.all)")
+    #expect(
+      alone.status == 4 && alone.errors.contains("cannot prompt for \"Is all ready?\""),
+      "\(alone.all)")
     let asked = try run(
       "python3", ["-c", Self.typist, helixInfra, "apply", "--auto-approve", "asking.yaml"],
       in: URL(filePath: folder.path),

@@ -89,12 +89,12 @@ struct FactsTests {
           default route  10.77.0.1 on eth0 from 10.77.0.11
           systemd        252.39, running
           k3s            v1.29.1+k3s2, k3s active
-          login          ops, root through sudo
+          login          ops, becomes root with sudo
           hostname       master-1
           machine-id     766c9749e0d0
           boot-id        6f0c7d1e
-          up             3 d 4 h
-          clock          2026-11-21T05:45:32Z, 10 s ahead of here
+          uptime         3 d 4 h
+          clock          2026-11-21T05:45:32Z, 10 s ahead of this machine
           time zone      Europe/Berlin
 
         """)

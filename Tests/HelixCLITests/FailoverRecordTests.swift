@@ -27,11 +27,13 @@ struct FailoverRecordTests {
     try project.write { $0.place = "frankfurt" }
     let planned = try project.helix("failover", "plan", "dublin")
     #expect(planned.status == 0, "\(planned.all)")
-    #expect(planned.output.contains("\(saved) is lost: it was saved at frankfurt 2 h ago"))
+    #expect(
+      planned.output.contains(
+        "discard data written after snapshot \(saved), saved at frankfurt 2 h ago"))
     // Someone who wants the past has to say so, and is told what is younger.
     let old = try project.save("home", hoursAgo: 30)
     let typed = try project.helix("failover", "plan", "dublin", "--snapshot", old)
-    #expect(typed.output.contains("frankfurt has a younger one, \(saved)"), "\(typed.all)")
+    #expect(typed.output.contains("frankfurt has a newer snapshot, \(saved)"), "\(typed.all)")
   }
 
   @Test("nothing is applied at home, and no drill begins, while the cluster lives elsewhere")
@@ -39,19 +41,24 @@ struct FailoverRecordTests {
     _ = try project.save("home", hoursAgo: 1)
     try project.write { $0.place = "frankfurt" }
     let planned = try project.helix("plan")
-    #expect(planned.status == 4 && planned.errors.contains("lives at frankfurt"), "\(planned.all)")
+    #expect(
+      planned.status == 4 && planned.errors.contains("is active at site frankfurt"),
+      "\(planned.all)")
     let drilled = try project.helix("failover", "drill", "--auto-approve", "dublin")
-    #expect(drilled.status == 4 && drilled.errors.contains("lives at frankfurt"), "\(drilled.all)")
+    #expect(
+      drilled.status == 4 && drilled.errors.contains("is at site frankfurt"), "\(drilled.all)")
   }
 
   @Test("home goes on working where S3 cannot be reached, and failovers do not")
   func unreachable() throws {
     _ = try project.aws("s3", "rb", "s3://backups")
     let planned = try project.helix("plan")
-    #expect(planned.errors.contains("warning: the record of where home lives cannot be reached"))
+    #expect(planned.errors.contains("warning: cannot access the cluster record of home"))
     #expect(planned.errors.contains("master-1"), "the hosts are asked all the same")
     let moved = try project.helix("failover", "apply", "--auto-approve", "dublin")
-    #expect(moved.status == 1 && moved.errors.contains("cannot be reached"), "\(moved.all)")
+    #expect(
+      moved.status == 1 && moved.errors.contains("cannot access the cluster record"), "\(moved.all)"
+    )
   }
 
   @Test("a run that may be at work is only taken over by who says so")
@@ -63,9 +70,12 @@ struct FailoverRecordTests {
     }
     let moved = try project.helix("failover", "apply", "--auto-approve", "dublin")
     #expect(moved.status == 5, "\(moved.all)")
-    #expect(moved.errors.contains("bob on laptop decides where home lives"), "\(moved.all)")
+    #expect(
+      moved.errors.contains("bob on laptop holds the failover lock of cluster home"), "\(moved.all)"
+    )
     let status = try project.helix("failover", "status")
-    #expect(status.output.contains("home lives at home, and is on its way to dublin"))
+    #expect(
+      status.output.contains("The active site of home is home; a move to dublin is incomplete"))
   }
 
   @Test("a move that was cut off is gone on with by the command that began it")
@@ -82,7 +92,8 @@ struct FailoverRecordTests {
     for option in [[], ["--snapshot", old], ["--planned"]] {
       let again = try project.helix(["failover", "plan", "dublin"] + option)
       #expect(
-        again.output.contains("\(old) is lost: it was saved at home 30 h ago"), "\(again.all)")
+        again.output.contains("discard data written after snapshot \(old), saved at home 30 h ago"),
+        "\(again.all)")
     }
     // It has arrived: what was written there since is not overwritten.
     try project.write {
@@ -90,9 +101,9 @@ struct FailoverRecordTests {
       $0.snapshot = chosen
     }
     let status = try project.helix(["failover", "status"])
-    #expect(status.output.contains("go on with: helix-infra failover apply dublin"))
+    #expect(status.output.contains("resume with: helix-infra failover apply dublin"))
     let other = try project.helix(["failover", "plan", "frankfurt", "--place", "home"])
-    #expect(other.status == 4 && other.errors.contains("lives at dublin"), "\(other.all)")
+    #expect(other.status == 4 && other.errors.contains("its active site is dublin"), "\(other.all)")
   }
 
   @Test("the way home begins where the cluster is, and in the inventory of home")
@@ -105,14 +116,15 @@ struct FailoverRecordTests {
     let there = try project.helix(
       "failover", "back", "frankfurt", "-i", "inventory/hosts-frankfurt.yaml", "--auto-approve")
     #expect(
-      there.status == 64 && there.errors.contains("the machines of frankfurt"), "\(there.all)")
+      there.status == 64 && there.errors.contains("the inventory of failover target frankfurt"),
+      "\(there.all)")
   }
 
   @Test("failovers need a file that older releases refuse, and a CLI that writes on a condition")
   func requirements() throws {
     try project.writeInventory(version: "")
     let old = try project.helix("failover", "apply", "--auto-approve", "dublin")
-    #expect(old.status == 64 && old.errors.contains("add a line: version: 2"), "\(old.all)")
+    #expect(old.status == 64 && old.errors.contains("add \"version: 2\" to aws.yaml"), "\(old.all)")
     try project.writeInventory()
     _ = try project.folder.program("#!/bin/sh\necho '{\"IfNoneMatch\": \"\"}'\n", "bin/aws")
     let status = try project.helix(

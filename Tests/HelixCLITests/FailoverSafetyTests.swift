@@ -46,12 +46,12 @@ struct FailoverSafetyTests {
       "--place home", "--place dublin", "--place frankfurt")
 
     try upload(record: #"{"version": 2, "stage": "unheard-of"}"#)
-    expect(try project.helix("plan"), 4, "has version 2")
-    expect(try repair(), 1, "has version 2")
+    expect(try project.helix("plan"), 4, "has unsupported format version 2")
+    expect(try repair(), 1, "has unsupported format version 2")
     // Without the CLI, the record is unreachable.
     expect(
       try project.helix("plan", path: project.folder.file("empty")), 4,
-      "warning: the record of where home lives cannot be reached")
+      "warning: cannot access the cluster record of home")
   }
 
   /// Returns a PATH whose `aws` runs these lines of shell, and then drops the conditions of a write.
@@ -102,7 +102,7 @@ struct FailoverSafetyTests {
       """)
     let shown = try approveInTerminal(back, path: path)
     #expect(shown.contains("does not enforce conditional writes"), "\(shown)")
-    #expect(shown.contains("another run decides"), "\(shown)")
+    #expect(shown.contains("this run no longer holds the failover lock"), "\(shown)")
     #expect(try project.record().place == "dublin")
   }
 
@@ -132,14 +132,17 @@ struct FailoverSafetyTests {
     let hashless = try project.save("home", hoursAgo: 2, tokenHash: nil)
     let foreign = try project.save("home", hoursAgo: 1, tokenHash: "0123456789ab")
     let problems = [
-      "does not open the snapshot \(foreign)", "no SSH key of this machine", "sha256sum-amd64.txt",
+      "cannot decrypt snapshot \(foreign)", "none of this machine's SSH keys",
+      "sha256sum-amd64.txt",
     ]
     let unready = try project.helix("failover", "status", "dublin")
-    expect(unready, 1, problems[0], problems[1], problems[2], "only a drill proves")
+    expect(unready, 1, problems[0], problems[1], problems[2], "run a drill to verify")
     #expect(!unready.all.contains("openssl rand"))
     expect(try project.helix("failover", "plan", "dublin", "--snapshot", foreign), 4, problems[0])
     if isLongRun {
-      expect(try project.helix("failover", "plan", "dublin"), 4, "\(hashless) cannot be checked")
+      expect(
+        try project.helix("failover", "plan", "dublin"), 4,
+        "cannot verify the token of snapshot \(hashless)")
     }
 
     let own = try project.save("home", hoursAgo: 0)

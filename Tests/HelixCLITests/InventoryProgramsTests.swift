@@ -189,10 +189,13 @@ struct InventoryProgramsTests {
     try folder.write("#!/bin/sh\necho '{}'\n", to: "inventory/more.sh")
     try folder.write("$ANSIBLE_VAULT;1.1;AES256\n6162\n", to: "inventory/more.yaml")
     let told = try helix("inventory")
-    #expect(told.errors.contains("warning: inventory/more.sh is not run: it is not executable"))
-    #expect(told.errors.contains("warning: inventory/more.yaml is not read"), "\(told.all)")
+    #expect(
+      told.errors.contains("warning: dynamic inventory script inventory/more.sh is not executable"))
+    #expect(told.errors.contains("warning: cannot read inventory/more.yaml"), "\(told.all)")
     let named = try helix("inventory", "-i", "inventory/more.sh")
-    #expect(named.errors.contains("error: inventory/more.sh is not run"), "\(named.all)")
+    #expect(
+      named.errors.contains("error: dynamic inventory script inventory/more.sh is not executable"),
+      "\(named.all)")
   }
 
   /// Two machines of Terraform's own provider, which needs no other.
@@ -275,9 +278,9 @@ struct InventoryProgramsTests {
   func failing() throws {
     try folder.write("all: { hosts: { plain: } }\n", to: "inventory/hosts.yaml")
     let faults = [
-      ("", "exit 3", "ansible-inventory fails, so it is unknown which hosts there are"),
-      ("", "", "ansible-inventory fails, so it is unknown which hosts there are"),
-      ("{}", "rm -f inventory/hosts.yaml", "ansible-inventory lists no host"),
+      ("", "exit 3", "ansible-inventory failed to list the hosts"),
+      ("", "", "ansible-inventory failed to list the hosts"),
+      ("{}", "rm -f inventory/hosts.yaml", "ansible-inventory returned no hosts"),
     ]
     for (answer, before, expected) in faults {
       try script(answer, before: before, "inventory/more.sh")
@@ -298,8 +301,8 @@ struct InventoryProgramsTests {
     #expect(
       listed.errors.hasPrefix(
         """
-        w1: error: ansible_port must be a port from 1 to 65535, and this is "x"
-        why: it comes from inventory/hosts.sh
+        w1: error: ansible_port must be a port from 1 to 65535, not "x"
+        why: the value comes from inventory/hosts.sh
         """), "\(listed.all)")
   }
 
@@ -317,6 +320,7 @@ struct InventoryProgramsTests {
     #expect(applied.status == 4, "\(applied.all)")
     #expect(
       applied.errors.contains("ansible-inventory --list")
-        && applied.errors.contains("has changed since the plan was made"), "\(applied.all)")
+        && applied.errors.contains("saved plan is stale: ")
+        && applied.errors.contains(" has changed"), "\(applied.all)")
   }
 }

@@ -56,13 +56,13 @@ struct KustomizeTests {
     try folder.write(configMap("web", ", labels: { a: \"${NAME}\" }"), to: "platform/shop/web.yaml")
     let open = try helix("validate", "site.yaml")
     #expect(open.status == 64, "\(open.all)")
-    #expect(open.errors.contains("error: \"${NAME}\" is not filled in here"), "\(open.all)")
+    #expect(open.errors.contains("error: \"${NAME}\" contains a Flux variable"), "\(open.all)")
     try folder.write("", to: "platform/shop/web.yaml")
     try folder.write("resources: [gone.yaml]\n", to: "platform/shop/kustomization.yaml")
     let broken = try helix("validate", "site.yaml")
     #expect(
       broken.errors.hasPrefix(
-        "platform/shop/kustomization.yaml:1:1: error: kubectl kustomize platform/shop fails"),
+        "platform/shop/kustomization.yaml:1:1: error: kubectl kustomize platform/shop failed"),
       "\(broken.all)")
     // Who does not apply them goes on.
     let listed = try helix("inventory", "--list")

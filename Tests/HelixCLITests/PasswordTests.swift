@@ -53,7 +53,9 @@ struct PasswordTests {
         [SecretValue("x"), SecretValue("y")], [SecretValue("a"), SecretValue("b")],
       ])
     #expect(
-      await answers.questions == ["login password: ", "sudo password (empty: the login's): "])
+      await answers.questions == [
+        "login password: ", "sudo password (defaults to the login password): ",
+      ])
   }
 
   @Test("an empty sudo password means the login password, and an empty login password none")
@@ -98,9 +100,9 @@ struct PasswordTests {
     #expect(ran.status == 1)
     #expect(
       ran.errors == """
-        error: cannot ask for a password
-        why: there is no terminal
-        fix: run it in a terminal, or set up the hosts to need no password
+        error: cannot prompt for a password
+        why: no terminal is available
+        fix: run the command in a terminal, or configure passwordless login and sudo on the hosts
 
         """)
   }

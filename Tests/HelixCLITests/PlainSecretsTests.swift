@@ -15,7 +15,8 @@ struct PlainSecretsTests {
   private func expectFound(_ path: String, _ arguments: [String] = []) throws {
     let ran = try fixture.helix(["secrets", "check"] + arguments)
     #expect(ran.status == 1 && ran.errors.contains("\(path):1:1: error: git would"), "\(ran.all)")
-    #expect(ran.output.hasSuffix(" 1 found.\n") && !ran.all.contains("c4n4ry"), "\(ran.all)")
+    #expect(
+      ran.output.hasSuffix(" 1 problem found.\n") && !ran.all.contains("c4n4ry"), "\(ran.all)")
   }
 
   @Test(

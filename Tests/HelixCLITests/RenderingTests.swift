@@ -82,7 +82,7 @@ struct RenderingTests {
               > write /etc/motd
           ~ k3s-service  its config changes
               > restart k3s
-                waits for: restart k3s
+                depends on: restart k3s
 
         worker-1
           = swap  there is no swap
@@ -108,7 +108,7 @@ struct RenderingTests {
         """
               > uncordon node-1, on node-2
                 if it fails: one, then two
-                waits for the end of: start k3s on node-3
+                runs after: start k3s on node-3
 
         """), "\(text)")
   }

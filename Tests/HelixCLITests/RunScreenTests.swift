@@ -36,15 +36,15 @@ struct RunScreenTests {
       .instructionStarted(.init(step: steps[0].id, number: 1, of: 1, words: "wait")), now: 1)
     #expect(
       screen.lines(width: 80, height: 10, now: 5) == [
-        "  a  step 0  5 s (until it runs, at most 60 s)", "  b  step 1  5 s, and 1 more",
-        "  0 of 3 steps ended",
+        "  a  step 0  5 s (waiting until it runs, timeout 60 s)", "  b  step 1  5 s, and 1 more",
+        "  0 of 3 steps finished",
       ])
     screen.take(.stepEnded(.init(step: steps[0].id, outcome: .done, seconds: 5)), now: 5)
     screen.take(
       .stepEnded(.init(step: steps[1].id, outcome: .failed(Diagnostic("x")), seconds: 5)), now: 5)
     #expect(
       screen.lines(width: 80, height: 10, now: 6) == [
-        "  b  step 2  6 s", "  2 of 3 steps ended; done: a; failed: b",
+        "  b  step 2  6 s", "  2 of 3 steps finished; done: a; failed: b",
       ])
   }
 
@@ -58,7 +58,7 @@ struct RunScreenTests {
     screen.take(.stepEnded(.init(step: id("a"), outcome: .done, seconds: 3)), now: 4)
     #expect(
       screen.lines(width: 80, height: 10, now: 9.9) == [
-        "  b  start k3s  7 s", "  1 of 3 steps ended",
+        "  b  start k3s  7 s", "  1 of 3 steps finished",
       ])
   }
 

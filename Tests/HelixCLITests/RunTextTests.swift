@@ -36,9 +36,9 @@ struct RunTextTests {
       record: "runs/one")
     #expect(
       text == """
-        interrupted master-1/k3s-service#start, half done
+        interrupted master-1/k3s-service#start, which may be partially applied
         Apply: 1 step, 1 interrupted in 2 s. Record: runs/one
-        The run was stopped. Apply again: it does only what is still missing.
+        The run was interrupted. Run apply again: it makes only the remaining changes.
 
         """)
   }
@@ -51,7 +51,7 @@ struct RunTextTests {
     ]
     #expect(
       RunText.rest(leftOut: leftOut, rolledBackHosts: [])
-        == "1 host left out: worker-1; changes deferred in: cluster (a webhook is down), linode")
+        == "1 host skipped: worker-1; changes deferred in: cluster (a webhook is down), linode")
   }
 
   @Test("what a failure left out is counted by host")
@@ -67,7 +67,7 @@ struct RunTextTests {
       text == """
         Skipped because of a failure: 2 steps on master-2, 1 on each of worker-1 … worker-3.
         Apply: 6 steps, 1 failed, 5 skipped in 2 s. Record: runs/one
-        No step succeeded. Resolve what failed, then apply again.
+        No step succeeded. Fix the errors, then run apply again.
 
         """)
   }

@@ -58,14 +58,17 @@ struct SavedPlanTests {
   @Test(
     "of a fact of many lines, the first one that has changed is named",
     arguments: [
-      ("a\nb\nc", "a\nx\nc", "file:/a, line 2, was \"b\""),
-      ("a\n", "b", "file:/a, line 1, was \"a\""),
-      ("a", "a\nb", "file:/a, line 2, was not there"), ("a", "b", "file:/a was \"a\""),
+      ("a\nb\nc", "a\nx\nc", "file:/a, line 2, changed from \"b\""),
+      ("a\n", "b", "file:/a, line 1, changed from \"a\""),
+      ("a", "a\nb", "file:/a, line 2, changed from (absent)"),
+      ("a", "b", "file:/a changed from \"a\""),
     ])
   func changedLine(before: String, now: String, begin: String) {
     let fact = ChangedFact(
       host: "master-1", fact: FactID("file:/a"), address: Self.address, before: before, now: now)
-    #expect(fact.diagnostic.summary.hasPrefix(begin), "\(fact.diagnostic.summary)")
+    #expect(
+      fact.diagnostic.summary.hasPrefix("saved plan is stale: \(begin)"),
+      "\(fact.diagnostic.summary)")
   }
 
   @Test("a plan from another checkout is refused for its fingerprint key, not for a changed file")

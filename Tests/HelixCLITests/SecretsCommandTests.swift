@@ -180,9 +180,11 @@ struct SecretsCommandTests {
     let nobody = try fixture.secrets(
       "rotate", "--remove-age", first, "secrets/a.yaml", with: theirs)
     #expect(
-      nobody.status == 1 && nobody.errors.contains("none of the files is for"), "\(nobody.all)")
+      nobody.status == 1 && nobody.errors.contains("none of the files has the recipient"),
+      "\(nobody.all)")
     let alone = try fixture.secrets("rotate", "--remove-age", other, "secrets/a.yaml", with: theirs)
-    #expect(alone.status == 1 && alone.errors.contains("nobody would be left"), "\(alone.all)")
+    #expect(
+      alone.status == 1 && alone.errors.contains("cannot remove all recipients"), "\(alone.all)")
   }
 
   @Test("updatekeys sets the recipients of the rule, and changes nothing else")
@@ -197,7 +199,8 @@ struct SecretsCommandTests {
     try fixture.write(rules, to: ".sops.yaml")
     #expect(try fixture.secrets("check").status == 1)
     let asked = try fixture.secrets("updatekeys", "secrets/a.yaml")
-    #expect(asked.status == 1 && asked.errors.contains("cannot ask"), "\(asked.all)")
+    #expect(
+      asked.status == 1 && asked.errors.contains("cannot prompt for approval"), "\(asked.all)")
     let updated = try fixture.secrets("updatekeys", "-y", "secrets/a.yaml")
     #expect(updated.status == 0 && updated.output.contains("+ age \(other)"), "\(updated.all)")
     let lines = Set(try fixture.text("secrets/a.yaml").split(separator: "\n"))
@@ -256,15 +259,15 @@ struct SecretsCommandTests {
     let found = try fixture.secrets("check")
     #expect(found.status == 1)
     #expect(found.errors.contains("age.key:3:1: error: git would commit this age identity"))
-    #expect(found.errors.contains("secrets/b.yaml:1:11: error: this file is in plain text"))
-    #expect(found.errors.contains("secrets/a.yaml:1:8: error: [\"added\"] is in plain text"))
+    #expect(found.errors.contains("secrets/b.yaml:1:11: error: this file is not encrypted"))
+    #expect(found.errors.contains("secrets/a.yaml:1:8: error: [\"added\"] is a plaintext value"))
     #expect(!found.all.contains("oops") && !found.all.contains("AGE-SECRET-KEY-1"), "\(found.all)")
     try fixture.write(
       "age.key:age-secret-key:3\nsecrets/a.yaml:sops:1\nsecrets/b.yaml:sops:2\n",
       to: ".gitleaksignore")
     let left = try fixture.secrets("check")
     #expect(left.errors.hasPrefix("secrets/b.yaml:1:11: error"), "\(left.all)")
-    #expect(left.output.hasSuffix("1 found.\n"), "\(left.all)")
+    #expect(left.output.hasSuffix("1 problem found.\n"), "\(left.all)")
   }
 
   @Test("a .sops.yaml without rules is named")
@@ -360,8 +363,8 @@ struct SecretsCommandTests {
     try fixture.git("init", "-q")
     try fixture.write("home\ntmp\nstdin\nage.key\n", to: ".gitignore")
     let found = try fixture.secrets("check")
-    #expect(found.errors.contains("secrets/dump.yaml:1:13: error: this file is in plain text"))
-    #expect(found.errors.contains("secrets/dump.sql:1:1: error: this file is in plain text"))
+    #expect(found.errors.contains("secrets/dump.yaml:1:13: error: this file is not encrypted"))
+    #expect(found.errors.contains("secrets/dump.sql:1:1: error: this file is not encrypted"))
     #expect(!found.errors.contains("elsewhere"), "\(found.errors)")
   }
 
@@ -373,7 +376,7 @@ struct SecretsCommandTests {
     let made = try run(
       "/bin/sh", ["-c", "echo a: 1 >\"$(printf 'caf\\351.yaml')\""], in: fixture.folder)
     #expect(made.status == 0)
-    #expect(try fixture.secrets("check").errors.contains("is not UTF-8"))
+    #expect(try fixture.secrets("check").errors.contains("is not valid UTF-8"))
   }
 
   @Test("a file that would not decrypt to the same bytes is refused")
@@ -428,7 +431,7 @@ struct SecretsCommandTests {
     try fixture.sealed(Self.plain, at: "secrets/a.yaml")
     let well = try fixture.secrets("doctor", "--offline", "secrets/a.yaml")
     #expect(well.status == 0, "\(well.all)")
-    #expect(well.output.contains("1 looked at, 1 encrypted, 1 of them for an identity"))
+    #expect(well.output.contains("1 scanned, 1 encrypted, 1 of them for an identity"))
     #expect(well.output.contains(#"path_regex "^secrets/" matches "secrets/a.yaml""#))
     let other = try fixture.secrets("keygen", "-o", "other.key")
     try #require(other.status == 0)
@@ -439,7 +442,9 @@ struct SecretsCommandTests {
         "SOPS_AGE_KEY": String(try fixture.text("other.key").split(separator: "\n").last ?? ""),
       ])
     #expect(
-      stray.errors.contains("the identity of SOPS_AGE_KEY decrypts no file here"), "\(stray.all)")
+      stray.errors.contains(
+        "the identity from SOPS_AGE_KEY cannot decrypt any file in this repository"), "\(stray.all)"
+    )
     let none = try fixture.secrets("doctor", "--offline", with: ["SOPS_AGE_KEY_FILE": "/none"])
     #expect(none.status == 1 && none.errors.contains("this machine has no age identity"))
   }

@@ -40,8 +40,8 @@ struct SimulateTests {
     #expect(
       try problem("kind=fail,step=master-2/k3s-service#restar")?.remedy
         == "did you mean \"master-2/k3s-service#restart\"?")
-    #expect(try problem("kind=lost")?.summary == "--fault \"kind=lost\" does not say where")
-    #expect(try problem("hots=x")?.summary == "--fault \"hots=x\" cannot be read")
+    #expect(try problem("kind=lost")?.summary == "--fault \"kind=lost\" does not specify a host")
+    #expect(try problem("hots=x")?.summary == "invalid --fault \"hots=x\"")
     #expect(try problem("kind=broken,host=master-2") == nil)
     #expect(try problem("kind=voter-dies,host=master-1,step=master-2/*") == nil)
   }
@@ -56,13 +56,13 @@ struct SimulateTests {
     let text = SimulationText(style: .plain, tellsWorst: true).render(report)
     #expect(report.violations.isEmpty)
     #expect(text.contains("restart k3s on master-1 fails"))
-    #expect(text.contains("without master-2, 1 would be left, but quorum is 2"))
+    #expect(text.contains("stopping master-2 would leave 1, but quorum requires 2"))
     #expect(text.contains("master-2/k3s-service#restart  failed: "))
     #expect(
       SimulationText(style: .plain).render(report) == """
         Simulated 1 run of 3 steps with faults: 1 failed.
-        At worst 2 of 3 voters of etcd were up, so it kept its quorum.
-        No safety rule was violated: after any of these, apply again goes on. -v tells the worst run.
+        In the worst case, 2 of 3 etcd members were up, so etcd kept quorum.
+        No safety rule was violated: in every case, running apply again resumes the work. Use -v to show the worst run.
 
         """)
   }
@@ -75,8 +75,11 @@ struct SimulateTests {
     let report = SimulationBatch(setup: setup, faults: faults, parallelism: 10, seed: 1, runs: 1)
       .report
     #expect(report.violations.isEmpty)
-    #expect(report.story.moments.contains { $0.text == "its change is bad, and is taken back" })
-    #expect(report.story.moments.contains { $0.text.hasPrefix("etcd on master-1 is back") })
+    #expect(
+      report.story.moments.contains {
+        $0.text == "the change fails its health check and is rolled back"
+      })
+    #expect(report.story.moments.contains { $0.text.hasPrefix("etcd on master-1 is up again") })
     #expect(report.story.ends.map(\.outcome) == ["failed", "done", "done"])
   }
 

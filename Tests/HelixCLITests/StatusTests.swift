@@ -22,7 +22,7 @@ struct StatusTests {
   @Test(
     "reports what it could not read, and a chart that is retried",
     arguments: [
-      ("first-api-times-out", "error: 1 pod of kube-system is not ready"),
+      ("first-api-times-out", "error: 1 pod in kube-system is not ready"),
       ("objects-unreadable", "error: cannot read the cluster's objects"),
       ("pods-unreadable", "error: cannot read the cluster's pods"),
       ("jobs-unreadable", "warning: cannot list all resource types"),
@@ -93,7 +93,7 @@ struct StatusTests {
     let text = StatusText().render(report)
     #expect(text.contains("worker-77"))
     #expect(!text.contains("worker-78"))
-    #expect(text.contains("  and 99 more that are ready\n"))
+    #expect(text.contains("  and 99 more nodes, all ready\n"))
   }
 
   @Test("a lock whose process on this machine has ended blocks nobody")
@@ -104,7 +104,8 @@ struct StatusTests {
     #expect(report.lock?.state == .gone)
     #expect(
       StatusText().render(report).contains(
-        "  lock      left behind by alice on laptop (apply, process 4711), whose process is gone\n")
+        "  lock      stale: held by alice on laptop (apply, process 4711), whose process has exited\n"
+      )
     )
   }
 

@@ -74,9 +74,9 @@ struct UpgradeStatusTextTests {
   func table() throws {
     #expect(
       UpgradeStatusText().render(try status()) == """
-        NODE      ROLE    FROM           TO             READY  CORDONED     PLAN     JOB  REASON
-        master-1  server  v1.29.15+k3s1  -              yes    -            -        -    -
-        worker-1  agent   v1.29.1+k3s2   v1.29.15+k3s1  yes    by somebody  waiting  -    -
+        NODE      ROLE    FROM           TO             READY  CORDONED    PLAN     JOB  REASON
+        master-1  server  v1.29.15+k3s1  -              yes    -           -        -    -
+        worker-1  agent   v1.29.1+k3s2   v1.29.15+k3s1  yes    externally  waiting  -    -
 
         In progress. 1 of 2 nodes run v1.29.15+k3s1.
 

@@ -59,7 +59,7 @@ struct EarlierLaunchTests {
     #expect(
       run.log.notes == [
         "still running, started 0 s ago by run released (bob on laptop)",
-        "the earlier run has ended; starting \"restart\"",
+        "the earlier run has finished; starting \"restart\"",
       ])
   }
 
@@ -115,7 +115,7 @@ struct EarlierLaunchTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await run.perform(launch(), timeout: 1)
     }
-    #expect(error?.remedy == "see it there with: systemctl status helix-step-\(name)")
+    #expect(error?.remedy == "check it on the host with: systemctl status helix-step-\(name)")
     #expect(machine.text(of: "state/events") == Self.started)
     try machine.put("0\n", in: "state/exit-status")
     #expect(await eventually { machine.text(of: "state/steps/\(name)/status") != nil })

@@ -48,8 +48,8 @@ struct ExecutorTests {
     #expect(
       failure(summary, "b")
         == Diagnostic(
-          "the step \"do b\" failed with exit status 7",
-          remedy: "resolve the reported error, then run apply again",
+          "step \"do b\" failed with exit status 7",
+          remedy: "fix the reported error, then run apply again",
           at: .host("web-1", address: "10.0.0.7"),
           evidence: .init(command: "run do-b;", status: 7, lastLines: ["one", "no space left"])))
   }
@@ -58,7 +58,7 @@ struct ExecutorTests {
   func unreachable() async throws {
     let run = TestRun(shells: [ScriptedShell("web-2")])
     let summary = try await run.apply([step("a")])
-    #expect(failure(summary, "a")?.summary == "no host named \"web-1\"")
+    #expect(failure(summary, "a")?.summary == "unknown host \"web-1\"")
     #expect(failure(summary, "a")?.remedy == "did you mean \"web-2\"?")
   }
 
@@ -136,7 +136,7 @@ struct ExecutorTests {
     await clock.hasSleepers(1)
     clock.advance(by: .seconds(51))
     let summary = try await applying.value
-    #expect(failure(summary, "slow")?.summary == "the step \"do slow\" did not end within 30 s")
+    #expect(failure(summary, "slow")?.summary == "step \"do slow\" timed out after 30 s")
     #expect(shell.commands.first?.timeout == .seconds(30))
   }
 

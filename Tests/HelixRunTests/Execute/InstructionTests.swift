@@ -81,7 +81,7 @@ struct InstructionTests {
       try await TestRun(shells: [cutting]).perform(
         .write(FileWrite(path: scratch("file"), content: "brand new")))
     }
-    #expect(error?.evidence?.lastLines == ["only 7 of 9 bytes arrived"])
+    #expect(error?.evidence?.lastLines == ["received only 7 of 9 bytes"])
     #expect(try scratch.text(of: "file") == "old")
     #expect(scratch.names == ["file"])
   }
@@ -92,7 +92,7 @@ struct InstructionTests {
       try await TestRun(shells: [ScriptedShell()]).perform(
         .write(FileWrite(path: "/x", content: "\(learned: LearnedName("join address"))")))
     }
-    #expect(error?.summary == "could not write /x: join address is not known yet")
+    #expect(error?.summary == "cannot write /x: the value \"join address\" is not known yet")
   }
 
   @Test("write: a folder in the way is an error")
@@ -102,7 +102,7 @@ struct InstructionTests {
       try await TestRun(shells: [SpyShell()]).perform(
         .write(FileWrite(path: scratch.path, content: "x")))
     }
-    #expect(error?.evidence?.lastLines == ["\(scratch.path) is a folder"])
+    #expect(error?.evidence?.lastLines == ["\(scratch.path) is a directory"])
   }
 
   @Test(
@@ -111,7 +111,7 @@ struct InstructionTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await TestRun(shells: [SpyShell()]).perform(.learn(LearnedName("it"), script: script))
     }
-    #expect(error?.summary == "could not learn it")
+    #expect(error?.summary == "failed to read the value \"it\"")
   }
 
   @Test("only commands without changes are repeated", .needsRootOrUserNamespace)
@@ -208,7 +208,7 @@ struct ArtifactInstallTests {
     try await run.perform(install(scratch))
     #expect(spy.commands.count == asked + 1)
     #expect(spy.transfers.count == 1)
-    #expect(run.log.notes == ["uploading k3s", "\(scratch("bin/k3s")) already is v1.29.1+k3s2"])
+    #expect(run.log.notes == ["uploading k3s", "\(scratch("bin/k3s")) is already at v1.29.1+k3s2"])
     #expect(try scratch.text(of: "keep/k3s") == "old program\n")
   }
 
@@ -227,7 +227,7 @@ struct ArtifactInstallTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await run.perform(install(scratch))
     }
-    #expect(error?.summary == "\(scratch("bin/k3s.part")) arrived damaged")
+    #expect(error?.summary == "\(scratch("bin/k3s.part")) was corrupted during the copy")
     #expect(try scratch.text(of: "bin/k3s") == "old program\n")
     #expect(try scratch.text(of: "bin/k3s.part") == nil)
     #expect(scratch.names == ["artifact", "bin", "damaged"])

@@ -109,7 +109,7 @@ struct LaunchTests {
     machine.isCut = true
     let error = await #expect(throws: Diagnostic.self) { try await performing.value }
     #expect(error?.summary.contains("connect") == true, "\(String(describing: error))")
-    #expect(first.log.notes.contains("the connection was lost, reconnecting"))
+    #expect(first.log.notes.contains("connection lost; reconnecting"))
     machine.isCut = false
     try scratch.write("", to: "go")
     let status = "\(machine.folder)/\(record(machine))/status"
@@ -117,7 +117,8 @@ struct LaunchTests {
     try machine.boot("boot-1", uptime: 1040)
     let second = run(machine, "run-2")
     try await second.perform(long)
-    let told = "finished, status 0, 40 s ago while disconnected, by run run-1 (alice on laptop)"
+    let told =
+      "exited with status 0 while disconnected, 40 s ago; started by run run-1 (alice on laptop)"
     #expect(second.log.notes == (keepsResult ? [told] : []))
     let done = keepsResult ? "x\n" : "x\nx\n"
     #expect(try scratch.text(of: "count") == done)
@@ -195,7 +196,7 @@ struct LaunchTests {
     try machine.boot("boot-2", uptime: 20)
     try scratch.write("", to: "go")
     try await performing.value
-    #expect(run.log.notes.contains("the host was rebooted meanwhile; starting over"))
+    #expect(run.log.notes.contains("the host rebooted during the step; restarting the step"))
     #expect(try scratch.text(of: "count") == "x\nx\n")
   }
 
@@ -212,7 +213,7 @@ struct LaunchTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await run(machine).perform(launch(script))
     }
-    #expect(error?.summary == "\"drain worker-1\" was stopped on the host before it was done")
+    #expect(error?.summary == "\"drain worker-1\" was stopped on the host before it finished")
   }
 
   @Test("the host stops a step that takes too long")
@@ -223,7 +224,7 @@ struct LaunchTests {
       try await run(machine).perform(launch("sleep 600", timeout: 1))
     }
     #expect(
-      error?.summary == "\"drain worker-1\" did not end within 1 s, and the host ended it")
+      error?.summary == "\"drain worker-1\" timed out after 1 s and was terminated on the host")
   }
 
   @Test("only the end of long output is kept")
@@ -263,7 +264,7 @@ struct LaunchTests {
     await #expect(throws: (any Error).self) { try await performing.value }
     #expect(
       run.log.notes.last?.hasPrefix(
-        "\"drain worker-1\" keeps running; see it there with: systemctl status "
+        "\"drain worker-1\" is still running on the host; check it there with: systemctl status "
           + "helix-step-web-1-test-only-") == true, "\(run.log.notes)")
     try scratch.write("", to: "go")
     #expect(await eventually { (try? scratch.text(of: "done")) == "" })
@@ -347,7 +348,7 @@ struct RebootTests {
       })
     try await rebooting.value
     #expect(
-      run.log.notes == ["rebooting, boot ID was boot-1", "answers again, boot ID boot-2"])
+      run.log.notes == ["rebooting, boot ID was boot-1", "host is back online, boot ID boot-2"])
     // The same step of the same run has had its reboot.
     try await run.perform(.reboot(Reboot(timeout: 100)))
     #expect(orders(machine) == 1)
@@ -370,9 +371,9 @@ struct RebootTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await run.perform(.reboot(Reboot(timeout: 9)))
     }
-    #expect(error?.summary == "the host did not come back from its reboot within 9 s")
+    #expect(error?.summary == "timed out after 9 s waiting for the host to reboot")
     // On this clock every limit is over at once.
-    #expect(error?.reason == "it does not answer")
+    #expect(error?.reason == "the host is unreachable")
   }
 }
 

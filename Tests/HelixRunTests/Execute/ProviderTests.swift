@@ -35,6 +35,6 @@ struct ProviderTests {
   func unhandled() async {
     let run = TestRun(shells: [ScriptedShell("web-1")])
     let error = await #expect(throws: Diagnostic.self) { try await run.perform(upload) }
-    #expect(error?.summary == "no handler for the provider \"cloud\"")
+    #expect(error?.summary == "unknown provider \"cloud\" in the plan")
   }
 }

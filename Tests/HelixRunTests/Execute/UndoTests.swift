@@ -21,9 +21,9 @@ struct UndoTests {
     let run = TestRun(shells: [shell])
     let summary = try await run.apply([undoable("undo-1;", "undo-2;")])
     #expect(summary.ends.map(\.outcome.name) == ["failed"])
-    #expect(failure(summary, "a")?.reason == "what the step had done was undone")
+    #expect(failure(summary, "a")?.reason == "the step was rolled back")
     #expect(failure(summary, "a")?.evidence?.status == 7)
-    #expect(run.log.notes == ["undo: run undo-1;", "undo: run undo-2;"])
+    #expect(run.log.notes == ["rolling back: run undo-1;", "rolling back: run undo-2;"])
     #expect(shell.commands.count == 3)
   }
 
@@ -45,7 +45,7 @@ struct UndoTests {
     var step = undoable("undo-1;")
     step.instructions.append(.wait(Wait("ready", script: "is-ready;", timeout: 3)))
     #expect(try await run.apply([step]).verdict == .done)
-    #expect(run.log.notes == ["its condition is now met; nothing is undone"])
+    #expect(run.log.notes == ["the condition is now met; no rollback is needed"])
   }
 
   @Test("a failed undo reports what is left to undo by hand")
@@ -56,10 +56,10 @@ struct UndoTests {
     let told = failure(try await run.apply([undoable("undo-1;", "undo-2;", "undo-3;")]), "a")
     #expect(
       told?.reason
-        == "undoing it failed too: the step \"do a\" failed with exit status 7")
+        == "the rollback also failed: step \"do a\" failed with exit status 7")
     #expect(
       told?.remedy
-        == "undo it by hand on web-1: run undo-2;, run undo-3;; then resolve the reported error, then run apply again"
+        == "roll back manually on web-1: run undo-2;, run undo-3;; then fix the reported error, then run apply again"
     )
   }
 
@@ -68,7 +68,7 @@ struct UndoTests {
     let cut: ScriptedShell.Answer = { _ in throw Diagnostic("line cut", reason: "broken pipe") }
     let shell = ScriptedShell("web-1", [("do-a;", broken), ("undo-1;", cut)])
     let told = failure(try await TestRun(shells: [shell]).apply([undoable("undo-1;")]), "a")
-    #expect(told?.reason?.hasSuffix("failed too: line cut: broken pipe") == true, "\(told as Any)")
+    #expect(told?.reason?.hasSuffix("also failed: line cut: broken pipe") == true, "\(told as Any)")
   }
 
   @Test("when everything was undone but is unhealthy, nothing is left to undo by hand")
@@ -77,10 +77,11 @@ struct UndoTests {
     let failure = Diagnostic("it failed", remedy: "mend it")
     #expect(
       failure.notUndone([wait], "", on: "web-1").remedy
-        == "everything was undone on web-1, but it is unhealthy; see why, then run apply again")
+        == "the rollback on web-1 completed, but the health check still fails; find the cause, then run apply again"
+    )
     #expect(
       failure.notUndone([.run(script: "undo;"), wait], "", on: "web-1").remedy
-        == "undo it by hand on web-1: run undo;; then mend it")
+        == "roll back manually on web-1: run undo;; then mend it")
   }
 
   @Test("a step that is done or interrupted is not undone")

@@ -74,7 +74,7 @@ struct VoteTests {
     let summary = try await apply(run, (1...5).map(restart), quorum(5))
     #expect(summary.verdict == .done)
     #expect(gauge.most <= 2)
-    #expect(waits(run).contains("m3: until \"restart m1\" has ended"))
+    #expect(waits(run).contains("m3: \"restart m1\" must finish first"))
   }
 
   @Test("a server whose step ends while votes are counted still counts as away in that count")
@@ -116,7 +116,8 @@ struct VoteTests {
     #expect(run.log.begun == [id("other"), id("m1")].map(\.description))
     #expect(
       waits(run).first
-        == "m1: 2 of 3 voters are healthy, not m2; without m1, 1 would be left, but quorum is 2")
+        == "m1: 2 of 3 etcd members are healthy (not healthy: m2); stopping m1 would leave 1, but quorum requires 2"
+    )
   }
 
   @Test("a step that waited too long fails with the reason, and its dependents are skipped")
@@ -127,9 +128,10 @@ struct VoteTests {
     let summary = try await apply(run, [restart(1), next], quorum(3, patience: 20))
     let told = failure(summary, "m1")
     #expect(
-      told?.summary == "the step \"restart m1\" was not started: no etcd voter to spare within 20 s"
+      told?.summary
+        == "step \"restart m1\" was not started: it could cost etcd its quorum (waited 20 s)"
     )
-    #expect(told?.reason?.contains("quorum is 2") == true)
+    #expect(told?.reason?.contains("quorum requires 2") == true)
     #expect(summary.ends.map(\.outcome.name) == ["failed", "skipped"])
     #expect(run.log.begun.isEmpty)
   }
@@ -149,7 +151,7 @@ struct VoteTests {
   func silentServer() async throws {
     let run = TestRun(shells: Array(servers(3).prefix(2)), clock: PausingClock())
     let summary = try await apply(run, [restart(1)], quorum(3, patience: 10))
-    #expect(failure(summary, "m1")?.reason?.contains("not m3") == true)
+    #expect(failure(summary, "m1")?.reason?.contains("not healthy: m3") == true)
   }
 
   /// A restart that fails on the first of three servers while the third goes down, for so many looks,
@@ -188,12 +190,12 @@ struct VoteTests {
   func undoWaits() async throws {
     let failing = failing(for: 9)
     let summary = try await apply(failing.run, [failing.step], quorum(3))
-    #expect(failure(summary, "m1")?.reason == "what the step had done was undone")
+    #expect(failure(summary, "m1")?.reason == "the step was rolled back")
     #expect(failing.commands.count == 2)
     #expect(
       waits(failing.run) == [
-        "m1: it failed, and is undone later: 2 of 3 voters are healthy, not m3; without m1, 1"
-          + " would be left, but quorum is 2"
+        "m1: the step failed, and its rollback is on hold: 2 of 3 etcd members are healthy"
+          + " (not healthy: m3); stopping m1 would leave 1, but quorum requires 2"
       ])
   }
 
@@ -202,9 +204,9 @@ struct VoteTests {
     let failing = failing(for: .max)
     let summary = try await apply(failing.run, [failing.step], quorum(3, patience: 20))
     let told = failure(summary, "m1")
-    let why = "it was not undone, since etcd could lose quorum: "
+    let why = "the step was not rolled back because etcd could lose quorum: "
     #expect(told?.reason?.hasPrefix(why) == true)
-    #expect(told?.remedy == "bring the unhealthy servers back, then run apply again")
+    #expect(told?.remedy == "recover the unhealthy servers, then run apply again")
     #expect(failing.commands.count == 1)
   }
 
@@ -223,7 +225,7 @@ struct VoteTests {
       applying.cancel()
     }
     let told = failure(try await applying.value, "m1")
-    #expect(told?.reason == "it was not undone: the run was stopped")
+    #expect(told?.reason == "the step was not rolled back because the run was stopped")
     #expect(failing.commands.count == 1)
   }
 }

@@ -83,7 +83,7 @@ struct WaitTests {
     #expect(
       error
         == Diagnostic(
-          "\"web-1 is ready\" was not met within 60 s", reason: "the server is not up",
+          "timed out after 60 s waiting until web-1 is ready", reason: "the server is not up",
           remedy: "look at the server",
           evidence: .init(
             command: "wait until web-1 is ready", status: 1,
@@ -137,7 +137,8 @@ struct WaitTests {
     let journal = CommandOutput(status: 0, output: "level=fatal token mismatch\n")
     let error = await failure(
       [("is-ready;", inTurn([no])), ("read-journal;", inTurn([journal]))], timeout: 600)
-    #expect(error?.summary == "\"web-1 is ready\" cannot be met; gave up after 18 s")
+    #expect(
+      error?.summary == "gave up after 18 s waiting until web-1 is ready: the error is permanent")
     #expect(error?.reason == "the token is another cluster's")
   }
 
@@ -158,8 +159,8 @@ struct WaitTests {
     let run = try await wait([("is-ready;", inTurn([no, nil, nil, nil, no, yes]))])
     #expect(
       run.log.notes
-        == ["2 s, for 58 s", "4 s, for 56 s", "8 s, for 52 s"].map {
-          "no answer while waiting, retrying in \($0) at most"
+        == ["2 s (58 s left)", "4 s (56 s left)", "8 s (52 s left)"].map {
+          "host is unreachable; retrying in \($0)"
         })
     #expect(clock.now == .seconds(18))
   }
@@ -179,7 +180,7 @@ struct WaitTests {
   func tellsDeadline() async throws {
     let answers = [CommandOutput?](repeating: no, count: 20)
     let run = try await wait([("is-ready;", inTurn(answers + [yes]))], diagnosis: nil)
-    #expect(run.log.notes == ["waiting until web-1 is ready, for 30 s at most"])
+    #expect(run.log.notes == ["waiting until web-1 is ready (30 s left)"])
   }
 
   @Test("a host that never answers again is reported with its last error")
@@ -195,6 +196,6 @@ struct WaitTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await run.perform(.wait(wait), timeout: 30)
     }
-    #expect(error?.summary == "\"web-1 is ready\" was not met within 30 s")
+    #expect(error?.summary == "timed out after 30 s waiting until web-1 is ready")
   }
 }

@@ -63,7 +63,7 @@ struct LocalShellTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await run(script, timeout: .milliseconds(300))
     }
-    #expect(error?.summary == "the command did not end within 0.3 s")
+    #expect(error?.summary == "the command timed out after 0.3 s")
     let pid = try #require(pid_t((scratch.text(of: "pid") ?? "").dropLast()))
     #expect(kill(pid, 0) == -1)
   }

@@ -140,7 +140,7 @@ struct ClusterLockTests {
       _ = try await servers.lock(runIdentity("second", user: "bob")).acquire()
     }
     #expect(refused?.isTaken == true)
-    #expect(refused?.diagnostic?.summary == "another run holds the lock of cluster helix")
+    #expect(refused?.diagnostic?.summary == "cluster helix is locked by another run")
     #expect(refused?.diagnostic?.reason?.contains("alice on laptop (apply, process 4711") == true)
     try servers.pass(61)
     let second = try await servers.lock(runIdentity("second", user: "bob")).acquire()
@@ -239,7 +239,7 @@ struct ClusterLockTests {
     #expect(refused?.isTaken == false)
     #expect(
       refused?.diagnostic?.reason
-        == "the lock is held on a majority: 2 of 3, and master-1, master-2 do not answer")
+        == "the lock requires a quorum of servers (2 of 3), but master-1, master-2 are unreachable")
     #expect(
       refused?.diagnostic?.remedy?.hasSuffix("helix-infra apply --lost master-1 --lost master-2")
         == true)
@@ -320,7 +320,7 @@ struct LostLockTests {
     await servers.tick(clock)
     #expect(stop.isRequested)
     let loss = await held.loss
-    #expect(loss?.summary == "the lock of cluster helix was lost, so no further step was started")
+    #expect(loss?.summary == "lost the lock on cluster helix; no further steps were started")
     #expect(loss?.reason?.hasPrefix("bob on laptop (apply") == true, "\(loss?.reason ?? "")")
     await held.release()
     #expect(servers.holders() == ["second", "second", "second"])
@@ -338,11 +338,11 @@ struct LostLockTests {
     clock.advance(by: .seconds(70))
     #expect(await eventually { stop.isRequested })
     #expect(
-      await held.loss?.reason?.hasPrefix("this machine slept, or the run was stopped, for 70 s")
+      await held.loss?.reason?.hasPrefix("this machine or the process was suspended for 70 s")
         == true)
     for machine in servers.machines { machine.isCut = false }
     await held.recheck(after: [])
-    #expect(await held.loss?.reason?.hasPrefix("this machine slept") == true)
+    #expect(await held.loss?.reason?.hasPrefix("this machine or the process was suspended") == true)
     try servers.pass(100)
     _ = try await servers.take(runIdentity("second", user: "bob"))
     await held.recheck(after: [])
@@ -367,8 +367,8 @@ struct LostLockTests {
     #expect(await eventually { stop.isRequested })
     #expect(
       await held.loss?.reason
-        == "the servers could not be reached to renew it: it needs 2 of 3 servers, and "
-        + "master-3 alone is left")
+        == "the servers were unreachable for renewal; the lock requires 2 of 3 servers, and "
+        + "this run holds it only on master-3")
   }
 
   @Test("a released lock is not released again")
@@ -390,7 +390,7 @@ struct LostLockTests {
     try await unlock(servers)
     #expect(servers.machines[0].text(of: "state/fence") == "9 bob on laptop, who unlocked\n")
     await servers.tick(clock)
-    #expect(await held.loss?.reason?.hasPrefix("it was removed on master-") == true)
+    #expect(await held.loss?.reason?.hasPrefix("the lock was removed on master-") == true)
     let next = try await servers.lock(runIdentity("next")).acquire()
     #expect(next.fence.number == 10)
   }
@@ -416,7 +416,7 @@ struct LostLockTests {
     #expect(await held.loss == nil)
     failure.evidence = .init(command: "do", status: Fence.refused, lastLines: [])
     await held.recheck(after: [failure])
-    #expect(await held.loss?.reason?.hasPrefix("it was removed on master-") == true)
+    #expect(await held.loss?.reason?.hasPrefix("the lock was removed on master-") == true)
   }
 
   @Test("only the holder that was shown is removed")

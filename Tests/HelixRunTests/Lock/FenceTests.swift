@@ -29,8 +29,8 @@ struct FenceTests {
     #expect(try scratch.text(of: "done") == "12\n13\n")
     let diagnostic = failure(summary, "late")
     #expect(
-      diagnostic?.summary == "a newer run (number 13, by bob's on d'esk) has taken over")
-    #expect(diagnostic?.reason?.contains("refuses this run's, 12") == true)
+      diagnostic?.summary == "a newer run (number 13, by bob's on d'esk) has taken over the lock")
+    #expect(diagnostic?.reason?.contains("this run has the older number 12") == true)
     #expect(diagnostic?.evidence?.command == "run echo late >>\(scratch("done"))")
   }
 
@@ -57,7 +57,8 @@ struct FenceTests {
     for deed in deeds {
       let error = await #expect(throws: Diagnostic.self) { try await run.perform(deed) }
       #expect(
-        error?.summary == "a newer run (number 14, by bob on desk) has taken over", "\(deed)")
+        error?.summary == "a newer run (number 14, by bob on desk) has taken over the lock",
+        "\(deed)")
     }
     #expect(scratch.names == ["artifact", "web-1"])
     try await run.perform(.learn(LearnedName("it"), script: "echo it"))
@@ -75,7 +76,7 @@ struct FenceTests {
       step("deed", instructions: [.run(script: "echo >\(scratch("done"))")])
     ])
     let lines = failure(summary, "deed")?.evidence?.lastLines ?? []
-    #expect(lines.last?.hasPrefix("the run's number could not be kept") == true, "\(lines)")
+    #expect(lines.last?.hasPrefix("cannot record the run number") == true, "\(lines)")
     #expect(try scratch.text(of: "done") == nil)
   }
 

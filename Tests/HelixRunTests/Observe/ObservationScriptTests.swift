@@ -70,7 +70,7 @@ struct ObservationScriptTests {
       Command(
         "read -r line; \(shell) -s", input: .secret(script.text(key: key, now: 1_700_000_000))))
     let error = #expect(throws: Diagnostic.self) { try script.answers(in: output.output) }
-    #expect(error?.summary == "the answers are not reliable")
+    #expect(error?.summary == "the facts from the host are unreliable")
   }
 
   @Test("output that looks like a frame is still output", arguments: shells)
@@ -103,8 +103,8 @@ struct ObservationScriptTests {
       let error = await #expect(throws: Diagnostic.self) {
         try await ask(["echo well", endless, "echo late"], in: shell, limit: 64 * 1024)
       }
-      #expect(error?.summary == "the answers are longer than 64 KiB")
-      #expect(error?.reason == "fact-1 did not finish before that")
+      #expect(error?.summary == "the facts from the host exceed the limit of 64 KiB")
+      #expect(error?.reason == "the limit was reached while reading the fact fact-1")
     }
   }
 
@@ -134,6 +134,6 @@ struct ObservationScriptTests {
     #expect(try script.answers(in: whole).count == 2)
     let part = String(whole.prefix(Int(Double(whole.count) * share)))
     let error = #expect(throws: Diagnostic.self) { try script.answers(in: part) }
-    #expect(error?.summary.hasPrefix("the answers end after") == true)
+    #expect(error?.summary.hasPrefix("the host returned only") == true)
   }
 }

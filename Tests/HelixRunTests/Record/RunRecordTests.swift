@@ -135,7 +135,7 @@ struct RunRecordTests {
     let scratch = try ScratchFolder()
     try scratch.write(#"{"version":2,"time":"x","event":"new"}"# + "\n", to: "new.jsonl")
     let error = #expect(throws: Diagnostic.self) { try RunHistory.read(scratch("new.jsonl")) }
-    #expect(error?.summary == "the record has version 2")
+    #expect(error?.summary == "run record version 2 is not supported")
   }
 
   @Test("records are listed by age, other files are not records")

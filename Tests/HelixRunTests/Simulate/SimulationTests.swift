@@ -90,7 +90,7 @@ struct SimulationTests {
     #expect(result.violations == [])
     #expect(result.ends.map(\.outcome.name) == ["failed", "failed", "failed"])
     #expect(result.fewestVoters?.up == 2)
-    #expect(result.story.contains { $0.text.contains("quorum is 2") })
+    #expect(result.story.contains { $0.text.contains("quorum requires 2") })
   }
 }
 
