@@ -22,7 +22,7 @@ extension OnRealMachines {
       try workingCopy.editClusterFile { $0 += "  artifacts: { mirror: http://10.77.0.1:8000 }\n" }
       try workingCopy.expectNothingToDo()
       let again = try workingCopy.helix("init")
-      #expect(again.status != 0 && again.errors.contains("is there already"), "\(again.all)")
+      #expect(again.status != 0 && again.errors.contains("already exists"), "\(again.all)")
     }
   }
 
@@ -50,7 +50,7 @@ extension OnRealMachines {
       _ = try lab.inside("master-3", "systemctl start k3s")
       let writer = try APIWriter(workingCopy)
       let planned = try workingCopy.helix("plan", "playbooks/reboot.yaml")
-      #expect(planned.output.contains("one after the other"), "\(planned.all)")
+      #expect(planned.output.contains("one at a time"), "\(planned.all)")
       try expectReboots(of: workingCopy.hosts, by: "playbooks/reboot.yaml", in: workingCopy)
       // A restart that nobody waits for keeps the others waiting all the same.
       try workingCopy.write(

@@ -48,7 +48,7 @@ extension OnRealMachines {
       let people = try workingCopy.helix("facts", "master-1")
       #expect(people.status == 0, "\(people.all)")
       #expect(people.output.hasPrefix("master-1\n  system  "), "\(people.all)")
-      #expect(people.output.contains("ops, root through sudo\n"), "\(people.all)")
+      #expect(people.output.contains("ops, becomes root with sudo\n"), "\(people.all)")
     }
 
     @Test("a command runs once on every host, as the login user, and the highest status counts")

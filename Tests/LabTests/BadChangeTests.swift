@@ -48,7 +48,8 @@ extension OnRealMachines {
         let starts = try starts()
         try workingCopy.set(setting, of: role, in: cluster)
         let applied = try workingCopy.helix("apply", "--auto-approve")
-        #expect(applied.status != 0 && applied.all.contains("taken back"), "\(applied.all)")
+        let isRolledBack = applied.all.contains(/was rolled back|rolled back on/)
+        #expect(applied.status != 0 && isRolledBack, "\(applied.all)")
         let restarted = try self.starts().filter { starts[$0.key] != $0.value }.keys.sorted()
         #expect(restarted == [role == "agent" ? "worker-1" : "master-1"], "\(applied.all)")
         #expect(try configs() == before, "\(setting)")
@@ -58,7 +59,8 @@ extension OnRealMachines {
       let starts = try starts()
       let again = try workingCopy.helix("apply", "--auto-approve")
       #expect(
-        again.status == 3 && again.all.contains("was taken back on master-1 before"), "\(again.all)"
+        again.status == 3 && again.all.contains("was previously rolled back on master-1"),
+        "\(again.all)"
       )
       #expect(try self.starts() == starts)
       try workingCopy.editClusterFile { $0 = cluster }

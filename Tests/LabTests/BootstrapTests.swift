@@ -68,7 +68,7 @@ extension OnRealMachines {
       try #require(changed.status == 0, "\(changed.all)")
       let applied = try workingCopy.helix("secrets", "bootstrap", "--auto-approve")
       #expect(applied.status == 0, "\(applied.all)")
-      #expect(applied.output.contains("‹another value›"), "\(applied.all)")
+      #expect(applied.output.contains("‹different value›"), "\(applied.all)")
       #expect(try secret("github", "{.data.token}|base64 -d") == "canary-c0ffee-of-github")
       #expect(try secret("github", "{.metadata.annotations}").isEmpty)
     }
@@ -80,9 +80,9 @@ extension OnRealMachines {
       try #require(other.status == 0, "\(other.all)")
       let refused = try workingCopy.helix("secrets", "bootstrap", "--auto-approve")
       #expect(refused.status == 4, "\(refused.all)")
-      #expect(refused.errors.contains("no rule of"), "\(refused.all)")
+      #expect(refused.errors.contains("no creation rule in"), "\(refused.all)")
       let doctor = try workingCopy.helix("secrets", "doctor")
-      #expect(doctor.output.contains("1 unknown here"), "\(doctor.all)")
+      #expect(doctor.output.contains("1 not found on this machine"), "\(doctor.all)")
     }
   }
 }

@@ -87,7 +87,7 @@ extension OnRealMachines {
     /// Requires that the arithmetic is told, and that the server is among those that are not well.
     private func expectMajority(without server: String, in ran: ProcessResult) {
       let words = ran.errors.firstMatch(
-        of: /\d of 3 voters (is|are) healthy, not ([^;]*);.* quorum is 2/)
+        of: /\d of 3 etcd members (is|are) healthy \(not healthy: ([^;]*)\);.* quorum requires 2/)
       #expect(words?.output.2.contains(server) == true, "\(ran.all)")
     }
   }

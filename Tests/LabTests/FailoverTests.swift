@@ -116,7 +116,9 @@ extension OnRealMachines {
     /// A rehearsal runs a copy without what is to be quiet, and leaves home alone.
     private func drill() throws {
       let drilled = try failover("drill", "--auto-approve", "pilot-light")
-      #expect(drilled.output.contains("pilot-light would have served"), "\(drilled.all)")
+      #expect(
+        drilled.output.contains("A failover to pilot-light would have taken this long"),
+        "\(drilled.all)")
       let seen = try String(contentsOf: workingCopy.folder.appending(path: "seen"), encoding: .utf8)
       #expect(seen == "0 2", "mailer ran in the copy")
       #expect(try record.isEmpty)
@@ -205,19 +207,19 @@ extension OnRealMachines {
       try #require(saved.status == 0, "\(saved.all)")
 
       let healthy = try failover("apply", "--auto-approve", "pilot-light", status: 4)
-      #expect(healthy.errors.contains("runs at home"), "\(healthy.all)")
+      #expect(healthy.errors.contains("is still running at the primary site"), "\(healthy.all)")
       try deleteAndRepairRecord()
       if isLongRun {
         try drill()
         try moveWithoutLogin()
       }
       let status = try workingCopy.helix("status")
-      #expect(status.output.contains("the newest in S3 is"), "\(status.all)")
+      #expect(status.output.contains("the latest in S3 is"), "\(status.all)")
 
       for host in workingCopy.hosts { try lab.lab("kill", host) }
       try removeTokenHashes()
       let moved = try failover("apply", "--auto-approve", "pilot-light")
-      #expect(moved.output.contains("  check on-demand-master-1-"), "\(moved.all)")
+      #expect(moved.output.contains("  verify snapshot on-demand-master-1-"), "\(moved.all)")
       #expect(try notes(on: "worker-3") == ["before"])
       #expect(try record == "10.77.0.24")
       // Again does no harm, and recovers machines whose host key tag is empty.
@@ -232,7 +234,8 @@ extension OnRealMachines {
       #expect(try lab.inside("master-1", "systemctl is-active k3s").output == "inactive\n")
       let applied = try begin(helixInfra, ["apply", "--auto-approve"]).finish()
       #expect(
-        applied.status == 4 && applied.errors.contains("lives at pilot-light"), "\(applied.all)")
+        applied.status == 4 && applied.errors.contains("is active at site pilot-light"),
+        "\(applied.all)")
       // An outdated record neither stops the target nor starts home.
       try uploadRecord(place: "home", generation: 1000)
       #expect(try stateAfterCheck("worker-3") == "active\n")

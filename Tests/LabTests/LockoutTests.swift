@@ -59,7 +59,7 @@ extension OnRealMachines {
         try play(path, content, service)
         let applied = try workingCopy.helix("apply", "--auto-approve", Self.playbook)
         #expect(applied.status == 3, "\(applied.all)")
-        #expect(applied.all.contains("nobody could log in to worker-1 any more"), "\(applied.all)")
+        #expect(applied.all.contains("the change blocked SSH access to worker-1"), "\(applied.all)")
         let answer = try workingCopy.helix(
           "exec", "worker-1", "--", "cat \(path) 2>/dev/null || echo none")
         #expect(answer.status == 0 && !answer.output.contains(content.suffix(9)), "\(answer.all)")
@@ -87,7 +87,7 @@ extension OnRealMachines {
 
         """, to: Self.playbook)
       let applied = try workingCopy.helix("apply", "--auto-approve", Self.playbook)
-      #expect(applied.all.contains("nobody could log in to worker-1 any more"), "\(applied.all)")
+      #expect(applied.all.contains("the change blocked SSH access to worker-1"), "\(applied.all)")
       let denied = try workingCopy.helix("exec", "worker", "--", "! grep -s ^ALL /etc/hosts.deny")
       #expect(denied.status == 0, "\(denied.all)")
     }

@@ -55,7 +55,7 @@ extension OnRealMachines {
       let both = try (1...2).map { _ in try workingCopy.begin("apply", "--auto-approve") }
         .map { $0.finish() }
       let refused = try #require(both.first { $0.status == 5 }, "\(both.map(\.all))")
-      #expect(refused.errors.contains("holds the lock"), "\(refused.all)")
+      #expect(refused.errors.contains("is locked by another run"), "\(refused.all)")
       #expect(both.contains { $0.status == 0 }, "\(both.map(\.all))")
       try workingCopy.expectAllNodesReady()
       try workingCopy.expectNothingToDo()
@@ -108,13 +108,13 @@ extension OnRealMachines {
       _ = try lab.inside("worker-1", "hostnamectl set-hostname somewhere")
       let refused = try workingCopy.helix("apply", "--auto-approve", "next.plan")
       #expect(refused.status == 4, "\(refused.all)")
-      #expect(refused.errors.contains("hostname was \"elsewhere\""), "\(refused.all)")
+      #expect(refused.errors.contains("hostname changed from \"elsewhere\""), "\(refused.all)")
       _ = try lab.inside("worker-1", "hostnamectl set-hostname elsewhere")
       let applied = try workingCopy.helix("apply", "--auto-approve", "next.plan")
       #expect(applied.status == 0, "\(applied.all)")
       let again = try workingCopy.helix("apply", "--auto-approve", "next.plan")
       #expect(again.status == 4, "\(again.all)")
-      #expect(again.errors.contains("error: this plan has been applied already"), "\(again.all)")
+      #expect(again.errors.contains("error: this plan has already been applied"), "\(again.all)")
       try workingCopy.expectNothingToDo()
     }
 
@@ -127,7 +127,7 @@ extension OnRealMachines {
       let onHost = try workingCopy.helix("drift")
       #expect(onHost.status == 2, "\(onHost.all)")
       #expect(
-        onHost.output.contains("worker-1/file:/etc/motd  it differs  (changed on the host)"),
+        onHost.output.contains("worker-1/file:/etc/motd  file differs  (changed on the host)"),
         "\(onHost.all)")
       try workingCopy.apply()
       try workingCopy.editClusterFile { text in
@@ -136,7 +136,7 @@ extension OnRealMachines {
       }
       let inFiles = try workingCopy.helix("plan")
       #expect(
-        inFiles.output.contains("the config differs  (changed in the files)"), "\(inFiles.all)")
+        inFiles.output.contains("config file differs  (changed in the files)"), "\(inFiles.all)")
       #expect(!inFiles.output.contains("changed on the host"), "\(inFiles.all)")
     }
 

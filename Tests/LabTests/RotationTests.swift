@@ -73,7 +73,7 @@ extension OnRealMachines {
       let plan = try workingCopy.helix("plan")
       #expect(plan.status == 4 && plan.all.contains("certificate rotate-ca"), "\(plan.all)")
       #expect(!plan.all.contains("move"), "\(plan.all)")
-      #expect(try workingCopy.helix("status").all.contains("is being replaced"))
+      #expect(try workingCopy.helix("status").all.contains("a CA rotation is in progress"))
       // It takes the new authorities by itself.
       try workingCopy.expectAllNodesReady()
       try workingCopy.powerOff("master-2")
@@ -113,7 +113,7 @@ extension OnRealMachines {
         }, "\(list.all)")
       let restored = try workingCopy.helix("etcd", "restore", String(name), "--auto-approve")
       #expect(restored.status == 0, "\(restored.all)")
-      #expect(restored.all.contains("brings back the certificate authorities"), "\(restored.all)")
+      #expect(restored.all.contains("also restores the old CAs"), "\(restored.all)")
       try workingCopy.apply()
       #expect(try workingCopy.identity(on: "master-2") == first)
       try workingCopy.expectAllNodesReady()

@@ -50,7 +50,8 @@ extension OnRealMachines {
       let text = try workingCopy.clusterText()
       try workingCopy.set("node-ip: 10.77.0.112", of: "server", in: text)
       let moved = try workingCopy.helix("plan")
-      #expect(moved.status == 4 && moved.all.contains("would become 10.77.0.112"), "\(moved.all)")
+      let isExplained = moved.all.contains(/cannot be changed from \S+ to 10\.77\.0\.112/)
+      #expect(moved.status == 4 && isExplained, "\(moved.all)")
       try workingCopy.editClusterFile { $0 = text }
 
       try inside("worker-1", "echo K3S_DATA_DIR=/srv/k3s >/etc/default/k3s-agent")

@@ -100,7 +100,7 @@ extension OnRealMachines {
         "echo /bootstrap/0123456789ab >/srv/snapshots/foreign-1")
       let refused = try workingCopy.helix("etcd", "restore", "--auto-approve", "foreign-1")
       #expect(refused.status == 4, "\(refused.all)")
-      #expect(refused.errors.contains("does not open foreign-1"), "\(refused.all)")
+      #expect(refused.errors.contains("cannot decrypt foreign-1"), "\(refused.all)")
       #expect(try lab.inside("master-2", "systemctl is-active k3s").output == "active\n")
     }
 

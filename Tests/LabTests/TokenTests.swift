@@ -59,7 +59,7 @@ extension OnRealMachines {
       try #require(gone.status == 0, "\(gone.all)")
       try lab.lab("wipe", "master-3")
       let status = try workingCopy.helix("status")
-      #expect(status.all.contains("etcd has a member master-3"), "\(status.all)")
+      #expect(status.all.contains("etcd member master-3 has no matching node"), "\(status.all)")
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()
     }

@@ -80,8 +80,9 @@ extension OnRealMachines {
       try workingCopy.apply(killedAt: "worker-1/k3s-service#restart")
       #expect(told() == ["helix", "before worker-1"])
       let status = try workingCopy.helix("status")
-      #expect(status.all.contains("turns.after-all has not run yet"), "\(status.all)")
-      #expect(status.all.contains("turns.after has not run yet for worker-1"), "\(status.all)")
+      #expect(status.all.contains("rollout.hooks.after-all has not run yet"), "\(status.all)")
+      #expect(
+        status.all.contains("rollout.hooks.after has not run yet for worker-1"), "\(status.all)")
       // While it fails, this run and the next leave the others alone.
       try workingCopy.write("", to: "after-fails")
       for _ in 1...2 {

@@ -138,7 +138,8 @@ extension OnRealMachines {
       _ = try lab.inside("master-2", "rm \(fault)")
       let unattended = try workingCopy.helix("apply", "--auto-approve")
       #expect(unattended.status == 3, "\(unattended.all)")
-      #expect(unattended.output.contains("was taken back on master-2 before"), "\(unattended.all)")
+      #expect(
+        unattended.output.contains("was previously rolled back on master-2"), "\(unattended.all)")
       try workingCopy.expectAllNodesReady()
       // A plan that somebody saved, and could read, tries it again.
       _ = try workingCopy.helix("plan", "--out", "again.plan")

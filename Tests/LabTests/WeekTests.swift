@@ -44,7 +44,7 @@ extension OnRealMachines {
       _ = try lab.inside("worker-1", "echo changed >>/etc/motd")
       let drift = try workingCopy.helix("drift")
       #expect(
-        drift.output == "worker-1/file:/etc/motd  it differs  (changed on the host)\n",
+        drift.output == "worker-1/file:/etc/motd  file differs  (changed on the host)\n",
         "\(drift.all)")
       try applied("what somebody has changed", isDrift: true) {}
 
@@ -70,7 +70,7 @@ extension OnRealMachines {
       try #require(restored.status == 0, "\(restored.all)")
       #expect(
         restored.errors.hasSuffix(
-          "The other servers are stopped. Let them join again with: helix-infra apply\n"),
+          "The other servers are stopped. To rejoin them, run: helix-infra apply\n"),
         "\(restored.all)")
       try applied("a cluster that went back") {}
       try workingCopy.expectAllNodesReady()
