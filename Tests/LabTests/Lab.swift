@@ -8,8 +8,8 @@ import Testing
 /// whatever state the test before left it.
 final class Lab {
   static let script = repository.appendingPathComponent("Tests/Lab/lab").path
-  /// The release that the repository's own cluster.yaml names.
-  static let release = "v1.29.4+k3s1"
+  /// The k3s version in the cluster.yaml that `Tests/Lab/example` writes.
+  static let release = ProcessInfo.processInfo.environment["LAB_K3S_VERSION"] ?? "v1.29.4+k3s1"
   /// Whether the nodes run the official k3s binary, into which no fault can be injected.
   static let isOfficialK3s = ProcessInfo.processInfo.environment["LAB_K3S"] == "official"
   /// A later version of the same minor; conda-forge has only one patch version of Kubernetes 1.29.
