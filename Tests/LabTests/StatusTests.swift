@@ -20,7 +20,7 @@ extension OnRealMachines {
       #expect(people.status == 0, "\(people.all)")
       #expect(people.output.hasPrefix("helix: healthy"), "\(people.all)")
       #expect(
-        people.output.contains("3 of 3 voting members healthy, 1 can restart"), "\(people.all)")
+        people.output.contains("3 of 3 members healthy, 1 can restart"), "\(people.all)")
       let told = try workingCopy.helix("status", "--json")
       #expect(told.status == 0, "\(told.all)")
       try workingCopy.write(told.output, to: "status.json")
@@ -46,7 +46,7 @@ extension OnRealMachines {
       #expect(people.status == 1, "\(people.all)")
       #expect(people.output.hasPrefix("helix: unhealthy"), "\(people.all)")
       #expect(
-        people.output.contains("2 of 3 voting members healthy, none can restart"), "\(people.all)")
+        people.output.contains("2 of 3 members healthy, none can restart"), "\(people.all)")
       #expect(people.all.contains("master-3"), "\(people.all)")
       #expect(people.all.contains("fix: "), "\(people.all)")
       var again = people

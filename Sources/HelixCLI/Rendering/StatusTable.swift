@@ -88,7 +88,7 @@ extension StatusTable {
     }
     switch node.ready {
     case true?:
-      if node.unreachable != nil { return ("ready, unreachable", .yellow) }
+      if node.unreachable != nil { return ("ready, no SSH", .yellow) }
       return node.cordoned ? ("cordoned", .yellow) : ("ready", .green)
     case false?: return (node.cordoned ? "not ready, cordoned" : "not ready", .red)
     case nil: return report.status == .running ? ("not joined", .red) : ("unknown", nil)
@@ -99,7 +99,9 @@ extension StatusTable {
     guard let etcd = node.etcd else { return ("-", nil) }
     if etcd.part == .learner { return ("learner", .red) }
     guard etcd.healthy else { return ("unhealthy", .red) }
-    return etcd.part == .leader ? ("leader", .bold) : ("follower", nil)
+    // Without its metrics, the role of a healthy member is unknown.
+    guard let part = etcd.part else { return ("member", nil) }
+    return part == .leader ? ("leader", .bold) : ("follower", nil)
   }
 
   private func fsync(_ node: StatusReport.Node) -> Cell {

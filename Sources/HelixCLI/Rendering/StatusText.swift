@@ -68,7 +68,7 @@ extension StatusText {
 
   private func etcd(_ etcd: StatusReport.Etcd?) -> [Line] {
     guard let etcd else { return [] }
-    var text = "\(etcd.well) of \(counted(etcd.voters, "voting member")) healthy, "
+    var text = "\(etcd.well) of \(counted(etcd.voters, "member")) healthy, "
     text +=
       etcd.spare < 0
       ? "quorum lost"

@@ -71,7 +71,8 @@ struct RotationChecks {
       "k3s \(old) is too old to rotate \(subject)",
       reason: "in this version, a restarting server can copy the old keys from another server,"
         + " or fail to start",
-      remedy: "upgrade to v1.29.15, v1.30.11, v1.31.7, v1.32.3 or later first",
+      remedy:
+        "upgrade first: to at least patch v1.29.15, v1.30.11, v1.31.7 or v1.32.3, or to v1.33 or later",
       at: place)
   }
 }

@@ -58,6 +58,6 @@ sum=$($checksummer <&4)
 [ "$path" -ef /dev/fd/4 ] || exit 67
 if [ "${sum%% *}" != "$expected" ]; then
   rm -f "$path"
-  echo "arrived with SHA-256 ${sum%% *} instead of $expected" >&2
+  echo "checksum mismatch: got SHA-256 ${sum%% *}, expected $expected" >&2
   exit 66
 fi
