@@ -115,7 +115,7 @@ struct AnsibleFailure {
     if status == 127 {
       return Diagnostic(
         "ansible-playbook is not installed on this machine",
-        reason: "it is required for plays that helix-infra cannot run natively: \(command.reason)",
+        reason: "the play cannot run natively: \(command.reason)",
         remedy:
           "install it, for example: pipx install --include-deps ansible; or: apt install ansible")
     }

@@ -134,7 +134,7 @@ package struct SysctlResource: TaskResource {
     }
     return !seen.isKnown
       ? "parameter does not exist yet; an earlier task may add it"
-      : "running value differs"
+      : "value differs"
   }
 
   /// Removes the parameter from the file; as with Ansible, the running value remains until the next boot.

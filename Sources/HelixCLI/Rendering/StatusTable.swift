@@ -7,7 +7,7 @@ struct StatusTable {
   /// More agents than this do not fit on a screen.
   private static let mostRows = 24
   private static let head = [
-    "node", "role", "version", "state", "etcd", "fsync", "clock", "certs", "disk free", "pods",
+    "node", "role", "version", "state", "etcd", "fsync", "clock", "certs", "free", "pods",
   ]
 
   /// Columns that are left out where every node has what it should have: 80 columns are few.
