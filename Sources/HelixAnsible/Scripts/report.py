@@ -265,7 +265,9 @@ class CallbackModule(CallbackBase):
             if self.secrets and boolean(prompt.get("private", True)):
                 self.secrets.learn(name, given.get(name, self.answers.get(name)))
             if "default" not in prompt and name not in given:
-                refuse(f'the play prompts for "{name}"', f"pass it on the command line: -e {name}=…")
+                refuse(
+                    f'the play prompts for "{name}"', f"pass it on the command line: -e {name}=…"
+                )
 
     def take_turns(self, place: str, play: Any, loader: Any) -> None:
         """Split the hosts of a play that could stop k3s, so that no batch has two servers."""
