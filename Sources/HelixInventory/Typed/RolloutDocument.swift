@@ -132,7 +132,7 @@ enum RolloutDocument {
       }
   }
 
-  /// The patterns that are wrong, or select nobody: such a command would silently never run.
+  /// Returns the errors for host patterns that are invalid or match no host; such a hook would never run.
   private static func patternProblems(_ part: Fields, in hosts: Inventory) -> [Diagnostic] {
     ["before", "after"].flatMap { nodes(part, $0) }.compactMap { node in
       let patterns = Fields(node)?.texts("hosts") ?? []

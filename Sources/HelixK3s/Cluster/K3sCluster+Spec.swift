@@ -166,12 +166,7 @@ extension K3sCluster {
       return K3sConfigValue(words: [.secret(secret)], isList: false)
     }
     if ConfigRules.secretKeys.contains(entry.key) {
-      problems.append(
-        Diagnostic(
-          "\"\(entry.key)\" must not be written in plain text",
-          reason: "the secret would appear in plans and in every checkout",
-          remedy: "store it as a secret and reference it with { secret: NAME }",
-          at: entry.value.location))
+      problems.append(ConfigRules.plainTextSecret(entry))
       return nil
     }
     if let list = entry.value.list {

@@ -195,3 +195,14 @@ struct ImmutableKeys {
       at: node.place)
   }
 }
+
+extension ConfigRules {
+  /// Returns the error for a secret that cluster.yaml contains in plain text.
+  static func plainTextSecret(_ entry: Mapping.Entry) -> Diagnostic {
+    Diagnostic(
+      "\"\(entry.key)\" must not be written in plain text",
+      reason: "the secret would appear in plans and in every checkout",
+      remedy: "store it as a secret and reference it with { secret: NAME }",
+      at: entry.value.location)
+  }
+}

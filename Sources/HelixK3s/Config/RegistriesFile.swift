@@ -30,12 +30,7 @@ package struct RegistriesFile: Sendable, Hashable {
     for entry in node.mapping?.entries ?? [] {
       let isPlain = entry.value.mapping == nil && !entry.value.value.holdsSecret
       if isPlain, secretKeys.contains(entry.key) {
-        problems.append(
-          Diagnostic(
-            "\"\(entry.key)\" must not be written in plain text",
-            reason: "the secret would appear in plans and in every checkout",
-            remedy: "store it as a secret and reference it with { secret: NAME }",
-            at: entry.value.location))
+        problems.append(ConfigRules.plainTextSecret(entry))
       }
       refusePlainSecrets(entry.value, &problems)
     }
