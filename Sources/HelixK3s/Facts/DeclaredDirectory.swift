@@ -23,9 +23,7 @@ struct DeclaredDirectory: Sendable, Hashable {
         }
         return DeclaredDirectory(
           hasData: lines.has("has-data"),
-          space: MachineFacts.DiskSpace(
-            path: data.path, free: lines.number("free-data"),
-            isReadOnly: lines.has("read-only-data")))
+          space: MachineFacts.DiskSpace(path: data.path, lines, suffix: "data"))
       }, summary: { $0.hasData ? "k3s data" : "no k3s data" })
   }
 }

@@ -20,6 +20,16 @@ package struct MachineFacts: Sendable, Hashable {
   var binary: DiskSpace
   /// Every address of the host; empty if they could not be read.
   package var addresses: [String]
+  var interfaces: [Interface]
+  var familiesWithoutDefaultRoute: Set<IPFamily>
+  /// The path of cmdline.txt on a Raspberry Pi.
+  var kernelCommandLineFile: String?
+
+  /// An address of a network interface, with the length of its subnet.
+  struct Interface: Sendable, Hashable {
+    var name: String
+    var network: CIDR
+  }
 
   /// A directory that k3s writes to.
   struct DiskSpace: Sendable, Hashable {
@@ -27,6 +37,17 @@ package struct MachineFacts: Sendable, Hashable {
     /// In KiB.
     var free: Int?
     var isReadOnly: Bool
+    var isNoexec: Bool
+    var mountPoint: String
+
+    /// Reads the lines of machine-resources.awk whose names end in `suffix`.
+    init(path: String, _ lines: FactLines, suffix: String) {
+      self.path = path
+      free = lines.number("free-\(suffix)")
+      isReadOnly = lines.has("read-only-\(suffix)")
+      isNoexec = lines.has("noexec-\(suffix)")
+      mountPoint = lines["mount-\(suffix)"] ?? "/"
+    }
   }
 
   /// An operation that needs disk space for data and binaries, measured in KiB.
@@ -35,11 +56,14 @@ package struct MachineFacts: Sendable, Hashable {
     case install
     /// Binaries unpacked next to the running ones; the upload.
     case upgrade
+    /// The datastore, logs and containers of a running node.
+    case run
 
-    fileprivate var needed: (data: Int, binary: Int) {
+    fileprivate var needed: (verb: String, data: Int, binary: Int?) {
       switch self {
-      case .install: (1 << 20, 256 << 10)
-      case .upgrade: (256 << 10, 128 << 10)
+      case .install: ("installing", 1 << 20, 256 << 10)
+      case .upgrade: ("upgrading", 256 << 10, 128 << 10)
+      case .run: ("running", 64 << 10, nil)
       }
     }
   }
@@ -48,6 +72,7 @@ package struct MachineFacts: Sendable, Hashable {
   func obstacle(to purpose: Purpose) -> (summary: String, reason: String, remedy: String)? {
     let needed = purpose.needed
     for (space, needed) in [(data, needed.data), (binary, needed.binary)] {
+      guard let needed else { continue }
       if space.isReadOnly {
         return (
           "has a read-only file system at \(space.path)", "k3s needs to write to that directory",
@@ -58,9 +83,10 @@ package struct MachineFacts: Sendable, Hashable {
       if let free = space.free, free < needed {
         return (
           "has insufficient disk space in \(space.path)",
-          "\(purpose == .install ? "installing" : "upgrading") k3s requires"
+          "\(purpose.needed.verb) k3s requires"
             + " \(needed >> 10) MiB, but only \(free >> 10) MiB are free",
-          "free or add disk space"
+          "free or add disk space; to list the largest directories, run as root:"
+            + " du -xh -d 3 \(shellQuoted(space.mountPoint)) | sort -h | tail"
         )
       }
     }
@@ -89,12 +115,17 @@ package struct MachineFacts: Sendable, Hashable {
       swaps: lines.has("swap"), hasMemoryController: lines.has("memory-controller"),
       hasOldCgroups: lines.has("cgroup-v1"),
       data: DiskSpace(
-        path: lines["data-dir"] ?? K3sDataDirectory.standard.path, free: lines.number("free-data"),
-        isReadOnly: lines.has("read-only-data")),
-      binary: DiskSpace(
-        path: binaries, free: lines.number("free-binary"), isReadOnly: lines.has("read-only-binary")
-      ),
-      addresses: words(of: lines["addresses"] ?? ""))
+        path: lines["data-dir"] ?? K3sDataDirectory.standard.path, lines, suffix: "data"),
+      binary: DiskSpace(path: binaries, lines, suffix: "binary"),
+      addresses: words(of: lines["addresses"] ?? ""),
+      interfaces: lines.all("interface").map(words).compactMap { words in
+        // The local address of a point-to-point link has no length.
+        guard words.count == 2, let network = CIDR(addressOrNetwork: words[1]) else { return nil }
+        return Interface(name: words[0], network: network)
+      },
+      familiesWithoutDefaultRoute: Set(
+        lines.all("no-default-route").compactMap(IPFamily.init(rawValue:))),
+      kernelCommandLineFile: lines["cmdline-file"])
   }
 
   // Omits or rounds values that change on their own, such as uptime, free bytes and pod bridges.

@@ -24,37 +24,62 @@ package struct K3sPreflight: K3sResource {
   }
 
   package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    if let first = try results(&facts).first { return first.outcome }
+    let machine = try facts.read(MachineFacts.fact, on: node.host)
+    return .unchanged(
+      reason: "\(machine.machine), \(machine.system), clock in sync, ports available")
+  }
+
+  /// Returns the node's further problems, and on the first server the undeclared nodes, which are the same for all.
+  package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+    let further: [any Resource] = Array(((try? results(&facts)) ?? []).dropFirst())
+    let cluster = node.cluster
+    guard node.host == cluster.servers.first?.host else { return further }
+    let undeclared = UndeclaredNodes(cluster: cluster)
+    return try undeclared.names(&facts).isEmpty ? further : further + [undeclared]
+  }
+
+  /// Returns the results of the checks that failed, the most severe first.
+  private func results(_ facts: inout FactReader) throws(Diagnostic) -> [PreflightResult] {
+    try facts.shared([PreflightResult].self, for: address) { (facts) throws(Diagnostic) in
+      try self.check(&facts)
+    }
+  }
+
+  private func check(_ facts: inout FactReader) throws(Diagnostic) -> [PreflightResult] {
     var machine = try facts.read(MachineFacts.fact, on: node.host)
     let state = try facts.read(K3sHostState.fact, on: node.host)
     let clusterState = try ClusterState.read(node.cluster, &facts)
     if let layout = clusterState.unsupportedLayout(for: node.member, node.role, state) {
-      return .refused(layout)
+      return refused(layout)
     }
     if let directory {
       let found = try facts.read(directory, on: node.host)
       machine.data = found.space
       let conflict = state.dataDirectoryConflict(
         of: node.member, node.role, declared: node.dataDirectory, found)
-      if let conflict { return .refused(conflict) }
+      if let conflict { return refused(conflict) }
     }
-    if case .unclear(let diagnostic) = clusterState.status { return .refused(diagnostic) }
-    let isMember = clusterState.isMember(node.role, state)
-    let problems = [
+    if case .unclear(let diagnostic) = clusterState.status { return refused(diagnostic) }
+    let refusals = [
       membershipConflict(state, clusterState), unsupportedMachine(machine),
       clones(machine, try ClusterPeers.read(node.cluster, &facts)), try skew(&facts),
-      isMember ? nil : node.obstacle(to: .install, on: machine), try portConflict(&facts),
+      try portConflict(&facts),
     ]
-    if let problem = problems.compactMap(\.self).first { return .refused(problem) }
-    return .unchanged(
-      reason: "\(machine.machine), \(machine.system), clock in sync, ports available")
+    if let refusal = refusals.compactMap(\.self).first { return refused(refusal) }
+    let isNewNode = !clusterState.isMember(node.role, state) && !state.unit(node.role).isActive
+    let problems: [[HostProblem]] = [
+      MachineChecks(node: node, machine: machine, state: state, isNewNode: isNewNode).problems
+    ]
+    return problems.joined().map { problem in
+      PreflightResult(
+        address: ResourceAddress(host: node.host, kind: Self.kind, name: problem.name),
+        outcome: problem.outcome(isNewNode: isNewNode, facts))
+    }.sorted { $0.rank < $1.rank }
   }
 
-  /// Returns the undeclared nodes; only the first server reports them, since they are the same for all.
-  package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
-    let cluster = node.cluster
-    guard node.host == cluster.servers.first?.host else { return [] }
-    let undeclared = UndeclaredNodes(cluster: cluster)
-    return try undeclared.names(&facts).isEmpty ? [] : [undeclared]
+  private func refused(_ diagnostic: Diagnostic) -> [PreflightResult] {
+    [PreflightResult(address: address, outcome: .refused(diagnostic))]
   }
 
   private func refusal(_ summary: String, _ reason: String, _ remedy: String) -> Diagnostic {
@@ -77,21 +102,6 @@ extension K3sPreflight {
       return refusal(
         "\(node.host) does not use systemd", "helix-infra runs k3s as a systemd service",
         "use a distribution with systemd")
-    }
-    if !machine.hasMemoryController {
-      return refusal(
-        "\(node.host) has no memory cgroup", "the kubelet cannot limit memory without it",
-        "add cgroup_memory=1 cgroup_enable=memory to the kernel command line and reboot")
-    }
-    let arguments = node.cluster.settings(of: node.host, node.role)["kubelet-arg"]?.texts ?? []
-    if machine.hasOldCgroups, node.cluster.version.value.minor >= 35,
-      !arguments.contains("fail-cgroupv1=false")
-    {
-      return refusal(
-        "\(node.host) uses cgroup v1",
-        "the kubelet of \(node.cluster.version.value) does not start with cgroup v1",
-        "boot the host with systemd.unified_cgroup_hierarchy=1, or add fail-cgroupv1=false to kubelet-arg"
-      )
     }
     return nil
   }

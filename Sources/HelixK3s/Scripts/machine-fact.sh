@@ -1,4 +1,4 @@
-# Prints a machine's identity, resources and addresses, as `MachineFacts` reads them.
+# Prints a machine's identity, resources, addresses and default routes, as `MachineFacts` reads them.
 
 . data-dir.sh
 . machine-resources.sh
@@ -16,8 +16,19 @@ helix_line hostname /proc/sys/kernel/hostname
 [ -z "$helix_data_flag" ] || printf 'data-dir %s\n' "$helix_data"
 helix_resources_for "$helix_data"
 # hostname omits addresses on the loopback interface, and on interfaces that are down.
-printf 'addresses %s %s\n' "$(hostname -I 2>/dev/null)" \
-  "$(ip -o address show scope global 2>/dev/null | awk '{ sub("/.*", "", $4); printf "%s ", $4 }')"
+ip -o address show scope global 2>/dev/null | awk -v all="$(hostname -I 2>/dev/null)" '
+  { print "interface", $2, $4; sub("/.*", "", $4); all = all " " $4 }
+  END { print "addresses", all }'
+# Kubernetes reads the same files (apimachinery pkg/util/net/interface.go). The IPv6 entries of lo are not routes.
+awk 'BEGIN {
+  while ((status = (getline < "/proc/net/route")) > 0) if ($2 == "00000000") ipv4 = 1
+  if (status == 0 && !ipv4) print "no-default-route IPv4"
+  while ((getline < "/proc/net/ipv6_route") > 0) if ($1 ~ /^0+$/ && $2 == "00" && $10 != "lo") ipv6 = 1
+  if (!ipv6) print "no-default-route IPv6" }'
+# The firmware of a Raspberry Pi reads the kernel command line from one of these files.
+for helix_file in /boot/firmware/current/cmdline.txt /boot/firmware/cmdline.txt /boot/cmdline.txt; do
+  [ ! -f "$helix_file" ] || { echo "cmdline-file $helix_file"; break; }
+done
 # This comes last, because a shell that cannot read the file exits.
 # shellcheck disable=SC1091  # The file is on the host.
 . /etc/os-release && printf 'system %s\n' "$PRETTY_NAME"

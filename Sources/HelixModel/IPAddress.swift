@@ -1,11 +1,17 @@
-import HelixModel
+/// A version of the Internet Protocol.
+package enum IPFamily: String, Sendable, CaseIterable {
+  case ipv4 = "IPv4"
+  case ipv6 = "IPv6"
+}
 
 /// An IPv4 or IPv6 address, as bits.
-struct IPAddress: Hashable {
+package struct IPAddress: Hashable, Sendable {
   /// Four bytes or sixteen.
-  let bytes: [UInt8]
+  package let bytes: [UInt8]
 
-  init?(_ text: some StringProtocol) {
+  package var family: IPFamily { bytes.count == 4 ? .ipv4 : .ipv6 }
+
+  package init?(_ text: some StringProtocol) {
     if text.contains(":") {
       guard let bytes = Self.sixteen(text) else { return nil }
       self.bytes = bytes
@@ -61,12 +67,12 @@ struct IPAddress: Hashable {
 }
 
 /// A network: an address and how many of its first bits count.
-struct CIDR: Hashable, CustomStringConvertible {
-  let base: IPAddress
-  let length: Int
-  let description: String
+package struct CIDR: Hashable, Sendable, CustomStringConvertible {
+  package let base: IPAddress
+  package let length: Int
+  package let description: String
 
-  init?(_ text: some StringProtocol) {
+  package init?(_ text: some StringProtocol) {
     let halves = text.split(separator: "/", omittingEmptySubsequences: false)
     guard halves.count == 2, let base = IPAddress(halves[0]), halves[1].allSatisfy(\.isASCIIDigit),
       let length = Int(halves[1]), length <= base.bytes.count * 8
@@ -76,7 +82,12 @@ struct CIDR: Hashable, CustomStringConvertible {
     description = String(text)
   }
 
-  func contains(_ address: IPAddress) -> Bool {
+  /// Reads a network, or an address as the network that contains only it.
+  package init?(addressOrNetwork text: some StringProtocol) {
+    self.init(text.contains("/") ? String(text) : "\(text)/\(text.contains(":") ? 128 : 32)")
+  }
+
+  package func contains(_ address: IPAddress) -> Bool {
     guard address.bytes.count == base.bytes.count else { return false }
     return (0..<length).allSatisfy { bit in
       let mask = UInt8(0x80) >> UInt8(bit % 8)
@@ -85,7 +96,7 @@ struct CIDR: Hashable, CustomStringConvertible {
   }
 
   /// Two networks share addresses when the wider one holds the other's base.
-  func overlaps(_ other: CIDR) -> Bool {
+  package func overlaps(_ other: CIDR) -> Bool {
     length <= other.length ? contains(other.base) : other.contains(base)
   }
 }

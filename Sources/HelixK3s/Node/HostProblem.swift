@@ -1,0 +1,67 @@
+import HelixModel
+import HelixPlan
+
+/// A condition of a host that keeps k3s from working, and the policy that decides its effect on a plan.
+///
+/// It refuses a node that is being installed, or defers it if the plan may fix the cause first; the next plan checks
+/// again. A running node gets a warning, so that a new check never blocks an existing cluster.
+struct HostProblem: Sendable {
+  /// The nodes that a problem keeps from being changed; all others get a warning.
+  enum Scope: Sendable {
+    /// The problem is not certain, or k3s works in part.
+    case noNode
+    case newNode
+    /// k3s cannot even restart.
+    case everyNode
+  }
+
+  /// The name in the resource's address, if the node has several problems.
+  var name: String
+  var diagnostic: Diagnostic
+  /// The host on which the cause is fixed.
+  var host: HostName
+  /// Lowercase parts of the paths, packages and services whose change by a native task may fix the cause.
+  var fixedBy: [String]
+  var blocks = Scope.newNode
+
+  func outcome(isNewNode: Bool, _ facts: FactReader) -> ComparisonOutcome {
+    var diagnostic = diagnostic
+    guard blocks == .everyNode || blocks == .newNode && isNewNode else {
+      diagnostic.severity = .warning
+      return .unchanged(reason: diagnostic.summary, warning: diagnostic)
+    }
+    guard mayBeFixed(by: facts) else { return .refused(diagnostic) }
+    diagnostic.remedy =
+      "an earlier task may fix this: apply this plan, then run apply again"
+      + (diagnostic.remedy.map { ". If the problem remains, \($0)" } ?? "")
+    return .deferred(diagnostic)
+  }
+
+  /// A task that Ansible runs can change anything; a native task changes only what it names.
+  private func mayBeFixed(by facts: FactReader) -> Bool {
+    !facts.changing("task", on: host).isEmpty
+      || ["file", "package", "service"].flatMap { facts.changing($0, on: host) }.contains {
+        let name = $0.resource.address.name.lowercased()
+        return fixedBy.contains { name.contains($0) }
+      }
+  }
+}
+
+/// The result of one preflight check; as a resource, it reports a further problem of a node in the same plan.
+struct PreflightResult: Resource {
+  let address: ResourceAddress
+  let outcome: ComparisonOutcome
+
+  var requiredFacts: [FactQuery] { [] }
+
+  func compare(_ facts: inout FactReader) -> ComparisonOutcome { outcome }
+
+  /// The position among the results of a node: refusals, deferrals, then warnings.
+  var rank: Int {
+    switch outcome {
+    case .refused: 0
+    case .deferred: 1
+    case .unchanged, .change: 2
+    }
+  }
+}

@@ -1,0 +1,143 @@
+import HelixModel
+import HelixSpec
+
+/// The preflight checks of a machine's kernel, disks and routes.
+struct MachineChecks {
+  let node: K3sNode
+  let machine: MachineFacts
+  let state: K3sHostState
+  let isNewNode: Bool
+
+  var problems: [HostProblem] {
+    [memoryCgroup, cgroupVersion, diskSpace, noexec, defaultRoute].compactMap(\.self)
+  }
+
+  private var settings: K3sSettings { node.cluster.settings(of: node.host, node.role) }
+}
+
+extension K3sNode {
+  /// Returns a problem whose cause is on the node's own host.
+  func problem(
+    _ name: String, _ summary: String, reason: String, remedy: String, fixedBy: [String],
+    blocks: HostProblem.Scope = .newNode
+  ) -> HostProblem {
+    HostProblem(
+      name: name, diagnostic: Diagnostic(summary, reason: reason, remedy: remedy, at: place),
+      host: host, fixedBy: fixedBy, blocks: blocks)
+  }
+}
+
+// MARK: - Cgroups
+
+extension MachineChecks {
+  private static let bootFiles = ["/boot/", "grub"]
+
+  private var memoryCgroup: HostProblem? {
+    guard !machine.hasMemoryController else { return nil }
+    let parameters = "cgroup_memory=1 cgroup_enable=memory"
+    // The firmware reads only the first line (docs.k3s.io/installation/requirements, Raspberry Pi).
+    let remedy = machine.kernelCommandLineFile.map { file in
+      "apply playbooks/raspberry-pi.yaml first (see docs/guides/raspberry-pi.md), or run as root on \(node.host):"
+        + " sed -i '1s/$/ \(parameters)/' \(file) && reboot"
+    }
+    return node.problem(
+      "memory-cgroup", "\(node.host) has no memory cgroup",
+      reason: "the kubelet cannot limit memory without it",
+      remedy: remedy ?? "add \(parameters) to the kernel command line and reboot",
+      fixedBy: Self.bootFiles, blocks: .everyNode)
+  }
+
+  private var cgroupVersion: HostProblem? {
+    let version = node.cluster.version.value
+    guard machine.hasOldCgroups, version.minor >= 35,
+      settings["kubelet-arg"]?.texts.contains("fail-cgroupv1=false") != true
+    else { return nil }
+    return node.problem(
+      "cgroup-version", "\(node.host) uses cgroup v1",
+      reason: "the kubelet of \(version) does not start with cgroup v1",
+      remedy:
+        "boot the host with systemd.unified_cgroup_hierarchy=1, or add fail-cgroupv1=false to kubelet-arg",
+      fixedBy: Self.bootFiles, blocks: .everyNode)
+  }
+}
+
+// MARK: - Disks
+
+extension MachineChecks {
+  private static let mountFiles = ["fstab", ".mount"]
+
+  private var diskSpace: HostProblem? {
+    node.obstacle(to: isNewNode ? .install : .run, on: machine).map {
+      HostProblem(name: "disk", diagnostic: $0, host: node.host, fixedBy: Self.mountFiles)
+    }
+  }
+
+  /// k3s extracts its programs into the data directory and runs them there (k3s cmd/k3s/main.go, `stageAndRun`).
+  private var noexec: HostProblem? {
+    for space in [machine.data, machine.binary] where space.isNoexec {
+      let mount = space.mountPoint
+      return node.problem(
+        "noexec", "\(space.path) on \(node.host) is on a file system that is mounted noexec",
+        reason: "k3s runs programs from that directory",
+        remedy: "remove noexec from the entry of \(mount) in /etc/fstab, and run as root on"
+          + " \(node.host): mount -o remount,exec \(shellQuoted(mount))",
+        fixedBy: Self.mountFiles)
+    }
+    return nil
+  }
+}
+
+// MARK: - The default route
+
+extension MachineChecks {
+  /// k3s needs a default route to choose the node's address (pkg/util/net.go, `GetHostnameAndIPs`), and flannel needs
+  /// one to choose its interface (pkg/agent/flannel/flannel.go, `LookupExtInterface`). `flannel-iface` replaces both.
+  private var defaultRoute: HostProblem? {
+    let missing = machine.familiesWithoutDefaultRoute
+    guard !missing.isEmpty, !isSet("flannel-iface"), !isSet("vpn-auth"), !isSet("vpn-auth-file")
+    else { return nil }
+    let networks = node.cluster.podNetworks
+    let family: IPFamily = networks.allSatisfy { $0.base.family == .ipv6 } ? .ipv6 : .ipv4
+    let address = IPAddress(node.member.address)
+    // helix-infra sets node-ip to the inventory's address under these conditions; see `NodeSettings`.
+    let hasNodeIP =
+      isSet("node-ip")
+      || machine.addresses.contains(node.member.address)
+        && networks.allSatisfy { $0.base.family == address?.family }
+    let reason: String
+    if node.cluster.providesNetwork, !isSet("disable-agent"), missing.contains(family) {
+      reason = "flannel uses the interface of the default route, and k3s exits without one"
+    } else if !hasNodeIP, missing.count == IPFamily.allCases.count {
+      reason = "k3s takes the node's address from the default route, and exits without one"
+    } else {
+      return nil
+    }
+    // A route without a gateway needs no router, and its metric lets any real default route take precedence.
+    let interfaces = machine.interfaces.filter { $0.network.base.family == family }
+    let device =
+      (interfaces.first { $0.network.base == address } ?? interfaces.first)?.name ?? "INTERFACE"
+    return node.problem(
+      "default-route", "\(node.host) has no \(family.rawValue) default route", reason: reason,
+      remedy: "add a default route to the host's network configuration. On a network without a"
+        + " gateway, this route is enough until the next boot; run as root on \(node.host):"
+        + " ip \(family == .ipv6 ? "-6 " : "")route add default dev \(shellQuoted(device)) metric 50000",
+      fixedBy: ["netplan", "network", "dhcp", "route"])
+  }
+
+  private func isSet(_ key: String) -> Bool {
+    settings[key] != nil || state.settings.outsideConfig(node.role, key) != nil
+  }
+}
+
+extension K3sCluster {
+  /// The networks of `cluster-cidr`, or k3s's default for the servers' IP family (k3s pkg/util/net.go).
+  var podNetworks: [CIDR] {
+    let declared = (serverSettings["cluster-cidr"]?.items ?? []).compactMap { CIDR($0) }
+    guard declared.isEmpty else { return declared }
+    let address = servers.first.map {
+      settings(of: $0.host, .server)["node-ip"]?.items.first ?? $0.address
+    }
+    return [CIDR(address?.contains(":") == true ? "fd00:42::/56" : "10.42.0.0/16")].compactMap(
+      \.self)
+  }
+}
