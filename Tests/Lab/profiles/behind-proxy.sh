@@ -1,0 +1,8 @@
+#!/bin/sh
+# Replaces curl with wget, and sends HTTP through the proxy at $PROXY. Only the proxy can resolve the apt repository.
+set -eu
+apt-get install --yes wget
+dpkg --remove --force-depends curl
+printf 'http_proxy = %s\nhttps_proxy = %s\n' "$PROXY" "$PROXY" | tee -a /etc/wgetrc | tr -d ' ' >>/etc/environment
+echo 'deb [trusted=yes] http://packages.test/ ./' >/etc/apt/sources.list
+rm -rf /var/lib/apt/lists/*
