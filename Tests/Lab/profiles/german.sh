@@ -1,10 +1,6 @@
 #!/bin/sh
 # Sets a German locale for every login, and makes sudo require the password in $PASSWORD.
 set -eu
-# The base image excludes translations; sudo, apt and coreutils get theirs back.
-echo 'path-include=/usr/share/locale/de/*' >/etc/dpkg/dpkg.cfg.d/60german
-apt-get install --yes locales
-apt-get install --yes --reinstall sudo apt coreutils
 echo 'de_DE.UTF-8 UTF-8' >/etc/locale.gen
 locale-gen
 update-locale LANG=de_DE.UTF-8

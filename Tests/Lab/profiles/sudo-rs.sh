@@ -14,5 +14,5 @@ for program in /usr/lib/cargo/bin/coreutils/*; do
     *) ! dpkg-query --listfiles coreutils | grep -qxF "/usr/bin/${program##*/}" || cp -sf "$program" /usr/bin/ ;;
   esac
 done
-sudo --version | grep sudo-rs
-case $(readlink -f /usr/bin/date) in /usr/bin/date) exit 1 ;; esac
+sudo --version 2>&1 | grep sudo-rs
+[ "$(readlink -f /usr/bin/date)" != /usr/bin/date ]

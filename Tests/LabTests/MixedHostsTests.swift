@@ -1,0 +1,179 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  /// Each host gets the named scripts of Tests/Lab/profiles.
+  @Suite("a cluster of deliberately different hosts")
+  struct MixedHostsTests {
+    private static let password = "canary sudo's \\password"
+    /// Not part of the cluster.
+    private static let proxyHost = "worker-4"
+    private static let proxy = "http://10.77.0.24:8888"
+    private let lab: Lab
+    private let workingCopy: WorkingCopy
+
+    init() throws {
+      lab = try Lab.take()
+      workingCopy = try WorkingCopy(lab)
+    }
+
+    @Test("three hosts that combine all differences are installed and reset")
+    func combined() throws {
+      try prepare([
+        "master-1": ["sudo-rs", "behind-proxy"], "worker-1": ["hardened", "german", "tcsh"],
+        "worker-2": ["fish"],
+      ])
+      try mistypePassword(hardened: "worker-1")
+      try install()
+      try reset()
+      try expectOnlyPackagesUsedTheProxy()
+    }
+
+    @Test("six different hosts pass install, rollback, OS update and reset", .long)
+    func lifecycle() throws {
+      try prepare([
+        "master-1": ["hardened"], "master-2": ["sudo-rs"], "master-3": ["behind-proxy"],
+        "worker-1": ["tcsh"], "worker-2": ["german"], "worker-3": ["fish"],
+      ])
+      try mistypePassword(hardened: "master-1")
+      try install()
+      try rollBack()
+      try restartAllNodes()
+      try updatePackages()
+      try reset()
+      try expectOnlyPackagesUsedTheProxy()
+    }
+
+    private func prepare(_ profiles: [String: [String]]) throws {
+      let servers = profiles.keys.count { $0.hasPrefix("master") }
+      try workingCopy.inventory(servers: servers, agents: profiles.count - servers)
+      try lab.install(workingCopy.hosts + [Self.proxyHost])
+      try applyProfile("proxy-server", to: Self.proxyHost)
+      for (host, names) in profiles {
+        for name in names { try applyProfile(name, to: host) }
+      }
+      for group in ["master", "worker"] {
+        try workingCopy.write("packages: [jq]\n", to: "inventory/group_vars/\(group).yaml")
+      }
+      try setPassword(Self.password)
+      try workingCopy.writeSecret("proxy", Self.proxy)
+      try workingCopy.editClusterFile {
+        $0 = $0.replacing(
+          "\nk3s:\n", with: "\nk3s:\n  environment: { HTTPS_PROXY: { secret: proxy } }\n")
+      }
+    }
+
+    private func applyProfile(_ name: String, to host: String) throws {
+      let script = try String(
+        contentsOf: repository.appending(path: "Tests/Lab/profiles/\(name).sh"), encoding: .utf8)
+      let ran = try run(
+        Lab.script,
+        ["exec", host, "--name", lab.name, "--dir", lab.folder.path, "--", "env"]
+          + ["PASSWORD=\(Self.password)", "PROXY=\(Self.proxy)", "sh", "-c", script])
+      try #require(ran.status == 0, "\(name) on \(host): \(ran.all)")
+    }
+
+    private func setPassword(_ password: String) throws {
+      try workingCopy.write(
+        "ansible_become_password: |-\n  \(password)\n", to: "inventory/group_vars/k3s_cluster.yaml")
+    }
+
+    /// Only one host sees the wrong password, and the account is never locked.
+    private func mistypePassword(hardened: String) throws {
+      try setPassword("mistyped")
+      let applied = try workingCopy.helix("apply", "--auto-approve")
+      #expect(applied.status != 0 && applied.all.contains("refused the password"), "\(applied.all)")
+      let failures = try lab.inside(hardened, "faillock --user ops | grep -c ' V$'").output
+      #expect(["0\n", "1\n"].contains(failures), "\(failures)")
+      let attempts = try onEach(
+        "journalctl -b | grep -c 'pam_unix(sudo:auth): authentication fail'")
+      #expect(attempts.values.filter { $0 != "0\n" } == ["1\n"], "\(attempts)")
+      try setPassword(Self.password)
+    }
+
+    private func install() throws {
+      try workingCopy.apply()
+      try workingCopy.expectAllNodesReady()
+      try workingCopy.expectNothingToDo()
+      let status = try workingCopy.helix("status")
+      #expect(status.status == 0 && !status.all.contains("clock"), "\(status.all)")
+      let text = #"a\\b !x $HOME 'ä'"#
+      let command = #"id -un; printf '%s\n' 'a\\b !x $HOME '\''ä'\'"#
+      for host in workingCopy.hosts {
+        let ran = try workingCopy.helix("exec", "--become", host, "--", command)
+        #expect(ran.output.contains("root\n") && ran.output.contains("\(text)\n"), "\(ran.all)")
+      }
+      let process = "$(systemctl show --value -p MainPID k3s k3s-agent | sort -n | tail -n 1)"
+      for (host, variables) in try onEach("tr '\\0' '\\n' </proc/\(process)/environ") {
+        #expect(variables.contains("HTTPS_PROXY=\(Self.proxy)\n"), "\(host)")
+        #expect(variables.contains(/NO_PROXY=.*10\.77\.0\.0\/24/), "\(host): \(variables)")
+      }
+    }
+
+    /// The canaries are the hardened server and the agent with tcsh.
+    private func rollBack() throws {
+      let cluster = try workingCopy.clusterText()
+      let files = "cd /etc/rancher/k3s && stat -c '%n %U %a' * && sha256sum *"
+      let before = try onEach(files)
+      for role in ["agent", "server"] {
+        try workingCopy.set("kubelet-arg: [max-pods=many]", of: role, in: cluster)
+        let applied = try workingCopy.helix("apply", "--auto-approve")
+        let isRolledBack = applied.all.contains(/was rolled back|rolled back on/)
+        #expect(applied.status != 0 && isRolledBack, "\(applied.all)")
+        #expect(try onEach(files) == before)
+      }
+      try workingCopy.editClusterFile { $0 = cluster }
+      try workingCopy.expectNothingToDo()
+    }
+
+    private func restartAllNodes() throws {
+      let starts = "systemctl show -p ActiveEnterTimestampMonotonic k3s k3s-agent"
+      let before = try onEach(starts)
+      try workingCopy.editClusterFile { $0 = $0.replacing("threshold=55", with: "threshold=56") }
+      try workingCopy.apply()
+      #expect(try onEach(starts).allSatisfy { before[$0.key] != $0.value })
+      try workingCopy.expectNothingToDo()
+    }
+
+    private func updatePackages() throws {
+      let playbook = "playbooks/rollout-update.yaml"
+      for host in workingCopy.hosts + [Self.proxyHost] {
+        try lab.publishUpdate(on: host, "touch /run/reboot-required")
+      }
+      let boots = try workingCopy.hosts.map(lab.bootID)
+      // As image builders do. The first run refreshes the lists, and the second installs.
+      _ = try onEach("rm -rf /var/lib/apt/lists/*")
+      try workingCopy.apply(playbook, expecting: 3)
+      try workingCopy.apply(playbook)
+      for (host, boot) in zip(workingCopy.hosts, boots) {
+        #expect(try lab.updateVersion(on: host) == "2.0", "\(host)")
+        #expect(try lab.bootID(host) != boot, "\(host)")
+      }
+      try workingCopy.expectAllNodesReady()
+      let again = try workingCopy.helix("plan", "--detailed-exitcode", playbook)
+      #expect(again.status == 0, "\(again.all)")
+      try workingCopy.expectNothingToDo()
+    }
+
+    private func reset() throws {
+      let reset = try workingCopy.helix("reset", "--auto-approve")
+      #expect(reset.status == 0 && !reset.all.contains("cannot open"), "\(reset.all)")
+      let left = try onEach(
+        "ls -d /usr/local/bin/k3s* /etc/rancher/k3s /var/lib/rancher/k3s /etc/systemd/system/k3s*")
+      #expect(left.values.allSatisfy { $0.isEmpty }, "\(left)")
+    }
+
+    private func expectOnlyPackagesUsedTheProxy() throws {
+      let log = "grep ': Request (' /var/log/tinyproxy/tinyproxy.log"
+      let requests = try lab.inside(Self.proxyHost, log).output.split(separator: "\n")
+      #expect(requests.contains { $0.contains("packages.test/./jq_") })
+      #expect(requests.filter { !$0.contains("://packages.test/") } == [])
+    }
+
+    private func onEach(_ command: String) throws -> [String: String] {
+      try Dictionary(
+        uniqueKeysWithValues: workingCopy.hosts.map { ($0, try lab.inside($0, command).output) })
+    }
+  }
+}
