@@ -9,7 +9,7 @@ struct TaskRenderer {
   private static let maxFailedHosts = 10
 
   let task: TaskSyntax
-  let playBecome: Bool?
+  let playBecome: BecomeKeywords
   let play: PlayScope
   let renderer: Renderer
   let context: PlaybookContext
@@ -50,9 +50,11 @@ struct TaskRenderer {
     var title = task.call.writtenName
     if let name = task.name { title = try renderer.render(name, in: scope).value.templateText }
     if let label { title += " (item=\(label))" }
-    let call = TaskCall(
+    let become = try task.become.inheriting(playBecome).user(in: scope, renderer)
+    var call = TaskCall(
       module: task.call.fullName, arguments: Mapping(), host: host.host.name, title: title,
-      become: become(on: host.host), location: task.location)
+      become: become, location: task.location)
+    call.isLoginSecret = host.host.connection.secrets[.user] != nil
     return try task.call.calls(call, in: scope, renderer, context.sources)
   }
 
@@ -67,13 +69,5 @@ struct TaskRenderer {
       return list
     }
     return (node.list ?? [node]).flatMap { $0.list ?? [$0] }
-  }
-
-  /// As with Ansible, the inventory's `ansible_become` wins over what playbooks say.
-  private func become(on host: Host) -> Become {
-    guard host.variables["ansible_become"] == nil, let wanted = task.become ?? playBecome else {
-      return host.connection.become
-    }
-    return wanted ? host.connection.becomeMethod.user : .never
   }
 }

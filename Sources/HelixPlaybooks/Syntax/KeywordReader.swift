@@ -11,10 +11,10 @@ struct KeywordReader {
 
   /// `become`, which may only be a plain boolean value; `become_user` and `become_method` are
   /// accepted where they say what is done anyway.
-  func become() -> Bool? {
+  func become() -> BecomeKeywords {
     require("become_user", toBe: "root")
     require("become_method", toBe: "sudo")
-    return boolean("become")
+    return BecomeKeywords(become: boolean("become"), namesRoot: mapping["become_user"] != nil)
   }
 
   /// A key's boolean value, in Ansible's words for it.

@@ -124,7 +124,7 @@ struct PlayParser {
 struct PlaySyntax {
   var name: TemplatedNode?
   var hosts: YAMLNode
-  var become: Bool?
+  var become: BecomeKeywords
   /// `vars:`, then `vars_files:`, later ones winning.
   var variables: PlayVariables
   var tags: Set<String>
@@ -158,7 +158,7 @@ struct TaskSyntax {
   var call: ModuleCall
   var loop: LoopSyntax?
   var variables: Mapping
-  var become: Bool?
+  var become: BecomeKeywords
   /// Its own and those of its play.
   var tags: Set<String>
   var location: SourceLocation

@@ -108,7 +108,10 @@ package struct TaskCall: Sendable {
   package var bytes: [UInt8]?
   package var host: HostName
   package var title: String
+  /// The user that Ansible would run the task as.
   package var become: Become
+  /// Whether the name of the login user is a secret.
+  package var isLoginSecret = false
   package var location: SourceLocation
   /// The files and packages of earlier tasks of the play on its host, for tasks that act on changes.
   package var earlier: [ResourceAddress] = []

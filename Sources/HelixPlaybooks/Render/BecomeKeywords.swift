@@ -1,0 +1,63 @@
+internal import HelixInventory
+internal import HelixModel
+internal import HelixTemplates
+
+/// The `become` and `become_user` keywords of a play or task.
+struct BecomeKeywords {
+  var become: Bool?
+  /// Whether `become_user` is set; a native play supports only root.
+  var namesRoot: Bool
+
+  /// Returns a task's keywords with the defaults of its play.
+  func inheriting(_ play: BecomeKeywords) -> BecomeKeywords {
+    BecomeKeywords(become: become ?? play.become, namesRoot: namesRoot || play.namesRoot)
+  }
+
+  /// Returns the user that Ansible would run a task as.
+  ///
+  /// Variables override keywords, which override ansible.cfg and the environment (Ansible's "Controlling how Ansible
+  /// behaves: precedence rules"). The connection has the result of the inventory, `-e` and the configuration.
+  func user(in scope: TaskScope, _ renderer: Renderer) throws(Diagnostic) -> Become {
+    guard try isEnabled(in: scope, renderer) else {
+      return scope.host.host.connection.user == "root" ? .root : .never
+    }
+    let name = "ansible_become_user"
+    if let node = try scope.playbookVariable(name, renderer) {
+      guard let user = node.text, !user.isEmpty else {
+        throw KeywordReader.wrongType(of: name, node, wanted: "a user name").delegated()
+      }
+      return user == "root" ? .root : .user(user)
+    }
+    return namesRoot && !scope.hostDefines(name)
+      ? .root : scope.host.host.connection.becomeMethod.user
+  }
+
+  private func isEnabled(in scope: TaskScope, _ renderer: Renderer) throws(Diagnostic) -> Bool {
+    let name = "ansible_become"
+    if let node = try scope.playbookVariable(name, renderer) {
+      guard let flag = Coercion.boolean(node.value) else {
+        throw KeywordReader.wrongType(of: name, node, wanted: "true or false").delegated()
+      }
+      return flag
+    }
+    let configured = scope.host.host.connection.become != .never
+    return scope.hostDefines(name) ? configured : become ?? configured
+  }
+}
+
+extension TaskScope {
+  /// Returns a rendered variable that the task or its play defines, unless `-e` overrides it.
+  fileprivate func playbookVariable(
+    _ name: String, _ renderer: Renderer
+  ) throws(Diagnostic) -> YAMLNode? {
+    guard host.extra(name) == nil, variables[name] != nil || play.own(name) != nil,
+      case .written(let node)? = member(name)
+    else { return nil }
+    return try renderer.render(node, in: self)
+  }
+
+  /// Whether the inventory or `-e` defines a variable.
+  fileprivate func hostDefines(_ name: String) -> Bool {
+    host.extra(name) != nil || host.host.variables[name] != nil
+  }
+}

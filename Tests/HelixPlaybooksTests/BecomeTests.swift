@@ -1,0 +1,74 @@
+import HelixModel
+import HelixPlaybooks
+import HelixSpec
+import Testing
+
+@Suite("the user of a task follows Ansible's precedence")
+struct BecomeTests {
+  private struct Playbook: SourceReader {
+    var text: String
+
+    func text(of path: String) throws(Diagnostic) -> String? { path == "site.yaml" ? text : nil }
+    func names(in folder: String) -> [String]? { nil }
+  }
+
+  private func mapping(_ values: [String: Value]) -> Mapping {
+    let here = SourceLocation(file: "hosts.yaml")
+    return Mapping(
+      values.map {
+        Mapping.Entry(key: $0.key, keyLocation: here, value: YAMLNode($0.value, at: here))
+      })
+  }
+
+  /// `connection` has what the inventory, `-e` and ansible.cfg select together.
+  private func user(
+    play: String = "", task: String = "", _ connection: Connection = Connection(address: "web-1"),
+    inventory: [String: Value] = [:], extra: [String: Value] = [:]
+  ) throws -> Become? {
+    let host = Host(
+      name: "web-1", connection: connection, groups: ["all"], variables: mapping(inventory),
+      location: SourceLocation(file: "hosts.yaml"))
+    let reader = PlaybookReader(
+      inventory: Inventory(hosts: [host], groups: [Group(name: "all", hosts: ["web-1"])]),
+      catalogue: .sample,
+      sources: Playbook(text: "- { \(play) hosts: all, tasks: [{ \(task) hostname: name=x }] }\n"),
+      options: PlaybookOptions(extraVariables: mapping(extra)))
+    guard case .tasks(let calls)? = try reader.read(["site.yaml"]).plays.first?.items.first else {
+      return nil
+    }
+    return calls.first?.become
+  }
+
+  private let app = Connection(
+    address: "web-1", become: .user("app"), becomeMethod: BecomeMethod(user: .user("app")))
+
+  @Test("keywords override ansible.cfg")
+  func keywords() throws {
+    #expect(try user(app) == .user("app"))
+    #expect(try user(play: "become: false,", app) == .never)
+    #expect(try user(play: "become_user: root,", app) == .root)
+  }
+
+  @Test("variables of the inventory and -e override keywords")
+  func variables() throws {
+    let named: [String: Value] = ["ansible_become_user": .text("app")]
+    #expect(try user(task: "become_user: root,", app, inventory: named) == .user("app"))
+    #expect(try user(task: "become: true,", extra: ["ansible_become": .bool(false)]) == .never)
+  }
+
+  @Test("variables of a task override those of the play and the inventory, but not -e")
+  func playbookVariables() throws {
+    let play =
+      "become: false, vars: { ansible_become: yes, ansible_become_user: '{{ a }}', a: db },"
+    let named: [String: Value] = ["ansible_become_user": .text("app")]
+    #expect(try user(play: play, app, inventory: named) == .user("db"))
+    #expect(try user(play: play, task: "vars: { ansible_become_user: root },") == .root)
+    #expect(try user(play: play, task: "vars: { ansible_become: no },") == .never)
+    #expect(try user(play: play, app, extra: named) == .user("app"))
+  }
+
+  @Test("a login as root needs no become")
+  func rootLogin() throws {
+    #expect(try user(Connection(address: "web-1", user: "root")) == .root)
+  }
+}
