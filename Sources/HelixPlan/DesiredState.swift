@@ -18,6 +18,11 @@ package struct DesiredState: Sendable {
     return requiredFacts
   }
 
+  /// Whether any resource cannot be compared without root.
+  package var requiresRoot: Bool {
+    resources.contains { $0.requiredFacts.contains { !$0.request.isOptional } }
+  }
+
   /// The release files whose checksums the plan needs, given what the hosts answered.
   package func artifacts(
     _ observation: Observation, fingerprints: any Fingerprinter

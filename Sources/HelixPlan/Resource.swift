@@ -59,6 +59,16 @@ package struct FactQuery: Hashable, Sendable {
     self.host = host
     request = fact.request
   }
+
+  private init(host: HostName, request: FactRequest) {
+    self.host = host
+    self.request = request
+  }
+
+  /// Returns the same query as `user`; see `FactRequest.optional(as:)`.
+  package func optional(as user: Become) -> FactQuery {
+    FactQuery(host: host, request: request.optional(as: user))
+  }
 }
 
 /// The result of comparing a resource.

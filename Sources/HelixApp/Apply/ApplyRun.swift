@@ -78,20 +78,22 @@ package struct ApplyRun: Sendable {
     defer { signals.end() }
     let run = RunIdentity.here(command)
     let lock = session.clusterLock(for: run)
-    let held = try await unlessStopped(cancellation) { try await acquire(lock) }
+    let (held, lockErrors) = try await unlessStopped(cancellation) {
+      try await acquire(lock, for: project)
+    }
     let deciding = StopRequest()
     signals.forward(to: deciding)
     do {
       // A signal may have arrived while the handler was being swapped.
       if cancellation.isRequested { throw Failure(.interrupted) }
       let (plan, applied) = try await unlessStopped(deciding) {
-        try await approved(session)
+        try await approved(session, lockErrors: lockErrors)
       }
       if deciding.isRequested { throw Failure(.interrupted) }
       if !plan.pending.isEmpty {
         try await execute(plan, applied, session, run, held, progress, signals)
       } else {
-        await session.remember(plan, applied, nil, fence: held?.fence)
+        if let applied { await session.remember(plan, applied, nil, fence: held?.fence) }
         try await recordDeferred(plan, session, run)
       }
       await held?.release()
@@ -120,27 +122,34 @@ package struct ApplyRun: Sendable {
   }
 
   /// Acquires the cluster lock, if the project involves a cluster.
-  private func acquire(_ lock: ClusterLock?) async throws -> HeldLock? {
+  ///
+  /// The lock needs root on the servers. A project that may need no root continues without it, and gets the errors.
+  private func acquire(
+    _ lock: ClusterLock?, for project: Project
+  ) async throws -> (held: HeldLock?, errors: [Diagnostic]) {
     do {
       let held = try await lock?.acquire()
       for holder in held?.staleHolders ?? [] {
         ui.note("replaced the stale lock of \(holder.description), whose process has exited\n")
       }
-      return held
+      return (held, [])
     } catch let refusal as ClusterLock.AcquireError {
       switch refusal {
       case .taken(let diagnostic): throw Failure(.locked, diagnostic)
       case .unreachable(let diagnostics):
-        if parent?.skipsUnreachableHosts == true { return nil }
+        if parent?.skipsUnreachableHosts == true { return (nil, []) }
+        guard project.operation != nil || project.desired.requiresRoot else {
+          return (nil, diagnostics)
+        }
         throw Failure(.refused, diagnostics)
       }
     }
   }
 
-  /// Computes and shows the plan, and returns it once it is approved.
+  /// Computes and shows the plan, and returns it once it is approved; without the lock, no state may be stored.
   private func approved(
-    _ session: CommandContext
-  ) async throws -> (Plan, AppliedState) {
+    _ session: CommandContext, lockErrors: [Diagnostic]
+  ) async throws -> (Plan, AppliedState?) {
     let (present, applied) = try await session.plan(
       isUnattended: settings.autoApprove && saved == nil)
     if let saved {
@@ -148,6 +157,7 @@ package struct ApplyRun: Sendable {
       try saved.refuseChangedFacts(now: present, key: session.fingerprints)
     }
     let plan = saved?.plan ?? present
+    if !lockErrors.isEmpty, plan.requiresLock { throw Failure(.refused, lockErrors) }
     ui.report(plan.warnings)
     ui.show(plan, hostCount: session.project.hosts.count)
     try refuseUnsafe(plan, isSaved: saved != nil)
@@ -175,7 +185,7 @@ package struct ApplyRun: Sendable {
       // A failover may have begun while the question was open.
       try await session.runPreflights()
     }
-    return (plan, applied)
+    return (plan, lockErrors.isEmpty ? applied : nil)
   }
 
   private func refuseUnsafe(
@@ -198,7 +208,7 @@ package struct ApplyRun: Sendable {
   }
 
   private func execute(
-    _ plan: Plan, _ applied: AppliedState, _ session: CommandContext, _ run: RunIdentity,
+    _ plan: Plan, _ applied: AppliedState?, _ session: CommandContext, _ run: RunIdentity,
     _ held: HeldLock?,
     _ progress: any RunProgress, _ signals: StopSignals
   ) async throws {
@@ -215,7 +225,7 @@ package struct ApplyRun: Sendable {
       plan, as: run, fence: held?.fence, parallelism: settings.parallelism, stop: stop,
       events: MultiplexEventSink(sinks), permit: parent?.permit, ask: progress.ask)
     await progress.finish()
-    await session.remember(plan, applied, summary, fence: held?.fence)
+    if let applied { await session.remember(plan, applied, summary, fence: held?.fence) }
     await held?.recheck(after: summary.failures.map(\.diagnostic))
     // Release the lock before the summary is printed.
     await held?.release()
@@ -256,6 +266,11 @@ package struct ApplyRun: Sendable {
 }
 
 extension Plan {
+  /// Whether any step runs as root, or on a host where the login user could become root.
+  var requiresLock: Bool {
+    graph.steps.contains { $0.host != nil && $0.user?.isFenced != false }
+  }
+
   /// Returns a `--limit` pattern that excludes the hosts with refused changes; nil if that would not help.
   func limitWithoutRefusals(_ limit: String?) -> String? {
     var refused: Set<HostName> = []

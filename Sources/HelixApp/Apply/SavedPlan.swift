@@ -161,13 +161,14 @@ extension SavedPlan {
 /// The host and instructions of a step, without its dependencies.
 private struct StepWork: Equatable {
   var host: HostName?
+  var user: StepUser?
   var instructions: [Instruction]
 }
 
 extension StepGraph {
   fileprivate var stepWork: [StepID: StepWork] {
     Dictionary(
-      steps.map { ($0.id, StepWork(host: $0.host, instructions: $0.instructions)) },
+      steps.map { ($0.id, StepWork(host: $0.host, user: $0.user, instructions: $0.instructions)) },
       uniquingKeysWith: { first, _ in first })
   }
 }

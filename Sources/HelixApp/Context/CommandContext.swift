@@ -1,6 +1,7 @@
 import Foundation
 import HelixArtifacts
 import HelixCloud
+import HelixHost
 import HelixK3s
 import HelixLinode
 import HelixModel
@@ -53,6 +54,7 @@ package struct CommandContext {
   func observe() async throws -> Observation {
     let observer = Observer(shells: connections.shells, key: fingerprints.key, events: events)
     var requests = project.desired.requiredFacts
+    for query in RootOnlyTasks(project.tasks).facts { requests[query.host]?.append(query.request) }
     let fromLinode = requests.removeValue(forKey: .linode)
     async let linode = linode?.observe(fromLinode ?? [])
     var observation = try await observer.observe(
@@ -96,7 +98,8 @@ package struct CommandContext {
     if let path { try OwnerOnlyFile.write(try JSONEncoder().encode(observation), to: path) }
     var plan = try Planner.plan(
       project.desired, observation: observation, fingerprints: fingerprints,
-      warnings: warnings + project.warnings, isUnattended: isUnattended)
+      warnings: warnings + project.warnings + RootOnlyTasks(project.tasks).warnings(observation),
+      isUnattended: isUnattended)
     let applied = AppliedState(observation)
     guard project.operation == nil, project.request.lost == nil else {
       return (plan, applied)

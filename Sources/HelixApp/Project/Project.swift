@@ -173,12 +173,16 @@ package struct Project {
       || desired.requiredFacts.keys.contains(where: members.contains)
   }
 
-  /// Every secret in inventory and playbooks, whether or not a plan writes it.
-  var confidential: [SecretName] {
-    let tasks = plays.flatMap(\.items).flatMap { item -> [TaskCall] in
+  /// The native tasks of all plays.
+  var tasks: [TaskCall] {
+    plays.flatMap(\.items).flatMap { item -> [TaskCall] in
       if case .tasks(let calls) = item { calls } else { [] }
     }
-    return (inventory.cluster?.k3s.secrets ?? []) + inventory.variableSecrets
+  }
+
+  /// Every secret in inventory and playbooks, whether or not a plan writes it.
+  var confidential: [SecretName] {
+    (inventory.cluster?.k3s.secrets ?? []) + inventory.variableSecrets
       + tasks.flatMap { $0.arguments.entries.flatMap(\.value.value.secrets) }
   }
 

@@ -86,6 +86,11 @@ enum OutputSchemas {
         "brings?": .string("the server whose etcd member is healthy after the step succeeds"),
         "timeout": .integer("seconds", from: 1),
         "question?": .string("the prompt that the step shows during apply"),
+        "user?": .object(
+          [
+            "name?": .string("absent for the login user"),
+            "isFenced": .bool(),
+          ], "the user that runs the step; absent for root"),
         "instructions": .reference("instructions"),
         "undo": .reference(
           "instructions", "the rollback instructions, which run if an instruction fails"),
@@ -218,6 +223,8 @@ enum OutputSchemas {
           "user": .string(), "runsAs": .string(),
           "through?": .word(["sudo", "doas"], "the privilege escalation method"),
         ]),
+        "needsRoot?": .list(
+          of: .string(), "the keys that are missing because the login user cannot become root"),
       ]),
     ])
 

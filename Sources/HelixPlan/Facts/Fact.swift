@@ -13,21 +13,40 @@ extension FactID: Comparable, CustomStringConvertible, ExpressibleByStringLitera
   package var description: String { rawValue }
 }
 
+extension FactID {
+  /// Returns the ID of the same fact when it is read as `user`.
+  package func qualified(by user: Become) -> FactID {
+    switch user {
+    case .root: self
+    case .never: FactID("as-login:\(self)")
+    case .user(let name): FactID("as:\(name):\(self)")
+    }
+  }
+}
+
 /// What a host answered: exit status and standard output, as they came.
 package struct FactAnswer: Hashable, Sendable, Codable {
   package var status: Int
   package var output: String
+  /// The reason that an optional request could not run; nil if it ran.
+  package var failure: Diagnostic?
 
   package init(status: Int, output: String) {
     self.status = status
     self.output = output
+  }
+
+  /// Creates the answer to an optional request that could not run.
+  package init(failure: Diagnostic) {
+    self.init(status: 126, output: "")
+    self.failure = failure
   }
 }
 
 /// The question alone, without the type of its answer: what travels to the host.
 package struct FactRequest: Hashable, Sendable, Codable {
   package let id: FactID
-  /// POSIX sh, run as root, that changes nothing; see `FactPrelude` for the functions it may call.
+  /// POSIX sh, run as `user`, that changes nothing; see `FactPrelude` for the functions it may call.
   ///
   /// Where the fact is asked `together` with others: one line that says what it is about.
   package let command: String
@@ -36,11 +55,24 @@ package struct FactRequest: Hashable, Sendable, Codable {
   /// It reads a line for each, a number and the `command` behind a tab, and prints every answer between
   /// `helix_begin NUMBER` and `helix_end NUMBER STATUS`.
   package let together: String?
+  package private(set) var user = Become.root
+  /// Whether the host still counts as reachable if the command cannot run, for example without sudo.
+  package private(set) var isOptional = false
 
   package init(id: FactID, command: String, together: String? = nil) {
     self.id = id
     self.command = command
     self.together = together
+  }
+
+  /// Returns an optional request for the same command as `user`; it has its own ID unless that is root.
+  package func optional(as user: Become) -> FactRequest {
+    // Another user may have no access to the working directory, which is the login user's home.
+    var request =
+      user == .root ? self : FactRequest(id: id.qualified(by: user), command: "cd /\n\(command)")
+    request.user = user
+    request.isOptional = true
+    return request
   }
 
   // The command is long, and the name alone tells requests apart in all but a mistake.

@@ -4,6 +4,8 @@ package import HelixModel
 package struct FactReader: Sendable {
   package let observation: Observation
   package let fingerprints: any Fingerprinter
+  /// The user whose answers `read` returns.
+  package var user = Become.root
   private var relied: Set<UsedFact> = []
   private var views: [ViewKey: View] = [:]
   private var viewsHost: HostName?
@@ -70,28 +72,28 @@ package struct FactReader: Sendable {
   package mutating func read<Value>(
     _ fact: Fact<Value>, on host: HostName
   ) throws(Diagnostic) -> Value {
-    if host == readingsHost, let reading = readings[fact.request.id],
-      let value = reading.value as? Value
-    {
+    let id = fact.request.id.qualified(by: user)
+    if host == readingsHost, let reading = readings[id], let value = reading.value as? Value {
       relied.insert(reading.usedFact)
       return value
     }
-    guard let answer = observation.answer(fact.request.id, on: host) else {
+    guard let answer = observation.answer(id, on: host) else {
       throw observation.unreachableReason(of: host)
         ?? Diagnostic(
-          "\(host) was not queried for \(fact.request.id)",
+          "\(host) was not queried for \(id)",
           reason: "the resource reads a fact that it did not list",
           at: .host(host, address: nil))
     }
+    if let failure = answer.failure { throw failure }
     do {
       let value = try fact.parse(answer)
-      let usedFact = UsedFact(host: host, fact: fact.request.id, summary: fact.summary(value))
+      let usedFact = UsedFact(host: host, fact: id, summary: fact.summary(value))
       relied.insert(usedFact)
       if host != readingsHost {
         readingsHost = host
         readings.removeAll(keepingCapacity: true)
       }
-      readings[fact.request.id] = Reading(value: value, usedFact: usedFact)
+      readings[id] = Reading(value: value, usedFact: usedFact)
       return value
     } catch {
       var placed = error

@@ -29,6 +29,21 @@ extension StepID: StringCodable, Comparable {
   }
 }
 
+/// A user other than root that runs the instructions of a step.
+package struct StepUser: Hashable, Sendable, Codable {
+  /// The name of the user; nil for the login user.
+  package var name: String?
+  /// Whether root checks the host's fence first; false if the login user cannot become root.
+  package var isFenced: Bool
+
+  package init(name: String?, isFenced: Bool) {
+    self.name = name
+    self.isFenced = isFenced
+  }
+
+  package var become: Become { name.map(Become.user) ?? .never }
+}
+
 /// A piece of work that is safe to do again.
 package struct Step: Hashable, Sendable, Codable {
   package var id: StepID
@@ -53,6 +68,8 @@ package struct Step: Hashable, Sendable, Codable {
   package var timeout: Int
   /// What it will ask whoever applies the plan; nil for nothing.
   package var question: String?
+  /// The user that runs its `run` and `write` instructions; nil for root.
+  package var user: StepUser?
 
   package init(
     _ id: StepID, title: String, host: HostName?, after: [StepID] = [], follows: [StepID] = [],

@@ -16,12 +16,25 @@ struct InstructionRunner: Sendable {
 
   /// How much of the step's time is left.
   var remaining: Duration { deadline - context.clock.now }
-  var become: Become { context.shells.become(on: host) }
+  var become: Become { context.shells.become(on: host, as: step.user?.become ?? .root) }
   /// How everything begins that may change the host; the operator's own machine is no part of a
   /// cluster.
   var fence: String { become == .root ? context.fence?.prefix(on: host) ?? "" : "" }
+  /// The start of a script that may run as another user, who may have no access to the login user's home.
+  private var prologue: String { step.user == nil ? fence : "cd /\n" }
+
+  /// Checks the fence in a separate command, because only root has access to it.
+  private func checkFenceAsRoot() async throws {
+    guard let fence = context.fence, context.shells.become(on: host) == .root else { return }
+    try await execute(
+      .script(
+        ShellScript(":", .stopsOnFailure, fence: fence.prefix(on: host)), .change, become: .root,
+        timeout: remaining),
+      orFail: "failed to check for a newer run on \(host)")
+  }
 
   func perform() async throws {
+    if step.user?.isFenced == true { try await checkFenceAsRoot() }
     switch instruction {
     case .run(let script): try await run(script)
     case .launch(let launch): try await self.launch(launch)
@@ -59,7 +72,7 @@ struct InstructionRunner: Sendable {
 extension InstructionRunner {
   func run(_ script: String) async throws {
     var command = Command.script(
-      ShellScript(script, .stopsOnFailure, fence: fence), .change, become: become,
+      ShellScript(script, .stopsOnFailure, fence: prologue), .change, become: become,
       timeout: remaining)
     let (notes, told) = AsyncStream.makeStream(of: String.self)
     command.note = { told.yield($0) }
@@ -121,7 +134,7 @@ extension InstructionRunner {
     let size = content.reveal().count
     try await execute(
       .inline(
-        fence + HostScripts.write,
+        prologue + HostScripts.write,
         [
           file.path, file.mode, file.owner, file.group, String(size), context.nonce(),
           (file.keeping ?? []).map(\.rawValue).joined(separator: " "), file.validation ?? "",

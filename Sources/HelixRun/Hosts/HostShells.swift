@@ -45,10 +45,10 @@ package struct HostShells: Sendable {
     try? await shell(to: name).close()
   }
 
-  /// How the project's scripts run on a host: as root, but on the operator's own machine as the
+  /// How the project's scripts run on a host: as `user`, but on the operator's own machine as the
   /// operator, who never asked for root there.
-  package func become(on name: HostName) -> Become {
-    isController(name) ? .never : .root
+  package func become(on name: HostName, as user: Become = .root) -> Become {
+    isController(name) ? .never : user
   }
 
   /// Whether waiting for the host is in vain after this, though it could not be talked to.

@@ -12,13 +12,17 @@ package struct AppliedState: Sendable {
 
   /// Digests by what they are of.
   private var known: [HostName: [String: String]] = [:]
+  /// The hosts on which the login user cannot become root, and so cannot store the state.
+  private var withoutRoot: Set<HostName> = []
 
   package static let request = FactRequest(
-    id: "applied", command: "[ ! -f \(path) ] || cat \(path)")
+    id: "applied", command: "[ ! -f \(path) ] || cat \(path)"
+  ).optional(as: .root)
 
   package init(_ observation: Observation) {
     for host in observation.hosts.keys {
       guard let answer = observation.answer(Self.request.id, on: host) else { continue }
+      if answer.failure != nil { withoutRoot.insert(host) }
       known[host] = Dictionary(
         answer.output.split(separator: "\n").compactMap { line in
           let halves = line.split(separator: "\t", maxSplits: 1).map(String.init)
@@ -88,7 +92,7 @@ extension AppliedState {
       }
     }
     await withTaskGroup(of: Void.self) { group in
-      for (host, values) in news {
+      for (host, values) in news where !withoutRoot.contains(host) {
         let all = (known[host] ?? [:]).merging(values) { _, new in new }
         group.addTask { await replace(by: all, on: host, shells, fence: fence) }
       }

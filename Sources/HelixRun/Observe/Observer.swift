@@ -1,7 +1,7 @@
 package import HelixModel
 package import HelixPlan
 
-/// Reads the facts of all hosts in parallel, each with one command.
+/// Reads the facts of all hosts in parallel, with one command for each user.
 ///
 /// The SSH layer limits how many logins there are at a time.
 package struct Observer: Sendable {
@@ -68,11 +68,30 @@ extension Observer {
     to requests: [FactRequest], on host: HostName
   ) async throws -> [FactID: FactAnswer] {
     let shell = try await shells.shell(to: host)
+    var all: [FactID: FactAnswer] = [:]
+    // One user at a time, so that sudo never gets a wrong password twice at once.
+    for user in (requests.isEmpty ? [.root] : requests.map(\.user).uniqued()) {
+      let own = requests.filter { $0.user == user }
+      do {
+        all.merge(try await answers(to: own, on: host, as: user, shell)) { first, _ in first }
+      } catch {
+        try Task.checkCancellation()
+        guard !own.isEmpty, own.allSatisfy(\.isOptional) else { throw error }
+        let failure = shells.connectionError(of: host, error, secrets: [("fingerprint key", key)])
+        for request in own { all[request.id] = FactAnswer(failure: failure) }
+      }
+    }
+    return all
+  }
+
+  private func answers(
+    to requests: [FactRequest], on host: HostName, as user: Become, _ shell: any Shell
+  ) async throws -> [FactID: FactAnswer] {
     let script = ObservationScript(requests, nonce: nonce())
     let output = try await shell.run(
       Command(
         "sh -s", input: .secret(script.text(key: key, now: clock.wallTime / 1000)),
-        become: shells.become(on: host), effect: .query,
+        become: shells.become(on: host, as: user), effect: .query,
         timeout: host == .ansible ? Self.checkTimeout : timeout))
     do throws(Diagnostic) {
       return try script.answers(in: output.output)

@@ -34,6 +34,18 @@ struct FenceTests {
     #expect(diagnostic?.evidence?.command == "run echo late >>\(scratch("done"))")
   }
 
+  @Test("root checks the fence before a step that runs as another user")
+  func otherUser() async throws {
+    let scratch = try ScratchFolder()
+    let machine = try FakeHost("web-1", in: scratch)
+    try machine.put("14 bob on desk\n", in: "state/fence")
+    var late = step("late", instructions: [.run(script: "echo late >>\(scratch("done"))")])
+    late.user = StepUser(name: nil, isFenced: true)
+    let summary = try await run(machine, 13).apply([late])
+    #expect(failure(summary, "late")?.summary.hasPrefix("a newer run (number 14") == true)
+    #expect(try scratch.text(of: "done") == nil)
+  }
+
   @Test("every command that changes something sends the number, and no query does")
   func everyDeed() async throws {
     let scratch = try ScratchFolder()
