@@ -22,6 +22,8 @@ package struct HostFacts: Hashable, Sendable, Encodable {
   /// Nil if the host has neither the k3s binary nor a k3s service.
   package var k3s: K3s?
   package var login: Login
+  /// The keys whose values only root can read; nil if the facts were read as root.
+  package var needsRoot: [String]?
 
   /// The operating system, as os-release describes it.
   package struct System: Hashable, Sendable, Encodable {
@@ -108,14 +110,30 @@ extension HostFacts {
   package static let requests = [
     MachineFacts.fact.request, SystemFacts.fact.request, ClockReading.fact.request,
     InstalledBinary.fact.request, K3sHostState.fact.request,
-  ]
+  ].map { $0.optional(as: .root) }
+
+  /// The facts to request as the login user if it cannot become root.
+  ///
+  /// `K3sHostState` is left out: it reads root's files and runs kubectl.
+  package static let requestsWithoutRoot = [
+    MachineFacts.fact.request, SystemFacts.fact.request, ClockReading.fact.request,
+    InstalledBinary.fact.request, K3s.services.request,
+  ].map { $0.optional(as: .never) }
+
+  /// Returns the reason that `requests` could not run as root; nil if they ran.
+  package static func rootFailure(in answers: [FactID: FactAnswer]) -> Diagnostic? {
+    answers[MachineFacts.fact.request.id]?.failure
+  }
 
   /// Parses a host's responses.
   ///
   /// - Throws: a `Diagnostic` if a response cannot be parsed.
   package init(_ answers: [FactID: FactAnswer]) throws(Diagnostic) {
+    let user: Become = Self.rootFailure(in: answers) == nil ? .root : .never
     func read<Value>(_ fact: Fact<Value>) throws(Diagnostic) -> Value {
-      try fact.parse(answers[fact.request.id] ?? FactAnswer(status: 127, output: ""))
+      let answer = answers[fact.request.id.qualified(by: user)]
+      if let failure = answer?.failure { throw failure }
+      return try fact.parse(answer ?? FactAnswer(status: 127, output: ""))
     }
     let machine = try read(MachineFacts.fact)
     let system = try read(SystemFacts.fact)
@@ -138,12 +156,45 @@ extension HostFacts {
     self.clock = Clock(time: clock.host, offset: clock.local == nil ? nil : clock.offset)
     timezone = system.timezone
     systemd = system.systemdVersion.map { Systemd(version: $0, state: system.systemdState) }
-    k3s = K3s(try read(InstalledBinary.fact), try read(K3sHostState.fact))
     login = system.login
+    guard user == .never else {
+      k3s = K3s(try read(InstalledBinary.fact), try read(K3sHostState.fact))
+      return
+    }
+    needsRoot = ["k3s.datastore", "k3s.etcdHealthy"]
+    var binary: InstalledBinary?
+    do throws(Diagnostic) {
+      binary = try read(InstalledBinary.fact)
+    } catch {
+      needsRoot? += ["k3s.sha256", "k3s.version"]
+    }
+    let services = try read(K3s.services)
+    guard binary != nil || !services.isEmpty else { return }
+    k3s = K3s(version: binary?.version?.description, sha256: binary?.sha256, services: services)
   }
 }
 
 extension HostFacts.K3s {
+  /// The services as any user sees them; k3s's install script names them `k3s` or `k3s-NAME`.
+  fileprivate static let services = Fact<[String: Service]>(
+    "k3s-services",
+    command: """
+      systemctl list-unit-files --no-legend k3s.service 'k3s-*.service' | while read -r unit state _; do
+        echo "service ${unit%.service} $(systemctl is-active "$unit") $state"
+      done
+      """,
+    parse: { answer in
+      var services: [String: Service] = [:]
+      for line in FactLines(answer.output).all("service") {
+        let words = line.split(separator: " ").map(String.init)
+        guard words.count == 3 else { continue }
+        let service = Service(state: words[1], enabled: words[2].hasPrefix("enabled"))
+        if service.enabled || service.state != "inactive" { services[words[0]] = service }
+      }
+      return services
+    },
+    summary: { $0.keys.sorted().joined(separator: ", ") })
+
   fileprivate init?(_ binary: InstalledBinary?, _ state: K3sHostState) {
     services = [:]
     for unit in state.units.values

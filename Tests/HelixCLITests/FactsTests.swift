@@ -67,6 +67,26 @@ struct FactsTests {
       of: hosts.map(\.key))
   }
 
+  @Test("without sudo, the login user is queried and the missing keys are listed")
+  func withoutSudo() {
+    let refusal = FactAnswer(failure: Diagnostic("sudo requires a password for ops"))
+    var answers = Self.answers.mapValues { _ in refusal }
+    let next = FactsReport.followUp(Observation(hosts: ["master-1": .answered(answers)]))
+    for request in next["master-1"] ?? [] {
+      #expect(request.user == .never)
+      answers[request.id] =
+        Self.answers.first { $0.key.qualified(by: .never) == request.id }?.value
+        ?? FactAnswer(status: 0, output: "service k3s active enabled\n")
+    }
+    #expect(FactsReport.followUp(Observation(hosts: ["master-1": .answered(answers)])).isEmpty)
+    let result = report(["master-1": .answered(answers)])
+    #expect(result.isWhole)
+    #expect(result.warnings.map(\.summary) == ["sudo requires a password for ops"])
+    let text = FactsText().render(result)
+    #expect(text.contains("v1.29.1+k3s2, k3s active\n"))
+    #expect(text.contains("needs root     k3s.datastore, k3s.etcdHealthy\n"))
+  }
+
   @Test("each host is a block of lines")
   func block() {
     let silent = Diagnostic("cannot connect to worker-1")

@@ -9,8 +9,9 @@ struct FactsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "facts", abstract: "Show facts about hosts: OS, hardware, network and k3s.",
     discussion: """
-      Queries the hosts in parallel and changes nothing. Does not need a playbook. If a host is \
-      unreachable, shows the other hosts and exits with 1.
+      Queries the hosts in parallel and changes nothing. Does not need a playbook. Without sudo, \
+      shows what the login user can read. If a host is unreachable, shows the other hosts and \
+      exits with 1.
 
       Examples:
         helix-infra facts
@@ -36,9 +37,9 @@ struct FactsCommand: AsyncParsableCommand {
       let observation = try await HostConnections(
         selection.inventory, only: Set(selection.names), connection.settings()
       )
-      .observe(requests, Progress(console))
+      .observe(requests, Progress(console), followUp: FactsReport.followUp)
       let report = FactsReport(observation, of: selection.names)
-      console.report(report.unread)
+      console.report(report.unread + report.warnings)
       if json {
         console.answer(try report.jsonDocument())
       } else {
@@ -61,16 +62,34 @@ struct FactsReport {
   let entries: [(host: HostName, entry: Entry)]
   /// Why answers that came could not be read.
   private(set) var unread: [Diagnostic] = []
+  /// Why hosts were queried without root.
+  let warnings: [Diagnostic]
+
+  /// Returns the requests for the hosts on which the login user could not become root.
+  static func followUp(_ observation: Observation) -> [HostName: [FactRequest]] {
+    observation.hosts.compactMapValues { result in
+      guard case .answered(let answers) = result, HostFacts.rootFailure(in: answers) != nil,
+        HostFacts.requestsWithoutRoot.allSatisfy({ answers[$0.id] == nil })
+      else { return nil }
+      return HostFacts.requestsWithoutRoot
+    }
+  }
 
   init(_ observation: Observation, of hosts: [HostName]) {
     var unread: [Diagnostic] = []
+    var warnings: [Diagnostic] = []
     entries = hosts.map { host in
       do throws(Diagnostic) {
         guard case .answered(let answers)? = observation.hosts[host] else {
           throw observation.unreachableReason(of: host) ?? Diagnostic("\(host) was not queried")
         }
         do throws(Diagnostic) {
-          return (host, .known(try HostFacts(answers)))
+          let facts = try HostFacts(answers)
+          if var failure = HostFacts.rootFailure(in: answers) {
+            failure.severity = .warning
+            warnings.append(failure)
+          }
+          return (host, .known(facts))
         } catch {
           var placed = error
           placed.place = placed.place ?? .host(host, address: nil)
@@ -82,6 +101,7 @@ struct FactsReport {
       }
     }
     self.unread = unread
+    self.warnings = warnings
   }
 
   /// Whether every host has reported its facts.

@@ -59,7 +59,7 @@ struct FactsText {
     [
       ("systemd", facts.systemd.map { list([$0.version, $0.state]) } ?? "none"),
       ("k3s", facts.k3s.map(k3s) ?? "none"),
-    ]
+    ] + named("needs root", facts.needsRoot.map { [list($0)] } ?? [])
   }
 
   private func k3s(_ k3s: HostFacts.K3s) -> String {
