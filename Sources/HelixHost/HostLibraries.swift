@@ -1,4 +1,5 @@
 import HelixModel
+import HelixPlan
 
 /// The shell functions that host resources share; each file documents its functions.
 extension ScriptLibrary {
@@ -6,5 +7,6 @@ extension ScriptLibrary {
     "file-attributes.sh", PackageResources.file_attributes_sh)
   static let packageCommands = ScriptLibrary(
     "package-commands.sh", PackageResources.package_commands_sh)
-  static let rewriteFile = ScriptLibrary("rewrite-file.sh", PackageResources.rewrite_file_sh)
+  static let rewriteFile = ScriptLibrary(
+    "rewrite-file.sh", PackageResources.rewrite_file_sh, using: [.selinuxLabel])
 }

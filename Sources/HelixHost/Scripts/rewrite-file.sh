@@ -2,6 +2,7 @@
 #
 # The output is written next to the file, flushed, then renamed over it. Owner and mode are kept, a link remains a
 # link, and a missing file counts as empty. The caller must have `set -e` in effect.
+. selinux-label.sh
 helix_rewrite() {
   umask 022
   file=$1
@@ -13,6 +14,7 @@ helix_rewrite() {
   rm -f "$part"
   cp -p "$file" "$part"
   "$@" "$file" >"$part"
+  helix_keep_label "$part" "$file"
   sync "$part" 2>/dev/null || sync
   mv -f "$part" "$file"
 }
