@@ -29,9 +29,14 @@ package struct Template: Sendable {
   package init(_ text: String, origin: TextOrigin) throws(Diagnostics) {
     let source = TemplateSource(text: text, origin: origin)
     let scalars = Array(text.unicodeScalars)
-    finalLineEnds = Self.finalLineEnds(scalars)
+    self.source = source
+    // Ansible does not pass a text without template syntax to Jinja2, so its CR LF line ends are kept.
+    guard TemplatedNode.mayBeTemplate(text) || text.hasPrefix("#jinja2:") else {
+      (self.parts, variables, finalLineEnds) = ([.text(text)], [], 0)
+      return
+    }
     // Jinja2 drops one final line end; `endingLines` puts back what is missing.
-    let body = finalLineEnds > 0 ? Self.withoutLineEnd(scalars) : scalars
+    let body = Self.withoutLineEnd(scalars)
     var scanner = Scanner(body, readsEscapes: origin.readsEscapes)
     if case .file = origin { scanner.readHeader() }
     var errors: [TemplateError] = []
@@ -50,8 +55,9 @@ package struct Template: Sendable {
       let whole = Span(start: 0, end: scalars.count)
       throw Diagnostics(errors.map { source.diagnostic($0, at: whole) })
     }
-    self.source = source
     self.parts = parts
+    // A template without output evaluates to none, to which Ansible adds no line ends.
+    finalLineEnds = parts.isEmpty ? 0 : scalars.reversed().prefix { $0 == "\n" }.count
     variables = Set(
       parts.flatMap { part -> [String] in
         if case .output(let expression) = part { expression.variables } else { [] }
@@ -68,12 +74,9 @@ package struct Template: Sendable {
     return try parser.parse()
   }
 
-  private static func finalLineEnds(_ scalars: [Unicode.Scalar]) -> Int {
-    scalars.reversed().prefix { $0 == "\n" || $0 == "\r" }.count { $0 == "\n" }
-  }
-
   private static func withoutLineEnd(_ scalars: [Unicode.Scalar]) -> [Unicode.Scalar] {
-    scalars.suffix(2) == ["\r", "\n"] ? scalars.dropLast(2) : scalars.dropLast()
+    guard scalars.last == "\n" || scalars.last == "\r" else { return scalars }
+    return scalars.suffix(2) == ["\r", "\n"] ? scalars.dropLast(2) : scalars.dropLast()
   }
 
   /// The result with as many final line ends as the template has, as Ansible's template module.

@@ -41,8 +41,18 @@ struct Undefined {
   var diagnostic: Diagnostic { source.diagnostic(error.delegated(delegation), at: span) }
 
   private var delegation: Diagnostic.Delegation {
-    if case .method = kind { .always } else { .afterOthers }
+    switch kind {
+    case .method: .always
+    case .variable(let name) where Self.templateVariables.contains(name): .always
+    default: .afterOthers
+    }
   }
+
+  /// The variables that Ansible's `template` action defines (_internal/_templating/_template_vars.py).
+  private static let templateVariables: Set<String> = [
+    "template_destpath", "template_fullpath", "template_host", "template_mtime", "template_path",
+    "template_run_date", "template_uid",
+  ]
 
   private var error: TemplateError {
     switch kind {

@@ -79,7 +79,9 @@ def main(folder):
             result = own.from_string(rest).render(variables)
         else:
             result = env.from_string(text).render(variables)
-        result += "\n" * max(0, final_line_ends(text) - final_line_ends(result))
+        # Ansible gets None from a template that has only comments, and adds no line ends to it.
+        if env.parse(text).body:
+            result += "\n" * max(0, final_line_ends(text) - final_line_ends(result))
         print(json.dumps([name, result]))
 
 

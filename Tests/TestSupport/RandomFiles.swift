@@ -1,0 +1,142 @@
+/// A playbook of random tasks for files, each of which Ansible accepts after those before it.
+package struct RandomFiles {
+  /// The files that the playbook needs, by path relative to its directory.
+  package static let sources = [
+    "files/one.conf": "one\n", "files/tree/top": "top\r\n", "files/tree/sub/leaf": "",
+    "templates/plain": "a\r\nb\r\n", "templates/sum": "{# c #}\r\n{{ 1 + 1 }}\r\n\r\n",
+    "templates/none": "{{ none }}\n",
+  ]
+
+  private static let names = ["a", "b.conf", "c d", "é", "-e", "it's", "x$", "f%s", ".g", "h\\i"]
+  /// As YAML values.
+  private static let modes =
+    ["0644", "02750", "493"]
+    + [
+      "0644", "600", "0755", "2770", "1777", "u=rwX,g=rX,o=", "g+w", "a-x", "+x", "o=u",
+      "ug+rw,o-r", "u=rw,go=", "go=u-w", "a+X", "-w", "=rwx", "g+s", "",
+    ].map { "\"\($0)\"" }
+  private static let contents = ["7", "1.5", "[a, 1, true, null]", "{ b: é, a: [] }"]
+
+  private let root: String
+  private var random: SeededGenerator
+  private let texts: [String]
+  private var folders: [String]
+  private var files: [String] = []
+  /// The paths whose mode a task has set: two tasks with different modes for a path are not native.
+  private var settled: Set<String> = []
+  private var tasks: [String] = []
+  private var commands: [String]
+
+  package init(seed: UInt64, count: Int, root: String) {
+    self.root = root
+    random = SeededGenerator(seed: seed)
+    texts = awkwardTexts(count, seed: seed, without: ["\u{85}", "\u{2028}", "\u{FEFF}"])
+    folders = [root, "\(root)/shared"]
+    commands = [
+      "umask 022", "mkdir -p \(root)/shared", "cd \(root)", "chgrp 33 shared", "chmod 2775 shared",
+    ]
+    while tasks.count < count { if let task = task() { tasks.append(task) } }
+  }
+
+  /// The script that creates the paths that exist before the playbook runs.
+  package var setup: String { commands.joined(separator: " &&\n") + "\n" }
+
+  package var playbook: String {
+    "- hosts: all\n  gather_facts: false\n  tasks:\n"
+      + tasks.map { "    - \($0)\n" }.joined()
+  }
+
+  private mutating func task() -> String? {
+    switch Int.random(in: 0..<14, using: &random) {
+    case 0...1:
+      let path = newPath()
+      folders.append(path)
+      let written = any([path, "\(path)/", "/\(path)"])
+      return "file: { path: \(quoted(written)), state: directory\(attributes(of: path)) }"
+    case 2...4:
+      let path = newPath()
+      files.append(path)
+      let content = chance(4) ? any(Self.contents) : quoted(texts[tasks.count % texts.count])
+      return "copy: { dest: \(quoted(path)), content: \(content)\(force())\(attributes(of: path)) }"
+    case 5:
+      let path = newPath()
+      let up = String(
+        repeating: "../", count: path.dropFirst(root.count).utf8.count { $0 == 47 } - 1)
+      let target = any(files + folders)
+      let written = chance(2) ? target : "\(up).\(target.dropFirst(root.count))"
+      return "file: { path: \(quoted(path)), src: \(quoted(written)), state: link }"
+    case 6:
+      guard let path = files.randomElement(using: &random), settled.insert(path).inserted else {
+        return nil
+      }
+      return "file: { path: \(quoted(path)), mode: \(any(Self.modes)) }"
+    case 7:
+      return "file: { path: \(quoted(chance(2) ? newPath() : existingPath())), state: absent }"
+    case 8:
+      let path = existingPath()
+      return "file: { path: \(quoted(path))\(attributes(of: path)) }"
+    case 9:
+      let path = "\(newPath())/"
+      let mode = any(["", ", directory_mode: \"0750\"", ", directory_mode: g+w"])
+      let source = any(["one.conf", "tree"])
+      return "copy: { src: \(source), dest: \(quoted(path))\(mode)\(attributes(of: path)) }"
+    default:
+      let path = chance(4) ? newPath() : existingPath()
+      let call = any([
+        "copy: { src: one.conf", "copy: { src: one.conf", "template: { src: plain",
+        "template: { src: sum", "template: { src: none",
+      ])
+      return "\(call), dest: \(quoted(path))\(force())\(attributes(of: path)) }"
+    }
+  }
+
+  /// Returns a path that `setup` creates: a file, a directory, or a symlink to either.
+  private mutating func existingPath() -> String {
+    let name = "old-\(tasks.count)"
+    commands.append(
+      any([
+        "echo one >\(name) && chmod 6755 \(name)", "echo two >\(name) && chown 5:33 \(name)",
+        "mkdir -m 2755 \(name)", "mkdir \(name).d && ln -s \(name).d \(name)",
+        "echo one >\(name).f && ln -s \(name).f \(name)",
+      ]))
+    return "\(root)/\(name)"
+  }
+
+  private mutating func force() -> String {
+    chance(6) ? ", force: \(any(["false", "\"No \""]))" : ""
+  }
+
+  /// A path that no task names yet, in a folder that is there.
+  private mutating func newPath() -> String {
+    let path = "\(any(folders))/\(any(Self.names))"
+    return used.insert(path).inserted ? path : "\(path) \(tasks.count)"
+  }
+
+  private var used: Set<String> = []
+
+  private mutating func attributes(of path: String) -> String {
+    let mode = chance(2) ? ", mode: \(any(Self.modes))" : ""
+    if !mode.isEmpty { settled.insert(path) }
+    let owner = chance(3) ? ", owner: \(any(["games", "root", "5", "\"005\""]))" : ""
+    return mode + owner + (chance(4) ? ", group: \(any(["\"33\"", "games"]))" : "")
+  }
+
+  private mutating func any(_ values: [String]) -> String {
+    values[Int.random(in: values.indices, using: &random)]
+  }
+
+  private mutating func chance(_ one: Int) -> Bool { Int.random(in: 0..<one, using: &random) == 0 }
+
+  /// In double quotation marks, as YAML reads them.
+  private func quoted(_ text: String) -> String {
+    "\""
+      + text.unicodeScalars.map { scalar in
+        switch scalar {
+        case "\"", "\\": "\\\(scalar)"
+        case _ where scalar.value < 32 || scalar.value == 127:
+          "\\x" + (scalar.value < 16 ? "0" : "") + String(scalar.value, radix: 16)
+        default: String(scalar)
+        }
+      }.joined() + "\""
+  }
+}
