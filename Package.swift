@@ -169,8 +169,8 @@ let package = Package(
       [
         "HelixAnsible", "HelixApp", "HelixCloud", "HelixFailover", "HelixHost", "HelixInventory",
         "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinode", "HelixManifests", "HelixModel",
-        "HelixPlan", "HelixRun", "HelixSpec", "HelixStatus", "HelixUpgradeController",
-        "TestSupport",
+        "HelixPlan", "HelixPlaybooks", "HelixRun", "HelixSpec", "HelixStatus",
+        "HelixUpgradeController", "TestSupport",
       ], exclude: ["Fixtures"]),
     tests(
       "HelixAgeTests",

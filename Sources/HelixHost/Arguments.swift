@@ -71,6 +71,14 @@ package struct Arguments {
         remedy: "use four octal digits in quotes, such as \"0644\", or a symbolic mode such as"
           + " \"u=rw,go=r\"")
     }
+    guard !permissions.mixesCopies, permissions.isIdempotent else {
+      throw error(
+        in: name, "the symbolic mode \"\(text ?? "")\" is not supported",
+        reason: permissions.mixesCopies
+          ? "it combines u, g or o with other permissions in one operation"
+          : "applying it a second time can change the mode again",
+        remedy: "use four octal digits in quotes, such as \"0644\"", delegation: .always)
+    }
     return permissions
   }
 
@@ -81,7 +89,7 @@ package struct Arguments {
     else {
       throw error(
         in: name, "\"\(path)\" is not an absolute path", remedy: "start the path with /",
-        delegation: path.hasPrefix("~") || path.contains("$") ? .always : .never)
+        delegation: .always)
     }
     let names = path.split(separator: "/")
     guard !names.contains("."), !names.contains("..") else {

@@ -20,6 +20,15 @@ extension FactReader {
       .first { (changing($0) as? FileStateResource)?.isLink == true }
   }
 
+  /// Whether an earlier change creates, redirects or replaces a symlink, which invalidates the facts about its target.
+  func changesLink(_ file: ResourceAddress) -> Bool {
+    guard let resource = changing(file), let host = file.host else { return false }
+    return (resource as? FileStateResource)?.isLink == true
+      || changing("file", on: host).contains {
+        $0.change.action == .replace && $0.resource.address == file
+      }
+  }
+
   /// Returns an earlier change that may provide a unit: a package, or the unit's file.
   func provider(ofUnit unit: String, on host: HostName) -> ResourceAddress? {
     let name = unit.split(separator: ".").dropLast().joined(separator: ".")
@@ -41,7 +50,9 @@ extension FactReader {
   }
 
   private func file(on host: HostName, where matches: (String) -> Bool) -> ResourceAddress? {
-    changing("file", on: host).first { matches($0.resource.address.name) }?.resource.address
+    changing("file", on: host).first {
+      matches(FileContentResource.pathInDirectory($0.change) ?? $0.resource.address.name)
+    }?.resource.address
   }
 }
 

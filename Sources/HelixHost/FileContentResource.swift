@@ -21,29 +21,34 @@ package struct FileContentResource: TaskResource {
 
   /// The default mode of a file with secrets: readable only by its owner.
   private static let secretMode = "0600"
+  private static let pathField = "path"
 
   package let address: ResourceAddress
   package let location: SourceLocation?
   private let host: HostName
-  private let path: String
+  private var path: String
+  /// The path of the file if `dest` turns out to be a directory; nil if the task sets `content`.
+  private let pathInDirectory: String?
   private let content: TemplateText
   /// The raw bytes of a binary file, for which `content` holds the Base64 encoding.
   private let bytes: [UInt8]?
-  private let attributes: FileAttributes
+  private var attributes: FileAttributes
   /// Whether an existing file is left unchanged (`force: false`).
   private let keepsExisting: Bool
   private let validation: String?
-  /// The mode of missing parent directories, which then also get the file's owner.
+  /// The argument of chmod for missing parent directories, which then also get the file's owner.
   private let directoryMode: String?
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     let arguments = Arguments(call)
     host = call.host
-    path = try arguments.path("dest")
+    let path = try arguments.path("dest")
+    self.path = path
+    pathInDirectory = call.sourceName.map { path == "/" ? "/\($0)" : "\(path)/\($0)" }
     attributes = try FileAttributes(arguments)
     keepsExisting = arguments.bool("force") == false
-    validation = arguments.text("validate")
-    directoryMode = try arguments.permissions("directory_mode")?.applied(to: nil, isDirectory: true)
+    validation = try ValidationCommand.parse(arguments, for: path)
+    directoryMode = try arguments.permissions("directory_mode")?.word
     address = ResourceAddress(host: host, kind: "file", name: path)
     location = call.location
     guard arguments.text("dest")?.hasSuffix("/") != true else {
@@ -62,33 +67,46 @@ package struct FileContentResource: TaskResource {
           at: call.location))
     }
     content = text
-    guard let validation else { return }
-    // The path is substituted verbatim, whether or not the task quotes the placeholder.
-    let hasOnePlaceholder =
-      validation.split(separator: "%s", omittingEmptySubsequences: false).count == 2
-    guard hasOnePlaceholder, isPlain(path, and: "/._-+@:") else {
-      throw arguments.error(
-        in: "validate", "invalid validate command",
-        reason:
-          "the command must contain %s exactly once, and \(path) must not contain spaces or"
-          + " shell metacharacters",
-        remedy: "use a command such as validate: visudo -cf %s",
-        delegation: hasOnePlaceholder ? .always : .never)
-    }
   }
 
   /// The file's state, without anything that could reveal the secrets in it.
-  private var fact: Fact<FileState> {
+  private func fact(_ path: String) -> Fact<FileState> {
     content.holdsSecret ? .sealedFile(path) : .file(path)
   }
 
-  package var requiredFacts: [FactQuery] { [FactQuery(fact, on: host)] }
+  package var requiredFacts: [FactQuery] {
+    [path, pathInDirectory].compactMap { path in path.map { FactQuery(fact($0), on: host) } }
+      + attributes.requiredFacts(on: host)
+  }
+
+  /// Returns the path that a change writes if its `dest` is a directory.
+  static func pathInDirectory(_ change: ResourceChange) -> String? {
+    change.fields.first { $0.name == pathField }?.after
+  }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    var seen = try facts.read(fact, on: host)
+    var file = self
+    var seen = try facts.read(fact(path), on: host)
+    // If dest is a directory, Ansible copies the file into it (`_copy_file` in plugins/action/copy.py).
+    if seen.resolvesToDirectory, let pathInDirectory, facts.newLink(above: path, on: host) == nil {
+      guard !ConnectionGuard.covers(file: pathInDirectory) else {
+        return .refused(unprotected(pathInDirectory))
+      }
+      file.path = pathInDirectory
+      seen = try facts.read(fact(pathInDirectory), on: host)
+    }
+    file.attributes = try attributes.resolvingNames(for: [seen], on: host, &facts)
+    return try file.compare(with: seen, facts)
+  }
+
+  private func compare(
+    with state: FileState, _ facts: FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    var seen = state
     // An earlier change that may create the file before this task runs.
     var provider = seen.type == .nothing ? facts.newPackage(for: path, on: host) : nil
     if let link = facts.newLink(above: path, on: host) { (seen, provider) = (.nothing, link) }
+    guard !seen.resolvesToDirectory else { return .refused(typeConflict(seen)) }
     guard !keepsExisting || seen.type == .nothing else {
       return .unchanged(reason: "file already exists and force is false")
     }
@@ -96,32 +114,41 @@ package struct FileContentResource: TaskResource {
     let link = seen.type == .link ? seen.target : nil
     if link != nil { seen = .nothing }
     guard seen.type == .file || seen.type == .nothing else { return .refused(typeConflict(seen)) }
-    let fields =
-      try contentDifference(from: seen, facts.fingerprints)
-      + attributes.differences(from: seen, base: newMode)
-      + implicitSecretMode(seen)
+    let contentFields = try contentDifference(from: seen, facts.fingerprints)
+    var fields =
+      contentFields + attributes.differences(from: seen, base: newMode) + implicitSecretMode(seen)
     guard !fields.isEmpty else {
       return .unchanged(reason: "content, mode and owner already match")
     }
+    if let link { fields.insert(FieldChange("link", before: link, after: "a file"), at: 0) }
+    if path != address.name { fields.insert(FieldChange(Self.pathField, after: path), at: 0) }
+    // As with Ansible, a file with the right content is not replaced, so it keeps its hard links and capabilities.
+    let work =
+      contentFields.isEmpty
+      ? step("write", "set mode and owner of \(path)", on: host, run: attributes.script(for: path))
+      : step("write", title, on: host, [.write(write(over: seen, mayExist: provider != nil))])
     return ConnectionGuard.change(
       of: path,
       ResourceChange(
-        link != nil ? .replace : seen.type == .nothing ? .create : .update,
-        fields: (link.map { [FieldChange("link", before: $0, after: "a file")] } ?? []) + fields,
-        reason: link != nil ? "path is a symlink" : reason(seen, provider),
-        steps: [
-          step("write", title, on: host, [.write(write(over: seen, mayExist: provider != nil))])
-        ]))
+        link != nil ? .replace : seen.type == .nothing ? .create : .update, fields: fields,
+        reason: link != nil ? "path is a symlink" : reason(seen, provider), steps: [work]))
   }
 
   private func typeConflict(_ seen: FileState) -> Diagnostic {
-    Diagnostic(
-      "\(path) is \(seen.type.description), not a file",
+    let type = seen.type == .link ? "a symlink to a directory" : seen.type.description
+    return Diagnostic(
+      "\(path) is \(type), not a file",
       reason: "replacing it with a file could lose data",
-      remedy: seen.type == .directory
-        ? "set dest to \(path)/ to copy the file into the directory, or use a different path"
-        : "use a different path",
+      remedy: seen.resolvesToDirectory
+        ? "set dest to the full path of the file" : "use a different path",
       at: .resource(address))
+  }
+
+  private func unprotected(_ file: String) -> Diagnostic {
+    Diagnostic(
+      "\(path) is a directory",
+      reason: "\(file) controls access to the host, and lockout protection requires its full path",
+      remedy: "set dest to \(file)", at: .resource(address))
   }
 
   private var title: String {
@@ -130,7 +157,7 @@ package struct FileContentResource: TaskResource {
 
   private func reason(_ seen: FileState, _ provider: ResourceAddress?) -> String {
     guard seen.type == .nothing else { return "file differs" }
-    let kept = keeping(mayExist: provider != nil)
+    let kept = keepsExisting ? [.content] : keeping(mayExist: provider != nil)
     guard let provider, !kept.isEmpty else { return "file does not exist" }
     let words = kept.map(\.rawValue).joined(separator: ", ")
     return
@@ -141,8 +168,7 @@ package struct FileContentResource: TaskResource {
   ///
   /// An earlier package may install it with its own mode and owner, and a set-group-ID directory determines its group.
   private func keeping(mayExist: Bool) -> [FileWrite.Part] {
-    guard !keepsExisting else { return [.content] }
-    var parts: [FileWrite.Part] = []
+    var parts: [FileWrite.Part] = keepsExisting ? [.content] : []
     // A file with secrets always gets the mode that the plan shows.
     let hasExplicitMode = attributes.permissions.map { $0.symbols == nil } ?? content.holdsSecret
     if mayExist, !hasExplicitMode { parts.append(.mode) }
@@ -207,7 +233,7 @@ package struct FileContentResource: TaskResource {
   private func mode(over seen: FileState, mayExist: Bool) -> String {
     // A symbolic mode applies to whichever file exists when the step runs.
     if mayExist, let symbols = attributes.permissions?.symbols { return "\(newMode) \(symbols)" }
-    return attributes.mode(of: seen, base: newMode) ?? seen.mode ?? newMode
+    return attributes.mode(of: seen, base: newMode) ?? newMode
   }
 
   private func write(over seen: FileState, mayExist: Bool) -> FileWrite {

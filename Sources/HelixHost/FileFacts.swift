@@ -40,6 +40,8 @@ package struct FileState: Sendable, Hashable {
   package var content: String?
   /// The target of a symlink.
   package var target: String?
+  /// Whether the path is a directory or a symlink to one.
+  var resolvesToDirectory = false
 
   package static let nothing = FileState(type: .nothing)
 
@@ -126,7 +128,8 @@ extension Fact where Value == FileState {
       group: principal(lines["group"], lines["gid"]),
       sha256: lines["sha256"], fingerprint: lines["fingerprint"],
       content: type == .file ? body.flatMap { isText($0) ? $0 : nil } : nil,
-      target: type == .link ? body.map { String($0.dropLast()) } : nil)
+      target: type == .link ? body.map { String($0.unicodeScalars.dropLast()) } : nil,
+      resolvesToDirectory: type == .directory || lines["target"] == "directory")
   }
 
   private static func principal(_ name: String?, _ number: String?) -> FileState.Principal? {

@@ -9,7 +9,7 @@ package struct FileStateResource: TaskResource {
     parameters: [
       .init("path", .path, required: true, aliases: ["dest", "name"]),
       .init("state", choices: ["directory", "link", "absent", "file"]),
-      .init("src"),
+      .init("src", .path),
       .init("owner"), .init("group"), .init("mode", .mode),
       .init("recurse", .bool),
     ],
@@ -22,7 +22,8 @@ package struct FileStateResource: TaskResource {
     /// A directory, including its contents if the task sets `recurse`.
     case directory
     case link(to: String)
-    case absent
+    /// No path; with a trailing slash, only a directory is removed.
+    case absent(onlyDirectory: Bool)
     /// An existing path, and whether it must be a file.
     case present(asFile: Bool)
   }
@@ -55,11 +56,12 @@ package struct FileStateResource: TaskResource {
     switch arguments.text("state") {
     case "directory": state = .directory
     case "link": state = .link(to: try arguments.required("src"))
-    case "absent": state = .absent
+    case "absent":
+      state = .absent(onlyDirectory: arguments.text("path")?.utf8.last == UInt8(ascii: "/"))
     case "file": state = .present(asFile: true)
     default: state = recurses ? .directory : .present(asFile: false)
     }
-    guard isLink || arguments.text("src") == nil else {
+    guard isLink || arguments.text("src")?.isEmpty != false else {
       throw arguments.error(
         in: "src", "src requires state: link",
         remedy: "set state: link, or use the copy module instead")
@@ -69,6 +71,11 @@ package struct FileStateResource: TaskResource {
       throw arguments.error(
         in: "path", "\"\(path)\" must not be removed by a playbook",
         reason: "it is a system directory that the host requires")
+    case .link(let target) where target.hasPrefix("~"):
+      throw arguments.error(
+        in: "src", "\"\(target)\" starts with ~",
+        reason: "Ansible replaces it with a home directory on the host",
+        remedy: "use an absolute path", delegation: .always)
     case .link where !attributes.isEmpty:
       throw Diagnostics(
         Diagnostic(
@@ -104,7 +111,7 @@ package struct FileStateResource: TaskResource {
   }
 
   package var requiredFacts: [FactQuery] {
-    [FactQuery(fact, on: host)]
+    [FactQuery(fact, on: host)] + attributes.requiredFacts(on: host)
       + (recurses ? [FactQuery(DirectoryContents.fact(path), on: host)] : [])
   }
 
@@ -113,26 +120,38 @@ package struct FileStateResource: TaskResource {
     var contents = recurses ? try facts.read(DirectoryContents.fact(path), on: host) : nil
     // An earlier change that may create the path before this task runs.
     var provider = facts.newPackage(for: path, on: host)
-    if let link = facts.newLink(above: path, on: host) {
+    let file = ResourceAddress(host: host, kind: "file", name: path)
+    if let link = facts.newLink(above: path, on: host) ?? (facts.changesLink(file) ? file : nil) {
       (seen, contents, provider) = (.nothing, nil, link)
     }
+    let attributes = try attributes.resolvingNames(
+      for: [seen] + (contents?.states ?? []), on: host, &facts)
     switch state {
     case .directory:
+      if let target = contents.flatMap(attributes.mismatchedTarget) {
+        return .refused(linkLeavesDirectory(to: target))
+      }
       let writer = recurses ? facts.change(below: path, on: host) ?? provider : nil
-      return directory(seen, contents, writtenBy: writer)
+      return directory(seen, contents, attributes, writtenBy: writer)
     case .link(let target): return link(seen, to: target)
-    case .absent: return absence(seen, provider)
+    case .absent(let onlyDirectory):
+      guard onlyDirectory, seen.type != .directory, seen.type != .nothing else {
+        return absence(seen, provider)
+      }
+      return absenceOfDirectory(seen)
     case .present(let mustBeFile):
-      let file = ResourceAddress(host: host, kind: "file", name: path)
+      // A task for a path below it creates missing parent directories.
+      let parent = seen.type == .nothing ? facts.change(below: path, on: host) : nil
       return permissions(
-        of: seen, mustBeFile, facts.changing(file) == nil ? provider : file)
+        of: seen, mustBeFile, attributes, facts.changing(file) == nil ? parent ?? provider : file)
     }
   }
 
   // MARK: - Directories
 
   private func directory(
-    _ seen: FileState, _ contents: DirectoryContents?, writtenBy writer: ResourceAddress?
+    _ seen: FileState, _ contents: DirectoryContents?, _ attributes: FileAttributes,
+    writtenBy writer: ResourceAddress?
   ) -> ComparisonOutcome {
     guard seen.type == .directory || seen.type == .nothing else { return typeConflict(seen) }
     let isNew = seen.type == .nothing
@@ -153,14 +172,24 @@ package struct FileStateResource: TaskResource {
       PackageResources.directory_state_sh,
       [
         "path": path, "is_new": isNew, "owner": attributes.owner ?? "",
-        "group": attributes.group ?? "", "mode": attributes.mode(of: directory) ?? "",
-        "recurses": changesContents, "content_mode": attributes.permissions?.word ?? "",
+        "group": attributes.group ?? "", "mode": attributes.permissions?.word ?? "",
+        "recurses": changesContents,
       ])
     let title = isNew ? "create directory \(path)" : "set mode and owner of directory \(path)"
     return change(
       isNew ? .create : .update, fields: fields,
       reason: isNew ? "directory does not exist" : "mode or owner differs",
       step("make", title, on: host, [.run(titled: title, script)]))
+  }
+
+  /// Ansible's `recursive_set_attributes` also changes the targets of symlinks, which may be system files.
+  private func linkLeavesDirectory(to target: String) -> Diagnostic {
+    Diagnostic(
+      "a symlink in \(path) points to \(target), which has a different mode or owner",
+      reason: "Ansible would change it, but helix-infra changes nothing outside the directory",
+      remedy: "add follow: false to leave it unchanged, or follow: true to change it;"
+        + " Ansible then runs the play",
+      at: .resource(address))
   }
 
   // MARK: - Links, removal and permissions
@@ -201,8 +230,22 @@ package struct FileStateResource: TaskResource {
         run: "rm -rf --one-file-system --preserve-root=all \(shellQuoted(path))"))
   }
 
+  /// With a trailing slash, Ansible finds no file; for a symlink it empties the target directory and then fails.
+  private func absenceOfDirectory(_ seen: FileState) -> ComparisonOutcome {
+    guard seen.resolvesToDirectory else {
+      return .unchanged(reason: "path ends with a slash and is not a directory")
+    }
+    return .refused(
+      Diagnostic(
+        "\(path)/ is a symlink to a directory",
+        reason:
+          "because of the trailing slash, Ansible would delete the contents of that directory",
+        remedy: "set path to \(path) to remove only the symlink", at: .resource(address)))
+  }
+
   private func permissions(
-    of seen: FileState, _ mustBeFile: Bool, _ provider: ResourceAddress?
+    of seen: FileState, _ mustBeFile: Bool, _ attributes: FileAttributes,
+    _ provider: ResourceAddress?
   ) -> ComparisonOutcome {
     guard seen.type != .nothing || provider != nil else {
       return .refused(
@@ -224,7 +267,7 @@ package struct FileStateResource: TaskResource {
         ? "path will be created by \(provider?.onHost ?? "")" : "mode or owner differs",
       step(
         "set", "set mode and owner of \(path)", on: host,
-        run: attributes.commands(for: path).joined(separator: "\n")))
+        run: attributes.script(for: path)))
   }
 
   private func typeConflict(_ seen: FileState) -> ComparisonOutcome {
@@ -240,68 +283,5 @@ package struct FileStateResource: TaskResource {
   ) -> ComparisonOutcome {
     ConnectionGuard.change(
       of: path, ResourceChange(action, fields: fields, reason: reason, steps: [step]))
-  }
-}
-
-/// The contents of a directory tree by type, mode and owner; for `recurse`.
-struct DirectoryContents: Sendable {
-  /// The entries that share a type, mode and owner.
-  struct Group: Sendable {
-    /// The shared state, without content or link target.
-    var seen: FileState
-    var count: Int
-  }
-
-  let all: [Group]
-
-  static func fact(_ path: String) -> Fact<DirectoryContents> {
-    Fact(
-      "folder-contents:\(path)",
-      command: """
-        [ -d \(shellQuoted(path)) ] || exit 0
-        all=$(find -H \(shellQuoted(path)) -mindepth 1 -printf '%y %m %U %G %u %g\\n') || exit
-        printf '%s\\n' "$all" | sort | uniq -c
-        """,
-      parse: { answer throws(Diagnostic) in
-        guard answer.status == 0 else {
-          throw Diagnostic(
-            "cannot read the contents of \(path)",
-            reason: "find exited with status \(answer.status)")
-        }
-        return DirectoryContents(all: answer.lines.compactMap(Group.init))
-      },
-      summary: { contents in
-        contents.all.map { "\($0.count) \($0.seen.summary)" }.joined(separator: ", ")
-      })
-  }
-}
-
-extension DirectoryContents.Group {
-  fileprivate init?(_ line: Substring) {
-    let words = line.split(separator: " ").map(String.init)
-    guard words.count == 7, let count = Int(words[0]) else { return nil }
-    self.count = count
-    let type: FileState.FileType =
-      switch words[1] {
-      case "d": .directory
-      case "f": .file
-      case "l": .link
-      default: .other
-      }
-    seen = FileState(
-      type: type, mode: words[2].zeroPadded(to: 4),
-      owner: .init(name: words[5], number: words[3]),
-      group: .init(name: words[6], number: words[4]))
-  }
-}
-
-extension FileAttributes {
-  /// Counts the entries in a directory tree whose attributes differ from the requested ones.
-  ///
-  /// A symlink has an owner but no mode. Its target may be outside the tree, and is not changed.
-  func mismatched(in contents: DirectoryContents) -> Int {
-    contents.all.filter { group in
-      differences(from: group.seen).contains { group.seen.type != .link || $0.name != "mode" }
-    }.reduce(0) { $0 + $1.count }
   }
 }

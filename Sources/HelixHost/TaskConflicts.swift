@@ -30,6 +30,7 @@ struct TaskConflicts {
         calls.forEach { checkDirectories(above: path, $0) }
       }
     }
+    for host in Set(present.keys).union(removed.keys).sorted() { checkDestinations(on: host) }
     for (path, call) in permissions { checkPermissions(of: path, call) }
   }
 
@@ -90,6 +91,21 @@ extension TaskConflicts {
     for directory in directories(above: path) {
       guard let removal = removed[call.host]?[directory] else { continue }
       return refuse(call, removal, "one task removes \(directory), which contains \(path)")
+    }
+  }
+
+  /// Reports a copy into a directory in which other tasks manage paths, because it may be one of their files.
+  private mutating func checkDestinations(on host: HostName) {
+    let all = present[host] ?? [:]
+    let copies = all.compactMapValues { $0.first { $0.sourceName != nil } }
+    guard !copies.isEmpty else { return }
+    let parents = Set((Array(all.keys) + (removed[host] ?? [:]).keys).flatMap(directories(above:)))
+    for (path, call) in copies.sorted(by: { $0.key < $1.key }) where parents.contains(path) {
+      let diagnostic = Diagnostic(
+        "dest \"\(path)\" is a directory in which other tasks manage files",
+        remedy: "set dest to \(path)/", at: call.location
+      ).delegated()
+      if !found.contains(diagnostic) { found.append(diagnostic) }
     }
   }
 

@@ -140,6 +140,7 @@ struct TaskSettings {
       settings[entry.key] = JSONText.write(entry.value.value)
     }
     if let bytes = call.bytes { settings["content"] = Base64.encode(bytes) }
+    if let name = call.sourceName { settings["src"] = name }
     let modules = PackageResource.module.names + SysctlResource.module.names
     if settings["state"] == nil, modules.contains(call.module) {
       settings["state"] = "\"present\""

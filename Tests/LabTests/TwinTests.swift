@@ -80,7 +80,12 @@ extension OnRealMachines {
       .enabled(if: ansiblePlaybook != nil, "ansible is not in $HELIX_ORACLES/bin"),
       arguments: [1])
     func files(seed: UInt64) throws {
-      try folder.write(RandomFiles(seed: seed, count: 40).playbook, to: "random.yaml")
+      let random = RandomFiles(seed: seed, count: 40, root: "/srv/random")
+      try folder.write(random.playbook, to: "random.yaml")
+      for (path, text) in RandomFiles.sources { try folder.write(text, to: path) }
+      for host in [Self.theirs, Self.ours] {
+        try #require(try lab.inside(host, random.setup).status == 0)
+      }
       let first = try ansible("random.yaml", on: Self.theirs)
       try #require(first.status == 0, "\(first.all)")
       let applied = try helix("apply", "--auto-approve", "--limit", Self.ours, "random.yaml")

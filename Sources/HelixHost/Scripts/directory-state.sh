@@ -5,21 +5,21 @@ is_new=${is_new?}
 # Each of these is empty if the task does not set it.
 owner=${owner?}
 group=${group?}
-# Four octal digits.
+# An argument of chmod.
 mode=${mode?}
-# Whether the contents get the owner, the group and `content_mode`, an argument of chmod.
+# Whether the contents get the same attributes.
 recurses=${recurses?}
-content_mode=${content_mode?}
 
-# The mode comes last, because chown clears the set-ID bits. With fewer than five digits, chmod would keep them.
+# The mode comes last, because chown clears the set-ID bits.
 set_attributes() {
   [ -z "$owner" ] || chown "$owner" "$1" || return
   [ -z "$group" ] || chgrp "$group" "$1" || return
-  [ -z "$mode" ] || chmod "0$mode" "$1"
+  [ -z "$mode" ] || chmod "$mode" "$1"
 }
 
 if "$is_new"; then
-  if [ -z "$mode" ]; then umask 022; else umask 077; fi
+  # A symbolic mode applies to the mode that mkdir sets, including an inherited set-group-ID bit.
+  case $mode in 0*) umask 077 ;; *) umask 022 ;; esac
   # As with Ansible, missing parents get the same attributes.
   directory=$path
   set --
@@ -41,5 +41,5 @@ if "$recurses"; then
   # Files with the right owner are skipped: chown would still clear their set-ID bits and capabilities.
   [ -z "$owner" ] || find -H "$path" -mindepth 1 ! -user "$owner" -exec chown -h "$owner" {} +
   [ -z "$group" ] || find -H "$path" -mindepth 1 ! -group "$group" -exec chgrp -h "$group" {} +
-  [ -z "$content_mode" ] || find -H "$path" -mindepth 1 ! -type l -exec chmod "$content_mode" {} +
+  [ -z "$mode" ] || find -H "$path" -mindepth 1 ! -type l -exec chmod "$mode" {} +
 fi

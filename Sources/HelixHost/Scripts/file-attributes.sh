@@ -1,7 +1,8 @@
 # `helix_attributes PATH FOLLOWS` prints `sort`, `mode`, `owner`, `uid`, `group`, `gid` and `size` of a path.
 #
 # If FOLLOWS is true, it describes the target of a link, unless that is missing. Otherwise the link's target
-# follows an empty line, so that it cannot be mistaken for an attribute.
+# follows an empty line, so that it cannot be mistaken for an attribute. A link to a directory also has the line
+# `target directory`.
 #
 # It exits the shell unless the path is a regular file, whose size it leaves in `$helix_size`.
 helix_attributes() {
@@ -23,6 +24,7 @@ size %s' "$helix_path")
   echo "$helix_stat"
   # shellcheck disable=SC2034  # The caller reads it.
   helix_size=${helix_stat##* }
+  if [ "$sort" = link ] && [ -d "$helix_path" ]; then echo target directory; fi
   if [ "$sort" = link ]; then echo; readlink "$helix_path"; fi
   [ "$sort" = file ] || exit 0
 }

@@ -43,7 +43,7 @@ struct CallParser {
         continue
       }
       taken[parameter.name] = entry
-      guard entry.value.value != .null else { continue }
+      guard !Coercion(parameter, of: self.entry.key).isOmitted(entry.value) else { continue }
       if let argument = argument(entry, parameter) {
         arguments.append(argument)
       } else {
@@ -168,10 +168,15 @@ struct CallParser {
           remedy: "add one of them", at: entry.keyLocation))
       return false
     case (let content?, let source?):
+      // Ansible accepts both arguments if one of them is null or evaluates to omit.
+      let mayOmitOne = [content.value, source.value].contains {
+        $0.value == .null || $0.text.map(TemplatedNode.mayBeTemplate) == true
+      }
       problems.add(
         Diagnostic(
           "\"\(Self.contentName)\" and \"\(file)\" are mutually exclusive",
-          remedy: "remove one of them", at: max(content.keyLocation, source.keyLocation)))
+          remedy: "remove one of them", at: max(content.keyLocation, source.keyLocation)
+        ).delegated(mayOmitOne ? .always : .never))
       return false
     default: return true
     }

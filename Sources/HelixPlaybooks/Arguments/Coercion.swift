@@ -13,9 +13,18 @@ struct Coercion {
     self.module = module
   }
 
+  /// Whether Ansible treats the value like a missing argument.
+  ///
+  /// An empty mode is a symbolic mode without operations. The copy action takes a null `force` as false.
+  func isOmitted(_ node: YAMLNode) -> Bool {
+    node.value == .null && parameter.name != "force" || node.text == TaskScope.omitPlaceholder
+      || parameter.type == .mode && node.text == ""
+  }
+
   /// The value; nil when it stands for leaving the argument out.
   func coerced(_ node: YAMLNode) throws(Diagnostic) -> YAMLNode? {
-    guard node.value != .null, node.text != TaskScope.omitPlaceholder else { return nil }
+    guard !isOmitted(node) else { return nil }
+    try Self.rejectNestedOmit(in: node.value, at: node.location)
     if let name = node.value.secrets.first {
       guard parameter.mayHoldSecrets else { throw mayNotHold(name, at: node.location) }
       if case .sensitive = node.value { return node }
@@ -37,13 +46,20 @@ struct Coercion {
 
   private func value(of node: YAMLNode) throws(Diagnostic) -> Value {
     switch parameter.type {
-    case .text, .path, .sourceFile: return .text(try text(of: node))
+    case .text, .sourceFile: return .text(try text(of: node))
+    case .path: return .text(try path(of: node))
+    case .textOrBool:
+      if case .bool = node.value { return node.value }
+      return .text(try text(of: node))
     case .textOrJSON:
       let isText = node.mapping == nil && node.list == nil
       guard !isText, let json = node.value.json else { return .text(try text(of: node)) }
       return json
     case .bool:
-      guard let flag = Self.boolean(node.value) else { throw wrong(node, wanted: "true or false") }
+      guard let flag = Self.boolean(node.value) else {
+        let error = wrong(node, wanted: "true or false")
+        throw node.value == .null ? error.delegated() : error
+      }
       return .bool(flag)
     case .integer: return .integer(try wholeNumber(of: node))
     case .mode: return .text(try FileMode.text(of: node, named: parameter.name))
@@ -81,11 +97,29 @@ struct Coercion {
     }
   }
 
+  /// Ansible expands `$NAME` and `${NAME}` in paths (`check_type_path` in module_utils/common/validation.py).
+  private func path(of node: YAMLNode) throws(Diagnostic) -> String {
+    let path = try text(of: node)
+    let scalars = path.unicodeScalars
+    let hasVariable = zip(scalars, scalars.dropFirst()).contains {
+      $0 == "$" && isPlain(String($1), and: "_{")
+    }
+    guard hasVariable else { return path }
+    throw Diagnostic(
+      "the path \"\(path)\" contains an environment variable",
+      reason: "Ansible replaces it with its value on the host",
+      remedy: "write the path without the variable", at: node.location
+    ).delegated()
+  }
+
   private func wholeNumber(of node: YAMLNode) throws(Diagnostic) -> Int {
     switch node.value {
     case .integer(let number): return number
+    case .number(let number):
+      if let number = Int(exactly: number) { return number }
     case .text(let text):
-      if let number = Int(text) { return number }
+      let text = text.trimmingBlanks
+      if let number = Int(text.hasSuffix(".0") ? String(text.dropLast(2)) : text) { return number }
     default: break
     }
     throw wrong(node, wanted: "an integer")
@@ -93,7 +127,13 @@ struct Coercion {
 
   private func list(of node: YAMLNode) throws(Diagnostic) -> [YAMLNode] {
     switch node.value {
-    case .list(let nodes): return nodes
+    case .list(let nodes):
+      return try nodes.map { element throws(Diagnostic) in
+        guard element.list == nil, element.mapping == nil, element.value != .null else {
+          throw wrong(element, wanted: "a list of strings").delegated()
+        }
+        return YAMLNode(.text(try text(of: element)), at: element.location)
+      }
     case .text(let text):
       return Self.separated(text).map { YAMLNode(.text($0), at: node.location) }
     case .integer, .number:
@@ -123,14 +163,36 @@ struct Coercion {
 }
 
 extension Coercion {
+  /// Delegates a value that contains `omit`; Ansible removes such elements from lists and mappings.
+  static func rejectNestedOmit(in value: Value, at place: SourceLocation) throws(Diagnostic) {
+    guard containsOmit(value) else { return }
+    throw Diagnostic(
+      "omit is supported only as the whole value of an argument",
+      remedy: "remove omit from this value", at: place
+    ).delegated()
+  }
+
+  private static func containsOmit(_ value: Value) -> Bool {
+    switch value {
+    case .text(let text): text.utf8.contains(0) && text.contains(TaskScope.omitPlaceholder)
+    case .sensitive(let text):
+      text.parts.contains {
+        if case .literal(let part) = $0 { containsOmit(.text(part)) } else { false }
+      }
+    case .list(let nodes): nodes.contains { containsOmit($0.value) }
+    case .mapping(let mapping): mapping.entries.contains { containsOmit($0.value.value) }
+    case .null, .bool, .integer, .number: false
+    }
+  }
+
   /// Ansible's words for true and false.
   static func boolean(_ value: Value) -> Bool? {
     switch value {
     case .bool(let flag): flag
-    case .integer(1): true
-    case .integer(0): false
+    case .integer(1), .number(1): true
+    case .integer(0), .number(0): false
     case .text(let text):
-      switch text.lowercased() {
+      switch text.trimmingBlanks.lowercased() {
       case "yes", "on", "1", "true", "t", "y": true
       case "no", "off", "0", "false", "f", "n": false
       default: nil
@@ -151,13 +213,13 @@ enum FileMode {
   static func text(of node: YAMLNode, named name: String) throws(Diagnostic) -> String {
     switch node.value {
     case .text(let text):
-      if let octal = octal(text) { return octal }
+      if let octal = octal(text.trimmingBlanks) { return octal }
       if isSymbolic(text) { return text }
     case .integer(let number):
-      if let written = node.written {
+      if let written = node.written, let octal = octal(written) {
         // YAML reads 0644 as octal; 644 it reads as a decimal number, which is another mode.
-        if written.hasPrefix("0"), let octal = octal(written) { return octal }
-        if octal(written) != nil { throw decimal(written, at: node.location) }
+        guard written.hasPrefix("0") else { throw decimal(written, at: node.location) }
+        return octal
       } else if isMisread(number) {
         throw decimal(String(number), at: node.location)
       } else if (0...0o7777).contains(number), let octal = octal(String(number, radix: 8)) {

@@ -31,8 +31,10 @@ struct CopySource {
     var shared = task
     shared.arguments = Mapping(arguments.entries.filter { $0.key != "directory_mode" })
     if isFolder || destination.hasSuffix("/") {
-      // Folders on the way are the task's own, as with Ansible.
-      shared.arguments.set("directory_mode", mode?.value ?? .text("0755"), at: place)
+      // As with Ansible, missing parents get the task's owner. The default mode is the one that mkdir sets.
+      shared.arguments.set("directory_mode", mode?.value ?? .text("u+rwx"), at: place)
+    } else {
+      shared.sourceName = items.first?.name
     }
     return items.map { item in
       var call = shared

@@ -89,8 +89,9 @@ struct ModuleCall {
       if node.value.holdsSecret {
         _ = try Coercion(argument.parameter, of: writtenName).coerced(node)
       }
-      guard let path = node.text, path != TaskScope.omitPlaceholder else { return nil }
+      guard node.value != .null, node.text != TaskScope.omitPlaceholder else { return nil }
       let place = node.location
+      let path = node.value.templateText
       guard rendered else {
         return (try sources.copied(path, beside: folder, at: place), place)
       }
@@ -112,6 +113,9 @@ struct ModuleCall {
     of template: Template, in scope: TaskScope, _ renderer: Renderer, at place: SourceLocation
   ) throws(Diagnostic) -> YAMLNode {
     let result = try renderer.render(template, in: scope.forFiles)
+    try Coercion.rejectNestedOmit(in: result.value, at: place)
+    // Ansible writes an empty file for a template whose only result is none.
+    if result.value == .null { return YAMLNode(.text(""), at: place) }
     if case .sensitive = result.value { return YAMLNode(result.value, at: place) }
     guard let text = result.value.written else {
       throw Diagnostic(

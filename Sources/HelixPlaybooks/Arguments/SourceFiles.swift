@@ -44,12 +44,21 @@ final class SourceFiles {
   func copied(
     _ path: String, beside folder: String, at place: SourceLocation
   ) throws(Diagnostic) -> CopySource {
+    guard !path.isEmpty else {
+      throw Diagnostic("\"src\" must not be empty", remedy: "set a value", at: place)
+    }
     do throws(Diagnostic) {
       for candidate in candidates(path, in: "files", beside: folder) {
         if try isFolder(candidate) {
           // As with rsync: a slash at the end means what is in the folder, without it.
           let name = path.hasSuffix("/") ? "" : "\(FilePath.name(of: candidate))/"
-          return CopySource(items: try contents(of: candidate, as: name, at: place), isFolder: true)
+          do throws(Diagnostic) {
+            return CopySource(
+              items: try contents(of: candidate, as: name, at: place), isFolder: true)
+          } catch {
+            // Ansible copies dangling and circular symlinks as symlinks.
+            throw error.delegated()
+          }
         }
         guard let content = try content(of: candidate, at: place) else { continue }
         return CopySource(
@@ -71,7 +80,8 @@ final class SourceFiles {
         remedy: "remove that link; at most \(Self.maxDepth) directory levels are copied")
     }
     var items: [CopySource.Item] = []
-    if !name.isEmpty { items.append(.init(name: String(name.dropLast()), content: .folder)) }
+    // Ansible creates the top directory only as a parent, and leaves an existing one unchanged (`_walk_dirs`).
+    if depth > 0 { items.append(.init(name: String(name.dropLast()), content: .folder)) }
     for entry in try reader.names(in: folder) ?? [] {
       let path = FilePath.joined(folder, entry)
       if try isFolder(path) {
@@ -107,7 +117,10 @@ final class SourceFiles {
   ) throws(Diagnostics) -> Template {
     let file: (path: String, text: String)
     do { file = try found(path, in: "templates", beside: folder, at: place) } catch {
-      throw Diagnostics(error)
+      // Ansible also renders templates that are not valid UTF-8.
+      let isReadable = candidates(path, in: "templates", beside: folder)
+        .contains { (try? reader.bytes(of: $0)) != nil }
+      throw Diagnostics(isReadable ? error.delegated() : error)
     }
     if let template = templates[ExactText(file.path)] { return template }
     guard !VaultedValues.isEncrypted(file.text) else {

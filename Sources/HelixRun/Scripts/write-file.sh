@@ -16,6 +16,8 @@ umask 077
 path=$1 mode=$2 owner=$3 group=$4 size=$5 kept=$7 check=$8 directory_mode=$9
 directory=${path%/*}
 part=$directory/.${path##*/}.helix-$6
+# As with Ansible, the validated file has the extension of the destination, from which some programs take the format.
+[ -z "$check" ] || case ${path##*/} in ?*.*) part=$part.${path##*.} ;; esac
 if [ -d "$path" ]; then echo "$path is a directory" >&2; exit 1; fi
 set --
 missing=$directory
@@ -25,7 +27,10 @@ while [ -n "$missing" ] && [ ! -d "$missing/" ]; do
 done
 if [ $# -gt 0 ]; then
   (umask 022; mkdir -p "$directory")
-  if [ -n "$directory_mode" ]; then chown "$owner:$group" "$@"; chmod "$directory_mode" "$@"; fi
+  if [ -n "$directory_mode" ]; then
+    case " $kept " in *" group "*) chown "$owner" "$@" ;; *) chown "$owner:$group" "$@" ;; esac
+    chmod "$directory_mode" "$@"
+  fi
 fi
 rm -f "$directory/.${path##*/}.helix-"*
 trap 'rm -f "$part"' EXIT

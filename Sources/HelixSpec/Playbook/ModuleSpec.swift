@@ -4,6 +4,8 @@ package struct ModuleSpec: Sendable, Hashable {
     case text
     /// Text, or a list or mapping that is written as JSON.
     case textOrJSON
+    /// Text, or a Boolean that the module converts itself.
+    case textOrBool
     /// A path on the host.
     case path
     case bool

@@ -106,6 +106,8 @@ package struct TaskCall: Sendable {
   package var arguments: Mapping
   /// The contents of the file to copy, if they are not text.
   package var bytes: [UInt8]?
+  /// The name of the source file, which is appended to `dest` if that is a directory on the host.
+  package var sourceName: String?
   package var host: HostName
   package var title: String
   /// The user that Ansible would run the task as.

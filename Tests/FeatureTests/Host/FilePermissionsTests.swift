@@ -47,6 +47,28 @@ struct FilePermissionsTests {
     }
   }
 
+  @Test("chmod gives the planned mode, whatever the umask is")
+  func chmod() throws {
+    var random = SeededGenerator(seed: 1_908)
+    let folder = try ScratchFolder()
+    var script = "cd \(folder.path); umask 077; mkdir d; touch f\n"
+    var cases: [(mode: String, description: String)] = []
+    while cases.count < 300 {
+      let text = Self.word(&random)
+      guard let permissions = FilePermissions(text), !permissions.mixesCopies else { continue }
+      let mode = String(Int.random(in: 0...0o7777, using: &random), radix: 8)
+      let name = Bool.random(using: &random) ? "d" : "f"
+      script +=
+        "chmod 0000\(mode) \(name); chmod \(permissions.word) \(name); stat -c %04a \(name)\n"
+      cases.append(
+        (permissions.applied(to: mode, isDirectory: name == "d"), "\(name) \(mode) \(text)"))
+    }
+    let result = try run(script: script + "chmod 700 d\n")
+    let modes = result.output.split(separator: "\n").map(String.init)
+    try #require(modes.count == cases.count, "\(result.all)")
+    for (mode, one) in zip(modes, cases) { #expect(mode == one.mode, "\(one.description)") }
+  }
+
   private static func word(_ random: inout SeededGenerator) -> String {
     (0..<Int.random(in: 1...3, using: &random)).map { _ in
       let users = ["", "a", "u", "g", "o", "ug", "go", "ugo"].randomElement(using: &random) ?? ""

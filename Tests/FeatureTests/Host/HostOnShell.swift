@@ -28,6 +28,14 @@ struct HostOnShell {
       resource, observation, fingerprints: KeyedDigests(secrets: Secrets(values: secrets)))
   }
 
+  /// Plans a desired state against this machine.
+  func plan(_ desired: DesiredState) async throws -> Plan {
+    let observer = Observer(shells: shells, key: KeyedDigests.key, events: told)
+    return try Planner.plan(
+      desired, observation: try await observer.observe(desired.requiredFacts),
+      fingerprints: KeyedDigests(secrets: Secrets(values: secrets)))
+  }
+
   /// What one task asks, and what this machine answers.
   func observed(
     _ module: String, _ arguments: [String: Value]

@@ -1,0 +1,87 @@
+import HelixModel
+import HelixPlan
+
+/// The contents of a directory tree by type, mode and owner; for `recurse`.
+struct DirectoryContents: Sendable {
+  /// The entries that share a type, mode and owner.
+  struct Group: Sendable {
+    /// The shared state, without content or link target.
+    var seen: FileState
+    var count: Int
+  }
+
+  let all: [Group]
+  /// The targets of symlinks that are outside the tree, by path.
+  let targets: [(path: String, seen: FileState)]
+
+  var states: [FileState] { all.map(\.seen) + targets.map(\.seen) }
+
+  static func fact(_ path: String) -> Fact<DirectoryContents> {
+    Fact(
+      "folder-contents:\(path)",
+      command: renderScript(PackageResources.directory_contents_sh, ["path": path]),
+      parse: { answer throws(Diagnostic) in
+        guard answer.status == 0 else {
+          throw Diagnostic(
+            "cannot read the contents of \(path)",
+            reason: "find exited with status \(answer.status)")
+        }
+        return DirectoryContents(
+          all: answer.lines.compactMap(Group.init),
+          targets: FactLines(answer.output).all("target").compactMap(target))
+      },
+      summary: { contents in
+        contents.all.map { "\($0.count) \($0.seen.summary)" }.joined(separator: ", ")
+      })
+  }
+
+  private static func target(_ line: String) -> (path: String, seen: FileState)? {
+    guard let start = line.firstIndex(of: "/"), let seen = state(words(of: line[..<start])) else {
+      return nil
+    }
+    return (String(line[start...]), seen)
+  }
+
+  /// Parses a type, a mode, two IDs and two names; the IDs replace names that are missing or contain spaces.
+  fileprivate static func state(_ words: [String]) -> FileState? {
+    guard words.count >= 4 else { return nil }
+    let type: FileState.FileType =
+      switch words[0] {
+      case "d": .directory
+      case "f": .file
+      case "l": .link
+      default: .other
+      }
+    let names = words.count == 6 ? 4 : 2
+    return FileState(
+      type: type, mode: words[1].zeroPadded(to: 4),
+      owner: .init(name: words[names], number: words[2]),
+      group: .init(name: words[names + 1], number: words[3]))
+  }
+}
+
+extension DirectoryContents.Group {
+  fileprivate init?(_ line: Substring) {
+    let words = line.split(separator: " ").map(String.init)
+    guard let count = words.first.flatMap({ Int($0) }),
+      let seen = DirectoryContents.state(Array(words.dropFirst()))
+    else { return nil }
+    self.init(seen: seen, count: count)
+  }
+}
+
+extension FileAttributes {
+  /// Counts the entries in a directory tree whose attributes differ from the requested ones.
+  ///
+  /// A symlink has an owner but no mode.
+  func mismatched(in contents: DirectoryContents) -> Int {
+    contents.all.filter { group in
+      differences(from: group.seen).contains { group.seen.type != .link || $0.name != "mode" }
+    }.reduce(0) { $0 + $1.count }
+  }
+
+  /// Returns the first symlink target outside the tree whose attributes differ from the requested ones.
+  func mismatchedTarget(in contents: DirectoryContents) -> String? {
+    contents.targets.first { !differences(from: $0.seen).isEmpty }?.path
+  }
+}

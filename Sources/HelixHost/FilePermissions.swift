@@ -1,0 +1,158 @@
+import HelixModel
+
+/// A requested file mode: octal, or symbolic and relative to the existing mode.
+package struct FilePermissions: Sendable {
+  private enum Form {
+    case octal(Int)
+    /// The comma-separated clauses of chmod(1).
+    case symbolic([Clause])
+  }
+
+  /// A clause such as `ug+rX`: the user classes and the operations on them.
+  private struct Clause {
+    var users: [Unicode.Scalar]
+    /// Whether the clause names no user class, so that the umask applies.
+    var isMasked: Bool
+    var operations: [(sign: Unicode.Scalar, permissions: [Unicode.Scalar])]
+  }
+
+  private static let umask = 0o022
+
+  private let form: Form
+
+  /// The argument with which chmod(1) gives the same result as Ansible.
+  ///
+  /// chmod keeps the set-ID bits of directories unless they are cleared explicitly, or the mode has five digits.
+  var word: String {
+    switch form {
+    case .octal(let bits): "0" + Self.digits(bits)
+    case .symbolic(let clauses): clauses.flatMap(Self.words).joined(separator: ",")
+    }
+  }
+
+  /// The argument for chmod(1) if the mode is symbolic; nil if it is octal.
+  var symbols: String? { if case .symbolic = form { word } else { nil } }
+
+  /// Parses an octal or symbolic mode; returns nil for anything else.
+  init?(_ text: String) {
+    if !text.isEmpty, text.utf8.allSatisfy({ (0x30...0x37).contains($0) }) {
+      guard let bits = Int(text, radix: 8), text.utf8.count <= 5, bits <= 0o7777 else { return nil }
+      form = .octal(bits)
+      return
+    }
+    var clauses: [Clause] = []
+    for part in text.split(separator: ",", omittingEmptySubsequences: false) {
+      guard let clause = Self.clause(part) else { return nil }
+      clauses.append(clause)
+    }
+    form = .symbolic(clauses)
+  }
+
+  /// Whether an operation combines `u`, `g` or `o` with other letters, which chmod(1) rejects.
+  var mixesCopies: Bool {
+    guard case .symbolic(let clauses) = form else { return false }
+    return clauses.flatMap(\.operations).contains { operation in
+      operation.permissions.count > 1
+        && operation.permissions.contains(where: Self.allUsers.contains)
+    }
+  }
+
+  /// Whether applying the mode twice gives the same result as applying it once, unlike `u=g,g=o`.
+  var isIdempotent: Bool {
+    guard case .symbolic = form else { return true }
+    // Reading, writing and executing do not affect each other, so each class needs only "all" and "none".
+    let modes = ["000", "007", "070", "077", "700", "707", "770", "777"]
+    return modes.allSatisfy { mode in
+      [false, true].allSatisfy { isDirectory in
+        let once = applied(to: mode, isDirectory: isDirectory)
+        return applied(to: once, isDirectory: isDirectory) == once
+      }
+    }
+  }
+
+  /// Returns one chmod clause per operation and class, because Ansible evaluates `X` and copies in that order.
+  private static func words(of clause: Clause) -> [String] {
+    clause.operations.flatMap { sign, permissions in
+      clause.users.map { user in
+        let masked = clause.isMasked ? umask >> shift(of: user) : 0
+        let bits: [Unicode.Scalar: Int] = ["r": 0o4, "w": 0o2, "x": 0o1]
+        let letters = permissions.filter { masked & bits[$0, default: 0] == 0 }
+        let word = "\(user)\(sign)\(String(String.UnicodeScalarView(letters)))"
+        return sign == "=" && user != "o" ? "\(user)-s,\(word)" : word
+      }
+    }
+  }
+
+  private static func shift(of user: Unicode.Scalar) -> Int {
+    user == "u" ? 6 : user == "g" ? 3 : 0
+  }
+
+  private static let allUsers: [Unicode.Scalar] = ["u", "g", "o"]
+  private static let signs: [Unicode.Scalar] = ["+", "-", "="]
+
+  private static func users(of clause: Substring) -> [Unicode.Scalar] {
+    Array(clause.unicodeScalars.prefix { !signs.contains($0) })
+  }
+
+  private static func clause(_ text: Substring) -> Clause? {
+    let users = users(of: text)
+    guard users == ["a"] || users.allSatisfy({ Self.allUsers.contains($0) }) else { return nil }
+    var clause = Clause(
+      users: users.isEmpty || users == ["a"] ? Self.allUsers : users,
+      isMasked: users.isEmpty, operations: [])
+    for sign in text.unicodeScalars.dropFirst(users.count) {
+      if Self.signs.contains(sign) {
+        clause.operations.append((sign, []))
+      } else {
+        guard "rwxXstugo".unicodeScalars.contains(sign) else { return nil }
+        clause.operations[clause.operations.count - 1].permissions.append(sign)
+      }
+    }
+    return clause.operations.isEmpty ? nil : clause
+  }
+
+  /// Returns the resulting mode as four octal digits; `mode` is nil for a new file or directory.
+  func applied(to mode: String?, isDirectory: Bool) -> String {
+    switch form {
+    case .octal(let bits): return Self.digits(bits)
+    case .symbolic(let clauses):
+      var bits = mode.flatMap { Int($0, radix: 8) } ?? (isDirectory ? 0o755 : 0o644)
+      for clause in clauses { bits = Self.applying(clause, to: bits, isDirectory: isDirectory) }
+      return Self.digits(bits)
+    }
+  }
+
+  private static func digits(_ bits: Int) -> String { String(bits, radix: 8).zeroPadded(to: 4) }
+
+  private static func applying(_ clause: Clause, to mode: Int, isDirectory: Bool) -> Int {
+    var mode = mode
+    for (sign, permissions) in clause.operations {
+      for user in clause.users {
+        let shift = Self.shift(of: user)
+        let allowed = clause.isMasked ? ~umask : ~0
+        // Set-user-ID, set-group-ID, or the sticky bit, which chmod assigns to the class "others".
+        let special = user == "u" ? 0o4000 : user == "g" ? 0o2000 : 0o1000
+        var change = 0
+        for permission in permissions {
+          switch permission {
+          case "r": change |= (0o4 << shift) & allowed
+          case "w": change |= (0o2 << shift) & allowed
+          case "x": change |= (0o1 << shift) & allowed
+          case "X": change |= isDirectory || mode & 0o111 != 0 ? 0o1 << shift : 0
+          case "s": change |= user == "o" ? 0 : special
+          case "t": change |= user == "o" ? special : 0
+          case "u": change |= ((mode >> 6) & 0o7) << shift
+          case "g": change |= ((mode >> 3) & 0o7) << shift
+          default: change |= (mode & 0o7) << shift
+          }
+        }
+        switch sign {
+        case "+": mode |= change
+        case "-": mode &= ~change
+        default: mode = (mode & ~((0o7 << shift) | special)) | change
+        }
+      }
+    }
+    return mode
+  }
+}
