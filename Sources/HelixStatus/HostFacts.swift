@@ -71,7 +71,7 @@ package struct HostFacts: Hashable, Sendable, Encodable {
   package struct Clock: Hashable, Sendable, Encodable {
     /// The host's time, in seconds since 1970.
     package var time: Int
-    /// The seconds by which the clock is ahead of the local one, including a second or two of request latency.
+    /// The seconds by which the clock is ahead of the local one; the duration of the request does not count.
     package var offset: Int?
   }
 
@@ -153,7 +153,7 @@ extension HostFacts {
       addresses: machine.addresses, interfaces: system.network.addresses,
       defaultRoutes: system.network.defaultRoutes)
     uptime = system.uptime
-    self.clock = Clock(time: clock.host, offset: clock.local == nil ? nil : clock.offset)
+    self.clock = Clock(time: clock.host, offset: clock.local == nil ? nil : clock.offset())
     timezone = system.timezone
     systemd = system.systemdVersion.map { Systemd(version: $0, state: system.systemdState) }
     login = system.login

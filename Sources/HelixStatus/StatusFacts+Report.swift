@@ -6,9 +6,10 @@ extension StatusFacts {
   /// Returns the report of the facts, before any health check runs.
   func report(now: Int) -> StatusReport {
     let agents = cluster.agents.filter { query.shown.contains($0.host) }
+    let reference = Self.commonOffset((cluster.servers + agents).compactMap(clock(of:)))
     let declared =
-      cluster.servers.map { node($0, .server, now: now) }
-      + agents.map { node($0, .agent, now: now) }
+      cluster.servers.map { node($0, .server, now: now, clockReference: reference) }
+      + agents.map { node($0, .agent, now: now, clockReference: reference) }
     let members = cluster.servers + cluster.agents
     let names = Set(members.map(\.nodeName))
     let undeclared = liveNodes.keys.filter { !names.contains($0) }.sorted()
@@ -17,16 +18,22 @@ extension StatusFacts {
       cluster: cluster.name, status: status, release: "\(cluster.version.value)",
       datastore: datastore, etcd: etcd, endpoint: endpoint,
       nodes: declared + (showsAllHosts ? undeclared.map(undeclaredNode) : []),
-      upgradePlans: plans, clockReference: Self.commonOffset(declared.compactMap(\.clockOffset)),
+      upgradePlans: plans, clockReference: reference,
       pods: clusterMessages?.pods.map { StatusReport.Pods(notReady: $0.count, first: $0.pods) })
   }
 
   // If most hosts agree on an offset, the local clock is the one that is wrong.
-  private static func commonOffset(_ offsets: [Int]) -> Int? {
-    guard offsets.count >= 3 else { return nil }
-    let median = offsets.sorted()[offsets.count / 2]
-    let agreeing = offsets.count { abs($0 - median) <= StatusReport.clockWarning }
-    return abs(median) > StatusReport.clockWarning && agreeing * 2 > offsets.count ? median : nil
+  private static func commonOffset(_ clocks: [ClockReading]) -> Int? {
+    guard clocks.count >= 3, let median = ClockReading.medianOffset(of: clocks) else { return nil }
+    let agreeing = clocks.count {
+      abs($0.offset(closestTo: median) - median) <= StatusReport.clockWarning
+    }
+    return abs(median) > StatusReport.clockWarning && agreeing * 2 > clocks.count ? median : nil
+  }
+
+  /// Returns the host's clock, if it can be compared with the local one.
+  private func clock(of member: K3sCluster.Member) -> ClockReading? {
+    hosts[member.host]?.clock.flatMap { $0.local == nil ? nil : $0 }
   }
 
   /// The nodes, as a running server lists them.
@@ -88,7 +95,7 @@ extension StatusFacts {
 
 extension StatusFacts {
   private func node(
-    _ member: K3sCluster.Member, _ role: K3sNodeRole, now: Int
+    _ member: K3sCluster.Member, _ role: K3sNodeRole, now: Int, clockReference: Int?
   ) -> StatusReport.Node {
     var node = StatusReport.Node(
       name: member.nodeName, role: role == .server ? .server : .agent, declared: true,
@@ -98,7 +105,7 @@ extension StatusFacts {
     node.installed = reading.binary?.version?.description
     node.service = service(reading, role)
     node.etcd = etcdMember(reading)
-    if let clock = reading.clock, clock.local != nil { node.clockOffset = clock.offset }
+    node.clockOffset = clock(of: member)?.offset(closestTo: clockReference ?? 0)
     node.certificate = reading.certificates?.first.map { first in
       // Round down, so that a certificate that expired an hour ago counts as expired.
       let days = Int((Double(first.ends - now) / 86_400).rounded(.down))

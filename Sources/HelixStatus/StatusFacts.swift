@@ -168,7 +168,6 @@ package struct StatusQuery: Sendable {
     return requiredFacts
   }
 
-  // The clock is read first, because the duration of an earlier command would appear as an offset.
   private static let ofEveryHost = [
     ClockReading.fact.request, K3sHostState.requestWithoutUpgrades, InstalledBinary.fact.request,
     HostVitals.fact.request, CertificateExpiries.fact.request, MachineFacts.fact.request,

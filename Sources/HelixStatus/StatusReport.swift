@@ -48,7 +48,7 @@ package struct StatusReport: Sendable, Hashable {
 
   /// The fsync latency in milliseconds that etcd recommends as the limit for the 99th percentile.
   package static let fsyncWarningMilliseconds = 10.0
-  /// The clock offset in seconds above which a warning is reported; it allows for request latency.
+  /// The clock offset in seconds above which a warning is reported; it allows for rounding to seconds.
   package static let clockWarning = 2
   /// The clock offset in seconds above which k3s rejects certificates as not yet valid.
   package static let clockTolerance = ClockReading.tolerance

@@ -138,37 +138,6 @@ package struct InstalledBinary: Sendable, Hashable {
   }
 }
 
-/// A host's clock and, if known, the local clock when the query was sent, both in seconds since 1970.
-package struct ClockReading: Sendable, Hashable {
-  package var host: Int
-  package var local: Int?
-
-  /// The clock skew, in seconds, that k3s tolerates before certificates appear not yet valid.
-  package static let tolerance = 30
-
-  package static let fact = Fact<ClockReading>(
-    "k3s-clock", command: #"printf '%s %s\n' "$(date +%s)" "${\#(FactPrelude.nowVariable):-}""#,
-    parse: parse, summary: \.summary)
-
-  /// The offset from the local clock, which makes hosts that were queried at different times comparable.
-  package var offset: Int { host - (local ?? 0) }
-
-  @Sendable
-  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> ClockReading {
-    let numbers = words(of: answer.output.split(separator: "\n").first ?? "").map { Int($0) }
-    guard let first = numbers.first, let host = first else {
-      throw Diagnostic("cannot read the host's clock", reason: "date +%s printed no number")
-    }
-    return ClockReading(host: host, local: numbers.count > 1 ? numbers[1] : nil)
-  }
-
-  // Omits the time itself, which differs on every read.
-  private var summary: String {
-    guard local != nil else { return "skew unknown" }
-    return abs(offset) <= Self.tolerance ? "in sync" : "off by more than \(Self.tolerance) s"
-  }
-}
-
 /// A port that something other than k3s listens on.
 struct TakenPort: Sendable, Hashable {
   var port: Int

@@ -120,7 +120,7 @@ extension K3sPreflight {
   private func skew(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clock = try facts.read(ClockReading.fact, on: node.host)
     guard let median = try ClusterPeers.read(node.cluster, &facts).medianClock else { return nil }
-    let apart = clock.offset - median
+    let apart = clock.offset(closestTo: median) - median
     guard abs(apart) > ClockReading.tolerance else { return nil }
     return refusal(
       "the clock of \(node.host) is \(abs(apart)) s \(apart > 0 ? "ahead" : "behind")",
@@ -220,7 +220,7 @@ struct ClusterPeers: Sendable {
   }
 
   private init(_ cluster: K3sCluster, _ observation: Observation) {
-    var offsets: [Int] = []
+    var clocks: [ClockReading] = []
     for host in cluster.members.map(\.host) {
       if let machine = observation.value(of: MachineFacts.fact, on: host),
         !machine.machineID.isEmpty
@@ -228,11 +228,10 @@ struct ClusterPeers: Sendable {
         byMachineID[machine.machineID, default: []].append(host)
       }
       if let clock = observation.value(of: ClockReading.fact, on: host) {
-        offsets.append(clock.offset)
+        clocks.append(clock)
       }
     }
-    offsets.sort()
-    medianClock = offsets.isEmpty ? nil : offsets[offsets.count / 2]
+    medianClock = ClockReading.medianOffset(of: clocks)
   }
 }
 

@@ -127,8 +127,9 @@ extension UsedFact: Comparable {
 package enum FactPrelude {
   /// The shell variable that holds the fingerprint key; never exported.
   package static let keyVariable = "HELIX_KEY"
-  /// The shell variable that holds the asker's clock in seconds since 1970, so that hosts asked at
-  /// different times can be compared; empty when it is not known.
+  /// The shell variable that holds the local time at which the query was sent, in seconds since 1970; empty if unknown.
+  ///
+  /// The answer of a fact that uses it gets one more line: the local time at which the answer was received.
   package static let nowVariable = "HELIX_NOW"
 
   /// `helix_fingerprint` reads a value on standard input and prints its keyed fingerprint, by the

@@ -93,8 +93,13 @@ extension Observer {
         "sh -s", input: .secret(script.text(key: key, now: clock.wallTime / 1000)),
         become: shells.become(on: host, as: user), effect: .query,
         timeout: host == .ansible ? Self.checkTimeout : timeout))
+    let received = clock.wallTime / 1000
     do throws(Diagnostic) {
-      return try script.answers(in: output.output)
+      var answers = try script.answers(in: output.output)
+      for request in requests where request.readsLocalTime {
+        answers[request.id]?.output += "\(received)\n"
+      }
+      return answers
     } catch {
       throw explained(error, by: output)
     }
@@ -116,4 +121,8 @@ extension Observer {
     }
     return explained
   }
+}
+
+extension FactRequest {
+  fileprivate var readsLocalTime: Bool { command.contains("${\(FactPrelude.nowVariable)") }
 }

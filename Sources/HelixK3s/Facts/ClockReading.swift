@@ -1,0 +1,60 @@
+import HelixModel
+package import HelixPlan
+
+/// A host's clock, and the local times between which it was read, in seconds since 1970.
+///
+/// A login, sudo or another fact can take any part of that interval. A reading therefore gives a range of possible
+/// offsets, and only the distance from that range is proof of a wrong clock.
+package struct ClockReading: Sendable, Hashable {
+  package var host: Int
+  /// From sending the query to receiving its answer; nil if unknown.
+  package var local: ClosedRange<Int>?
+
+  /// The clock skew, in seconds, that k3s tolerates before certificates appear not yet valid.
+  package static let tolerance = 30
+
+  package static let fact = Fact<ClockReading>(
+    "k3s-clock", command: #"printf '%s %s\n' "$(date +%s)" "${\#(FactPrelude.nowVariable):-}""#,
+    parse: parse, summary: \.summary)
+
+  /// The seconds by which the host's clock may be ahead of the local one.
+  private var offsets: ClosedRange<Int> {
+    (host - (local?.upperBound ?? 0))...(host - (local?.lowerBound ?? 0))
+  }
+
+  /// Returns the possible offset from the local clock that is closest to `expected`.
+  package func offset(closestTo expected: Int = 0) -> Int { offsets.closest(to: expected) }
+
+  /// Returns the offset with the least total distance from all readings, which for exact readings is their median.
+  ///
+  /// If several offsets qualify, the local clock decides.
+  package static func medianOffset(of readings: [ClockReading]) -> Int? {
+    guard !readings.isEmpty else { return nil }
+    let bounds = readings.flatMap { [$0.offsets.lowerBound, $0.offsets.upperBound] }.sorted()
+    return (bounds[readings.count - 1]...bounds[readings.count]).closest(to: 0)
+  }
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> ClockReading {
+    let numbers = answer.output.split(whereSeparator: \.isWhitespace).map { Int($0) }
+    guard let first = numbers.first, let host = first else {
+      throw Diagnostic("cannot read the host's clock", reason: "date +%s printed no number")
+    }
+    // The local clock may have been set back during the query.
+    let times = numbers.dropFirst().compactMap(\.self).sorted()
+    guard let sent = times.first, let received = times.last else { return ClockReading(host: host) }
+    return ClockReading(host: host, local: sent...received)
+  }
+
+  // Omits the time itself, which differs on every read.
+  private var summary: String {
+    guard local != nil else { return "skew unknown" }
+    return abs(offset()) <= Self.tolerance ? "in sync" : "off by more than \(Self.tolerance) s"
+  }
+}
+
+extension ClosedRange {
+  fileprivate func closest(to value: Bound) -> Bound {
+    Swift.min(Swift.max(value, lowerBound), upperBound)
+  }
+}
