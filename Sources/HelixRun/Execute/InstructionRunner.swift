@@ -211,7 +211,7 @@ extension InstructionRunner {
   }
 
   func failure(_ summary: String, status: Int, _ lastLines: [String]) -> Diagnostic {
-    let meaning = meaning(ofStatus: status)
+    let meaning = meaning(ofStatus: status) ?? FullDisk.diagnosis(lastLines, on: host)
     return Diagnostic(
       summary, reason: meaning?.reason,
       remedy: meaning?.remedy ?? "fix the reported error, then run apply again",

@@ -35,17 +35,19 @@ struct LockService: Sendable {
       .script(
         ShellScript(script, .stopsOnFailure), effect, become: shells.become(on: host),
         timeout: Self.patience))
+    let errors = plainLines(output.withoutPartialLines.errors)
     do throws(Diagnostic) {
       guard output.status == 0 else {
-        throw Diagnostic("cannot access the lock on \(host)")
+        let cause = FullDisk.diagnosis(errors, on: host)
+        throw Diagnostic(
+          "cannot access the lock on \(host)", reason: cause?.reason, remedy: cause?.remedy)
       }
       return try ServerLock(output.output)
     } catch {
       var diagnostic = error
       diagnostic.place = shells.place(of: host)
       diagnostic.evidence = Diagnostic.Evidence(
-        command: "lock script in \(HostPaths.state)", status: output.status,
-        lastLines: plainLines(output.withoutPartialLines.errors))
+        command: "lock script in \(HostPaths.state)", status: output.status, lastLines: errors)
       throw diagnostic
     }
   }

@@ -4,6 +4,7 @@
 # Two runs can arrive at the same moment, so the file is changed under a lock, and only to a higher number.
 # The body is a subshell, which keeps its variables and the lock away from the script that follows.
 helix_fence() (
+  export LC_ALL=C
   umask 077
   read_fence() {
     seen=0 who=''

@@ -8,7 +8,7 @@
 
 # helix_write_holder FIELDS TAKEN writes the holder, taken at the uptime TAKEN and renewed now.
 helix_write_holder() {
-  printf '%s\nboot %s\ntaken %s\nrenewed %s\n' "$1" "$boot" "$2" "$up" >"$lock/holder.new"
+  printf '%s\nboot %s\ntaken %s\nrenewed %s\n' "$1" "$boot" "$2" "$up" | cat >"$lock/holder.new"
   mv -f "$lock/holder.new" "$lock/holder"
 }
 

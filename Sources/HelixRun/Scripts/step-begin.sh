@@ -48,8 +48,9 @@ needs_start() {
 create_record() {
   rm -rf "$step"
   mkdir "$step"
-  printf '%s\n' "$script" >"$step/script"
-  printf '%s\n' "$runner" >"$step/runner"
+  # Unlike printf, cat reports a full disk as such.
+  printf '%s\n' "$script" | cat >"$step/script"
+  printf '%s\n' "$runner" | cat >"$step/runner"
   printf '%s\n' "$step_id" >"$step/step-id"
   echo "$boot" >"$step/boot-id"
   echo "$run_id $run_owner" >"$step/run"

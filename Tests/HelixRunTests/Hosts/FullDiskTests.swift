@@ -1,0 +1,50 @@
+import Glibc
+import HelixModel
+import HelixPlan
+import Testing
+
+@testable import HelixRun
+
+@Suite("a full disk")
+struct FullDiskTests {
+  /// Makes every write to a file in the host's state directory fail with ENOSPC.
+  private func fill(_ name: String, on machine: FakeHost) throws {
+    try machine.put("", in: "state/lock/highest")
+    try #require(symlink("/dev/full", "\(machine.folder)/state/\(name)") == 0)
+  }
+
+  private func expectFullDisk(_ diagnostic: Diagnostic?) {
+    #expect(diagnostic?.reason == "a disk on web-1 is full")
+    #expect(diagnostic?.remedy?.hasSuffix("helix-infra exec web-1 -- 'df -h; df -i'") == true)
+  }
+
+  @Test("is reported when the lock is taken", arguments: ["lock/highest.new", "lock/holder.new"])
+  func lock(file: String) async throws {
+    let scratch = try ScratchFolder()
+    let machine = try FakeHost("web-1", in: scratch)
+    try fill(file, on: machine)
+    let lock = ClusterLock(
+      cluster: "helix", servers: ["web-1"], agents: [], others: [], shells: shells(of: [machine]),
+      run: runIdentity("run-1"), clock: ManualClock())
+    let error = await #expect(throws: ClusterLock.AcquireError.self) { try await lock.acquire() }
+    guard case .unreachable(let diagnostics) = error else { throw Diagnostic("another error") }
+    expectFullDisk(diagnostics.last)
+  }
+
+  @Test("is reported by the first step on a host, which records the run's number")
+  func firstStep() async throws {
+    let scratch = try ScratchFolder()
+    let machine = try FakeHost("web-1", in: scratch)
+    try fill("fence.new", on: machine)
+    let fence = Fence(number: 1, who: "alice", cluster: "helix", members: ["web-1"])
+    let summary = try await TestRun(shells: [machine], fence: fence)
+      .apply([step("first", instructions: [.run(script: "true")])])
+    expectFullDisk(failure(summary, "first"))
+  }
+
+  @Test("is not confused with the limit on inotify watches")
+  func inotify() {
+    let line = "Failed to add /run/systemd/ask-password to directory watch: No space left on device"
+    #expect(FullDisk.diagnosis([line], on: "web-1") == nil)
+  }
+}
