@@ -42,16 +42,25 @@ if [ "$service" != "$default_service" ]; then
   rm -f "/etc/systemd/system/$service.service" "/etc/systemd/system/$service.service.env"
 fi
 
+# Runs an uninstall script. The stored kill script, which it calls, reports every process that exits while it reads
+# /proc. That is harmless, and a fix in that script would change a file on every node.
+run_uninstall() {
+  status=0
+  { errors=$("$@" 2>&1 >&3 3>&-) || status=$?; } 3>&1
+  [ -z "$errors" ] || printf '%s\n' "$errors" | sed '\|k3s-killall\.sh: .*/proc/[0-9]*/cmdline|d' >&2
+  return "$status"
+}
+
 # The installed script is preferred: the official installer's removes more than ours. But it ignores a custom data
 # directory, or deletes all that is in it (k3s install.sh, `create_uninstall`).
 if [ -n "$helix_data_flag" ]; then
-  helix_data=$helix_data sh -s <<'HELIX_UNINSTALL'
+  run_uninstall env helix_data="$helix_data" sh -s <<'HELIX_UNINSTALL'
 . k3s-uninstall-custom.sh
 HELIX_UNINSTALL
 elif [ -x "$installed_script" ]; then
-  "$installed_script"
+  run_uninstall "$installed_script"
 else
-  sh -s <<'HELIX_UNINSTALL'
+  run_uninstall sh -s <<'HELIX_UNINSTALL'
 . k3s-uninstall.sh
 HELIX_UNINSTALL
 fi

@@ -97,6 +97,31 @@ struct UninstallTests {
     #expect(result.status == 0 && isShareIntact && !isInstalled, "\(result.all)")
   }
 
+  @Test(
+    "hides the kill script's message about a process that has exited, but no other error",
+    arguments: [Scripts.released, .current])
+  func exitedProcess(_ scripts: Scripts) throws {
+    try install(scripts)
+    // The script lists /proc first. This tr then ends a process that comes later in that list.
+    try host.root.program(
+      """
+      #!/bin/sh
+      echo 'another error' >&7
+      [ -e armed ] || exit 0
+      for pid in $(cat pids); do kill "$pid"; while [ -e "/proc/$pid" ]; do sleep 0.05; done; done
+      rm armed
+      """, "bin/tr")
+    let script = host.root.text(of: String(Self.uninstallScript.dropFirst()))
+    try host.root.program(
+      script.replacing(
+        "#!/bin/sh\n",
+        with: "#!/bin/sh\nsleep 600 >/dev/null 2>&1 & echo $! >pids; : >armed; exec 7>&2\n"),
+      String(Self.uninstallScript.dropFirst()))
+    let result = try uninstall(after: "")
+    #expect(result.status == 0 && !isInstalled, "\(result.all)")
+    #expect(result.errors.contains("another error") && !result.all.contains("cmdline"))
+  }
+
   @Test("containerd's own mounts do not block the removal")
   func containerdMounts() throws {
     try install(.current)
