@@ -84,7 +84,9 @@ package struct TimezoneResource: TaskResource {
     guard seen.current != zone else { return .unchanged(reason: "already \(zone)") }
     // Only older Debian versions use /etc/timezone, so it is updated but never created.
     let script = """
+      \(ScriptLibrary.selinuxLabel)
       ln -sfn ..\(file) /etc/.localtime.helix
+      helix_keep_label /etc/.localtime.helix /etc/localtime
       mv -fT /etc/.localtime.helix /etc/localtime
       if [ -f /etc/timezone ]; then echo \(zone) >/etc/timezone; fi
       """

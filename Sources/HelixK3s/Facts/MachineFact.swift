@@ -24,6 +24,8 @@ package struct MachineFacts: Sendable, Hashable {
   var familiesWithoutDefaultRoute: Set<IPFamily>
   /// The path of cmdline.txt on a Raspberry Pi.
   var kernelCommandLineFile: String?
+  /// Nil if SELinux is disabled.
+  var selinux: SELinuxState?
 
   /// An address of a network interface, with the length of its subnet.
   struct Interface: Sendable, Hashable {
@@ -99,7 +101,7 @@ package struct MachineFacts: Sendable, Hashable {
   private static let binaries = "/usr/local/bin"
 
   private static let command = renderScript(
-    PackageResources.machine_fact_sh, using: [.dataDir, .machineResources])
+    PackageResources.machine_fact_sh, using: [.dataDir, .machineResources, .selinuxState])
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> MachineFacts {
@@ -125,7 +127,7 @@ package struct MachineFacts: Sendable, Hashable {
       },
       familiesWithoutDefaultRoute: Set(
         lines.all("no-default-route").compactMap(IPFamily.init(rawValue:))),
-      kernelCommandLineFile: lines["cmdline-file"])
+      kernelCommandLineFile: lines["cmdline-file"], selinux: SELinuxState(lines))
   }
 
   // Omits or rounds values that change on their own, such as uptime, free bytes and pod bridges.

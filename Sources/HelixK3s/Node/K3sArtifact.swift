@@ -45,14 +45,17 @@ struct K3sArtifact: ServicePart {
       }
       let binary = StartupFile.artifact(
         ArtifactInstall(artifact: artifact, sha256: sha256, path: K3sPaths.binary))
-      return self.replace([binary], context) {
-        self.change(binary.instruction($0), sha256, installed, context.round)
+      let hasSELinux = try facts.read(MachineFacts.fact, on: self.node.host).selinux != nil
+      return self.replace([binary], context) { placement in
+        let label = hasSELinux && placement == .inPlace ? [SELinuxState.labelBinary] : []
+        return self.change(
+          [binary.instruction(placement)] + label, sha256, installed, context.round)
       }
     }
   }
 
   private func change(
-    _ install: Instruction, _ sha256: String, _ installed: InstalledBinary?, _ round: UpgradeRound
+    _ install: [Instruction], _ sha256: String, _ installed: InstalledBinary?, _ round: UpgradeRound
   ) -> ResourceChange {
     let wanted = round.target
     let before = installed.map { $0.version?.description ?? "unrecognized file" }
@@ -67,7 +70,7 @@ struct K3sArtifact: ServicePart {
       reason: reason(installed, round),
       steps: [
         step(
-          "install", "install k3s \(wanted) on \(node.host)", on: node.host, [install], timeout: 900
+          "install", "install k3s \(wanted) on \(node.host)", on: node.host, install, timeout: 900
         )
       ])
   }

@@ -9,7 +9,10 @@ struct MachineChecks {
   let isNewNode: Bool
 
   var problems: [HostProblem] {
-    [memoryCgroup, cgroupVersion, diskSpace, noexec, defaultRoute].compactMap(\.self)
+    [
+      memoryCgroup, cgroupVersion, diskSpace, noexec, defaultRoute,
+      machine.selinux?.missingPolicy(on: node),
+    ].compactMap(\.self)
   }
 
   private var settings: K3sSettings { node.cluster.settings(of: node.host, node.role) }

@@ -69,7 +69,11 @@ struct K3sRestart {
         "known_errors": Self.knownErrors, "fatal_errors": Self.fatalErrors,
         "commit_only": commitOnly, "snapshot_prefix": snapshotPrefix,
         "restores_data": snapshot?.crossesMinor == true ? "always" : "if-needed",
-      ], using: [.dataDir, .http, .kubectl, .nodeHealth, .k3sJournal, .watchCanary, .sqliteUpgrade])
+      ],
+      using: [
+        .dataDir, .http, .kubectl, .nodeHealth, .k3sJournal, .watchCanary, .sqliteUpgrade,
+        .selinuxLabel, .k3sLabel,
+      ])
   }
 
   private var rotation: String {

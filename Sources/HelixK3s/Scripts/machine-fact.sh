@@ -2,6 +2,7 @@
 
 . data-dir.sh
 . machine-resources.sh
+. selinux-state.sh
 
 printf 'machine %s\n' "$(uname -m)"
 helix_line() {
@@ -29,6 +30,7 @@ awk 'BEGIN {
 for helix_file in /boot/firmware/current/cmdline.txt /boot/firmware/cmdline.txt /boot/cmdline.txt; do
   [ ! -f "$helix_file" ] || { echo "cmdline-file $helix_file"; break; }
 done
+helix_selinux_state
 # This comes last, because a shell that cannot read the file exits.
 # shellcheck disable=SC1091  # The file is on the host.
 . /etc/os-release && printf 'system %s\n' "$PRETTY_NAME"

@@ -51,6 +51,8 @@ restores_data=${restores_data?}
 . k3s-journal.sh
 . watch-canary.sh
 . sqlite-upgrade.sh
+. selinux-label.sh
+. k3s-label.sh
 
 unit=$service.service
 binary=/usr/local/bin/k3s
@@ -130,8 +132,16 @@ set_limit() {
 # back_up FILE BACKUP
 back_up() { ln -f "$1" "$2" 2>/dev/null || cp -p "$1" "$2"; }
 
+# `label NEW FILE` sets the SELinux label that NEW needs before it replaces FILE.
+label() {
+  helix_keep_label "$1" "$2" && { [ "$2" != "$binary" ] || helix_label_k3s "$1"; }
+}
+
 # Logs every file that is replaced, then backs it up, and only then moves the staged files into place.
 activate_staged_files() {
+  for file in $files; do
+    [ ! -e "$file.next" ] || label "$file.next" "$file"
+  done
   # Older versions of helix-infra logged only the k3s version that they had installed.
   if grep -q '^v' "$rollback_log" 2>/dev/null && [ -x "$binary.prev" ]; then
     back_up "$binary.prev" "$binary.old"
@@ -199,7 +209,11 @@ roll_back() {
     old)
       # shellcheck disable=SC3013  # dash and BusyBox have -ef.
       if [ "$file.old" -ef "$file" ]; then rm -f "$file.old"
-      elif [ -e "$file.old" ]; then mv -f "$file.old" "$file"; fi ;;
+      elif [ -e "$file.old" ]; then
+        # A backup that is a copy has lost its label. A failure must not stop the rollback.
+        label "$file.old" "$file" || :
+        mv -f "$file.old" "$file"
+      fi ;;
     none) rm -f "$file" ;;
     esac
   done <"$rollback_log"

@@ -74,6 +74,8 @@ struct K3sServerURL: Resource {
       /^["\\047]?server["\\047]?[ \\t]*:/ { print "server: " url; next } { print }' \\
       \(K3sPaths.config) >\(K3sPaths.config).new
     touch -r \(K3sPaths.config) \(K3sPaths.config).new
+    \(ScriptLibrary.selinuxLabel)
+    helix_keep_label \(K3sPaths.config).new \(K3sPaths.config)
     mv -f \(K3sPaths.config).new \(K3sPaths.config)
     """
   }

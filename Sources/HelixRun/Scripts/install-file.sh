@@ -6,6 +6,8 @@
 #
 # Everything before the rename is idempotent, so an interruption needs no rollback.
 
+. selinux-label.sh
+
 set -eu
 umask 022
 path=$1
@@ -14,6 +16,7 @@ keep=$3
 if [ -d "$path" ]; then echo "$path is a directory" >&2; exit 1; fi
 chown 0:0 "$part"
 chmod "$2" "$part"
+helix_keep_label "$part" "$path"
 sync "$part" 2>/dev/null || sync
 if [ -n "$keep" ] && [ -f "$path" ] && ! cmp -s "$path" "$keep"; then
   mkdir -p "${keep%/*}/"
