@@ -21,20 +21,22 @@
       - { name: fs.inotify.max_user_instances, value: "8192" }
       - { name: fs.inotify.max_user_watches, value: "524288" }
   tasks:
-    - name: Set the hostname
-      ansible.builtin.hostname:
-        name: "{{ inventory_hostname }}"
-
     - name: Set the time zone
       community.general.timezone:
         name: "{{ timezone | default('Etc/UTC') }}"
 
+    # libnss-myhostname resolves the host's own name, whatever /etc/hosts lists. Without it, sudo waits for DNS on
+    # every call after the next task has renamed the host.
     - name: Install packages for volumes and operators
       ansible.builtin.apt:
-        name: "{{ packages | default(['jq', 'nfs-common', 'open-iscsi']) }}"
+        name: "{{ packages | default(['jq', 'libnss-myhostname', 'nfs-common', 'open-iscsi']) }}"
         state: present
         update_cache: true
         cache_valid_time: 86400
+
+    - name: Set the hostname
+      ansible.builtin.hostname:
+        name: "{{ inventory_hostname }}"
 
     - name: Disable swap
       ansible.posix.mount:
