@@ -27,9 +27,21 @@ struct OwnPlaybooksTests {
     #expect(plays.map(\.hosts) == [inventory.hosts.map(\.name), inventory.hosts.map(\.name)])
   }
 
-  @Test("what Ansible can run, Ansible understands", .enabled(if: Ansible.isUsable, Ansible.reason))
-  func syntax() throws {
-    let path = repository.appending(path: "playbooks/prepare.yaml").path
+  @Test("the Raspberry Pi recipe disables swap natively, and delegates the kernel parameters")
+  func raspberryPi() throws {
+    let plays = try PlaybookReader(
+      inventory: Self.inventory(), catalogue: .sample, sources: FolderReader(root: repository)
+    ).read(["playbooks/raspberry-pi.yaml"]).plays
+    let text = dump(plays)
+    #expect(text.contains("worker-1 ansible.posix.mount \"Disable swap\""), "\(text)")
+    #expect(text.contains("ansible-playbook, play 2"), "\(text)")
+  }
+
+  @Test(
+    "what Ansible can run, Ansible understands", .enabled(if: Ansible.isUsable, Ansible.reason),
+    arguments: ["prepare.yaml", "raspberry-pi.yaml"])
+  func syntax(playbook: String) throws {
+    let path = repository.appending(path: "playbooks/\(playbook)").path
     let check = try run(
       "ansible-playbook", ["--inventory", "k3s_cluster,", "--syntax-check", path])
     #expect(check.status == 0, "\(check.all)")
