@@ -34,7 +34,7 @@ struct OwnPlaybooksTests {
     ).read(["playbooks/raspberry-pi.yaml"]).plays
     let text = dump(plays)
     #expect(text.contains("worker-1 ansible.posix.mount \"Disable swap\""), "\(text)")
-    #expect(text.contains("ansible-playbook, play 2"), "\(text)")
+    #expect(text.contains("ansible-playbook, play 1:"), "\(text)")
   }
 
   @Test(
