@@ -119,10 +119,13 @@ let package = Package(
       hasScripts: true),
     module("HelixAnsible", ["HelixK3s", "HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
     module(
-      "HelixK3s", ["HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec", "HelixYAML"],
+      "HelixK3s",
+      ["HelixKubernetes", "HelixModel", "HelixPackages", "HelixPlan", "HelixSpec", "HelixYAML"],
       hasScripts: true),
     module("HelixKubernetes", ["HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
-    module("HelixHost", ["HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
+    module(
+      "HelixHost", ["HelixModel", "HelixPackages", "HelixPlan", "HelixSpec"], hasScripts: true),
+    module("HelixPackages", ["HelixModel"], hasScripts: true),
 
     // The user's files
     module(
@@ -169,7 +172,7 @@ let package = Package(
       [
         "HelixAnsible", "HelixApp", "HelixCloud", "HelixFailover", "HelixHost", "HelixInventory",
         "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinode", "HelixManifests", "HelixModel",
-        "HelixPlan", "HelixPlaybooks", "HelixRun", "HelixSpec", "HelixStatus",
+        "HelixPackages", "HelixPlan", "HelixPlaybooks", "HelixRun", "HelixSpec", "HelixStatus",
         "HelixUpgradeController", "TestSupport",
       ], exclude: ["Fixtures"]),
     tests(

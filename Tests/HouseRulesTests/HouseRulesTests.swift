@@ -9,8 +9,8 @@ private let modules =
 /// Pure modules that import nothing from the platform, not even Foundation.
 private let bareModules: Set<String> = [
   "HelixAnsible", "HelixHost", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinode",
-  "HelixManifests", "HelixModel", "HelixPlan", "HelixRE2", "HelixSpec", "HelixStatus",
-  "HelixTemplates", "HelixUpgradeController", "HelixYAML",
+  "HelixManifests", "HelixModel", "HelixPackages", "HelixPlan", "HelixRE2", "HelixSpec",
+  "HelixStatus", "HelixTemplates", "HelixUpgradeController", "HelixYAML",
 ]
 
 /// Modules that only compute: no waiting, no clock, no chance, no files, no network.
