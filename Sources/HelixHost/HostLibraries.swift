@@ -5,8 +5,6 @@ import HelixPlan
 extension ScriptLibrary {
   static let fileAttributes = ScriptLibrary(
     "file-attributes.sh", PackageResources.file_attributes_sh)
-  static let packageCommands = ScriptLibrary(
-    "package-commands.sh", PackageResources.package_commands_sh)
   static let rewriteFile = ScriptLibrary(
     "rewrite-file.sh", PackageResources.rewrite_file_sh, using: [.selinuxLabel])
 }

@@ -1,4 +1,5 @@
 package import HelixModel
+import HelixPackages
 package import HelixPlan
 package import HelixSpec
 
@@ -33,7 +34,8 @@ package struct PackageResource: TaskResource {
   private let host: HostName
   private let packages: [WantedPackage]
   private let state: State
-  private let updatesLists: Bool
+  /// The age in seconds at which an installation first refreshes the package lists; nil for never.
+  private let maxListAge: Int?
   private let installsRecommended: Bool?
   private let mayDowngrade: Bool
 
@@ -41,7 +43,7 @@ package struct PackageResource: TaskResource {
     let arguments = Arguments(call)
     host = call.host
     location = call.location
-    updatesLists = Self.refreshes(arguments)
+    maxListAge = PackageRefreshes.maxAge(arguments)
     installsRecommended = arguments.bool("install_recommends")
     mayDowngrade = arguments.bool("allow_downgrade") ?? false
     state =
@@ -61,11 +63,16 @@ package struct PackageResource: TaskResource {
           "\"ansible.builtin.apt\" requires the argument \"name\"", remedy: "add name",
           at: call.location))
     }
+    guard call.arguments["name"]?.list?.allSatisfy({ $0.text != nil }) ?? true else {
+      throw arguments.error(
+        in: "name", "every package name must be a string",
+        remedy: "quote names that are numbers, and do not nest lists", delegation: .always)
+    }
     packages = specifiers.compactMap(WantedPackage.init)
     guard state != .latest || packages.allSatisfy({ $0.version == nil }) else {
       throw arguments.error(
         in: "name", "a package version cannot be combined with state: latest",
-        remedy: "remove either the version or state: latest")
+        remedy: "remove either the version or state: latest", delegation: .always)
     }
     // Lists of extra packages are often empty.
     guard packages.count == specifiers.count, !specifiers.isEmpty || arguments.texts("name").isEmpty
@@ -79,15 +86,7 @@ package struct PackageResource: TaskResource {
     }
   }
 
-  /// Whether the task only updates the package lists.
-  static func onlyRefreshes(_ call: TaskCall) -> Bool {
-    call.arguments["name"] == nil && refreshes(Arguments(call))
-  }
-
-  private static func refreshes(_ arguments: Arguments) -> Bool {
-    arguments.bool("update_cache") ?? false || arguments.text("cache_valid_time") != nil
-  }
-
+  private static let timeout = 900 + PackageManager.lockTimeout
   private static let installing = "install"
 
   /// Whether a change installs packages, which may add files and units that no task declares.
@@ -127,7 +126,10 @@ extension PackageResource {
     }
     fields += automatic.map { FieldChange($0, before: "automatically installed", after: "kept") }
     guard !pending.isEmpty else { return .change(keeping(automatic, fields)) }
-    let list = pending.map(\.specifier).joined(separator: " ")
+    let conflicting = seen.removed.filter { !names.contains($0) }
+    fields += conflicting.map { FieldChange($0, before: "installed") }
+    let title = "install " + pending.map(\.specifier).joined(separator: " ")
+    let script = installing(pending, seen, removing: conflicting)
     let isNew = pending.contains { !seen.isProvided($0.name) }
     return .change(
       ResourceChange(
@@ -135,14 +137,15 @@ extension PackageResource {
         reason: isNew ? "not installed" : "a different version is installed",
         steps: [
           step(
-            Self.installing, "install \(list)", on: host,
-            [.run(titled: "install \(list)", installing(list) + marking(automatic))], timeout: 900)
+            Self.installing, title, on: host, [.run(titled: title, script)], timeout: Self.timeout)
         ]))
   }
 
   private func isSatisfied(_ package: WantedPackage, _ seen: PackageState) -> Bool {
     guard seen.isProvided(package.name) else { return false }
-    guard let installed = seen.packages[package.name] else { return package.version == nil }
+    guard let installed = seen.packages[package.name] else {
+      return package.version == nil && seen.newest[package.name] == nil
+    }
     if state == .latest, let newest = seen.newest[package.name], newest != installed.version {
       return false
     }
@@ -154,29 +157,31 @@ extension PackageResource {
   }
 
   private func keeping(_ automatic: [String], _ fields: [FieldChange]) -> ResourceChange {
-    ResourceChange(
+    let list = automatic.joined(separator: " ")
+    let title = "mark \(list) as manually installed"
+    let script = "\(ScriptLibrary.packageChange)\nhelix_apt_run apt-mark -qq manual \(list)"
+    return ResourceChange(
       .update, fields: fields,
       reason: "package is marked as automatically installed, so apt could autoremove it",
-      steps: [
-        step(
-          "keep", "mark \(automatic.joined(separator: " ")) as manually installed", on: host,
-          run: "set -e" + marking(automatic))
-      ])
+      steps: [step("keep", title, on: host, [.run(titled: title, script)], timeout: Self.timeout)])
   }
 
-  private func marking(_ automatic: [String]) -> String {
-    automatic.isEmpty ? "" : "\napt-mark manual \(automatic.joined(separator: " ")) >/dev/null"
-  }
-
-  private func installing(_ list: String) -> String {
-    let update = updatesLists ? "helix_apt_change update\n" : ""
-    let recommends = installsRecommended.map { " -o APT::Install-Recommends=\($0)" } ?? ""
-    let downgrades = mayDowngrade ? " --allow-downgrades" : ""
-    // An installation must not remove packages that the plan does not name.
-    return """
-      \(ScriptLibrary.packageCommands)
-      \(update)helix_apt_change\(recommends)\(downgrades) --no-remove install \(list)
-      """
+  private func installing(
+    _ pending: [WantedPackage], _ seen: PackageState, removing conflicting: [String]
+  ) -> String {
+    var arguments = installsRecommended.map { ["-o", "APT::Install-Recommends=\($0)"] } ?? []
+    if mayDowngrade { arguments.append("--allow-downgrades") }
+    arguments += pending.map(\.specifier)
+    // A refresh can reveal newer versions of the other packages, which the next plan would then report.
+    if state == .latest, maxListAge != nil {
+      arguments += names.filter { seen.packages[$0] != nil && !arguments.contains($0) }
+    }
+    return renderScript(
+      PackageResources.package_install_sh,
+      [
+        "max_age": maxListAge.map { String($0) } ?? "",
+        "allowed": conflicting.joined(separator: "\n"), "manual": names.joined(separator: " "),
+      ], arguments: arguments, using: [.packageChange])
   }
 }
 
@@ -184,11 +189,15 @@ extension PackageResource {
 
 extension PackageResource {
   private func removal(_ seen: PackageState, _ provider: ResourceAddress?) -> ComparisonOutcome {
-    var pending = names.filter { name in
-      seen.packages[name] != nil || (state == .purged && seen.configured.contains(name))
-    }
+    var pending = packages.filter { package in
+      guard let installed = seen.packages[package.name] else {
+        return state == .purged && seen.configured.contains(package.name)
+      }
+      // As in Ansible, a version restricts a removal but not a purge.
+      return state == .purged || package.accepts(installed.version)
+    }.map(\.name)
     let isInstalled = !pending.isEmpty
-    if !isInstalled, provider != nil { pending = names }
+    if !isInstalled, provider != nil { pending = names.filter { seen.packages[$0] == nil } }
     guard !pending.isEmpty else { return .unchanged(reason: "not installed") }
     let dependents = seen.removed.filter { !names.contains($0) }
     guard dependents.isEmpty else {
@@ -210,15 +219,17 @@ extension PackageResource {
     let list = pending.joined(separator: " ")
     let script = renderScript(
       PackageResources.package_remove_sh,
-      [
-        "verb": state == .purged ? "purge" : "remove", "names": list,
-        "allowed": names.joined(separator: "\n"),
-      ], using: [.packageCommands])
+      ["verb": state == .purged ? "purge" : "remove", "allowed": names.joined(separator: "\n")],
+      arguments: state == .purged
+        ? pending : packages.filter { pending.contains($0.name) }.map(\.specifier),
+      using: [.packageChange])
     let title = "remove \(list)"
     return .change(
       ResourceChange(
         .delete, fields: fields, reason: "task sets state: absent",
-        steps: [step("remove", title, on: host, [.run(titled: title, script)], timeout: 900)]))
+        steps: [
+          step("remove", title, on: host, [.run(titled: title, script)], timeout: Self.timeout)
+        ]))
   }
 }
 

@@ -1,4 +1,5 @@
 import HelixModel
+import HelixPackages
 import HelixPlan
 
 /// The state of a task's packages, according to dpkg and apt.
@@ -17,9 +18,9 @@ struct PackageState: Sendable {
   private(set) var packages: [String: Package] = [:]
   /// The removed packages whose configuration files remain; only set for `purged`.
   private(set) var configured: Set<String> = []
-  /// Names that other packages provide.
+  /// Names that installed packages provide.
   private(set) var provided: Set<String> = []
-  /// The packages that apt would remove, including the requested ones.
+  /// The packages that apt would remove to reach the state, including the requested ones.
   private(set) var removed: [String] = []
   /// Packages that apt installed as dependencies.
   private(set) var automatic: Set<String> = []
@@ -58,7 +59,7 @@ extension PackageState {
       "package:\(prefix)\(names)",
       command: renderScript(
         PackageResources.package_state_sh, ["names": names, "state": state.rawValue],
-        using: [.packageCommands]),
+        using: [.packageQuery]),
       parse: { answer throws(Diagnostic) in try PackageState(answer, state) }, summary: \.summary
     )
   }

@@ -11,8 +11,7 @@ package struct TaskDeclarations {
   private var placedLast: Set<ResourceAddress> = []
   /// The files and packages that the current play has declared so far.
   private var earlier: [HostName: [ResourceAddress]] = [:]
-  /// The hosts on which a task updates the package lists; later installations inherit the update.
-  private var refreshed: Set<HostName> = []
+  private var refreshes = PackageRefreshes()
   private var conflicts = TaskConflicts()
 
   package init() {}
@@ -22,18 +21,7 @@ package struct TaskDeclarations {
   /// Returns the task with context from earlier tasks, or nil if it only updates the package lists for later ones.
   package mutating func withEarlierTasks(_ call: TaskCall) -> TaskCall? {
     var call = call
-    if PackageResource.module.names.contains(call.module) {
-      if PackageResource.onlyRefreshes(call) {
-        refreshed.insert(call.host)
-        return nil
-      }
-      if refreshed.contains(call.host), call.arguments["update_cache"] == nil {
-        call.arguments.set(
-          .init(
-            key: "update_cache", keyLocation: call.location,
-            value: YAMLNode(.bool(true), at: call.location)))
-      }
-    }
+    if PackageResource.module.names.contains(call.module) { return refreshes.inherited(by: call) }
     if ServiceResource.refreshes(call) { call.earlier = earlier[call.host] ?? [] }
     return call
   }

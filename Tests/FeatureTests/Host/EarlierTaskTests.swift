@@ -249,6 +249,6 @@ struct EarlierTaskTests {
   func refresh() throws {
     let plan = try plan([("apt", ["update_cache": .bool(true)]), chrony], [:])
     #expect(plan.changes.map(\.address.name) == ["chrony"])
-    #expect(script(try change("package", plan), plan).contains(" update\n"))
+    #expect(script(try change("package", plan), plan).contains("\nmax_age=0\n"))
   }
 }

@@ -1,4 +1,5 @@
 import HelixModel
+import HelixPackages
 import HelixPlan
 
 /// How the fixtures of host kinds write a plan: what changes and why, what it was worked out from,
@@ -36,7 +37,7 @@ enum HostPlanText {
   private static func step(_ step: Step) -> String {
     let instructions = step.instructions.map { instruction -> String in
       switch instruction {
-      case .run(let script): "run:\n\(indented(script, by: "    | "))"
+      case .run(let script): "run:\n\(indented(abridged(script), by: "    | "))"
       case .write(let file):
         "write \(file.path) \(file.mode) \(file.owner):\(file.group):\n"
           + indented(file.content.shown, by: "    | ")
@@ -45,6 +46,11 @@ enum HostPlanText {
     }
     return (["step \(step.id): \(step.title)"] + instructions.map { "  \($0)" })
       .joined(separator: "\n")
+  }
+
+  /// Replaces the package library, which has tests of its own, with its name.
+  private static func abridged(_ script: String) -> String {
+    script.replacing(ScriptLibrary.packageChange.description, with: ". package-change.sh")
   }
 
   private static func indented(_ text: String, by margin: String) -> String {

@@ -39,57 +39,6 @@ struct HostScriptTests {
     try host.run(try #require(plan.graph.steps.first?.instructions.first?.script))
   }
 
-  /// A host on which jq is installed, ntp has left its configuration, and apt would remove `removed`.
-  private func stubApt(removed: String = "jq") throws {
-    try stub("dpkg", "echo amd64")
-    try stub(
-      "dpkg-query",
-      """
-      case ${4-} in
-        '') printf '%s\\n' 'installed jq amd64 1.6' 'config-files ntp all 4' ;;
-        jq) printf installed ;;
-        ntp) printf config-files ;;
-      esac
-      """)
-    try stub("apt-cache", #"printf '%s\n' jq: '  Candidate: 1.7'"#)
-    try stub(
-      "apt-get",
-      """
-      case $* in
-        *' -s '*) printf 'Remv %s [1]\\n' \(removed) ;;
-        *) echo "$DEBIAN_FRONTEND $NEEDRESTART_SUSPEND $*" >>calls ;;
-      esac
-      """)
-  }
-
-  private static let aptChange =
-    "noninteractive 1 -qq -o APT::Cmd::Pattern-Only=true -y -o DPkg::Lock::Timeout=120"
-    + " -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
-
-  @Test("upgrades a package to the newest version")
-  func upgrade() throws {
-    try stubApt()
-    let plan = try plan("apt", ["name": "jq", "state": "latest", "update_cache": "true"])
-    #expect(plan.changes.flatMap(\.fields) == [FieldChange("jq", before: "1.6", after: "1.7")])
-    #expect(try apply(plan).status == 0)
-    #expect(host.calls == ["update", "--no-remove install jq"].map { "\(Self.aptChange) \($0)" })
-  }
-
-  @Test("purges packages, unless apt would now remove others")
-  func purge() throws {
-    try stubApt(removed: "jq ntp")
-    let task = ["name": "jq,ntp", "state": "absent", "purge": "true"]
-    let planned = try plan("apt", task)
-    #expect(try apply(planned).status == 0)
-    try stubApt(removed: "jq jq-doc yq")
-    let refused = try apply(planned)
-    #expect(
-      refused.status == 1
-        && refused.all.contains("apt would also remove these packages: jq-doc yq\n"))
-    #expect(host.calls == ["\(Self.aptChange) purge jq ntp"])
-    #expect(try plan("apt", task).leftOut.count == 1)
-  }
-
   @Test("is-enabled determines whether an init script starts at boot", arguments: ["disabled", ""])
   func initScript(state: String) throws {
     try stub(

@@ -20,3 +20,15 @@
       loop: [rpcbind.socket, rpcbind.service]
     - apt: { name: open-iscsi, state: absent, purge: true }
     - apt: { name: [] }
+    # Aliases, a comma-separated list with spaces, and dependencies that become manually installed.
+    - apt: { pkg: "libjq1, libonig5 ", state: latest, update-cache: true, cache_valid_time: 3600 }
+    - apt: { package: [" keepalived"], install-recommends: false, allow-downgrades: true }
+    # A virtual package that mawk provides.
+    - apt: { name: awk }
+    - apt: { name: time-daemon, state: absent }
+    # Another version is installed, so nothing is removed.
+    - apt: { name: "kmod=0.1*", state: absent }
+    # The configuration files remain.
+    - apt: { name: cloud-init, state: absent }
+    - apt: { cache_valid_time: 3600 }
+    - apt: { update_cache: false }
