@@ -15,6 +15,8 @@ extension OnRealMachines {
       workingCopy = try WorkingCopy(lab)
       try workingCopy.inventory(servers: 3, agents: 1)
       try workingCopy.newCluster()
+      // No host has a record of a complete refresh yet.
+      try workingCopy.apply(Self.playbook, expecting: 3)
     }
 
     @Test("servers reboot one after the other, then agents, during constant writes")
@@ -22,7 +24,7 @@ extension OnRealMachines {
       let hosts = ["master-1", "master-2", "worker-1"]
       for host in hosts { try lab.publishUpdate(on: host, "touch /run/reboot-required") }
       // What is new there is not known before its lists are read.
-      _ = try lab.inside("worker-1", "touch -d '3 days ago' /var/lib/apt/lists; rm -rf \(stamps)")
+      _ = try lab.inside("worker-1", "rm -rf /var/lib/apt/lists/*")
       let before = try hosts.map(lab.bootID)
       let third = try lab.bootID("master-3")
       let writer = try APIWriter(workingCopy)
@@ -72,7 +74,5 @@ extension OnRealMachines {
       let again = try workingCopy.helix("plan", "--detailed-exitcode", Self.playbook)
       #expect(again.status == 0, "\(again.all)")
     }
-
-    private let stamps = "/var/lib/apt/periodic"
   }
 }

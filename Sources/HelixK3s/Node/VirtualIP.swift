@@ -1,4 +1,5 @@
 import HelixModel
+import HelixPackages
 import HelixPlan
 
 /// The virtual IP of the API, which the distribution's keepalived assigns to one server at a time.
@@ -48,11 +49,11 @@ struct VirtualIP: Resource {
         reason: own.holds ? "holds virtual IP \(value)" : "on standby for virtual IP \(value)",
         warning: two.count > 1 ? heldTwice(two) : nil)
     }
+    if own.isUninstallable { return .refused(withoutPackageManager) }
     var change = ResourceChange(
       own.isActive ? .update : .create,
-      fields: [
-        FieldChange(Self.config, before: own.config.isEmpty ? nil : own.config, after: text)
-      ],
+      fields: own.config == text
+        ? [] : [FieldChange(Self.config, diff: unifiedDiff(from: own.config, to: text))],
       reason: own.isActive ? "keepalived configuration differs" : "keepalived is not running",
       steps: [step(text)])
     // Active peers must list a new server before it sends VRRP advertisements.
@@ -95,6 +96,14 @@ struct VirtualIP: Resource {
       "another device on the network responds at that address",
       "choose an unused address, or set k3s.endpoint to \(value) in cluster.yaml if it forwards to the servers"
     )
+  }
+
+  private var withoutPackageManager: Diagnostic {
+    refusal(
+      "cannot install keepalived and curl on \(member.host)",
+      "virtual IP \(value) requires both, and the host has no apt, dnf or zypper that installs packages"
+        + " without a reboot",
+      "install keepalived and curl on the host, then run apply again")
   }
 
   private func heldTwice(_ holders: [HostName]) -> Diagnostic {
@@ -167,17 +176,12 @@ extension VirtualIP {
       "keepalived", "set up keepalived for virtual IP \(value) on \(member.host)", on: member.host,
       [
         .run(
-          script: """
-            { command -v keepalived && command -v curl; } >/dev/null || {
-              export DEBIAN_FRONTEND=noninteractive
-              helix_install() { apt-get install -qq -y --no-install-recommends keepalived curl >/dev/null; }
-              helix_install || { apt-get -qq update && helix_install; }
-            }
-            """),
+          titled: "install keepalived and curl if they are missing",
+          renderScript(PackageResources.install_keepalived_sh, using: [.packageChange])),
         .write(FileWrite(path: Self.check, content: TemplateText(Self.checkText), mode: "0755")),
         .write(FileWrite(path: Self.config, content: TemplateText(text))),
         .run(script: "systemctl enable --quiet keepalived\nsystemctl reload-or-restart keepalived"),
-      ], timeout: 600)
+      ], timeout: 600 + PackageManager.lockTimeout)
   }
 }
 
@@ -195,11 +199,14 @@ struct VirtualIPState: Sendable, Hashable {
   var isActive = false
   var config = ""
   var check = ""
+  /// Whether keepalived or curl is missing, and no package manager can install it.
+  var isUninstallable = false
 
   static func fact(_ address: String) -> Fact<VirtualIPState> {
     Fact<VirtualIPState>(
       "shared-address:\(address)",
-      command: renderScript(PackageResources.vip_holder_sh, ["helix_address": address]),
+      command: renderScript(
+        PackageResources.vip_holder_sh, ["helix_address": address], using: [.packageQuery]),
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)
         func text(_ word: String) -> String { lines.all(word).map { "\($0)\n" }.joined() }
@@ -210,7 +217,7 @@ struct VirtualIPState: Sendable, Hashable {
           source: lines["source"] ?? "", interface: lines["interface"] ?? "",
           isBehindRouter: lines.has("elsewhere"), holds: lines.has("holds"),
           isAnswered: lines.has("answered"), isActive: lines.has("active"),
-          config: text("config"), check: text("check"))
+          config: text("config"), check: text("check"), isUninstallable: lines.has("uninstallable"))
       },
       // The current holder is omitted, because it can change at any time and does not affect a plan.
       summary: {

@@ -1,5 +1,6 @@
 import HelixKubernetes
 package import HelixModel
+import HelixPackages
 package import HelixPlan
 import HelixSpec
 
@@ -42,7 +43,10 @@ package struct OSUpdate: K3sResource {
       return .refused(withoutApt)
     }
     if let trouble = packages.trouble { return .refused(aptFailure(trouble)) }
-    guard packages.listsAreFresh else { return .deferred(untilListsAreFresh) }
+    // Unverified lists can prove that there are updates, but not that there are none.
+    guard packages.lists == .current || packages.need(spec) != nil else {
+      return .deferred(untilRefreshed(packages.lists))
+    }
     return try node.compareInCluster(&facts, waitsForUpgrade: false) {
       (facts, context) throws(Diagnostic) in
       let kubectlHost = self.kubectlHost(context.clusterState)
@@ -132,10 +136,12 @@ extension OSUpdate {
     _ need: PendingPackages.Need, _ kubectlHost: HostName, _ context: NodeContext, watch: Int = 0
   ) -> [Step] {
     var sequence = [
+      waitForLocks,
       step(
         "drain",
         "\(spec.drain == nil ? "cordon" : "drain") \(node.name) using kubectl on \(kubectlHost)",
-        on: kubectlHost, drain.cordonAndDrain, undo: [drain.uncordon])
+        on: kubectlHost, after: [StepID(address, "locks")], drain.cordonAndDrain,
+        undo: [drain.uncordon]),
     ]
     let usesSQLite = context.state.datastore == .sqlite
     let health = HealthGate(
@@ -169,7 +175,16 @@ extension OSUpdate {
         "ready", "check on \(kubectlHost) that \(node.name) is ready", on: kubectlHost,
         [.wait(health.nodeReady), .wait(health.others(context.clusterState))])
     }
-    return sequence + [uncordon(on: kubectlHost, after: sequence)]
+    return sequence + [uncordon(on: kubectlHost, after: Array(sequence.dropFirst()))]
+  }
+
+  /// The step that keeps the node in service while another process, such as unattended-upgrades, uses apt.
+  private var waitForLocks: Step {
+    let title = "wait until no other process uses apt on \(node.host)"
+    return step(
+      "locks", title, on: node.host,
+      [.run(titled: title, "\(ScriptLibrary.packageChange)\nhelix_apt_wait")],
+      timeout: 120 + PackageManager.lockTimeout)
   }
 
   /// Returns the step that uncordons the node as soon as it is healthy, even after a failed update.
@@ -183,18 +198,11 @@ extension OSUpdate {
     return uncordon
   }
 
-  // needrestart is suspended because it would restart k3s; existing configuration files are kept.
   private var update: BackgroundScript {
     BackgroundScript(
       "update packages on \(node.host)",
-      script: """
-        set -e
-        export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
-        dpkg --force-confdef --force-confold --configure -a
-        apt-get -y -q -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef \\
-          -o Dpkg::Options::=--force-confold dist-upgrade
-        """,
-      timeout: 3600, keepsResult: true)
+      script: "\(ScriptLibrary.packageChange)\nhelix_apt_upgrade",
+      timeout: 3600 + PackageManager.lockTimeout, keepsResult: true)
   }
 }
 
@@ -216,10 +224,12 @@ extension OSUpdate {
       remedy: "repair the packages on the host: apt-get -f install", at: place)
   }
 
-  private var untilListsAreFresh: Diagnostic {
+  private func untilRefreshed(_ lists: PendingPackages.Lists) -> Diagnostic {
     Diagnostic(
       "the pending updates on \(node.host) are not known yet",
-      reason: "its package lists are older than a day; this plan refreshes them",
+      reason: lists == .stale
+        ? "its package lists are missing or older than a day; this plan refreshes them"
+        : "its package lists may be only partly refreshed; this plan refreshes them",
       remedy: "apply this plan, then run apply again", at: place)
   }
 

@@ -1,7 +1,8 @@
 package import HelixModel
+import HelixPackages
 package import HelixPlan
 
-/// Refreshes apt's package lists when they are older than a day, which is not disruptive.
+/// Refreshes apt's package lists unless a complete refresh is less than a day old; this is not disruptive.
 package struct PackageLists: Resource {
   package static let kind = "package-lists"
   let node: K3sNode
@@ -14,21 +15,17 @@ package struct PackageLists: Resource {
     guard let packages = try facts.read(PendingPackages.fact, on: node.host) else {
       return .unchanged(reason: "apt is not installed")
     }
-    guard !packages.listsAreFresh else {
+    guard packages.lists != .current else {
       return .unchanged(reason: "package lists are less than a day old")
     }
     let refresh = BackgroundScript(
       "refresh the package lists",
-      script: """
-        set -e
-        apt-get -q -o APT::Update::Error-Mode=any -o DPkg::Lock::Timeout=300 update
-        mkdir -p \(PendingPackages.stamp.dropLast("/update-success-stamp".count))
-        touch \(PendingPackages.stamp)
-        """,
-      timeout: 900)
+      script: "\(ScriptLibrary.packageChange)\nhelix_apt_refresh",
+      timeout: 900 + PackageManager.lockTimeout)
+    let before = packages.lists == .stale ? "missing or older than a day" : "possibly incomplete"
     return .change(
       ResourceChange(
-        .update, fields: [FieldChange("lists", before: "older than a day", after: "current")],
+        .update, fields: [FieldChange("lists", before: before, after: "current")],
         reason: "current package lists are needed to find pending updates",
         steps: [
           step(

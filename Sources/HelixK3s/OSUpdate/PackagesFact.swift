@@ -1,4 +1,5 @@
 import HelixModel
+import HelixPackages
 import HelixPlan
 import HelixSpec
 
@@ -11,8 +12,17 @@ struct PendingPackages: Sendable, Hashable {
     var after: String
   }
 
-  /// Whether the package lists are less than a day old.
-  var listsAreFresh: Bool
+  /// What is known about the package lists.
+  enum Lists: String, Sendable {
+    /// helix-infra refreshed them less than a day ago, and no source failed.
+    case current
+    /// They changed less than a day ago, but some sources may be outdated: apt does not record which ones failed.
+    case unverified
+    /// They are older than a day, or missing.
+    case stale
+  }
+
+  var lists: Lists
   var updates: [Package]
   /// The packages that would be removed because they conflict with an update.
   var removals: [String]
@@ -26,8 +36,6 @@ struct PendingPackages: Sendable, Hashable {
 
   /// The age in seconds at which package lists are stale.
   private static let freshness = 86400
-  /// The file that apt's own timer, if there is one, and `PackageLists` touch after a refresh.
-  static let stamp = "/var/lib/apt/periodic/update-success-stamp"
 
   var isUpToDate: Bool { updates.isEmpty && removals.isEmpty && !wasInterrupted }
 
@@ -50,14 +58,14 @@ extension PendingPackages {
   /// The fact, whose value is nil on a host without apt.
   static let fact = Fact<PendingPackages?>(
     "os-packages",
-    command: renderScript(PackageResources.pending_packages_sh),
+    command: renderScript(PackageResources.pending_packages_sh, using: [.packageQuery]),
     parse: parse, summary: { $0.map(\.summary) ?? "no apt" })
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> PendingPackages? {
     let lines = FactLines(answer.output)
     guard !lines.has("none") else { return nil }
-    guard lines.has("end"), let age = lines.number("age") else {
+    guard lines.has("end") else {
       throw Diagnostic("cannot query apt", reason: "the output is incomplete")
     }
     let updates = lines.all("update").map { line in
@@ -66,15 +74,20 @@ extension PendingPackages {
         name: cells.first ?? "", before: cells.count > 2 ? cells[2] : nil,
         after: cells.count > 1 ? cells[1] : "")
     }
+    // A time in the future proves nothing; a minute allows for a corrected clock.
+    func isRecent(_ word: String) -> Bool {
+      lines.all(word).contains { Int($0).map((-60..<freshness).contains) == true }
+    }
     return PendingPackages(
-      listsAreFresh: age < freshness, updates: updates.sorted { $0.name < $1.name },
+      lists: isRecent("age") ? .current : isRecent("modified") ? .unverified : .stale,
+      updates: updates.sorted { $0.name < $1.name },
       removals: lines.all("remove").sorted(), wasInterrupted: lines.has("half-done"),
       trouble: lines["trouble"], rebootIsRequired: lines.has("reboot-required"),
       newerKernel: lines["kernel"])
   }
 
   private var summary: String {
-    var parts = [listsAreFresh ? "package lists current" : "package lists stale"]
+    var parts = ["package lists \(lists.rawValue)"]
     parts += updates.map { "\($0.name) \($0.after)" } + removals.map { "remove \($0)" }
     if wasInterrupted { parts.append("update interrupted") }
     if let trouble { parts.append(trouble) }
@@ -85,7 +98,7 @@ extension PendingPackages {
 }
 
 extension PendingPackages {
-  /// The actions that a host needs, once its lists are fresh.
+  /// The actions that a host needs, unless its lists are stale.
   struct Need: Sendable, Hashable {
     var updates: Bool
     var reboots: Bool
@@ -93,7 +106,7 @@ extension PendingPackages {
 
   /// Returns the actions; nil if there are none or they cannot be determined yet.
   func need(_ spec: OSUpdateSpec) -> Need? {
-    guard listsAreFresh, trouble == nil else { return nil }
+    guard lists != .stale, trouble == nil else { return nil }
     let reboots =
       switch spec.reboot {
       case .whenRequired: asksForReboot

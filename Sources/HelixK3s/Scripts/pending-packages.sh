@@ -1,6 +1,7 @@
 # Prints what apt would update and whether the host requires a reboot, or `none` on a host without apt:
 #
-#   age SECONDS              of the package lists
+#   age SECONDS              since the last refresh in which no source failed, if the same lists still exist
+#   modified SECONDS         since any program modified the lists, if there are any
 #   half-done                an earlier update was interrupted
 #   update NAME NEW [OLD]
 #   remove NAME
@@ -9,12 +10,18 @@
 #   kernel VERSION           a newer kernel was installed since the boot
 #   end
 
-if command -v apt-get >/dev/null; then
-  helix_lists=$(stat -c %Y /var/lib/apt/lists /var/lib/apt/periodic/update-success-stamp 2>/dev/null |
-    sort -n | tail -n 1)
-  echo "age $(($(date +%s) - ${helix_lists:-0}))"
+. package-query.sh
+
+if [ "$(helix_package_manager)" = apt ]; then
+  helix_apt_paths
+  if helix_digest=$(helix_apt_digest); then
+    if [ "$(cat "$helix_refresh_record" 2>/dev/null)" = "$helix_digest" ]; then
+      echo "age $(helix_file_age "$helix_refresh_record")"
+    fi
+    for helix_path in "$helix_apt_lists" "$helix_apt_stamp"; do echo "modified $(helix_file_age "$helix_path")"; done
+  fi
   [ -z "$(dpkg --audit 2>/dev/null)" ] || echo half-done
-  { helix_errors=$({ LC_ALL=C apt-get -qq -s dist-upgrade |
+  { helix_errors=$({ LC_ALL=C helix_apt_get -s dist-upgrade |
     sed -n -e 's/^Inst \([^ ]*\) \[\([^]]*\)\] (\([^ ]*\) .*/update \1 \3 \2/p' \
       -e 's/^Inst \([^ ]*\) (\([^ ]*\) .*/update \1 \2/p' -e 's/^Remv \([^ ]*\) .*/remove \1/p' >&3; } 2>&1); } 3>&1
   [ -z "$helix_errors" ] || printf '%s\n' "$helix_errors" | sed -n 's/^E: /trouble /p'

@@ -6,11 +6,14 @@
 #   source ADDRESS    the server's own address in that network
 #   interface NAME
 #   active            keepalived runs
+#   uninstallable     keepalived or curl is missing, and no package manager can install it
 #   config LINE       for each line of keepalived.conf
 #   check LINE        for each line of its health check
 #   whole
 
 helix_address=${helix_address?}
+
+. package-query.sh
 
 if helix_row=$(ip -o address show to "$helix_address" | grep .); then
   echo holds
@@ -30,6 +33,7 @@ fi
 echo "source $helix_source"
 echo "interface $helix_interface"
 systemctl is-active --quiet keepalived && echo active
+{ command -v keepalived && command -v curl || helix_package_manager; } >/dev/null || echo uninstallable
 sed 's/^/config /' /etc/keepalived/keepalived.conf 2>/dev/null
 echo
 sed 's/^/check /' /etc/keepalived/k3s-api 2>/dev/null

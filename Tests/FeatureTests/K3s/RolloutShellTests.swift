@@ -27,7 +27,7 @@ struct RolloutShellTests {
         'Remv old-thing [1.0]' 'Conf base-files (12.4+deb12u8 Debian:12.8/stable [amd64])'
       """#)
     let packages = try #require(try host.ask(PendingPackages.fact))
-    #expect(packages.listsAreFresh && !packages.wasInterrupted && packages.trouble == nil)
+    #expect(!packages.wasInterrupted && packages.trouble == nil)
     #expect(
       packages.updates == [
         .init(name: "base-files", before: "12.4+deb12u7", after: "12.4+deb12u8"),
@@ -35,7 +35,10 @@ struct RolloutShellTests {
       ])
     #expect(packages.removals == ["old-thing"])
     #expect(packages.asksForReboot && !packages.rebootIsRequired && packages.newerKernel == nil)
-    #expect(try host.calls.filter { $0.contains("upgrade") } == ["-qq -s dist-upgrade"])
+    #expect(
+      try host.calls.filter { $0.contains("upgrade") } == [
+        "-qq -o APT::Cmd::Pattern-Only=true -s dist-upgrade"
+      ])
   }
 
   @Test("a required reboot or a kernel installed since the boot is reported")
@@ -53,31 +56,14 @@ struct RolloutShellTests {
     #expect(try host.ask(PendingPackages.fact)?.rebootIsRequired == true)
   }
 
-  @Test("old lists, half-installed packages and errors of apt are reported")
+  @Test("missing lists, half-installed packages and errors of apt are reported")
   func troubles() throws {
     try host.program(
       "apt-get", "echo 'E: Unmet dependencies.' >&2; echo 'W: something' >&2; exit 100")
     try host.program("dpkg", "echo 'The following packages are only half configured'")
-    try host.date("var/lib/apt/lists", "2 days ago")
     let packages = try #require(try host.ask(PendingPackages.fact))
-    #expect(!packages.listsAreFresh && packages.wasInterrupted)
+    #expect(packages.lists == .stale && packages.wasInterrupted)
     #expect(packages.trouble == "Unmet dependencies.")
-  }
-
-  @Test("refreshed lists are fresh, even when nothing in them was new")
-  func refresh() throws {
-    try host.program("apt-get", "true")
-    try host.date("var/lib/apt/lists", "2 days ago")
-    #expect(try host.ask(PendingPackages.fact)?.listsAreFresh == false)
-    let cluster = try K3sCaseCluster("os-update\nserver master-1 server")
-    let plan = try plan(
-      cluster, cluster.observation { _, fact in fact == "os-packages" ? "age 90000\nend\n" : nil })
-    let step = try #require(plan.graph.steps.first)
-    #expect(plan.graph.steps.count == 1 && plan.deferred.count == 1)
-    #expect(try host.run(step.instructions[0]).status == 0)
-    #expect(try host.ask(PendingPackages.fact)?.listsAreFresh == true)
-    try host.program("apt-get", "exit 100")
-    #expect(try host.run(step.instructions[0]).status == 100)
   }
 
   @Test("every agent in a window waits, and a server is never away beside another")

@@ -1,5 +1,6 @@
 import HelixModel
 import HelixPlan
+import TestSupport
 import Testing
 
 @testable import HelixK3s
@@ -33,11 +34,12 @@ struct VirtualIPTests {
   }
 
   @Test(
-    "is refused while somebody else has it",
+    "is refused if it is in use, or if keepalived cannot manage it",
     arguments: [
       ("answered\n\(unheld)", "virtual IP \(address) is in use by another machine"),
       (held, "virtual IP \(address) is already assigned to master-2"),
       ("elsewhere\n\(unheld)", "virtual IP \(address) is not on the same network as master-2"),
+      ("\(unheld)uninstallable\n", "cannot install keepalived and curl on master-2"),
       (
         "\(unheld)config vrrp_instance mine {\n",
         "master-2 has an unmanaged keepalived configuration"
@@ -80,6 +82,48 @@ struct VirtualIPTests {
       #expect(holder.holds == holds && holder.isAnswered == !holds && holder.isActive)
       #expect(holder.source == "192.0.2.1" && holder.interface == "eth0" && !holder.isBehindRouter)
     }
+  }
+
+  @Test("the plan shows the keepalived configuration as a diff")
+  func diff() throws {
+    let change = try #require(try plan([:]).changes.first { $0.address.kind == VirtualIP.kind })
+    let field = try #require(change.fields.first)
+    #expect(field.after == nil && field.diff?.contains("\n+  state BACKUP\n") == true)
+  }
+
+  @Test(
+    "missing programs are installed with the host's package manager",
+    arguments: [
+      (["dnf", "curl"], "dnf install -y --setopt=install_weak_deps=False keepalived"),
+      (
+        ["zypper", "apt-get"],
+        "600 zypper --non-interactive install --no-recommends keepalived curl"
+      ),
+      (["keepalived", "curl"], ""),
+      (["zypper", "transactional-update"], nil),
+      (["curl"], nil),
+    ] as [([String], String?)])
+  func installation(programs: [String], call: String?) throws {
+    let host = try RelocatedHost()
+    for name in programs {
+      // zypper(8): 106 means that a repository was skipped.
+      try host.root.program(
+        """
+        #!/bin/sh
+        echo ${ZYPP_LOCK_TIMEOUT-} \(name) "$@" >>calls
+        for program in keepalived curl; do /bin/ln -sf /bin/true "bin/$program"; done
+        exit \(name == "zypper" ? 106 : 0)
+        """, "bin/\(name)")
+    }
+    let isolated = "PATH=$PWD/bin\n"
+    try host.root.program("#!/bin/sh\nexit 3\n", "bin/systemctl")
+    let fact = VirtualIPState.fact(Self.address)
+    let answer = try host.run("set +eu\n\(isolated)\(fact.request.command)").output
+    #expect(try fact.parse(FactAnswer(status: 0, output: answer)).isUninstallable == (call == nil))
+    let step = try #require(try plan([:]).graph.steps.first { $0.id.name == "keepalived" })
+    guard case .run(let script) = step.instructions[0] else { throw Diagnostic("no script") }
+    #expect(try host.run(isolated + script).status == (call == nil ? 1 : 0))
+    #expect(host.calls.joined() == call ?? "")
   }
 
   /// What the plan writes for keepalived, by server.
