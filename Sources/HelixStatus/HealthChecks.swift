@@ -184,7 +184,9 @@ extension HealthChecks {
       "the cluster endpoint \(endpoint.address) is unreachable",
       reason:
         "the servers respond at their own addresses, but clients and new agents need the endpoint",
-      remedy: "check the virtual IP, the DNS name or the load balancer")
+      remedy:
+        "check the virtual IP, the DNS name or the load balancer, and that no firewall blocks the API port"
+    )
   }
 
   private var pods: Diagnostic? {
@@ -282,7 +284,8 @@ extension HealthChecks {
     if service.state == "activating" {
       return Diagnostic(
         "k3s is starting on \(node.name)",
-        reason: "the service becomes active after the node joins the cluster",
+        reason:
+          "the service becomes active after the node joins the cluster, which a firewall can prevent",
         remedy:
           "wait a minute, or check the logs: helix-infra exec -b \(host(of: node)) -- journalctl -u \(service.unit) -n 50"
       )

@@ -7,18 +7,26 @@ package enum JoinDiagnosis {
   static let name = "k3s-join"
 
   package static let diagnosis = TimeoutDiagnosis(
-    name: name, script: "\(ScriptLibrary.k3sJournal)\nhelix_k3s_journal", knownErrors: knownErrors)
+    name: name,
+    script: renderScript(
+      PackageResources.k3s_exits_sh, ["helix_exiting": exiting, "helix_looping": crashLoop],
+      using: [.k3sJournal]),
+    knownErrors: knownErrors + [
+      TimeoutDiagnosis.KnownError(exiting, cause: "k3s keeps exiting", remedy: logsRemedy),
+      crashLoopError,
+    ])
 
   /// A k3s in a crash loop recovers if it only waits for another server, but not after a restart in
   /// which only its files changed.
   package static let afterRestart = TimeoutDiagnosis(
     name: "k3s-upgraded",
     script: "\(ScriptLibrary.k3sJournal)\nhelix_report_crash_loop\nhelix_k3s_journal",
-    knownErrors: knownErrors + [
-      TimeoutDiagnosis.KnownError(
-        crashLoop, cause: "k3s is in a crash loop on this node",
-        remedy: "check the logs: journalctl -u k3s -u k3s-agent", fatal: true)
-    ])
+    knownErrors: knownErrors + [crashLoopError])
+
+  private static let crashLoopError = TimeoutDiagnosis.KnownError(
+    crashLoop, cause: "k3s is in a crash loop on this node", remedy: logsRemedy, fatal: true)
+  private static let logsRemedy = "check the logs: journalctl -u k3s -u k3s-agent"
+  private static let exiting = "helix-infra: k3s exited with"
 
   fileprivate static let crashLoop = "helix-infra: k3s has ended again and again"
 
@@ -217,7 +225,18 @@ package enum JoinDiagnosis {
       fatal: true),
   ]
 
+  private static let noDefaultRoute = "the host has no default route"
+  private static let defaultRouteRemedy =
+    "add a default route on the host, or set flannel-iface in k3s.config"
+
   private static let network: [[TimeoutDiagnosis.KnownError]] = [
+    // k3s pkg/agent/flannel/flannel.go; apimachinery pkg/util/net/interface.go.
+    known(
+      "failed to get default interface", "no default routes found",
+      "unable to select an IP from default routes", cause: noDefaultRoute,
+      remedy: defaultRouteRemedy, fatal: true),
+    // k3s pkg/util/net.go, which waits for a minute.
+    known("Waiting for default network route", cause: noDefaultRoute, remedy: defaultRouteRemedy),
     // A member without a leader requests votes from the others with MsgPreVote.
     known(
       "etcdserver: no leader", "sent MsgPreVote request to", cause: "etcd has lost quorum",
@@ -240,7 +259,7 @@ package enum JoinDiagnosis {
       remedy: "recover that member before adding another server"),
     known(
       "failed to get CA certs", cause: "no server responds at the join address",
-      remedy: "check that 6443/tcp is open between the nodes"),
+      remedy: "check that k3s is running on the server and that no firewall blocks 6443/tcp"),
     known(
       "no route to host", cause: "a server is unreachable from this node",
       remedy: "check that 6443/tcp, 2379-2380/tcp and 10250/tcp are open between the nodes"),

@@ -48,10 +48,18 @@ extension InstructionRunner {
         isTold = true
         await note("waiting until \(wait.condition) (\(inSeconds(left)) left)")
       }
+      // Many known errors also occur for a moment during a normal start.
+      if isTold, let finding = watch.takeLastingFinding() { await report(finding) }
       try await context.clock.sleep(for: pause)
     }
     if !watch.isHopeless { await diagnose(wait, &watch) }
     throw notTrue(wait, after: context.clock.now - start, watch, last)
+  }
+
+  private func report(_ finding: TimeoutDiagnosis.Finding) async {
+    let line = await redactor().redacted(lines: [finding.line]).lastLines.last ?? ""
+    await note("log: \(line)")
+    await note("possible cause: \(finding.sign.cause); fix: \(finding.sign.remedy)")
   }
 
   private func ask(_ script: String, until end: Duration) async throws -> CommandOutput {
@@ -113,7 +121,10 @@ struct WaitPolicy {
   private(set) var finding: TimeoutDiagnosis.Finding?
   private(set) var evidence: [String] = []
   /// Whether the last two looks showed the same cause, and waiting longer is in vain.
-  private(set) var isHopeless = false
+  var isHopeless: Bool { isLasting && finding?.sign.isFatal == true }
+  /// Whether the last two diagnoses found the same cause.
+  private var isLasting = false
+  private var reportedCauses: Set<String> = []
 
   init(interval: Duration) { self.interval = max(interval, .milliseconds(1)) }
 
@@ -142,8 +153,16 @@ struct WaitPolicy {
   mutating func diagnosed(_ output: String, by diagnosis: TimeoutDiagnosis) {
     evidence = plainLines(output)
     let found = diagnosis.newestSign(in: evidence)
-    isHopeless = found?.sign.isFatal == true && found?.sign == finding?.sign
+    isLasting = found?.sign == finding?.sign
     finding = found
+  }
+
+  /// Returns the finding of the last two diagnoses, once for each cause.
+  mutating func takeLastingFinding() -> TimeoutDiagnosis.Finding? {
+    guard isLasting, let finding, reportedCauses.insert(finding.sign.cause).inserted else {
+      return nil
+    }
+    return finding
   }
 }
 

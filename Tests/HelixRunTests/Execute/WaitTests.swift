@@ -183,6 +183,20 @@ struct WaitTests {
     #expect(run.log.notes == ["waiting until web-1 is ready (30 s left)"])
   }
 
+  @Test("a long wait reports a lasting cause once, before it times out")
+  func reportsCause() async throws {
+    let answers = [CommandOutput?](repeating: no, count: 28)
+    let journal = CommandOutput(status: 0, output: "dial: connection refused\n")
+    let run = try await wait([
+      ("is-ready;", inTurn(answers + [yes])), ("read-journal;", inTurn([journal])),
+    ])
+    #expect(
+      run.log.notes.dropFirst() == [
+        "log: dial: connection refused",
+        "possible cause: the server is not up; fix: look at the server",
+      ])
+  }
+
   @Test("a host that never answers again is reported with its last error")
   func neverBack() async throws {
     let error = await failure([("is-ready;", inTurn([nil])), ("read-journal;", inTurn([nil]))])
