@@ -6,7 +6,6 @@ package import HelixSpec
 package struct EndpointCheck: Sendable {
   private let cluster: K3sCluster
   private let endpoint: Located<String>
-  private let isVirtualIP: Bool
 
   /// Returns nil if the inventory declares no endpoint.
   package init?(_ inventory: Inventory) {
@@ -15,7 +14,6 @@ package struct EndpointCheck: Sendable {
     else { return nil }
     self.cluster = cluster
     self.endpoint = endpoint
-    isVirtualIP = spec.k3s.holdsEndpoint
   }
 
   /// The probes to run; all servers take part, because some load balancers do not route a client to itself.
@@ -37,7 +35,7 @@ package struct EndpointCheck: Sendable {
     return Diagnostic(
       "nothing answers on the endpoint https://\(target)",
       reason: "the servers respond at their own addresses, but the kubeconfig uses the endpoint",
-      remedy: isVirtualIP
+      remedy: cluster.holdsEndpoint
         ? "check keepalived on the servers: journalctl -u keepalived"
         : "check the load balancer, DNS name or kube-vip that provides it; to let the servers hold"
           + " a virtual IP instead, set endpoint: { address: \(address) }",

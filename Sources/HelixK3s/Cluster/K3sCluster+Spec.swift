@@ -32,7 +32,8 @@ extension K3sCluster {
           "the cluster has no servers", reason: "k3s.servers matches no host in the inventory",
           at: spec.location))
     }
-    let hidden = spec.k3s.servers.first { inventory.host($0)?.connection.secrets[.address] != nil }
+    let secret = Set(inventory.hosts.filter { $0.connection.secrets[.address] != nil }.map(\.name))
+    let hidden = spec.k3s.servers.first(where: secret.contains)
     if spec.k3s.endpoint == nil, let hidden {
       problems.append(
         Diagnostic(
@@ -46,9 +47,11 @@ extension K3sCluster {
     version = spec.k3s.version
     token = spec.k3s.token.value
     endpoint = spec.k3s.endpoint.map { Self.host(of: $0.value) }
+    holdsEndpoint = spec.k3s.holdsEndpoint
     apiPort = server["https-listen-port"]?.texts.first.flatMap { Int($0) } ?? 6443
     servers = members(spec.k3s.servers)
     agents = members(spec.k3s.agents)
+    hostsWithSecretAddress = secret
     self.managed = managed
     lost = inventory.lost
     serverSettings = server

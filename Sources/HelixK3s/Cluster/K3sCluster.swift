@@ -25,10 +25,14 @@ package struct K3sCluster: Sendable {
   package var token: SecretName
   /// The registration address, without a port.
   package var endpoint: String?
+  /// Whether the endpoint is a virtual IP that the servers hold.
+  var holdsEndpoint = false
   package var apiPort: Int
   /// In inventory order.
   package var servers: [Member]
   package var agents: [Member]
+  /// The hosts whose addresses must not appear in messages.
+  var hostsWithSecretAddress: Set<HostName> = []
   /// The hosts that this plan may change; the others are only read.
   package var managed: Set<HostName>
   /// The servers' settings from cluster.yaml, and the cluster-wide ones from their `k3s_config`.

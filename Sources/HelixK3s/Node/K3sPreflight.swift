@@ -17,6 +17,7 @@ package struct K3sPreflight: K3sResource {
   package var ownFacts: [FactQuery] {
     [FactQuery(MachineFacts.fact, on: node.host), FactQuery(ClockReading.fact, on: node.host)]
       + (ports.map { [FactQuery($0, on: node.host)] } ?? []) + directoryQueries
+      + FirewallCheck.facts(of: node)
   }
 
   private var directoryQueries: [FactQuery] {
@@ -69,7 +70,8 @@ package struct K3sPreflight: K3sResource {
     if let refusal = refusals.compactMap(\.self).first { return refused(refusal) }
     let isNewNode = !clusterState.isMember(node.role, state) && !state.unit(node.role).isActive
     let problems: [[HostProblem]] = [
-      MachineChecks(node: node, machine: machine, state: state, isNewNode: isNewNode).problems
+      MachineChecks(node: node, machine: machine, state: state, isNewNode: isNewNode).problems,
+      try FirewallCheck.problems(of: node, isNewNode: isNewNode, &facts),
     ]
     return problems.joined().map { problem in
       PreflightResult(

@@ -93,6 +93,8 @@ extension MachineChecks {
 // MARK: - The default route
 
 extension MachineChecks {
+  /// The problem of a host without a default route that k3s needs.
+  ///
   /// k3s needs a default route to choose the node's address (pkg/util/net.go, `GetHostnameAndIPs`), and flannel needs
   /// one to choose its interface (pkg/agent/flannel/flannel.go, `LookupExtInterface`). `flannel-iface` replaces both.
   private var defaultRoute: HostProblem? {

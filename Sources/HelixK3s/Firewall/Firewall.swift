@@ -1,0 +1,31 @@
+import HelixModel
+import HelixPlan
+
+/// The rules with which ufw, firewalld or nftables filter a host's incoming packets.
+struct Firewall: Sendable {
+  var filters: [PacketFilter] = []
+
+  static let fact = Fact<Firewall>(
+    "k3s-firewall", command: renderScript(PackageResources.firewall_fact_sh),
+    parse: { Firewall(FactLines($0.output)) },
+    summary: { firewall in
+      let names = firewall.filters.map(\.manager.name).uniqued()
+      return names.isEmpty ? "no firewall" : names.joined(separator: ", ")
+    })
+
+  init(_ lines: FactLines) {
+    filters = [
+      PacketFilter(iptables: lines.all("iptables"), family: .ipv4),
+      PacketFilter(iptables: lines.all("ip6tables"), family: .ipv6),
+    ].compactMap(\.self)
+    for line in lines.all("nft") {
+      let parts = line.split(separator: " ", maxSplits: 2, omittingEmptySubsequences: false).map(
+        String.init)
+      guard parts.count == 3 else { continue }
+      filters += NFTable(family: parts[0], name: parts[1], json: parts[2]).filters
+    }
+    if lines.has("firewalld"), !filters.contains(where: { $0.manager == .firewalld }) {
+      filters.append(.unreadable(.firewalld))
+    }
+  }
+}

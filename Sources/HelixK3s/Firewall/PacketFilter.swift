@@ -1,0 +1,133 @@
+import HelixModel
+
+/// The first packet of a new connection to a host; a property that is not known is nil.
+struct Packet: Sendable {
+  var family: IPFamily
+  var source: IPAddress?
+  /// The addresses that it may be sent to, the expected one first.
+  var destinations: [IPAddress]
+  var interface: String?
+  var port: NetworkPort
+}
+
+/// A TCP or UDP port, or VRRP, which has none.
+struct NetworkPort: Sendable, Hashable, CustomStringConvertible {
+  enum Transport: String, Sendable, CaseIterable {
+    case tcp, udp, vrrp
+
+    /// The IP protocol number.
+    var number: Int {
+      switch self {
+      case .tcp: 6
+      case .udp: 17
+      case .vrrp: 112
+      }
+    }
+  }
+
+  var transport: Transport
+  var number: Int?
+
+  static func tcp(_ number: Int) -> NetworkPort { NetworkPort(transport: .tcp, number: number) }
+  static func udp(_ number: Int) -> NetworkPort { NetworkPort(transport: .udp, number: number) }
+  static let vrrp = NetworkPort(transport: .vrrp, number: nil)
+
+  var description: String { number.map { "\($0)/\(transport.rawValue)" } ?? "VRRP" }
+}
+
+/// One base chain of the kernel's input hook; a packet must pass all of them.
+struct PacketFilter: Sendable {
+  /// The program with which a user changes the rules.
+  enum Manager: Sendable, Hashable {
+    case ufw, firewalld
+    /// The family, table and name of the chain.
+    case nftables(chain: [String])
+
+    var name: String {
+      switch self {
+      case .ufw: "ufw"
+      case .firewalld: "firewalld"
+      case .nftables: "nftables"
+      }
+    }
+  }
+
+  enum Action: Sendable {
+    case accept, drop, `return`
+    case jump(String)
+    case goto(String)
+    /// It may accept or drop the packet.
+    case unknown
+  }
+
+  struct Rule: Sendable {
+    var conditions: [PacketCondition] = []
+    var action: Action
+  }
+
+  /// What may happen to a packet, given that some conditions cannot be evaluated.
+  struct Trace {
+    var mayAccept = false
+    var mayDrop = false
+    /// The chains that the packet may enter, in order.
+    var chains: [String] = []
+  }
+
+  var manager: Manager
+  /// The only family that it filters; nil for both.
+  var family: IPFamily?
+  var chains: [String: [Rule]]
+  var baseChain: String
+  var dropsByDefault: Bool
+
+  /// Returns a filter whose rules could not be read.
+  static func unreadable(_ manager: Manager, family: IPFamily? = nil) -> PacketFilter {
+    PacketFilter(
+      manager: manager, family: family, chains: ["": [Rule(action: .unknown)]], baseChain: "",
+      dropsByDefault: false)
+  }
+
+  func trace(_ packet: Packet) -> Trace {
+    var trace = Trace()
+    guard family == nil || family == packet.family else { return Trace(mayAccept: true) }
+    if run(baseChain, packet, &trace) {
+      if dropsByDefault { trace.mayDrop = true } else { trace.mayAccept = true }
+    }
+    return trace
+  }
+
+  /// Follows a packet through a chain, and returns whether it may come back; the kernel rejects loops.
+  private func run(_ chain: String, _ packet: Packet, _ trace: inout Trace) -> Bool {
+    trace.chains.append(chain)
+    var mayReturn = false
+    for rule in chains[chain] ?? [] {
+      let matches = rule.matches(packet)
+      guard matches != false else { continue }
+      switch rule.action {
+      case .accept: trace.mayAccept = true
+      case .drop:
+        // A drop with an unknown condition is a blocklist or a sanity check, unless it names the port.
+        if matches == true || rule.conditions.contains(where: \.namesPort) { trace.mayDrop = true }
+      case .return: mayReturn = true
+      case .jump(let target): if run(target, packet, &trace) { continue }
+      case .goto(let target): if run(target, packet, &trace) { mayReturn = true }
+      case .unknown: (trace.mayAccept, trace.mayDrop) = (true, true)
+      }
+      if matches == true { return mayReturn }
+    }
+    return true
+  }
+}
+
+extension PacketFilter.Rule {
+  /// Returns nil if the result depends on a condition that cannot be evaluated.
+  fileprivate func matches(_ packet: Packet) -> Bool? {
+    var result: Bool? = true
+    for condition in conditions {
+      let holds = condition.holds(packet)
+      if holds == false { return false }
+      if holds == nil { result = nil }
+    }
+    return result
+  }
+}

@@ -1,0 +1,162 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import Testing
+
+@testable import HelixK3s
+
+@Suite("preflight checks of firewalls")
+struct FirewallTests {
+  private static let nodes = "server master-1 fresh\nserver master-2 fresh\nagent worker-1 fresh"
+  private static let everyPort = "6443/tcp, 2379/tcp, 2380/tcp, 8472/udp, 10250/tcp"
+
+  private func recorded(_ name: String) throws -> String {
+    try String(
+      contentsOf: K3sCase.fixtures.appending(path: "firewalls/\(name).txt"), encoding: .utf8)
+  }
+
+  /// Returns a cluster in which one host has a recorded firewall.
+  private func scenario(_ cluster: String, _ firewall: String, on host: String = "master-1") throws
+    -> K3sScenario
+  {
+    var scenario = try K3sScenario(cluster)
+    for member in scenario.cluster.hosts {
+      scenario.answers["\(member.name)/shared-address"] = "whole\n"
+    }
+    try scenario.setMachine(of: host, adding: "interface eth0 {address}/24")
+    scenario.answers["\(host)/k3s-firewall"] = try recorded(firewall)
+    return scenario
+  }
+
+  @Test(
+    "a new node is refused only if its rules prove that a port is blocked",
+    arguments: [
+      ("ufw-default", ["refused: ufw on master-1 blocks \(everyPort) from master-2, worker-1"]),
+      (
+        "ufw-api-only",
+        [
+          "refused: ufw on master-1 blocks 2379/tcp, 2380/tcp, 8472/udp, 10250/tcp from master-2, worker-1"
+        ]
+      ),
+      (
+        "firewalld-default",
+        ["refused: firewalld on master-1 blocks \(everyPort) from master-2, worker-1"]
+      ),
+      (
+        "firewalld-zones",
+        ["refused: firewalld on master-1 blocks 6443/tcp, 8472/udp, 10250/tcp from worker-1"]
+      ),
+      (
+        "nftables-set",
+        ["refused: nftables on master-1 blocks 6443/tcp, 8472/udp, 10250/tcp from worker-1"]
+      ),
+      (
+        "nftables-unknown-match",
+        ["warning: nftables on master-1 may block \(everyPort) from master-2, worker-1, pods"]
+      ),
+      ("nftables-accept", []),
+    ] as [(String, [String])])
+  func verdict(firewall: String, expected: [String]) throws {
+    #expect(try scenario(Self.nodes, firewall).plan().preflight == expected)
+  }
+
+  @Test("the commands of the fix open every port", arguments: ["ufw", "firewalld", "nftables"])
+  func fix(name: String) throws {
+    func plan(_ state: String) throws -> Plan {
+      var scenario = try scenario("endpoint 192.0.2.10\n\(Self.nodes)", "\(name)-\(state)")
+      scenario.cluster.holdsEndpoint = name != "ufw"
+      return try scenario.plan()
+    }
+    let remedy = try plan("default").preflightRemedy + "\n"
+    #expect(
+      remedy.hasSuffix("run as root on master-1: \(try recorded("\(name)-fix"))"), "\(remedy)")
+    #expect(try plan("fixed").preflight == [])
+  }
+
+  @Test("the fix names the zone of firewalld that the traffic is in")
+  func zone() throws {
+    #expect(
+      try scenario(Self.nodes, "firewalld-zones").plan().preflightRemedy.contains(
+        "--zone=internal "))
+  }
+
+  @Test("the fix names the subnet of many nodes")
+  func subnet() throws {
+    let agents = (1...17).map { "agent worker-\($0) fresh" }.joined(separator: "\n")
+    let remedy = try scenario("server master-1 fresh\n\(agents)", "ufw-default").plan()
+      .preflightRemedy
+    #expect(remedy.contains("for a in 192.0.2.0/24; do"))
+  }
+
+  @Test("blocked VRRP is a warning")
+  func vrrp() throws {
+    var scenario = try scenario("endpoint 192.0.2.10\n\(Self.nodes)", "ufw-fixed")
+    scenario.cluster.holdsEndpoint = true
+    #expect(try scenario.plan().preflight == ["warning: ufw on master-1 blocks VRRP from master-2"])
+  }
+
+  @Test(
+    "the port of the pod network depends on the CNI plugin",
+    arguments: [
+      ("vxlan", "refused", "8472/udp, "), ("wireguard-native", "warning", "51820/udp, "),
+      ("none", "warning", "8472/udp, "), ("host-gw", "warning", ""),
+    ])
+  func backend(name: String, status: String, port: String) throws {
+    let cluster =
+      "server-config flannel-backend \(name)\nserver master-1 fresh\nagent worker-1 fresh"
+    #expect(
+      try scenario(cluster, "ufw-default", on: "worker-1").plan().preflight == [
+        "\(status): ufw on worker-1 blocks \(port)10250/tcp from master-1"
+      ])
+  }
+
+  @Test("a running server gets a warning, and a new agent that it blocks is refused or deferred")
+  func runningServer() throws {
+    let blocks = "ufw on master-1 blocks 6443/tcp, 8472/udp, 10250/tcp from worker-1"
+    let running = try scenario("server master-1 server\nagent worker-1 agent", "ufw-default")
+    #expect(try running.plan().preflight == ["warning: \(blocks)"])
+    var joining = try scenario("server master-1 server\nagent worker-1 fresh", "ufw-default")
+    let task = ResourceAddress(host: "master-1", kind: "task", name: "Open the ports")
+    #expect(
+      try joining.plan(afterChanging: task).preflight == [
+        "warning: \(blocks)", "deferred: \(blocks)",
+      ])
+    joining.cluster.limit = ["worker-1"]
+    #expect(try joining.plan().preflight == ["refused: \(blocks)"])
+  }
+
+  @Test("a single node gets a warning about its pods")
+  func pods() throws {
+    #expect(
+      try scenario("server master-1 fresh", "ufw-default").plan().preflight == [
+        "warning: ufw on master-1 may block 6443/tcp, 10250/tcp from pods"
+      ])
+  }
+
+  @Test(
+    "rules that accept another subnet are no proof behind a router, which may translate addresses")
+  func router() throws {
+    var scenario = try scenario(Self.nodes, "nftables-set")
+    try scenario.setMachine(of: "master-1", adding: "interface eth0 {address}/32")
+    #expect(try scenario.plan().preflight.map { $0.hasPrefix("warning") } == [true])
+  }
+
+  @Test(
+    "rules that cannot be read are no proof",
+    arguments: ["ufw-default", "nftables-default", "firewalld-default"])
+  func truncated(name: String) throws {
+    var scenario = try scenario(Self.nodes, name)
+    let text = try recorded(name)
+    scenario.answers["master-1/k3s-firewall"] = String(text.prefix(text.count / 4))
+    #expect(try scenario.plan().preflight.map { $0.hasPrefix("warning") } == [true])
+  }
+
+  @Test("the fact runs neither ufw nor firewall-cmd")
+  func slowPrograms() throws {
+    let host = try ShellHost()
+    for name in ["ufw", "firewall-cmd"] { try host.program(name, "touch \"$ROOT/slow\"") }
+    for name in ["nft", "iptables", "ip6tables", "systemctl"] { try host.program(name, "exit 0") }
+    #expect(try host.ask(Firewall.fact).filters.map(\.manager) == [.firewalld])
+    #expect((try? host.read("slow")) == nil)
+  }
+}
