@@ -13,6 +13,10 @@ struct AnsibleCheck: Sendable {
       case unreachable
       /// The host has no Python.
       case python
+      /// The task needs sudo, but the host's password was refused.
+      case password
+      /// Ansible timed out waiting for sudo's password prompt.
+      case prompt
       /// The task is read-only, so the check has already run it.
       case ran
     }
@@ -99,9 +103,11 @@ struct AnsibleCheck: Sendable {
       .joined(separator: "\n")
   }
 
-  /// The hosts that are unreachable or have no Python.
+  /// The hosts that are unreachable, have no Python, or on which Ansible cannot use sudo.
   var unavailableHosts: [HostName] {
-    Set(tasks.filter { [.unreachable, .python].contains($0.outcome) }.map(\.host)).sorted()
+    Set(
+      tasks.filter { [.unreachable, .python, .password, .prompt].contains($0.outcome) }.map(\.host)
+    ).sorted()
   }
 }
 

@@ -177,6 +177,21 @@ private struct AnsibleTask: Resource {
         Diagnostic(
           "Ansible cannot reach \(task.host)", reason: task.reason,
           at: .host(task.host, address: nil)))
+    case .password:
+      .deferred(
+        Diagnostic(
+          "Ansible did not run sudo on \(task.host)",
+          reason: "sudo refused the host's password, and more attempts could lock the account",
+          remedy: "correct the password; for details, run: helix-infra exec \(task.host) --become"
+            + " -- true (with --ask-become-pass if you entered the password)",
+          at: .host(task.host, address: nil)))
+    case .prompt:
+      .deferred(
+        Diagnostic(
+          "Ansible timed out waiting for the sudo prompt on \(task.host)", reason: task.reason,
+          remedy: "Ansible does not recognize the prompt of sudo-rs; if the host has it, as Ubuntu"
+            + " 26.04 does, set ansible_become_exe: sudo.ws. Otherwise, check why sudo is slow",
+          at: .host(task.host, address: nil)))
     case .python:
       .deferred(
         Diagnostic(

@@ -8,6 +8,7 @@ HELIX_SERVERS  the servers of the cluster: a play that could stop several takes 
 HELIX_GATES    a folder; before a batch with a server, the run waits until a file with the gate's name is there
 HELIX_PID      the process without which nobody would open a gate
 HELIX_ANSWERS  a file with what was answered to the vars_prompt of plays, as JSON
+HELIX_WITHOUT_SUDO  the hosts whose sudo password was refused, and must not be tried again
 
 Checks and runs print one event in each line, as every script of helix-infra prints its notes, so that sh can read it:
 "helix-KIND FIELDS". ASCII's unit separator stands between fields, its record separator for a line break in one.
@@ -82,6 +83,30 @@ WITHOUT_PYTHON = {"raw", "script"}
 GROUPS = {"add_host", "group_by"}
 LONGEST_DIFF = 20_000
 MADE_OF_SECRET = "diff hidden: it contains a value derived from a secret"
+SUDO_BLOCKED = "sudo was not run, because its password was refused"
+# Ansible does not recognize the prompt of sudo-rs (ansible/ansible issues 86441 and 86849).
+PROMPT_TIMEOUT = re.compile(
+    "waiting for (privilege escalation|become success or become password) prompt"
+)
+PROMPT_REMEDY = "if the host has sudo-rs, set ansible_become_exe: sudo.ws"
+
+
+def block_sudo(manager: Any) -> None:
+    """Replace sudo with a command that fails, on the hosts whose password was refused.
+
+    Tasks without become still run. Removing the password is not enough: pam_faillock counts "sudo -n" of sudo-rs 0.2.5.
+    """
+    command = f"echo '{SUDO_BLOCKED}' >&2; false"
+    for host in os.environ.get("HELIX_WITHOUT_SUDO", "").split():
+        # The sudo plugin prefers this name to ansible_become_exe, which extra variables may set.
+        manager.set_nonpersistent_facts(host, {"ansible_sudo_exe": command})
+
+
+def sudo_outcome(text: str) -> str | None:
+    """Return the outcome of a task that failed with this text, if the cause is sudo."""
+    if SUDO_BLOCKED in text:
+        return "password"
+    return "prompt" if PROMPT_TIMEOUT.search(text) else None
 
 
 def tasks(play: Any) -> Iterator[Any]:
@@ -245,6 +270,7 @@ class CallbackModule(CallbackBase):
         if not places:
             return
         self.secrets = Secrets(playbook, tasks)
+        block_sudo(playbook._entries[0].get_variable_manager())
         for play in places.values():
             self.answer(play)
         for place, play in places.items():
@@ -529,7 +555,10 @@ class CallbackModule(CallbackBase):
         texts = [str(item.get(key) or "") for item in items for key in keys]
         reason = next((text for text in texts if text and text != "One or more items failed"), "")
         own = self.own.get(result._task._uuid)
-        if own and own[1] and (result._task._uuid, result._host.name) in self.ran:
+        if outcome := sudo_outcome(" ".join(texts)):
+            reason = SUDO_BLOCKED if outcome == "password" else reason
+            self.tell(result, outcome if self.is_check else "failed", reason)
+        elif own and own[1] and (result._task._uuid, result._host.name) in self.ran:
             self.tell(result, "same")  # The run ignores it, too.
         elif re.search(r"python\S* *(:|was)? *(No such file|not found)", " ".join(texts)):
             is_prepared = result._host.name in self.prepared
@@ -543,8 +572,12 @@ class CallbackModule(CallbackBase):
 
     def v2_runner_on_unreachable(self, result: Any) -> None:
         """Report a host that does not answer."""
-        self.tell(result, "unreachable", str(result._result.get("msg")))
-        self.failures[result._host.name] = str(result._result.get("msg"))
+        reason = str(result._result.get("msg"))
+        outcome = sudo_outcome(reason)
+        if outcome and not self.is_check:
+            outcome = "failed"
+        self.tell(result, outcome or "unreachable", reason)
+        self.failures[result._host.name] = reason
 
     def v2_playbook_on_stats(self, stats: Any) -> None:
         """Report the failures that nothing has made up for."""
@@ -552,4 +585,6 @@ class CallbackModule(CallbackBase):
             self.say("end")
             return
         for host in sorted({*stats.failures, *stats.dark}):
-            self.say("failed", f"{host}: {self.failures.get(host, '')}")
+            reason = self.failures.get(host, "")
+            remedy = [PROMPT_REMEDY] if PROMPT_TIMEOUT.search(reason) else []
+            self.say("failed", f"{host}: {reason}", *remedy)

@@ -253,7 +253,9 @@ extension ConnectionReader {
   /// The become method, and the default become user.
   mutating func becomeMethod() -> BecomeMethod {
     let method = method()
-    warnAboutUnused("ansible_become_exe", unless: [method.rawValue, "/usr/bin/\(method.rawValue)"])
+    // Ansible needs sudo.ws, the classic sudo, where sudo is sudo-rs; helix-infra works with both.
+    warnAboutUnused(
+      "ansible_become_exe", unless: [method.rawValue, "/usr/bin/\(method.rawValue)", "sudo.ws"])
     warnAboutUnused("ansible_become_flags", unless: ["-H", "-S", "-n", "-H -S", "-H -S -n"])
     let user = text(["ansible_become_user"])
     return BecomeMethod(

@@ -27,7 +27,8 @@ struct AnsibleCheckTests {
   }
 
   private func check(
-    _ playbook: String, plays: Int = 1, servers: [HostName] = ["s1", "s2", "s3"]
+    _ playbook: String, plays: Int = 1, servers: [HostName] = ["s1", "s2", "s3"],
+    withoutSudo: String = ""
   ) throws -> AnsibleCheck {
     try folder.write(playbook, to: "site.yaml")
     let here = SourceLocation(file: "site.yaml", line: 1, column: 1)
@@ -48,7 +49,7 @@ struct AnsibleCheckTests {
       "/bin/sh", ["-c", command.check.request.command], in: URL(filePath: folder.path),
       environment: [
         "PATH": "\(oracles ?? "")/bin:/usr/bin:/bin", "HOME": folder.path,
-        "ANSIBLE_VAULT_PASSWORD_FILE": folder.file("vault-key"),
+        "ANSIBLE_VAULT_PASSWORD_FILE": folder.file("vault-key"), "HELIX_WITHOUT_SUDO": withoutSudo,
       ])
     return try command.check.parse(FactAnswer(status: Int(answer.status), output: answer.output))
   }
@@ -60,6 +61,28 @@ struct AnsibleCheckTests {
       in: URL(filePath: folder.path))
     try #require(said.status == 0, "\(said.all)")
     return said.output
+  }
+
+  @Test("sudo does not run with a refused password, and a prompt timeout is not unreachable")
+  func sudo() throws {
+    // Like sudo-rs, it prints a prompt that Ansible does not recognize.
+    try folder.program(
+      "#!/bin/sh\necho ran >>\(folder.file("log"))\necho '[sudo: x] Password:' >&2; read -r _\n",
+      "sudo")
+    let check = try check(
+      """
+      - hosts: s1:s2
+        gather_facts: false
+        vars:
+          ansible_become_exe: \(folder.file("sudo"))
+          ansible_become_password: wrong
+          ansible_local_become_success_timeout: 2
+        tasks: [{ ping: , become: true, become_user: nobody, vars: { ansible_pipelining: true } }]
+
+      """, withoutSudo: "s1")
+    #expect(check.tasks.sorted { $0.host < $1.host }.map(\.outcome) == [.password, .prompt])
+    #expect(check.unavailableHosts == ["s1", "s2"])
+    #expect(folder.text(of: "log") == "ran\n")
   }
 
   @Test(
