@@ -119,6 +119,20 @@ private final class PersistentConnectionsFixture {
   "persistent connections", .timeLimit(.minutes(3)),
   .enabled(if: PersistentConnectionsFixture.isPossible, "sshd is not installed"))
 struct PersistentConnectionsTests {
+  @Test("the fallback to the system's ssh is logged only at level debug")
+  func fallback() throws {
+    let fixture = try PersistentConnectionsFixture()
+    defer { try? fixture.end() }
+    _ = try fixture.connect()
+    let hosts = fixture.folder.appendingPathComponent("inventory/hosts.yaml")
+    try String(contentsOf: hosts, encoding: .utf8).replacing("-o ", with: "-o SendEnv=LANG -o ")
+      .write(to: hosts, atomically: true, encoding: .utf8)
+    let quiet = try fixture.helix("exec", "all", "--", "true")
+    #expect(quiet.status == 0 && !quiet.errors.contains("helix.ssh"), "\(quiet.all)")
+    let debug = try fixture.helix("exec", "--log-level", "debug", "all", "--", "true")
+    #expect(debug.errors.contains("connecting with the system's ssh"), "\(debug.all)")
+  }
+
   @Test("the next plan does not log in; the master has nothing of its run, and exits on --close")
   func keeping() throws {
     let fixture = try PersistentConnectionsFixture()

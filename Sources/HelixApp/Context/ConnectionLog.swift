@@ -15,7 +15,7 @@ struct ConnectionLog: Sendable {
     self.logger = logger
   }
 
-  /// Logs routine events at level `debug`, and all others at level `warning`.
+  /// Logs routine events at level `debug`, and events that the user must know about at level `warning`.
   func take(_ event: SSHEvent) {
     switch event {
     case .connected(let host, let address):
@@ -27,7 +27,7 @@ struct ConnectionLog: Sendable {
         "permanently added a new host key",
         metadata: ["host": "\(host)", "key": "\(fingerprint)", "file": "\(file)"])
     case .openSSHFallback(let host, let reason):
-      logger.warning(
+      logger.debug(
         "connecting with the system's ssh", metadata: ["host": "\(host)", "why": "\(reason)"])
     case .notPersistent(let host, let reason):
       logger.warning(
