@@ -152,7 +152,7 @@ let package = Package(
     module("HelixAge", ["CLibSSH2", "HelixModel", crypto, cryptoExtras]),
     module("HelixYAML", ["HelixModel"]),
     module("HelixRE2", ["CRE2"]),
-    module("HelixSystem", ["CHelixSystem", "HelixModel"]),
+    module("HelixSystem", ["CHelixSystem", "HelixModel"], hasScripts: true),
     // docs/decisions/0015-real-re2.md says why. `:libre2.a` puts it into the program.
     .target(
       name: "CRE2",
@@ -206,7 +206,9 @@ let package = Package(
     tests(
       "HelixSOPSTests", ["HelixAge", "HelixModel", "HelixSOPS", "TestSupport"],
       exclude: ["Fixtures", "Reference"]),
-    tests("HelixSSHTests", ["HelixModel", "HelixSSH", "TestSupport"], exclude: ["Fixtures"]),
+    tests(
+      "HelixSSHTests", ["HelixModel", "HelixSSH", "HelixSystem", "TestSupport"],
+      exclude: ["Fixtures"]),
     tests(
       "HelixSecretsTests", ["HelixAge", "HelixModel", "HelixSOPS", "HelixSecrets", "TestSupport"],
       exclude: ["Reference"]),

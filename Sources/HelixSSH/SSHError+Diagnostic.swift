@@ -1,4 +1,5 @@
 import HelixModel
+import HelixSystem
 
 extension SSHError {
   /// The message for the user: where it happened, what was tried, why it failed and how to go on.
@@ -49,6 +50,13 @@ extension SSHError {
           + " \(stage.expectedAction)",
         reason: "the host is responding too slowly",
         remedy: "check the host's load and sshd, or raise the timeout with -o ConnectTimeout=60")
+    case .notSSH(let said) where Self.isRejection(banner: said):
+      Message(
+        summary: "\(settings.target) is temporarily refusing SSH connections",
+        reason: "sshd sent \"\(said)\": it penalizes this address after failed or incomplete logins"
+          + " (PerSourcePenalties), or too many logins are in progress (MaxStartups)",
+        remedy: "wait and try again; a penalty lasts up to 10 minutes by default. To exempt this"
+          + " address, add it to PerSourcePenaltyExemptList in the host's sshd_config")
     case .notSSH(let said):
       Message(
         summary: "\(settings.target) is not an SSH server", reason: "the server sent \"\(said)\"",
@@ -135,7 +143,14 @@ extension SSHError {
         remedy:
           "check that \(settings.user) has a login shell, that its startup files do not exit, and"
           + " that authorized_keys has no forced command")
-    case .escalation(let escalation, let problem): problem.message(escalation, settings)
+    case .outputLost:
+      Message(
+        summary: "the command ran, but the host did not return its output",
+        reason: "the login shell redirects standard output",
+        remedy:
+          "in the startup files of \(settings.user), redirect output only in interactive shells")
+    case .escalation(let escalation, let problem):
+      Message(problem.diagnostic(escalation, user: settings.user))
     case .missingExitStatus:
       Message(
         summary: "the host did not report the command's exit status",
@@ -182,6 +197,12 @@ extension SSHError {
     var message = message(jumpHost)
     message.summary = "through jump host \(jumpHost.host): \(message.summary)"
     return message
+  }
+}
+
+extension SSHError.Message {
+  fileprivate init(_ diagnostic: Diagnostic) {
+    self.init(summary: diagnostic.summary, reason: diagnostic.reason, remedy: diagnostic.remedy)
   }
 }
 

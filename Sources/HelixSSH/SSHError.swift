@@ -1,3 +1,5 @@
+import HelixSystem
+
 /// Errors of connecting to a host and running a command there.
 ///
 /// `SSHError+Diagnostic` holds the words for people; here are only the values to decide by.
@@ -46,6 +48,8 @@ indirect enum SSHError: Error, Hashable, Sendable {
   case inputUnreadable(path: String, reason: String)
   /// The command did not start; what the far side said instead.
   case notStarted(status: Int, lines: [String])
+  /// The command started, but its standard output did not arrive.
+  case outputLost
   case escalation(PrivilegeEscalation, BecomeProblem)
   /// The channel closed, and it is unknown whether the command finished.
   case missingExitStatus
@@ -115,9 +119,15 @@ extension SSHError {
   var isMaxStartupsRejection: Bool {
     switch self {
     case .disconnected(.greet, _): true
-    case .notSSH(let said):
-      said.hasPrefix("Exceeded MaxStartups") || said.hasPrefix("Not allowed at this time")
+    case .notSSH(let said): Self.isRejection(banner: said)
     default: false
     }
+  }
+
+  /// Returns whether sshd sent this line instead of its banner to reject the connection.
+  ///
+  /// Since OpenSSH 9.8, the second text reports both MaxStartups and PerSourcePenalties.
+  static func isRejection(banner: String) -> Bool {
+    banner.hasPrefix("Exceeded MaxStartups") || banner.hasPrefix("Not allowed at this time")
   }
 }

@@ -1,4 +1,5 @@
 import HelixModel
+import HelixSystem
 import Testing
 
 @testable import HelixSSH
@@ -35,7 +36,7 @@ struct CommandStreamsTests {
     say("helix-x 42\n") { streams.output.take($0) }
     #expect(streams.mayWriteInput)
     #expect(streams.process == 42)
-    #expect(!streams.isPasswordRefused)
+    #expect(!streams.isPromptUnanswered)
   }
 
   @Test("a second prompt means that the password was wrong")
@@ -43,9 +44,9 @@ struct CommandStreamsTests {
     var streams = streams(password: "secret")
     say("password-x:") { streams.errors.take($0) }
     _ = streams.takePassword()
-    #expect(!streams.isPasswordRefused)
+    #expect(!streams.isPromptUnanswered)
     say("Sorry, try again.\npassword-x:") { streams.errors.take($0) }
-    #expect(streams.isPasswordRefused)
+    #expect(streams.isPromptUnanswered)
     #expect(streams.takePassword() == nil)
     #expect(!streams.mayWriteInput)
   }
@@ -68,7 +69,7 @@ struct CommandStreamsTests {
   func argv() {
     let streams = streams(password: "hunter2")
     #expect(!streams.script.line.contains("hunter2"))
-    #expect(streams.script.line.hasPrefix("sudo -S -p password-x: -u root -- sh -c "))
+    #expect(streams.script.line.contains("sudo -S -p \u{2}password-x:\u{4}\u{2} -u root -- sh -c "))
   }
 
   @Test("doas runs without prompts: it reads passwords only from a terminal")
@@ -76,7 +77,7 @@ struct CommandStreamsTests {
     let escalation = PrivilegeEscalation(
       method: .doas, user: "the db", password: SecretValue("secret"))
     let line = RemoteScript("id", escalation: escalation).line
-    #expect(line.hasPrefix("doas -n -u 'the db' sh -c "))
+    #expect(line.contains("doas -n -u \u{2}the db\u{2} sh -c "))
     #expect(!line.contains("secret"))
   }
 
@@ -105,8 +106,12 @@ struct CommandStreamsTests {
     var errors = OutputCollector(marker: "helix-x", limit: 1000)
     say(line) { errors.take($0) }
     let status = line.hasPrefix("bash") ? 127 : 1
+    let escalation = PrivilegeEscalation(
+      method: line.hasPrefix("doas") ? .doas : .sudo, user: "root",
+      password: problem == .passwordRefused ? SecretValue("wrong") : nil)
     let result = RemoteResult(
-      status: status, output: OutputCollector(marker: "helix-x", limit: 1000), errors: errors)
-    #expect(BecomeProblem(result) == problem)
+      status: status, output: OutputCollector(marker: "helix-x", limit: 1000), errors: errors,
+      script: RemoteScript("true", escalation: escalation, nonce: "x"))
+    #expect(result.becomeProblem == problem)
   }
 }

@@ -1,5 +1,6 @@
 import Foundation
 import HelixModel
+import HelixSystem
 import TestSupport
 import Testing
 
@@ -58,7 +59,7 @@ struct LiveTroubleTests {
     #expect(good.status == 7)
     let bad = try await run("echo 'sudo: a password is required' >&2; exit 1")
     #expect(bad.output.announcement == nil)
-    #expect(BecomeProblem(bad) == .passwordNeeded)
+    #expect(bad.becomeProblem == .passwordNeeded)
     await link.close()
   }
 

@@ -1,5 +1,6 @@
 import Foundation
 import HelixModel
+import HelixSystem
 import TestSupport
 import Testing
 
@@ -73,7 +74,7 @@ struct OpenSSHSessionTests {
       """, "sudo")
     let server = try SSHServer(environment: ["PATH=\(folder.path):/usr/bin:/bin"])
     var host = try server.host(user: NSUserName(), transport: .ssh)
-    for (password, status) in [("hunter2", 0), ("wrong", 1)] {
+    for (password, status) in [("hunter2", 0), ("wrong", 128 + 9)] {
       host.connection.becomeMethod.password = SecretValue(password)
       let link = HostLink(
         try SSHSettings(host, local: server.local, policy: .strict), keyStore: KeyStore(),
@@ -85,7 +86,7 @@ struct OpenSSHSessionTests {
           input: .bytes(Array("in\n".utf8)), limit: .seconds(30)))
       #expect(result.status == status)
       #expect(result.output.text == (status == 0 ? "in\n" : ""))
-      if status != 0 { #expect(BecomeProblem(result) == .passwordRefused) }
+      if status != 0 { #expect(result.becomeProblem == .passwordRefused) }
       await link.close()
     }
   }

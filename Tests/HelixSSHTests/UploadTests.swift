@@ -1,5 +1,6 @@
 import Foundation
 import HelixModel
+import HelixSystem
 import TestSupport
 import Testing
 
@@ -40,7 +41,7 @@ struct UploadTests {
     return try SSHServer(environment: ["PATH=\(folder.path)"])
   }
 
-  private let needed = ["cat", "cp", "dd", "mkdir", "mv", "rm", "sh", "sha256sum", "wc"]
+  private let needed = ["cat", "cp", "dd", "mkdir", "mv", "rm", "sh", "sha256sum", "tr", "wc"]
 
   @Test(
     "a file arrives whole, into folders that were not there",
@@ -329,7 +330,7 @@ extension UploadTests {
             settings, keyStore: KeyStore(), limiter: ConnectionLimiter(), report: { _ in })
           var transfer = cargo.transfer()
           transfer.destination += "-\(number)"
-          try await SSHShell(link, files: files).send(transfer)
+          try await SSHShell(link, files: files, sudoPasswords: SudoPasswords()).send(transfer)
           await link.close()
         }
       }
@@ -358,7 +359,8 @@ extension UploadTests {
     let link = HostLink(
       settings, keyStore: KeyStore(), limiter: ConnectionLimiter(), jumpHosts: { _ in first },
       report: { _ in })
-    try await SSHShell(link, files: SharedFiles()).send(cargo.transfer())
+    try await SSHShell(link, files: SharedFiles(), sudoPasswords: SudoPasswords()).send(
+      cargo.transfer())
     #expect(cargo.arrived == cargo.bytes)
     #expect(relay.passed.count == 2)
     #expect(relay.passed.last.map { $0 < 2 * block } == true, "\(relay.passed)")
@@ -383,11 +385,11 @@ extension UploadTests {
     let late = Task {
       var transfer = cargo.transfer()
       transfer.destination += "-slow"
-      try await SSHShell(slow, files: files).send(transfer)
+      try await SSHShell(slow, files: files, sudoPasswords: SudoPasswords()).send(transfer)
       isSlowDone.withLock { $0 = true }
     }
     try await Task.sleep(for: .milliseconds(300))
-    try await SSHShell(fast, files: files).send(cargo.transfer())
+    try await SSHShell(fast, files: files, sudoPasswords: SudoPasswords()).send(cargo.transfer())
     #expect(cargo.arrived == cargo.bytes)
     #expect(isSlowDone.withLock { $0 } == false)
     late.cancel()

@@ -52,6 +52,7 @@ package struct CommandContext {
 
   /// Reads the facts of every host, and the checksums of the artifacts that the hosts need.
   func observe() async throws -> Observation {
+    await connections.shells.checkSudoPasswords(on: project.ansibleHosts)
     let observer = Observer(shells: connections.shells, key: fingerprints.key, events: events)
     var requests = project.desired.requiredFacts
     for query in RootOnlyTasks(project.tasks).facts { requests[query.host]?.append(query.request) }

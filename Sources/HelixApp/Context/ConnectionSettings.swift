@@ -1,5 +1,6 @@
 import HelixModel
 import HelixSSH
+import HelixSystem
 
 /// The options for connecting to hosts.
 package struct ConnectionSettings: Sendable {
@@ -9,6 +10,8 @@ package struct ConnectionSettings: Sendable {
   package var logLevel = LogLevel.warning
   /// How long connections stay open after the run; zero also closes those of earlier runs.
   package var keepConnections: Duration?
+  /// Shared by all copies of the settings, because a command such as a failover connects several times.
+  let sudoPasswords = SudoPasswords()
 
   package init() {}
 }

@@ -3,6 +3,7 @@ package import HelixPlan
 package import HelixRun
 import HelixSSH
 package import HelixSpec
+import HelixSystem
 
 /// The connections to an inventory's hosts for the duration of one command.
 package struct HostConnections {
@@ -49,15 +50,19 @@ package struct HostConnections {
     let hostKeys: HostKeyPolicy = options.acceptNewHostKeys ? .acceptNew : .strict
     let keep = options.keepConnections
     remote = SSHShellProvider(
-      hostKeys: hostKeys, keepFor: keep == .zero ? nil : keep, report: { log.take($0) })
+      hostKeys: hostKeys, keepFor: keep == .zero ? nil : keep, sudoPasswords: options.sudoPasswords,
+      report: { log.take($0) })
     // Persistent connections expire anyway, so an error here does not fail the run.
     closing = keep == .zero ? Task { try? await PersistentConnections().closeAll() } : nil
     let asked = zip(known, hosts).first { $0.0.connection.becomeMethod.password == nil }?.1
     var ansible = ansible
-    ansible.files["ANSIBLE_BECOME_PASSWORD_FILE"] = asked?.connection.becomeMethod.password
+    ansible.files[HostShells.becomePasswordFile] = asked?.connection.becomeMethod.password
     shells = HostShells(
       hosts: hosts, remote: remote, ansible: ansible, localHosts: localHosts,
-      isPermanent: SSHShellProvider.isAboutHostKey)
+      sudoPasswords: options.sudoPasswords,
+      isPermanent: {
+        SSHShellProvider.isAboutHostKey($0) || BecomeProblem.isAboutRefusedPassword($0)
+      })
   }
 
   /// Creates connections to the named hosts, or to all, for commands that have no option for the secrets directory.

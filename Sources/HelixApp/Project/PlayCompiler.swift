@@ -156,7 +156,7 @@ extension PlayCall {
   var roles: [String] { items.compactMap(\.role) }
 
   /// The delegated play; nil if the play runs natively.
-  fileprivate var ansible: AnsiblePlay? {
+  var ansible: AnsiblePlay? {
     if case .ansible(let play) = items.first { play } else { nil }
   }
 

@@ -4,6 +4,12 @@ import HelixSSH
 import HelixSpec
 
 extension Project {
+  /// The hosts of the plays that `ansible-playbook` runs.
+  var ansibleHosts: Set<HostName> {
+    guard desired.requiredFacts[.ansible] != nil else { return [] }
+    return Set(plays.filter { $0.ansible != nil }.flatMap(\.hosts))
+  }
+
   /// Returns the environment for `ansible-playbook`, with the vault passwords and the answers to prompts.
   func ansibleEnvironment() async throws(Diagnostic) -> ExtraEnvironment {
     guard desired.requiredFacts[.ansible] != nil else { return ExtraEnvironment() }

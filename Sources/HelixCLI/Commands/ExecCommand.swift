@@ -9,8 +9,9 @@ struct ExecCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "exec", abstract: "Run a command on all hosts that match a pattern.",
     discussion: """
-      As with ssh, the arguments after -- are joined with spaces and run by the shell on each \
-      host. The command runs at most once per host, as the login user unless you pass --become.
+      The arguments after -- are joined with spaces and run by sh on each host, whatever the \
+      login shell is. The command runs at most once per host, as the login user unless you pass \
+      --become.
 
       Each output line is prefixed with its host name, and control characters are escaped. The \
       command's stderr goes to stderr. Ctrl-C stops the command on hosts where it is still \

@@ -1,12 +1,14 @@
 package import HelixModel
+package import HelixSystem
 
 /// Finds the shell of a host by its name: the controller's own, or one over the network.
 package struct HostShells: Sendable {
-  private let hosts: [HostName: Host]
+  let hosts: [HostName: Host]
   private let remote: any ShellProvider
   private let local: any Shell
   private let isPermanent: @Sendable (Diagnostic) -> Bool
-  private let ansible: ExtraEnvironment
+  let ansible: ExtraEnvironment
+  let sudoPasswords: SudoPasswords
   /// Pseudo-hosts whose commands run on this machine with the user's whole environment.
   private let localHosts: Set<HostName>
 
@@ -14,10 +16,12 @@ package struct HostShells: Sendable {
   package init(
     hosts: [Host], remote: any ShellProvider, local: any Shell = LocalShell(),
     ansible: ExtraEnvironment = ExtraEnvironment(), localHosts: Set<HostName> = [],
+    sudoPasswords: SudoPasswords = SudoPasswords(),
     isPermanent: @escaping @Sendable (Diagnostic) -> Bool = { _ in false }
   ) {
     self.isPermanent = isPermanent
     self.ansible = ansible
+    self.sudoPasswords = sudoPasswords
     self.localHosts = localHosts.union([.here])
     self.hosts = Dictionary(hosts.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
     self.remote = remote
@@ -30,11 +34,12 @@ package struct HostShells: Sendable {
       // Invalid settings were replaced by defaults, which may lead to another machine or user.
       if let problem = host.connectionProblems.first { throw problem }
       guard host.isLocal else { return try await remote.shell(to: host) }
-      return LocalShell(host: name, becomeMethod: host.connection.becomeMethod)
+      return LocalShell(
+        host: name, becomeMethod: host.connection.becomeMethod, sudoPasswords: sudoPasswords)
     }
     switch name {
     case .controller: return local
-    case .ansible: return LocalShell.withWholeEnvironment(as: name, ansible)
+    case .ansible: return LocalShell.withWholeEnvironment(as: name, await ansibleEnvironment())
     case _ where localHosts.contains(name): return LocalShell.withWholeEnvironment(as: name)
     default: throw unknown(name)
     }

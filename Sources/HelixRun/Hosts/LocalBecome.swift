@@ -1,4 +1,5 @@
 import HelixModel
+import HelixSystem
 
 /// A program of this machine and what it reads.
 struct LocalCall {
@@ -22,65 +23,75 @@ struct LocalCall {
 
 /// Runs a local command as another user.
 struct LocalBecome {
-  private let method: BecomeMethod.Method
-  private let user: String
-  /// What sudo may ask for; doas reads passwords from a terminal only.
-  private let password: [UInt8]?
+  let escalation: PrivilegeEscalation
+  private let prompt: String
+  /// The first line of the command's standard error, and the line between the password and its own input.
+  private let marker: String
 
-  init(_ becomeMethod: BecomeMethod, to user: String) {
-    method = becomeMethod.method
-    self.user = user
-    password = method == .sudo ? becomeMethod.password?.reveal() : nil
+  init(_ escalation: PrivilegeEscalation, nonce: String = randomNonce()) {
+    self.escalation = escalation
+    prompt = "password-\(nonce):"
+    marker = "helix-\(nonce)"
   }
 
   private static let newline = UInt8(ascii: "\n")
-  /// Stands between the password and the command's own input.
-  private static let mark = "helix-input"
 
-  /// Tries the password on its own: what followed it would be taken for further tries, and they could
-  /// lock the account.
-  var passwordCheck: LocalCall? {
-    password.map { LocalCall(asking + ["true"], input: $0 + [Self.newline]) }
+  /// Tries the password alone, because sudo would read any further input as more attempts.
+  ///
+  /// The pipe is reopened for writing too, so that sudo never reads the end of its input.
+  var passwordCheck: LocalCall {
+    let password = escalation.withholdsPassword ? nil : escalation.password
+    return LocalCall(
+      ["/bin/sh", "-c", "cat | {\n\(launcher(escalation))\n} <>/dev/stdin", "sh"]
+        + words(escalation, running: ":"),
+      input: password.map { $0.reveal() + [Self.newline] } ?? [])
   }
 
-  /// The command as the other user.
+  /// The command as the other user; with a password, `passwordCheck` must have passed.
   ///
-  /// sudo reads the password from the command's input, or leaves it there when it needs none; so
-  /// all is read up to the mark, and the rest is the command's.
+  /// sudo reads the password from the command's input, or leaves it there if it needs none. So the input is
+  /// skipped up to the marker.
   func call(_ command: Command) -> LocalCall {
     var call = LocalCall(command)
-    guard let password else {
-      call.arguments = [method.rawValue, "-n", "-u", user, "--"] + call.arguments
-      return call
+    var escalation = escalation
+    if escalation.withholdsPassword { escalation.password = nil }
+    var script = #"exec /bin/sh -c "$1""#
+    let arguments = ["sh", command.line, call.file ?? ""]
+    if let password = escalation.password {
+      script = """
+        while IFS= read -r line && [ "$line" != \(marker) ]; do :; done; unset line
+        if [ -n "$2" ]; then \(script) <"$2"; else \(script); fi
+        """
+      call.file = nil
+      call.input = password.reveal() + Array("\n\(marker)\n".utf8) + call.input
     }
-    let skip = """
-      while IFS= read -r line && [ "$line" != \(Self.mark) ]; do :; done; unset line
-      if [ -n "$2" ]; then exec /bin/sh -c "$1" <"$2"; else exec /bin/sh -c "$1"; fi
-      """
-    return LocalCall(
-      asking + ["/bin/sh", "-c", skip, "sh", command.line, call.file ?? ""],
-      input: password + [Self.newline] + Array("\(Self.mark)\n".utf8) + call.input)
+    call.arguments =
+      ["/bin/sh", "-c", launcher(escalation), "sh"] + words(escalation, running: script) + arguments
+    return call
   }
 
-  private var asking: [String] { ["sudo", "-S", "-p", "", "-u", user, "--"] }
-
-  /// Whether the program ran nothing, because it may not ask.
-  func wantsPassword(_ output: CommandOutput) -> Bool {
-    // All that `sudo -n` and `doas -n` say then.
-    let isAsking = ["sudo: a password is required", "doas: Auth"].contains(
-      where: output.errors.hasPrefix)
-    return isAsking && output.status == 1 && output.output.isEmpty
-      && plainLines(output.errors).count == 1
+  /// Returns the command's own output, or the reason why it did not start.
+  func result(_ output: CommandOutput) -> Result<CommandOutput, BecomeProblem> {
+    if let start = output.errors.firstRange(of: "\(marker)\n") {
+      var own = output
+      own.errors = String(output.errors[start.upperBound...])
+      return .success(own)
+    }
+    // A denial quotes the whole command, which starts with the marker.
+    let end = output.errors.firstRange(of: marker)?.lowerBound ?? output.errors.endIndex
+    let lines = plainLines(String(output.errors[..<end]))
+    return .failure(
+      BecomeProblem(
+        lines: lines, status: output.status, prompt: prompt,
+        prompts: lines.count { $0.contains(prompt) }, escalation))
   }
 
-  func refusal(_ output: CommandOutput, on host: HostName) -> Diagnostic {
-    let said = plainLines(output.errors).last
-    return Diagnostic(
-      "\(method.rawValue) refused to run commands as \(user) on this machine", reason: said,
-      remedy: method == .doas
-        ? "add a nopass rule to doas.conf, or run helix-infra as \(user)"
-        : "provide the correct password with --ask-become-pass or ansible_become_password,"
-          + " add a NOPASSWD rule to sudoers, or run helix-infra as \(user)",
-      at: .host(host, address: nil))
+  private func launcher(_ escalation: PrivilegeEscalation) -> String {
+    escalation.launcher(prompt: prompt, marker: marker)
+  }
+
+  private func words(_ escalation: PrivilegeEscalation, running script: String) -> [String] {
+    escalation.commandPrefix(prompt: prompt)
+      + ["/bin/sh", "-c", "echo \(marker) >&2\n\(PrivilegeEscalation.restoreLanguage)\n\(script)"]
   }
 }

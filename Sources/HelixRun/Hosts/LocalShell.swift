@@ -2,17 +2,22 @@ import Dispatch
 import FoundationEssentials
 import Glibc
 package import HelixModel
-import HelixSystem
+package import HelixSystem
 import Synchronization
 
 /// The local shell.
 package struct LocalShell: Shell {
   package let host: HostName
   private let becomeMethod: BecomeMethod
+  private let sudoPasswords: SudoPasswords
   private var hasWholeEnvironment = false
   private var own = ExtraEnvironment()
 
-  package init(host: HostName = .controller, becomeMethod: BecomeMethod = BecomeMethod()) {
+  package init(
+    host: HostName = .controller, becomeMethod: BecomeMethod = BecomeMethod(),
+    sudoPasswords: SudoPasswords = SudoPasswords()
+  ) {
+    self.sudoPasswords = sudoPasswords
     self.host = host
     self.becomeMethod = becomeMethod
   }
@@ -32,14 +37,29 @@ package struct LocalShell: Shell {
     guard let user = user(for: command.become) else {
       return try await run(LocalCall(command), command, until: deadline)
     }
-    let escalation = LocalBecome(becomeMethod, to: user)
-    if let check = escalation.passwordCheck {
-      let output = try await run(check, command, until: deadline)
-      guard output.status == 0 else { throw escalation.refusal(output, on: host) }
-    }
-    let output = try await run(escalation.call(command), command, until: deadline)
-    if escalation.wantsPassword(output) { throw escalation.refusal(output, on: host) }
-    return output
+    let escalation = PrivilegeEscalation(
+      method: becomeMethod.method, user: user, password: becomeMethod.password)
+    let result: Result<CommandOutput, BecomeProblem> = try await sudoPasswords.run(
+      escalation, on: host, check: { try await checkPassword(LocalBecome(escalation)) },
+      attempt: { escalation in
+        let become = LocalBecome(escalation)
+        if let problem = try await checkPassword(become) { return .failure(problem) }
+        return become.result(try await run(become.call(command), command, until: deadline))
+      })
+    return try result.mapError { problem in
+      let login = getpwuid(getuid()).map { String(cString: $0.pointee.pw_name) }
+      var diagnostic = problem.diagnostic(escalation, user: login ?? "#\(getuid())")
+      diagnostic.place = .host(host, address: nil)
+      return diagnostic
+    }.get()
+  }
+
+  private func checkPassword(_ become: LocalBecome) async throws -> BecomeProblem? {
+    guard become.escalation.password != nil else { return nil }
+    let check = Command(":")
+    let output = try await run(become.passwordCheck, check, until: .now + check.timeout)
+    guard case .failure(let problem) = become.result(output) else { return nil }
+    return problem
   }
 
   private func run(
@@ -136,7 +156,7 @@ extension LocalShell {
         throw error.diagnostic("cannot pass a secret to a child process")
       }
     }
-    // What sudo says before the command begins is read, so it has to be in English.
+    // Scripts parse the messages of the programs that they run.
     return ProgramEnvironment(
       Self.inherited.compactMap { name in
         getenv(name).map { "\(name)=\(String(cString: $0))" }

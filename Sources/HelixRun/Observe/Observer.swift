@@ -69,7 +69,6 @@ extension Observer {
   ) async throws -> [FactID: FactAnswer] {
     let shell = try await shells.shell(to: host)
     var all: [FactID: FactAnswer] = [:]
-    // One user at a time, so that sudo never gets a wrong password twice at once.
     for user in (requests.isEmpty ? [.root] : requests.map(\.user).uniqued()) {
       let own = requests.filter { $0.user == user }
       do {
@@ -112,13 +111,6 @@ extension Observer {
     explained.evidence = Diagnostic.Evidence(
       command: "sh -s (fact-gathering script on standard input)", status: output.status,
       lastLines: complaints)
-    if let refusal = complaints.first(where: { $0.hasPrefix("sudo:") }) {
-      explained.summary = "sudo refused to run commands as root for the login user"
-      explained.reason = refusal
-      explained.remedy =
-        "grant the user sudo access (use --ask-become-pass if it needs a password), or log"
-        + " in as root"
-    }
     return explained
   }
 }

@@ -139,9 +139,8 @@ extension OpenSSHSession {
       await awaitLoss()
       throw failure ?? .channelRefused(detail: "the ssh ControlMaster process is not responding")
     }
-    // A signal that ends the command shows only in a shell's status: the master does not tell.
-    let command = "sh -c \(shellQuoted("\(execution.streams.script.line)\nexit $?"))"
-    let request = ControlProtocol.sessionRequest(for: command, variables: sentVariables)
+    let request = ControlProtocol.sessionRequest(
+      for: execution.streams.script.line, variables: sentVariables)
     let name = ObjectIdentifier(execution)
     do throws(SystemError) {
       try execution.open(socket, request) {
@@ -245,11 +244,11 @@ extension OpenSSHSession {
     do throws(SSHError) {
       try await giveLeave(execution)
       var size = 0
-      while !execution.streams.isPasswordRefused, let chunk = try await source.next() {
+      while !execution.streams.isPromptUnanswered, let chunk = try await source.next() {
         try await write(chunk, to: execution)
         size += chunk.count
       }
-      let isLifeline = size == execution.lifelineInputSize && !execution.streams.isPasswordRefused
+      let isLifeline = size == execution.lifelineInputSize && !execution.streams.isPromptUnanswered
       if !isLifeline { execution.closeInput() }
     } catch .inputUnreadable(let path, let reason) {
       execution.inputFailure = .inputUnreadable(path: path, reason: reason)
@@ -263,7 +262,7 @@ extension OpenSSHSession {
 
   /// Answers a prompt for a password, and comes back when the command itself reads.
   private func giveLeave(_ execution: OpenSSHExecution) async throws(SSHError) {
-    while !execution.streams.mayWriteInput, !execution.streams.isPasswordRefused {
+    while !execution.streams.mayWriteInput, !execution.streams.isPromptUnanswered {
       try checkReader(of: execution)
       if let password = execution.streams.takePassword() {
         try await write(password, to: execution)

@@ -1,3 +1,5 @@
+import HelixSystem
+
 /// A logged-in connection to one host that runs commands, whoever speaks SSH.
 protocol RemoteSession: AnyObject, Sendable {
   /// What keeps the session from being used; nil as long as it works.
@@ -54,4 +56,22 @@ struct RemoteResult: Sendable {
   var status: Int
   var output: OutputCollector
   var errors: OutputCollector
+  /// The script that produced it; nil for an answer from a shell that is already running.
+  var script: RemoteScript?
+
+  /// The reason why sudo or doas did not run the command; nil if it ran, or failed before the escalation.
+  var becomeProblem: BecomeProblem? {
+    guard !hasStarted, let script, let escalation = script.escalation else { return nil }
+    let lines = output.noiseLines + errors.noiseLines
+    let prompts = errors.count(ofNoise: script.prompt)
+    let problem = BecomeProblem(
+      lines: lines, status: status, prompt: script.prompt, prompts: prompts, escalation)
+    guard case .other = problem, prompts == 0 else { return problem }
+    return lines.contains { $0.contains(escalation.method.rawValue) } ? problem : nil
+  }
+
+  /// Whether the command announced itself on either stream.
+  ///
+  /// sudo quotes the marker when it denies a command, but with more text after it.
+  var hasStarted: Bool { output.announcement != nil || errors.announcement == "" }
 }

@@ -1,4 +1,5 @@
 private import CLibSSH2
+import HelixSystem
 
 /// A shell of a session that waits for queries, or answers one.
 ///
@@ -131,7 +132,7 @@ extension SSHSession {
         }
         if code < 0, code != LIBSSH2_ERROR_EAGAIN { return .failed(code) }
         let isOver =
-          libssh2_channel_eof(execution.channel) == 1 || execution.streams.isPasswordRefused
+          libssh2_channel_eof(execution.channel) == 1 || execution.streams.isPromptUnanswered
         return isOver ? .done(nil) : .again
       }
       guard let result else { return nil }

@@ -94,7 +94,7 @@ extension SSHSession {
     do throws(SSHError) {
       try await giveLeave(execution)
       try await writeAll(begun, to: execution)
-      while !execution.streams.isPasswordRefused, let chunk = try await source.next() {
+      while !execution.streams.isPromptUnanswered, let chunk = try await source.next() {
         try await writeAll(chunk[...], to: execution)
         if execution.isOver { return }
       }
@@ -122,11 +122,12 @@ extension SSHSession {
         if execution.isAbandoned { throw .closed }
         if let password = execution.streams.takePassword() { return .done(password) }
         let isDecided =
-          execution.streams.mayWriteInput || execution.isOver || execution.streams.isPasswordRefused
+          execution.streams.mayWriteInput || execution.isOver
+          || execution.streams.isPromptUnanswered
         return isDecided ? .done([]) : .again
       }
       try await writeAll(password[...], to: execution)
-      if execution.streams.isPasswordRefused { return }
+      if execution.streams.isPromptUnanswered { return }
     }
   }
 

@@ -1,4 +1,5 @@
 import HelixModel
+import HelixSystem
 
 /// The output of a command so far, and the input that it may get now.
 ///
@@ -25,15 +26,17 @@ struct CommandStreams: Sendable {
 
   /// The password and a line's end, once for the first prompt.
   mutating func takePassword() -> [UInt8]? {
-    guard let password = script.escalation?.password, promptsAnswered == 0, prompts > 0 else {
+    guard let password = script.escalation?.password, promptsAnswered < min(answers, prompts) else {
       return nil
     }
     promptsAnswered += 1
     return password.reveal() + [UInt8(ascii: "\n")]
   }
 
-  /// It asks again: the password was wrong, and another try would only lock the account.
-  var isPasswordRefused: Bool { output.announcement == nil && prompts > 1 }
+  /// Whether sudo printed a prompt that gets no answer, because the password was wrong or is withheld.
+  var isPromptUnanswered: Bool { prompts > answers }
+
+  private var answers: Int { script.escalation?.answers ?? 0 }
 
   /// What is left behind when the channel has closed with a status.
   ///
@@ -44,11 +47,11 @@ struct CommandStreams: Sendable {
   func result(status: Int) throws(SSHError) -> RemoteResult {
     var errors = errors
     if let own = errors.removeLine(script.ending).flatMap({ Int($0) }) {
-      return RemoteResult(status: own, output: output, errors: errors)
+      return RemoteResult(status: own, output: output, errors: errors, script: script)
     }
     let isCertain = status != 0 || errors.isTruncated || output.announcement == nil
     guard isCertain else { throw .missingExitStatus }
-    return RemoteResult(status: status, output: output, errors: errors)
+    return RemoteResult(status: status, output: output, errors: errors, script: script)
   }
 
   /// What must be written is known to be nothing more than what was.

@@ -1,4 +1,5 @@
 import HelixModel
+import HelixSystem
 
 /// A host's shell over its SSH connection.
 struct SSHShell: Shell {
@@ -6,8 +7,10 @@ struct SSHShell: Shell {
   private let link: HostLink
   private let settings: SSHSettings
   private let files: SharedFiles
+  private let sudoPasswords: SudoPasswords
 
-  init(_ link: HostLink, files: SharedFiles) {
+  init(_ link: HostLink, files: SharedFiles, sudoPasswords: SudoPasswords) {
+    self.sudoPasswords = sudoPasswords
     self.link = link
     self.files = files
     settings = link.settings
@@ -31,7 +34,7 @@ struct SSHShell: Shell {
       input: RemoteInput(command.input), isQuery: command.effect == .query,
       limit: command.timeout)
     do {
-      return try output(of: try await link.run(request), request)
+      return try await perform(request)
     } catch let error as SSHError {
       throw error.diagnostic(settings, command: command.line)
     }
@@ -41,7 +44,7 @@ struct SSHShell: Shell {
     do {
       let file = try await files.file(at: transfer.source)
       var upload = Upload(transfer, escalation: escalation(for: transfer.become), of: file) {
-        try output(of: try await link.run($0), $0)
+        try await perform($0)
       }
       try await upload.run()
     } catch let error as SSHError {
@@ -64,18 +67,38 @@ struct SSHShell: Shell {
       method: settings.becomeMethod.method, user: wanted, password: settings.becomeMethod.password)
   }
 
+  /// The time for a password check, which includes PAM's delay after a failure.
+  private static let checkTimeout = Duration.seconds(120)
+
+  private func perform(_ request: RemoteRequest) async throws -> CommandOutput {
+    guard let escalation = request.escalation else {
+      return try output(of: try await link.run(request))
+    }
+    let check = RemoteRequest(command: ":", escalation: escalation, limit: Self.checkTimeout)
+    let result: Result<CommandOutput, BecomeProblem> = try await sudoPasswords.run(
+      escalation, on: host,
+      check: {
+        let result = try await link.run(check)
+        if let problem = result.becomeProblem { return problem }
+        _ = try output(of: result)
+        return nil
+      },
+      attempt: { escalation in
+        var request = request
+        request.escalation = escalation
+        let result = try await link.run(request)
+        if let problem = result.becomeProblem { return .failure(problem) }
+        return .success(try output(of: result))
+      })
+    return try result.mapError { SSHError.escalation(escalation, $0) }.get()
+  }
+
   /// A command that never announced itself has not run, whatever the status says.
-  private func output(
-    of result: RemoteResult, _ request: RemoteRequest
-  ) throws(SSHError) -> CommandOutput {
+  private func output(of result: RemoteResult) throws(SSHError) -> CommandOutput {
     guard result.output.announcement != nil else {
-      let lines = result.errors.noiseLines + result.output.noiseLines
-      if let escalation = request.escalation,
-        result.status == 127 || lines.contains(where: { $0.contains(escalation.method.rawValue) })
-      {
-        throw .escalation(escalation, BecomeProblem(result))
-      }
-      throw .notStarted(status: result.status, lines: lines)
+      if result.hasStarted { throw .outputLost }
+      throw .notStarted(
+        status: result.status, lines: result.errors.noiseLines + result.output.noiseLines)
     }
     return CommandOutput(
       status: result.status, output: result.output.text, errors: result.errors.text,

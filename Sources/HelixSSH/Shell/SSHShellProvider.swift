@@ -1,4 +1,5 @@
 package import HelixModel
+package import HelixSystem
 
 /// Opens shells over SSH; each host has one connection, which all callers share.
 package actor SSHShellProvider: ShellProvider {
@@ -13,6 +14,7 @@ package actor SSHShellProvider: ShellProvider {
   private var hasReportedNotPersistent = false
   private let limiter = ConnectionLimiter()
   private let files = SharedFiles()
+  private let sudoPasswords: SudoPasswords
   private var links: [SSHSettings: HostLink] = [:]
   /// The links to jump hosts; all hosts behind a jump host share one link.
   private var jumpHosts: [SSHSettings: HostLink] = [:]
@@ -23,16 +25,19 @@ package actor SSHShellProvider: ShellProvider {
   ///   - prompter: Prompts for the passphrases of keys.
   ///   - keepDuration: How long connections stay open after the run; nil closes them with it.
   ///   - connections: The directory of the persistent connections.
+  ///   - sudoPasswords: The run's record of accepted and refused sudo passwords.
   ///   - report: Receives events for connections, new host keys and every command sent. It is called on an
   ///     event loop, so it must not block.
   package init(
     hostKeys: HostKeyPolicy = .strict, local: LocalUser = .current,
     prompter: any Prompter = TerminalPrompter(), keepFor keepDuration: Duration? = nil,
     in connections: PersistentConnections = PersistentConnections(),
+    sudoPasswords: SudoPasswords = SudoPasswords(),
     report: @escaping @Sendable (SSHEvent) -> Void = { _ in }
   ) {
     resolution = HostSettingsCache(local: local, policy: hostKeys)
     self.report = report
+    self.sudoPasswords = sudoPasswords
     keyStore = KeyStore(prompter: prompter)
     self.keepDuration = keepDuration
     self.connections = connections
@@ -43,7 +48,8 @@ package actor SSHShellProvider: ShellProvider {
   package func shell(to host: Host) async throws -> any Shell {
     let settings = try await resolution.settings(of: host)
     let persistence = links[settings] == nil ? try await persistence(of: settings) : nil
-    let shell = SSHShell(link(with: settings, persistence, in: &links), files: files)
+    let shell = SSHShell(
+      link(with: settings, persistence, in: &links), files: files, sudoPasswords: sudoPasswords)
     try await shell.open()
     return shell
   }

@@ -1,4 +1,5 @@
 import HelixModel
+import HelixSystem
 
 /// Uploads one file to one host, and resumes when the connection is lost.
 struct Upload {

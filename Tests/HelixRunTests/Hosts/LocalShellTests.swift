@@ -94,17 +94,20 @@ struct LocalShellTests {
     try scratch.write("in a file", to: "file")
     let asking = #"IFS= read -r word; [ "$word" = "it's" ] || exit 1"#
     let sudo = #"while [ "$1" != -- ]; do shift; done; shift; \#(asks ? asking : ":"); "$@""#
-    let escalation = LocalBecome(BecomeMethod(password: SecretValue("it's")), to: "bob")
+    let programs = try TestSupport.ScratchFolder()
+    try programs.program("#!/bin/sh\n\(sudo)\n", "sudo")
+    let escalation = LocalBecome(
+      PrivilegeEscalation(method: .sudo, user: "bob", password: SecretValue("it's")))
     let cases: [(CommandInput, String)] = [
       (.text("a\nb"), "a\nb"), (.file(path: scratch("file")), "in a file"), (.nothing, ""),
     ]
     for (input, expected) in cases {
       let call = escalation.call(Command("cat; exit 3", input: input))
-      let words = ["sh", "-c", sudo, "sudo"] + call.arguments.dropFirst()
+      let words = ["env", "PATH=\(programs.path):/usr/bin:/bin"] + call.arguments
       let output = try await run(
         words.map(shellQuoted).joined(separator: " "),
         input: .text(String(decoding: call.input, as: UTF8.self)))
-      #expect(output == CommandOutput(status: 3, output: expected))
+      #expect(escalation.result(output) == .success(CommandOutput(status: 3, output: expected)))
     }
   }
 

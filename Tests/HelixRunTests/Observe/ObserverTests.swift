@@ -54,18 +54,6 @@ struct ObserverTests {
     #expect(log.events.count == 4)
   }
 
-  @Test("missing sudo rights are distinguished from a broken connection")
-  func sudo() async throws {
-    let shell = ScriptedShell(
-      "web-1",
-      [
-        ("sh -s", { _ in CommandOutput(status: 1, errors: "sudo: a password is required\n") })
-      ])
-    let silence = try await observe(["web-1"], shells: [shell]).unreachableReason(of: "web-1")
-    #expect(silence?.reason == "sudo: a password is required")
-    #expect(silence?.remedy?.contains("sudo") == true)
-  }
-
   @Test("a shell that echoes its script does not reveal the key")
   func keyInComplaint() async throws {
     let shell = ScriptedShell(

@@ -1,0 +1,48 @@
+package import HelixModel
+import HelixSystem
+
+/// Keeps refused sudo passwords from Ansible, which would try them on every host and for every task.
+extension HostShells {
+  /// The variable that names the file with the password of `--ask-become-pass`.
+  package static let becomePasswordFile = "ANSIBLE_BECOME_PASSWORD_FILE"
+
+  /// Checks the sudo passwords of these hosts; call it before Ansible runs on them.
+  package func checkSudoPasswords(on names: Set<HostName>) async {
+    let passwords = hosts.compactMapValues(\.connection.becomeMethod.password)
+    await withTaskGroup(of: HostName?.self) { group in
+      for name in names where passwords[name] != nil {
+        group.addTask { await canBecome(on: name) ? name : nil }
+      }
+      var unconfirmed = passwords
+      for await name in group {
+        if let name { unconfirmed[name] = nil }
+      }
+      // Ansible may reach a host that was unreachable here, or delegate a task to a host outside its plays.
+      for (name, password) in unconfirmed { await sudoPasswords.blockIfRefused(password, on: name) }
+    }
+  }
+
+  private func canBecome(on name: HostName) async -> Bool {
+    let user = hosts[name]?.connection.becomeMethod.user ?? .root
+    return (try? await shell(to: name).run(Command(":", become: user, effect: .query))) != nil
+  }
+
+  /// Returns Ansible's environment without a refused password, and with the hosts where it must not run sudo.
+  ///
+  /// Ansible reads the passwords in the inventory itself, so report.py has to block those hosts.
+  func ansibleEnvironment() async -> ExtraEnvironment {
+    var environment = ansible
+    if let password = ansible.files[Self.becomePasswordFile],
+      await sudoPasswords.isRefused(password)
+    {
+      environment.files[Self.becomePasswordFile] = nil
+    }
+    var blocked: [String] = []
+    for (name, host) in hosts {
+      guard let password = host.connection.becomeMethod.password else { continue }
+      if await sudoPasswords.isBlocked(password, on: name) { blocked.append(name.rawValue) }
+    }
+    environment.variables["HELIX_WITHOUT_SUDO"] = blocked.sorted().joined(separator: " ")
+    return environment
+  }
+}

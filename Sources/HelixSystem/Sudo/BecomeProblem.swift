@@ -1,0 +1,128 @@
+package import HelixModel
+
+/// Why sudo or doas did not run a command.
+package enum BecomeProblem: Error, Hashable, Sendable {
+  case passwordNeeded, passwordRefused, missing, terminalNeeded
+  /// sudo prompted, but the password was not sent because another host has refused it.
+  case passwordWithheld(refusedBy: HostName)
+  case notAllowed(String)
+  /// sudo's `secure_path` does not lead to `sh`.
+  case pathTooShort(String)
+  case other(String)
+
+  /// Classifies the untranslated output of sudo, sudo-rs or doas; `prompts` counts the occurrences of `prompt`.
+  ///
+  /// The messages of sudo-rs are in src/common/error.rs and src/pam/error.rs of versions 0.2.5 to 0.2.14.
+  package init(
+    lines: [String], status: Int, prompt: String, prompts: Int, _ escalation: PrivilegeEscalation
+  ) {
+    // sudo-rs wraps the prompt, with its newline, as "[sudo: PROMPT] Password: ".
+    let lines = lines.filter { !$0.isEmpty && !$0.contains(prompt) && !$0.hasPrefix("] ") }
+    func line(_ words: String...) -> String? {
+      lines.last { line in words.contains { line.contains($0) } }
+    }
+    if prompts > escalation.answers {
+      self = escalation.answers == 0 ? .passwordNeeded : .passwordRefused
+    } else if line("you must have a tty") != nil {
+      self = .terminalNeeded
+    } else if line(
+      "incorrect password", "Sorry, try again", "ncorrect authentication attempt",
+      "Authentication failed, try again", "Authentication required but not attempted",
+      // sudo-rs prints these instead of prompting again, for example under pam_faillock.
+      "PAM error: Permission denied", "PAM error: Authentication failure") != nil
+    {
+      self = escalation.password == nil ? .passwordNeeded : .passwordRefused
+    } else if line(
+      "a password is required", "a terminal is required", "interactive authentication is required",
+      "Interaction is required", "doas: Auth") != nil
+    {
+      self = .passwordNeeded
+    } else if let said = line(
+      "not in the sudoers", "is not allowed to execute", "is not allowed to run sudo",
+      " may not run ", "I'm afraid I can't do that", "doas: Operation not permitted")
+    {
+      self = .notAllowed(said)
+    } else if let said = line(
+      "sudo: sh: command not found", "doas: sh: command not found", "'sh': command not found")
+    {
+      self = .pathTooShort(said)
+    } else if status == 127, line("\(escalation.method.rawValue): command not found") != nil {
+      self = .missing
+    } else {
+      self = .other(lines.last ?? "exit status \(status)")
+    }
+  }
+}
+
+extension BecomeProblem {
+  /// Returns whether a diagnostic reports a refused password, which a retry in the same run cannot fix.
+  package static func isAboutRefusedPassword(_ diagnostic: Diagnostic) -> Bool {
+    [refusedSummary, withheldSummary].contains(where: diagnostic.summary.hasPrefix)
+  }
+
+  private static let refusedSummary = "sudo refused the password of"
+  private static let withheldSummary = "the sudo password was not sent for"
+
+  /// The message for a user who tried the escalation.
+  package func diagnostic(_ escalation: PrivilegeEscalation, user: String) -> Diagnostic {
+    let tool = escalation.method.rawValue
+    let allowing = Self.allowing(user, with: escalation.method)
+    let correcting =
+      "correct ansible_become_password, or the password entered for --ask-become-pass"
+    switch self {
+    case .passwordNeeded:
+      return Diagnostic(
+        "\(tool) requires a password for \(user)",
+        reason: escalation.method == .doas
+          ? "doas reads passwords only from a terminal, and there is none"
+          : "ansible_become_password is not set for the host",
+        remedy: escalation.method == .doas
+          ? allowing
+          : "provide the password with --ask-become-pass or ansible_become_password; or"
+            + " \(allowing)")
+    case .passwordRefused:
+      return Diagnostic(
+        "\(Self.refusedSummary) \(user)",
+        reason: "the password is wrong or the account is locked; helix-infra does not try the"
+          + " password again, to avoid locking the account",
+        remedy: "\(correcting); if it is correct, check for a lock on the host:"
+          + " faillock --user \(shellQuoted(user))")
+    case .passwordWithheld(let host):
+      return Diagnostic(
+        "\(Self.withheldSummary) \(user)",
+        reason: "\(host) refused the same password, and each failure counts toward locking the"
+          + " account",
+        remedy: "\(correcting); if only \(host) has a different password, set"
+          + " ansible_become_password for that host")
+    case .notAllowed(let said):
+      return Diagnostic(
+        "\(user) is not allowed to use \(tool) to become \(escalation.user)", reason: said,
+        remedy: "\(allowing), or connect as \(escalation.user)")
+    case .missing:
+      return Diagnostic(
+        "\(tool) is not installed",
+        reason: "the login user is \(user), but the step must run as \(escalation.user)",
+        remedy: "install \(tool) on the host, or connect as \(escalation.user)")
+    case .terminalNeeded:
+      return Diagnostic(
+        "sudo requires a terminal", reason: "requiretty is set in the host's sudoers",
+        remedy: "add \"Defaults:\(user) !requiretty\" to /etc/sudoers.d/\(user) on the host")
+    case .pathTooShort(let said):
+      return Diagnostic(
+        "\(tool) cannot find sh", reason: "\(said); secure_path does not include /bin",
+        remedy: "add /usr/bin and /bin to secure_path in the host's sudoers")
+    case .other(let said):
+      return Diagnostic(
+        "\(tool) did not run the command", reason: said,
+        remedy: "test it on the host: \(tool) -u \(shellQuoted(escalation.user)) sh -c true")
+    }
+  }
+
+  /// The sudoers or doas.conf line for privilege escalation without a password.
+  private static func allowing(_ user: String, with method: BecomeMethod.Method) -> String {
+    switch method {
+    case .sudo: "add \"\(user) ALL=(ALL) NOPASSWD:ALL\" to /etc/sudoers.d/\(user) on the host"
+    case .doas: "add \"permit nopass \(user)\" to /etc/doas.conf on the host"
+    }
+  }
+}

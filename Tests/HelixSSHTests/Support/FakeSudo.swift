@@ -1,0 +1,34 @@
+import HelixModel
+import TestSupport
+
+/// A stand-in for sudo 1.9.16 with pam_faillock, which also counts the end of input at a prompt as a failure.
+struct FakeSudo {
+  let folder: ScratchFolder
+
+  /// A nil password stands for NOPASSWD.
+  init(password: String?) throws {
+    folder = try ScratchFolder()
+    try folder.program(
+      """
+      #!/bin/sh
+      say() { case ${LANGUAGE-} in de*) echo 'sudo: Fehler' ;; *) echo "$1" ;; esac >&2; }
+      if [ "$1" = -n ]; then shift 4; else prompt=$3; shift 6; fi
+      [ "$1 $2" = 'sh -c' ] || { say 'sudo: only sh -c is allowed'; exit 1; }
+      \(password == nil ? #"exec "$@""# : "")
+      [ -n "${prompt-}" ] || { say 'sudo: a password is required'; exit 1; }
+      for try in 1 2 3; do
+        printf %s "$prompt" >&2
+        IFS= read -r word || { echo >>\(folder.file("failures")); exit 1; }
+        [ "$word" != \(shellQuoted(password ?? "")) ] || exec "$@"
+        echo >>\(folder.file("failures"))
+        say 'Sorry, try again.'
+      done
+      exit 1
+      """, "sudo")
+    try folder.write("", to: "failures")
+  }
+
+  var failures: Int { folder.text(of: "failures").utf8.count }
+  /// The setting that makes an `SSHServer` find it.
+  var path: String { "PATH=\(folder.path):/usr/bin:/bin" }
+}

@@ -1,0 +1,52 @@
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  @Suite("sudo with pam_faillock", .long)
+  struct FaillockTests {
+    @Test("a wrong password counts once in a run, also with a play for Ansible")
+    func wrongPassword() throws {
+      let lab = try Lab.take()
+      let workingCopy = try WorkingCopy(lab)
+      try workingCopy.inventory(servers: 1, agents: 2)
+      let nodes = ["worker-1", "worker-2"]
+      defer {
+        for node in nodes {
+          _ = try? lab.inside(
+            node,
+            """
+            mv /etc/pam.d/common-auth.lab /etc/pam.d/common-auth
+            rm -f /etc/sudoers.d/zz-asks; faillock --user ops --reset
+            """)
+        }
+      }
+      for node in nodes {
+        let made = try lab.inside(
+          node,
+          """
+          echo ops:right | chpasswd && echo 'ops ALL=(ALL) PASSWD: ALL' >/etc/sudoers.d/zz-asks
+          mv /etc/pam.d/common-auth /etc/pam.d/common-auth.lab
+          printf 'auth %s\\n' 'required pam_faillock.so preauth' \\
+            '[success=1 default=bad] pam_unix.so' '[default=die] pam_faillock.so authfail' \\
+            'sufficient pam_faillock.so authsucc' >/etc/pam.d/common-auth
+          """)
+        try #require(made.status == 0, "\(made.all)")
+      }
+      try workingCopy.write(
+        "ansible_become_password: wrong\n", to: "inventory/group_vars/worker.yaml")
+      try workingCopy.write(
+        """
+        - { hosts: worker, become: true, tasks: [{ file: { path: /srv/a, state: directory } }] }
+        - { hosts: worker, become: true, tasks: [{ lineinfile: { path: /etc/motd, line: a } }] }
+
+        """, to: "playbooks/sudo.yaml")
+      let applied = try workingCopy.helix("apply", "--auto-approve", "playbooks/sudo.yaml")
+      #expect(applied.all.contains("sudo refused the password of ops"), "\(applied.all)")
+      #expect(applied.all.contains("the sudo password was not sent"), "\(applied.all)")
+      let counts = try nodes.map {
+        try lab.inside($0, "faillock --user ops | grep -c ' V$'").output
+      }
+      #expect(counts.sorted() == ["0\n", "1\n"])
+    }
+  }
+}
