@@ -143,7 +143,7 @@ let package = Package(
 
     // Support
     module("HelixCloud", ["HelixModel", "HelixSystem"]),
-    module("HelixArtifacts", ["HelixModel", "HelixSystem", crypto]),
+    module("HelixArtifacts", ["CLibCurl", "HelixModel", "HelixSystem", crypto]),
     module("HelixSSH", ["CLibSSH2", "HelixModel", "HelixSystem"], hasScripts: true),
     module(
       "HelixSecrets", ["HelixAge", "HelixModel", "HelixSOPS", "HelixSystem", crypto, cryptoExtras]),
@@ -158,6 +158,8 @@ let package = Package(
       name: "CRE2",
       linkerSettings: [.linkedLibrary(Context.environment["HELIX_RE2"] ?? "re2")]),
     .systemLibrary(name: "CHelixSystem"),
+    .systemLibrary(
+      name: "CLibCurl", pkgConfig: "libcurl", providers: [.apt(["libcurl4-openssl-dev"])]),
     .systemLibrary(
       name: "CLibSSH2", pkgConfig: "libssh2", providers: [.apt(["libssh2-1-dev"])]),
 

@@ -8,6 +8,7 @@ struct Download: Sendable {
   let source: RemoteFile
   let sum: String
   let cache: ArtifactCache
+  let caFile: CAFile?
   /// How long a server may say nothing, in seconds.
   let idleTimeout: Int
   /// Where the list that gave the sum is kept, to name it when the two do not fit.
@@ -15,7 +16,7 @@ struct Download: Sendable {
 
   /// No release file comes near this; a mirror that sends on and on must not fill the disk.
   private static let largest = 8 << 30
-  /// How much is asked for at once, and so the most that waits in memory for the disk.
+  /// The size of the range that one request asks for.
   private static let piece = 32 << 20
   /// How often one run goes on after a connection broke, each time from where it stopped.
   private static let restarts = 5
@@ -70,7 +71,8 @@ struct Download: Sendable {
       let before = size(of: part)
       do {
         let isWhole = try await Transfer.fetch(
-          source.url, into: part, piece: Self.piece, idleTimeout: idleTimeout, limit: Self.largest)
+          source.url, into: part, piece: Self.piece, caFile: caFile, idleTimeout: idleTimeout,
+          limit: Self.largest)
         if isWhole { return isPieced }
         guard size(of: part) > before else { throw TransferFailure.staleRange }
       } catch TransferFailure.staleRange where restarts < Self.restarts {

@@ -86,6 +86,11 @@ extension Problem {
         "\(source.shown) returned a different range than requested",
         remedy: "use another mirror, or \(airgap)")
     case .broken(let error): broken(error, file, source)
+    case .badCAFile(let file):
+      Diagnostic(
+        "cannot read CA certificates from \(file.path)",
+        reason: "\(file.variable) names that file, and \(source.shown) must be verified",
+        remedy: "set \(file.variable) to a readable PEM file, or unset it")
     case .cannotWrite(let code): cannotWrite(path, code: code)
     case .tooLarge(let limit):
       Diagnostic(
@@ -124,7 +129,7 @@ extension Problem {
   ) -> Diagnostic {
     let (reason, remedy): (String, String) =
       switch error.code {
-      case .cannotFindHost, .dnsLookupFailed:
+      case .cannotFindHost:
         ("the host name cannot be resolved", "check the mirror URL and this machine's DNS")
       case .cannotConnectToHost:
         ("the connection failed", "check the mirror's port, firewalls and HTTPS_PROXY")
@@ -132,14 +137,13 @@ extension Problem {
         ("the server stopped responding", "run the command again to resume the download")
       case .networkConnectionLost:
         ("the connection was lost", "run the command again to resume the download")
-      case .secureConnectionFailed, .serverCertificateUntrusted, .serverCertificateHasBadDate,
-        .serverCertificateHasUnknownRoot, .serverCertificateNotYetValid:
+      case .serverCertificateUntrusted:
         (
           "this machine does not trust the server's certificate",
-          "install ca-certificates or your own CA, and check the clock"
+          "set SSL_CERT_FILE to a PEM file with the CA of the mirror or proxy, or install"
+            + " ca-certificates; also check the clock and the mirror's host name"
         )
       default:
-        // On Linux most failures have no code of their own, only libcurl's words.
         (
           error.localizedDescription,
           "run the command again to resume the download; or check the mirror's"

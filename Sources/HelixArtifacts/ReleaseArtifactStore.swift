@@ -15,6 +15,7 @@ package struct ReleaseArtifactStore: ArtifactStore {
   private let origin: Origin
   private let cache: ArtifactCache
   private let idleTimeout: Int
+  private let caFile: CAFile?
   private let sums = SharedWork<String>()
   private let files = SharedWork<String>()
 
@@ -22,8 +23,12 @@ package struct ReleaseArtifactStore: ArtifactStore {
   ///   - origin: where release files come from.
   ///   - cache: the folder that keeps them; see `defaultCache(environment:)`.
   ///   - idleTimeout: how long a server may say nothing, in seconds.
+  ///   - environment: the variables that may name a CA file.
   /// - Throws: a `Diagnostic` when the mirror's address is not one.
-  package init(origin: ArtifactOrigin, cache: String, idleTimeout: Int = 30) throws(Diagnostic) {
+  package init(
+    origin: ArtifactOrigin, cache: String, idleTimeout: Int = 30,
+    environment: [String: String] = ProcessInfo.processInfo.environment
+  ) throws(Diagnostic) {
     self.origin =
       switch origin {
       case .mirror(let address): .mirror(try ReleaseMirror(address))
@@ -31,6 +36,7 @@ package struct ReleaseArtifactStore: ArtifactStore {
       }
     self.cache = ArtifactCache(folder: cache)
     self.idleTimeout = idleTimeout
+    caFile = CAFile(environment: environment)
   }
 
   /// The user's cache folder, as the XDG base directory specification places it.
@@ -62,7 +68,8 @@ package struct ReleaseArtifactStore: ArtifactStore {
     case .mirror(let mirror):
       let download = Download(
         artifact: artifact, source: try mirror.address(of: artifact.file, in: artifact.release),
-        sum: sum, cache: cache, idleTimeout: idleTimeout, list: listPath(artifact, mirror))
+        sum: sum, cache: cache, caFile: caFile, idleTimeout: idleTimeout,
+        list: listPath(artifact, mirror))
       return try await files.value(sum) { try await download.run() }
     case .folder(let folder):
       return try await files.value(key(artifact)) {
@@ -116,7 +123,7 @@ extension ReleaseArtifactStore {
     defer { unlink(draft) }
     do {
       _ = try await Transfer.fetch(
-        source.url, into: draft, idleTimeout: idleTimeout, limit: 1 << 20)
+        source.url, into: draft, caFile: caFile, idleTimeout: idleTimeout, limit: 1 << 20)
     } catch let failure as TransferFailure {
       throw Problem.transfer(failure, of: artifact.checksums, from: source, into: draft)
     }
