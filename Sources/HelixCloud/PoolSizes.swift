@@ -11,6 +11,7 @@ package enum PoolSizes {
     """
     # save the size \(size) of the pool \(pool)
     set -e
+    export NO_PROXY='*'
     k3s kubectl -n kube-system get configmap \(name) -o name >/dev/null 2>&1 ||
       k3s kubectl -n kube-system create configmap \(name) >/dev/null
     k3s kubectl -n kube-system patch configmap \(name) --type merge \\

@@ -146,7 +146,7 @@ package struct PoolSteps {
     name: "linode-join",
     script: """
       for node in "$@"; do
-        \(K3sPaths.binary) kubectl get node "$node" -o name >/dev/null 2>&1 ||
+        NO_PROXY='*' \(K3sPaths.binary) kubectl get node "$node" -o name >/dev/null 2>&1 ||
           echo "no node $node"
       done
       """,

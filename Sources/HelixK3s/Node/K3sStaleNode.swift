@@ -162,7 +162,7 @@ package struct NodeDeletion {
   }
 
   private var machineIDOfNode: String {
-    "timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) --ignore-not-found"
+    "NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) --ignore-not-found"
       + #" -o jsonpath='{.status.nodeInfo.machineID}'"#
   }
 
@@ -174,7 +174,7 @@ package struct NodeDeletion {
     found=$(\(machineIDOfNode))
     case $found in
     \(shellQuoted(machineID)))
-      timeout 100 \(K3sPaths.binary) kubectl delete node \(shellQuoted(name)) --ignore-not-found ;;
+      NO_PROXY='*' timeout 100 \(K3sPaths.binary) kubectl delete node \(shellQuoted(name)) --ignore-not-found ;;
     '') ;;
     *) echo \(shellQuoted("node \(name) now belongs to another machine")) >&2; exit 1 ;;
     esac
@@ -183,13 +183,13 @@ package struct NodeDeletion {
   }
 
   package var deletePassword: String {
-    "timeout 20 \(K3sPaths.binary) kubectl -n kube-system delete secret "
+    "NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl -n kube-system delete secret "
       + "\(shellQuoted("\(name).node-password.k3s")) --ignore-not-found --wait=false"
   }
 
   private var absenceCheck: String {
     """
-    found=$(timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) \\
+    found=$(NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) \\
       --ignore-not-found -o jsonpath='{.metadata.name}') && [ -z "$found" ]
     """
   }

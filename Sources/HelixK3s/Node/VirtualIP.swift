@@ -43,7 +43,7 @@ struct VirtualIP: Resource {
         reason: "a server is unreachable, so the keepalived peer list is not updated")
     }
     let text = text(own, holders)
-    guard own.config != text || own.check != Self.checkText || !own.isActive else {
+    guard own.config != text || !Self.hasWorkingCheck(own) || !own.isActive else {
       let two = holders.filter(\.value.holds).keys.sorted()
       return .unchanged(
         reason: own.holds ? "holds virtual IP \(value)" : "on standby for virtual IP \(value)",
@@ -56,6 +56,11 @@ struct VirtualIP: Resource {
         ? [] : [FieldChange(Self.config, diff: unifiedDiff(from: own.config, to: text))],
       reason: own.isActive ? "keepalived configuration differs" : "keepalived is not running",
       steps: [step(text)])
+    if own.isActive, own.config == text {
+      change.fields = [
+        FieldChange(Self.check, diff: unifiedDiff(from: own.check, to: Self.checkText))
+      ]
+    }
     // Active peers must list a new server before it sends VRRP advertisements.
     change.dependencies = Dependency.on(
       own.isActive ? [] : holders.filter(\.value.isActive).keys.sorted().map(Self.address),
@@ -164,10 +169,16 @@ extension VirtualIP {
       """
   }
 
+  /// Earlier versions wrote the check without `--noproxy`; it is replaced only where curl would use a proxy.
+  private static func hasWorkingCheck(_ state: VirtualIPState) -> Bool {
+    state.check == checkText
+      || !state.hasProxy && state.check == checkText.replacing(" --noproxy '*'", with: "")
+  }
+
   /// The health check; any response passes, because the API still returns errors without etcd's quorum.
   private static let checkText = """
     #!/bin/sh
-    exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
+    exec curl --noproxy '*' --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
 
     """
 
@@ -201,6 +212,8 @@ struct VirtualIPState: Sendable, Hashable {
   var check = ""
   /// Whether keepalived or curl is missing, and no package manager can install it.
   var isUninstallable = false
+  /// Whether a curl that keepalived starts is configured with a proxy.
+  var hasProxy = false
 
   static func fact(_ address: String) -> Fact<VirtualIPState> {
     Fact<VirtualIPState>(
@@ -217,7 +230,8 @@ struct VirtualIPState: Sendable, Hashable {
           source: lines["source"] ?? "", interface: lines["interface"] ?? "",
           isBehindRouter: lines.has("elsewhere"), holds: lines.has("holds"),
           isAnswered: lines.has("answered"), isActive: lines.has("active"),
-          config: text("config"), check: text("check"), isUninstallable: lines.has("uninstallable"))
+          config: text("config"), check: text("check"), isUninstallable: lines.has("uninstallable"),
+          hasProxy: lines.has("proxy"))
       },
       // The current holder is omitted, because it can change at any time and does not affect a plan.
       summary: {

@@ -92,7 +92,7 @@ extension HealthGate {
     return Wait(
       "the other nodes are still ready",
       script: """
-        nodes=$(timeout 15 \(K3sPaths.binary) kubectl get nodes -o jsonpath=\
+        nodes=$(NO_PROXY='*' timeout 15 \(K3sPaths.binary) kubectl get nodes -o jsonpath=\
         '{range .items[*]}{.metadata.name} {.status.conditions[?(@.type=="Ready")].status}{"\\n"}{end}') || exit 1
         printf '%s\\n' "$nodes" | awk -v watched=\(shellQuoted(" \(watched.joined(separator: " ")) ")) '
           NF && $2 != "True" && index(watched, " " $1 " ") { print $1 " is not ready"; bad = 1 } END { exit bad }'

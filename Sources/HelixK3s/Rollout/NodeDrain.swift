@@ -64,7 +64,7 @@ package struct NodeDrain: Sendable {
       "drain \(node.name)",
       script: """
         \(ScriptLibrary.disruptionBudgets)
-        if ! \(K3sPaths.binary) kubectl drain \(name) \(Self.flags(drain).joined(separator: " ")); then
+        if ! NO_PROXY='*' \(K3sPaths.binary) kubectl drain \(name) \(Self.flags(drain).joined(separator: " ")); then
           helix_report_blocking_budgets
           false
         fi

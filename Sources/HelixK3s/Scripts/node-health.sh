@@ -10,7 +10,7 @@ helix_service_is_active() {
   [ "${helix_job:-0}" = 0 ] && systemctl is-active --quiet "$1"
 }
 
-helix_api_is_ready() { timeout 15 /usr/local/bin/k3s kubectl get --raw /readyz >/dev/null; }
+helix_api_is_ready() { NO_PROXY='*' timeout 15 /usr/local/bin/k3s kubectl get --raw /readyz >/dev/null; }
 
 # shellcheck disable=SC2154  # data-dir.sh sets helix_data.
 helix_has_etcd() { [ -d "$helix_data/server/db/etcd/member" ]; }

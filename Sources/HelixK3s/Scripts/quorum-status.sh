@@ -9,9 +9,9 @@ helix_voter_cell=${helix_voter_cell?}
 helix_node=$helix_voter_cell' {.metadata.name} {.status.conditions[?(@.type=="Ready")].status}{"\n"}'
 helix_etcd
 if [ -x /usr/local/bin/k3s ] && systemctl is-active --quiet k3s.service; then
-  helix_upgrades && timeout 8 /usr/local/bin/k3s kubectl get --raw /readyz >/dev/null 2>&1 &&
+  helix_upgrades && NO_PROXY='*' timeout 8 /usr/local/bin/k3s kubectl get --raw /readyz >/dev/null 2>&1 &&
     echo ready
-  helix_nodes=$(timeout 10 /usr/local/bin/k3s kubectl get nodes \
+  helix_nodes=$(NO_PROXY='*' timeout 10 /usr/local/bin/k3s kubectl get nodes \
     -o jsonpath="{range .items[*]}$helix_node{end}" 2>/dev/null) && {
     echo voters
     printf '%s\n' "$helix_nodes" | awk '

@@ -9,10 +9,13 @@ helix_request() (
     set -- -k
     [ -z "$tls" ] || set -- --cacert "$ca" --cert "$crt" --key "$key" -d "$json"
     curl -fsS --noproxy '*' -m "$seconds" "$@" "$url"
-  elif command -v wget >/dev/null; then
+  elif command -v wget >/dev/null && wget --no-proxy --version >/dev/null; then
     set -- --no-check-certificate
     [ -z "$tls" ] || set -- --ca-certificate="$ca" --certificate="$crt" --private-key="$key" --post-data="$json"
     wget -q -O - --no-proxy -T "$seconds" -t 1 "$@" "$url"
+  elif [ -z "$tls" ] && command -v wget >/dev/null; then
+    # BusyBox has neither `--no-proxy` nor client certificates, and `-T` crashes Debian's build.
+    timeout "$seconds" wget -q -O - -Y off --no-check-certificate "$url"
   else
     rest=${url#*://} method=GET
     set -- openssl s_client -quiet -connect "${rest%%/*}"

@@ -4,7 +4,7 @@
 # It fails if the API does not list jobs; such a server is unhealthy.
 helix_upgrades() {
   helix_job='job {.metadata.labels.upgrade\.cattle\.io/node} {.status.conditions[?(@.status=="True")].type}{"\n"}'
-  helix_jobs=$(timeout 10 /usr/local/bin/k3s kubectl get jobs -A -l upgrade.cattle.io/node \
+  helix_jobs=$(NO_PROXY='*' timeout 10 /usr/local/bin/k3s kubectl get jobs -A -l upgrade.cattle.io/node \
     -o jsonpath="{range .items[*]}$helix_job{end}" 2>/dev/null) || return 1
   printf '%s\n' "$helix_jobs" |
     awk '$1 == "job" && !/ (Complete|Failed)/ { print "upgrading", $2 }' | sort -u

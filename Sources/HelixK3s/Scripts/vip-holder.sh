@@ -9,6 +9,7 @@
 #   uninstallable     keepalived or curl is missing, and no package manager can install it
 #   config LINE       for each line of keepalived.conf
 #   check LINE        for each line of its health check
+#   proxy             a curl that keepalived starts is configured with a proxy
 #   whole
 
 helix_address=${helix_address?}
@@ -37,4 +38,7 @@ systemctl is-active --quiet keepalived && echo active
 sed 's/^/config /' /etc/keepalived/keepalived.conf 2>/dev/null
 echo
 sed 's/^/check /' /etc/keepalived/k3s-api 2>/dev/null
+helix_pid=$(systemctl show -p MainPID keepalived | cut -d= -f2)
+{ tr '\0' '\n' <"/proc/$helix_pid/environ"; cat /root/.curlrc /root/.config/curlrc; } 2>/dev/null |
+  grep -qiE '^(https_proxy=.|all_proxy=.|[[:blank:]]*(-x|(--)?(proxy|socks[45][a-z-]*)[[:blank:]=:]))' && echo proxy
 echo whole

@@ -16,7 +16,8 @@ helix_watch_canary() (
     fi
   done
   recently=$(($(date +%s) - 40))
-  until heartbeat=$(timeout 15 /usr/local/bin/k3s kubectl ${4:+--kubeconfig "$4"} -n kube-node-lease get lease "$1" \
+  until heartbeat=$(NO_PROXY='*' timeout 15 /usr/local/bin/k3s kubectl ${4:+--kubeconfig "$4"} \
+    -n kube-node-lease get lease "$1" \
     -o 'jsonpath={.spec.renewTime}') && [ "$(date -d "$heartbeat" +%s)" -ge "$recently" ]
   do
     if [ "$(now)" -ge "$((end + 20))" ]; then

@@ -97,7 +97,7 @@ extension NodeRemoval {
     Wait(
       "node \(name) is no longer Ready",
       script: """
-        ready=$(timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) --ignore-not-found \\
+        ready=$(NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) --ignore-not-found \\
           -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}' 2>&1) || ready="not known: $ready"
         echo "ready: $ready"
         case $ready in True | "not known"*) exit 1 ;; esac

@@ -9,7 +9,7 @@
 # The JSONPath template that prints the rows node, plan, component, unmanaged and job.
 helix_template=${helix_template?}
 
-helix_api() { timeout 30 /usr/local/bin/k3s kubectl --request-timeout=12s "$@"; }
+helix_api() { NO_PROXY='*' timeout 30 /usr/local/bin/k3s kubectl --request-timeout=12s "$@"; }
 helix_unlisted() {
   printf 'unlisted %.300s\n' "$(printf '%s\n' "$1" | grep -iE '^(error|unable|the connection)' | head -n 1)"
 }

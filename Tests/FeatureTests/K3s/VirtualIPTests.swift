@@ -63,6 +63,22 @@ struct VirtualIPTests {
       plan.warnings.contains { $0.reason?.contains("dropping VRRP") == true }, "\(plan.warnings)")
   }
 
+  @Test("a released health check is replaced only behind a proxy", arguments: ["", "proxy\n"])
+  func releasedCheck(proxy: String) throws {
+    let check = """
+      check #!/bin/sh
+      check exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
+
+      """
+    let answers = try configurations(plan([:])).mapValues { text in
+      let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
+      return "\(Self.held)active\n" + lines.map { "config \($0)\n" }.joined() + check + proxy
+    }
+    let written = try plan(answers).graph.steps.flatMap(\.instructions).compactMap(\.content?.plain)
+    #expect(written.contains { $0.contains("curl --noproxy '*'") } == !proxy.isEmpty)
+    #expect(written.contains { $0.contains("vrrp_instance") } == !proxy.isEmpty)
+  }
+
   @Test("a server reports its own address and interface, whether or not it holds the virtual IP")
   func fact() throws {
     let host = try ShellHost()
