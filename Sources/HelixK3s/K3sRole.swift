@@ -43,7 +43,7 @@ struct K3sPhases {
     let cordons = cluster.cordons(node.role)
     let phases: [[any Resource]] = [
       cordons ? [K3sDrain(node: node)] : [],  // cordon and drain, if the version changes
-      service.parts,  // stage the binary, token, config, unit and registries; copy images
+      service.parts,  // stage the files that k3s starts with; copy images
       [K3sStaleNode(node: node)],  // delete the old Node of a reinstalled host
       [service],  // start, or restart with health check and rollback: Scripts/restart-k3s.sh
       cordons ? [K3sUncordon(node: node)] : [],

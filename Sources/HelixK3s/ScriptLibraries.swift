@@ -26,7 +26,10 @@ extension ScriptLibrary {
   package static let tokenKey = ScriptLibrary(
     "token-key.sh", PackageResources.token_key_sh, using: [.token])
   package static let sqlite = ScriptLibrary("sqlite.sh", PackageResources.sqlite_sh)
+  package static let k3sEnvironment = ScriptLibrary(
+    "k3s-environment.sh", PackageResources.k3s_environment_sh)
 
+  static let serviceFiles = ScriptLibrary("service-files.sh", PackageResources.service_files_sh)
   static let sqliteUpgrade = ScriptLibrary(
     "sqlite-upgrade.sh", PackageResources.sqlite_upgrade_sh, using: [.sqlite])
   static let etcdStatus = ScriptLibrary(
@@ -42,7 +45,8 @@ extension ScriptLibrary {
     "machine-resources.sh", PackageResources.machine_resources_sh,
     ["helix_resources": renderScript(PackageResources.machine_resources_awk)])
   static let etcdSnapshot = ScriptLibrary(
-    "etcd-snapshot.sh", PackageResources.etcd_snapshot_sh, using: [.dataDir, .localServer])
+    "etcd-snapshot.sh", PackageResources.etcd_snapshot_sh,
+    using: [.dataDir, .localServer, .k3sEnvironment])
   static let newestSnapshot = ScriptLibrary(
     "newest-snapshot.sh", PackageResources.newest_snapshot_sh)
   static let s3Snapshots = ScriptLibrary(

@@ -90,6 +90,7 @@ package struct ApplyRun: Sendable {
         try await approved(session, lockErrors: lockErrors)
       }
       if deciding.isRequested { throw Failure(.interrupted) }
+      await applied?.writeMissingRecords(session.connections.shells, fence: held?.fence)
       if !plan.pending.isEmpty {
         try await execute(plan, applied, session, run, held, progress, signals)
       } else {

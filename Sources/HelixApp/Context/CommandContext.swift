@@ -101,10 +101,13 @@ package struct CommandContext {
       project.desired, observation: observation, fingerprints: fingerprints,
       warnings: warnings + project.warnings + RootOnlyTasks(project.tasks).warnings(observation),
       isUnattended: isUnattended)
-    let applied = AppliedState(observation)
+    var applied = AppliedState(observation)
     guard project.operation == nil, project.request.lost == nil else {
       return (plan, applied)
     }
+    let selected = Set(project.hosts)
+    applied.missingRecords = ServiceFiles.missingRecords(in: observation)
+      .filter { selected.contains($0.key) }
     let steps = Dictionary(
       plan.graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
     var changedInFiles: Set<ResourceAddress> = []

@@ -15,6 +15,8 @@ struct SiteCheck: Resource {
   let site: String
   /// The unit that its drop-in extends.
   let after: [ResourceAddress]
+  /// Whether the timer's check needs `k3s.environment`, which the check before a start inherits from the k3s unit.
+  let usesEnvironment: Bool
 
   var address: ResourceAddress { ResourceAddress(host: host, kind: "k3s-place-check") }
   var dependencies: [Dependency] { Dependency.on(after) }
@@ -63,7 +65,7 @@ struct SiteCheck: Resource {
 
           [Service]
           Type=oneshot
-          ExecStart=/bin/sh \(SiteCheckFiles.script) leave
+          \(environmentLine)ExecStart=/bin/sh \(SiteCheckFiles.script) leave
 
           """),
       FileWrite(
@@ -82,6 +84,10 @@ struct SiteCheck: Resource {
 
           """),
     ]
+  }
+
+  private var environmentLine: String {
+    usesEnvironment ? "EnvironmentFile=-\(K3sPaths.declaredEnvironment)\n" : ""
   }
 
   /// The curl configuration that requests the record with the S3 credentials of k3s.
@@ -121,7 +127,8 @@ extension SiteCheck {
     return spec.k3s.servers.filter(hosts.contains).map {
       SiteCheck(
         host: $0, bucket: bucket, cluster: spec.name.value, site: inventory.site,
-        after: [ResourceAddress(host: $0, kind: K3sUnit.kind)])
+        after: [ResourceAddress(host: $0, kind: K3sUnit.kind)],
+        usesEnvironment: inventory.k3sEnvironment != nil)
     }
   }
 }

@@ -97,6 +97,11 @@ enum ClusterDocument {
       "registries", .open,
       "The contents of the k3s registries.yaml on every node. If unset, helix-infra"
         + " does not manage that file."),
+    .optional(
+      "environment", .open,
+      "Environment variables of the k3s service on every node, such as `HTTPS_PROXY`. Each"
+        + " value is a string or `{ secret: NAME }`. If a proxy is set, helix-infra adds the"
+        + " node's subnets and the cluster's networks to `NO_PROXY`."),
   ])
 
   private static var defaultMirror: Value? {
@@ -164,6 +169,7 @@ enum ClusterDocument {
     nodes.artifacts = origin(k3s.fields("artifacts"))
     nodes.images = images(k3s.fields("artifacts"))
     nodes.registries = k3s.fields("registries").map { Located($0.mapping, at: $0.location) }
+    nodes.environment = k3s.fields("environment").map { Located($0.mapping, at: $0.location) }
     var spec = ClusterSpec(name: name, k3s: nodes, location: document.location)
     spec.playbook = top.text("playbook")
     spec.kubeconfig = kubeconfig(top)

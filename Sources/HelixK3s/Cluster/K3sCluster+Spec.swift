@@ -23,6 +23,7 @@ extension K3sCluster {
     var hostSettings = Self.hostSettings(spec.k3s, &problems)
     let keysFromHosts = Self.share(&hostSettings, into: &server, spec.k3s, &problems)
     let registries = spec.k3s.registries.map { RegistriesFile($0, &problems) }
+    let environment = inventory.k3sEnvironment.map { EnvironmentFile($0, &problems) }
     for host in spec.k3s.servers + spec.k3s.agents where !isNodeName(spec.k3s.nodeName(of: host)) {
       problems.append(Self.notANodeName(host, inventory))
     }
@@ -68,6 +69,7 @@ extension K3sCluster {
     givenRoles = given
     images = spec.k3s.images
     self.registries = registries
+    self.environment = environment
     facts = Facts(served: EndpointProbe.fact([]), ports: [:], clusterState: [])
     facts = Self.facts(of: self)
   }

@@ -53,6 +53,8 @@ package struct K3sCluster: Sendable {
   package var images: [String]?
   /// The contents of every node's registries.yaml; nil if the file is not managed.
   package var registries: RegistriesFile?
+  /// The variables of the k3s service; nil if there are none.
+  var environment: EnvironmentFile?
   /// Every role that the run applies to any host.
   var givenRoles: Set<String> = []
   /// The rotation that this run performs, if any.

@@ -59,6 +59,12 @@ package struct K3sHostState: Sendable, Hashable {
   package var failingChecks: [String] = []
   /// Further units of a role that are running or enabled.
   var secondServices: [String] = []
+  /// The patterns of the environment files and drop-ins of the running k3s.
+  var watchedFiles: [String] = []
+  /// The running unit, if the record of those files is missing or outdated.
+  var unrecordedUnit: String?
+  /// The files of `K3sEnvironment` that exist.
+  var environmentFiles: [String] = []
 
   /// Whether etcd reports on its local listener that it is healthy; nil on a host without etcd.
   package var etcdIsHealthy: Bool? { datastore == .etcd ? votes.etcd == .healthy : nil }
@@ -83,7 +89,7 @@ extension K3sHostState {
   private static func command(listingUpgrades: Bool) -> String {
     renderScript(
       PackageResources.host_state_fact_sh, ["helix_lists_upgrades": listingUpgrades],
-      using: [.etcdStatus, .etcdPeers, .upgradeJobs, .caHash, .tokenKey])
+      using: [.etcdStatus, .etcdPeers, .upgradeJobs, .caHash, .tokenKey, .serviceFiles])
   }
 
   @Sendable
@@ -123,7 +129,9 @@ extension K3sHostState {
       dataIsAtDefaultPath: lines.has("data-dir-at-default-path"),
       agentPassword: lines["agent-password"],
       failingChecks: lines.all("api-failing"),
-      secondServices: lines.all("second-service").compactMap { words(of: $0).last })
+      secondServices: lines.all("second-service").compactMap { words(of: $0).last },
+      watchedFiles: lines.all("watches"), unrecordedUnit: lines["unrecorded"],
+      environmentFiles: lines.all("environment-file"))
   }
 
   private var summary: String {

@@ -21,6 +21,8 @@ package struct MachineFacts: Sendable, Hashable {
   /// Every address of the host; empty if they could not be read.
   package var addresses: [String]
   var interfaces: [Interface]
+  /// The interface of the preferred default route.
+  var defaultInterface: String?
   var familiesWithoutDefaultRoute: Set<IPFamily>
   /// The path of cmdline.txt on a Raspberry Pi.
   var kernelCommandLineFile: String?
@@ -125,6 +127,7 @@ package struct MachineFacts: Sendable, Hashable {
         guard words.count == 2, let network = CIDR(addressOrNetwork: words[1]) else { return nil }
         return Interface(name: words[0], network: network)
       },
+      defaultInterface: lines["default-interface"],
       familiesWithoutDefaultRoute: Set(
         lines.all("no-default-route").compactMap(IPFamily.init(rawValue:))),
       kernelCommandLineFile: lines["cmdline-file"], selinux: SELinuxState(lines))

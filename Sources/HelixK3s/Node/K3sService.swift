@@ -13,10 +13,12 @@ package struct K3sService: K3sResource {
 
   /// The files that k3s runs with; a running k3s applies most changes only after a restart.
   package var parts: [any ServicePart] {
-    [
+    let parts: [(any ServicePart)?] = [
       K3sArtifact(node: node), K3sToken(node: node), K3sConfig(node: node), K3sUnit(node: node),
-    ] + (node.cluster.registries == nil ? [] : [K3sRegistries(node: node)])
-      + (node.cluster.images == nil ? [] : [K3sImages(node: node)])
+      node.cluster.registries == nil ? nil : K3sRegistries(node: node), K3sEnvironment(node: node),
+      node.cluster.images == nil ? nil : K3sImages(node: node),
+    ]
+    return parts.compactMap(\.self)
   }
 
   package var dependencies: [Dependency] {
@@ -56,8 +58,9 @@ package struct K3sService: K3sResource {
       if need.isRestart, let why = context.clusterState.runningUpgradeJob(on: self.node) {
         return .deferred(why)
       }
+      let removed = self.obsoleteFiles(context.state).map(StagedFile.removal)
       var steps = ServiceSteps(
-        service: self, need: need, context: context, files: changes.flatMap(\.files))
+        service: self, need: need, context: context, files: changes.flatMap(\.files) + removed)
       if context.membership.joinPoint?.identity == .learned, let server = self.firstServer {
         let url = self.node.cluster.url(self.node.member)
         steps.firstConfig = try NodeSettings(server, .joins(url: url), &facts).settings(.written)
@@ -72,8 +75,27 @@ package struct K3sService: K3sResource {
 
   /// The reasons for a restart that changes none of the parts.
   func maintenance(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
-    try renewal(&facts) + [node.rotationRestartReason(&facts)].compactMap(\.self)
-      + unappliedFiles(&facts).map { "\($0) was modified after k3s started" }
+    var reasons = try renewal(&facts) + [node.rotationRestartReason(&facts)].compactMap(\.self)
+    reasons += try unappliedFiles(&facts).map { "\($0) was modified after k3s started" }
+    reasons += try filesOfTasks(&facts).map { "an earlier task changes \($0)" }
+    if !obsoleteFiles(try facts.read(K3sHostState.fact, on: node.host)).isEmpty {
+      reasons.append("k3s.environment was removed")
+    }
+    return reasons
+  }
+
+  private func obsoleteFiles(_ state: K3sHostState) -> [String] {
+    node.cluster.environment == nil ? state.environmentFiles : []
+  }
+
+  /// Returns the environment files and drop-ins that this run changes before it reaches the node.
+  ///
+  /// They may change the flags that a migration has read, so a node that is not migrated waits for the next plan.
+  private func filesOfTasks(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
+    let files = try ServiceFiles.changing(on: node.host, &facts)
+    guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted
+    else { return files }
+    return try EffectiveSettings.read(node, &facts)?.isMigrated == true ? files : []
   }
 
   /// Returns the files that have changed since k3s started.
@@ -148,8 +170,9 @@ package struct K3sService: K3sResource {
   private func change(_ steps: ServiceSteps) -> ResourceChange {
     var steps = steps
     let (need, context, files) = (steps.need, steps.context, steps.files)
+    let removals = files.filter(\.isRemoval).map { FieldChange($0.path, before: "present") }
     var change = ResourceChange(
-      need.action, fields: [need.field], reason: need.reason,
+      need.action, fields: [need.field] + removals, reason: need.reason,
       disruption: need.isRestart ? context.clusterState.restartDescription(node) : nil,
       warnings: irreversibleUpgradeWarning(context).map { [$0] } ?? [],
       steps: steps.all)

@@ -87,12 +87,17 @@ enum StartupFile: Sendable {
   }
 }
 
-/// A file that a restart activates.
+/// A file that a restart activates or removes.
 struct StagedFile {
   /// The path at which k3s reads it.
   let path: String
   /// Identifies its content: a keyed fingerprint or a checksum.
   let fingerprint: String
+  var isRemoval = false
+
+  static func removal(_ path: String) -> StagedFile {
+    StagedFile(path: path, fingerprint: "", isRemoval: true)
+  }
 }
 
 /// Sets only owner and mode; the modification time is kept, so that the file does not look changed.

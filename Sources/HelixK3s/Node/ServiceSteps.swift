@@ -47,8 +47,16 @@ package struct ServiceSteps {
     // The start does not block, because a k3s that cannot join would block forever. A joining agent is checked from a
     // server instead, which reports more reliably whether its node is registered and ready.
     let waits = role == .server || context.state.hasUnverifiedFiles ? gate.onNode : [gate.runs]
-    return [.run(script: Self.startScript("\(unitName).service"))] + waits.map { .wait($0) }
-      + (context.state.hasUnverifiedFiles ? [K3sRestart.commit(on: node)] : [])
+    let unit = "\(unitName).service"
+    let removals = files.filter(\.isRemoval).map { "rm -f \(shellQuoted($0.path))\n" }.joined()
+    var instructions =
+      [.run(script: removals + Self.startScript(unit))] + waits.map(Instruction.wait)
+    if context.state.hasUnverifiedFiles { instructions.append(K3sRestart.commit(on: node)) }
+    if need.kind != .wait {
+      instructions.append(
+        .run(titled: "record the files of \(unit)", ServiceFiles.recordScript(unit)))
+    }
+    return instructions
   }
 
   private var restart: K3sRestart {

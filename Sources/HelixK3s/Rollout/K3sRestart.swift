@@ -64,6 +64,7 @@ struct K3sRestart {
         "service": service, "version": release?.description ?? "",
         "has_network": node.cluster.providesNetwork,
         "files": files.map(\.path).joined(separator: " "),
+        "removed": files.filter(\.isRemoval).map(\.path).joined(separator: " "),
         "digest": RolledBackChange.digest(of: files), "can_roll_back": canRollBack,
         "rotation": rotation, "watch": watch, "longest": Self.longest,
         "known_errors": Self.knownErrors, "fatal_errors": Self.fatalErrors,
@@ -73,6 +74,7 @@ struct K3sRestart {
       using: [
         .dataDir, .http, .kubectl, .nodeHealth, .k3sJournal, .watchCanary, .sqliteUpgrade,
         .selinuxLabel, .k3sLabel,
+        .serviceFiles,
       ])
   }
 

@@ -1,5 +1,6 @@
 . data-dir.sh
 . local-server.sh
+. k3s-environment.sh
 
 # `helix_unit_s3` prints the S3 settings of a unit that is not migrated yet: `--FLAG=VALUE`, or `VARIABLE=VALUE` for a
 # credential. A server does not apply its own S3 settings to a request (k3s pkg/etcd/snapshot_handler.go, `withRequest`).
@@ -20,7 +21,7 @@ helix_unit_s3() {
 #
 # From fe465cc83 (v1.29.4) the command is a client whose `--server` also comes from the config, where it names a
 # peer. 37830fe17 (v1.29.7) renamed the flag to `--etcd-server`, which defaults to port 6443 whatever the config
-# sets. Older versions have neither flag.
+# sets. Older versions have neither flag, and connect to S3 themselves, for which they need the environment.
 helix_etcd_snapshot() (
   helix_seconds=$1
   shift
@@ -32,5 +33,6 @@ END
   helix_flag=$(timeout 20 /usr/local/bin/k3s etcd-snapshot "$1" --help 2>/dev/null |
     awk '$1 == "--server" || $1 == "--etcd-server" { print $1; exit }')
   [ -z "$helix_flag" ] || set -- "$@" "$helix_flag" "$(helix_local_server)"
-  timeout "$helix_seconds" /usr/local/bin/k3s etcd-snapshot "$@" ${helix_data_flag:+"$helix_data_flag"}
+  helix_with_environment timeout "$helix_seconds" /usr/local/bin/k3s etcd-snapshot "$@" \
+    ${helix_data_flag:+"$helix_data_flag"}
 )

@@ -8,6 +8,7 @@ helix_lists_upgrades=${helix_lists_upgrades?}
 . upgrade-jobs.sh
 . ca-hash.sh
 . token-key.sh
+. service-files.sh
 
 helix_start='' helix_serves=''
 helix_services=$(helix_k3s_services)
@@ -47,6 +48,7 @@ END
   esac
   printf 'unit %s %s %s\n' "$helix_default" "${helix_activity:-unknown}" "$helix_enabled"
   [ "$helix_activity" = active ] || continue
+  helix_service_files "$helix_unit.service"
   [ "$helix_default" != k3s ] || helix_serves=yes
   # The start of the process in seconds since 1970: boot time plus its ticks since then.
   helix_start=$({ cat "/proc/$helix_pid/stat"; cat /proc/stat; } 2>/dev/null |
@@ -64,6 +66,9 @@ for helix_file in /usr/local/bin/k3s /etc/rancher/k3s/config.yaml /etc/rancher/k
   if [ "$helix_changed" -gt "$helix_start" ] && [ "$helix_changed" -le "$helix_now" ]; then
     printf 'newer %s\n' "$helix_file"
   fi
+done
+for helix_file in /etc/rancher/k3s/helix-infra.env /etc/systemd/system/*.service.d/zz-helix-infra-environment.conf; do
+  [ ! -f "$helix_file" ] || printf 'environment-file %s\n' "$helix_file"
 done
 [ ! -s /var/lib/helix-infra/k3s-trial ] || echo on-trial
 [ ! -s /var/lib/helix-infra/k3s-taken-back ] ||
@@ -98,7 +103,7 @@ elif [ -s "$helix_data/server/token" ]; then helix_token "$helix_data/server/tok
 if [ -n "$helix_serves" ] && [ -x /usr/local/bin/k3s ]; then
   helix_ready=
   if { "$helix_lists_upgrades" && ! helix_upgrades; } ||
-    ! helix_ready=$(timeout 10 /usr/local/bin/k3s kubectl get --raw /readyz 2>&1)
+    ! helix_ready=$(NO_PROXY='*' timeout 10 /usr/local/bin/k3s kubectl get --raw /readyz 2>&1)
   then
     echo api-not-ready
     printf '%s\n' "$helix_ready" | tr ' ' '\n' | sed -n 's/.*\[-\]/api-failing /p' | head -n 20

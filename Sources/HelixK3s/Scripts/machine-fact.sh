@@ -22,10 +22,11 @@ ip -o address show scope global 2>/dev/null | awk -v all="$(hostname -I 2>/dev/n
   END { print "addresses", all }'
 # Kubernetes reads the same files (apimachinery pkg/util/net/interface.go). The IPv6 entries of lo are not routes.
 awk 'BEGIN {
-  while ((status = (getline < "/proc/net/route")) > 0) if ($2 == "00000000") ipv4 = 1
+  while ((status = (getline < "/proc/net/route")) > 0) if ($2 == "00000000" && !ipv4) ipv4 = $1
   if (status == 0 && !ipv4) print "no-default-route IPv4"
-  while ((getline < "/proc/net/ipv6_route") > 0) if ($1 ~ /^0+$/ && $2 == "00" && $10 != "lo") ipv6 = 1
-  if (!ipv6) print "no-default-route IPv6" }'
+  while ((getline < "/proc/net/ipv6_route") > 0) if ($1 ~ /^0+$/ && $2 == "00" && $10 != "lo" && !ipv6) ipv6 = $10
+  if (!ipv6) print "no-default-route IPv6"
+  if (ipv4 || ipv6) print "default-interface", (ipv4 ? ipv4 : ipv6) }'
 # The firmware of a Raspberry Pi reads the kernel command line from one of these files.
 for helix_file in /boot/firmware/current/cmdline.txt /boot/firmware/cmdline.txt /boot/cmdline.txt; do
   [ ! -f "$helix_file" ] || { echo "cmdline-file $helix_file"; break; }

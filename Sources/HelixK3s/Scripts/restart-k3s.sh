@@ -26,6 +26,8 @@ has_network=${has_network?}
 # The paths of the staged files without `.next`, separated by spaces, and a digest of their contents.
 files=${files?}
 digest=${digest?}
+# The files among them that are deleted instead of replaced.
+removed=${removed?}
 # False if the old files would not work once k3s has run with the new ones.
 can_roll_back=${can_roll_back?}
 # The rotation that this restart completes: `certificates`, `authorities`, or empty.
@@ -53,6 +55,7 @@ restores_data=${restores_data?}
 . sqlite-upgrade.sh
 . selinux-label.sh
 . k3s-label.sh
+. service-files.sh
 
 unit=$service.service
 binary=/usr/local/bin/k3s
@@ -69,8 +72,9 @@ since='' missing='' reported=''
 
 # The API reports a dead kubelet as ready for 50 s, so the kubelet must have renewed its lease since k3s runs again.
 lease_is_renewed() {
-  renewed=$(timeout 15 "$binary" kubectl ${kubeconfig:+--kubeconfig "$kubeconfig"} -n kube-node-lease get lease \
-    "$node" -o 'jsonpath={.spec.renewTime}') && [ "$(date -d "$renewed" +%s)" -ge "$since" ]
+  renewed=$(NO_PROXY='*' timeout 15 "$binary" kubectl ${kubeconfig:+--kubeconfig "$kubeconfig"} \
+    -n kube-node-lease get lease "$node" -o 'jsonpath={.spec.renewTime}') &&
+    [ "$(date -d "$renewed" +%s)" -ge "$since" ]
 }
 
 # `is_healthy VERSION` runs the checks in the order in which they pass, and sets `missing` to the first that fails.
@@ -130,7 +134,8 @@ set_limit() {
 }
 
 # back_up FILE BACKUP
-back_up() { ln -f "$1" "$2" 2>/dev/null || cp -p "$1" "$2"; }
+# shellcheck disable=SC3013  # dash and BusyBox have -ef.
+back_up() { [ "$1" -ef "$2" ] || ln -f "$1" "$2" 2>/dev/null || cp -p "$1" "$2"; }
 
 # `label NEW FILE` sets the SELinux label that NEW needs before it replaces FILE.
 label() {
@@ -167,6 +172,7 @@ activate_staged_files() {
   for file in $files; do
     [ ! -e "$file.next" ] || mv -f "$file.next" "$file"
   done
+  for file in $removed; do rm -f "$file"; done
 }
 
 # The part of a rotation that runs before every start of k3s.
@@ -200,6 +206,7 @@ restart() {
     [ "$(($(uptime) - begun))" -lt "$2" ] || return 1
     sleep 2
   done
+  helix_record_service_files "$unit" || :
 }
 
 # Restores the files in the rollback log and restarts k3s, which may then report any version.

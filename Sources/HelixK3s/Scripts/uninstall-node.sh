@@ -36,7 +36,8 @@ fi
 # An uninstall script only removes the unit with the default name, and keeps the data if it finds another one.
 service=$(helix_k3s_service "$role")
 service=${service:-$default_service}
-rm -f "/etc/systemd/system/$service.service.d/zz-helix-infra.conf"
+rm -f "/etc/systemd/system/$service.service.d/zz-helix-infra.conf" /etc/rancher/k3s/helix-infra.env* \
+  "/etc/systemd/system/$service.service.d/zz-helix-infra-environment.conf"*
 if [ "$service" != "$default_service" ]; then
   systemctl disable --quiet --now "$service.service"
   rm -f "/etc/systemd/system/$service.service" "/etc/systemd/system/$service.service.env"
@@ -68,7 +69,7 @@ fi
 # The next owner of the machine must not learn the cluster's tokens.
 state=/var/lib/helix-infra
 rm -f "$state/k3s-trial" "$state/k3s-trial.lock" "$state/k3s-taken-back" /usr/local/bin/k3s.next \
-  "$state/k3s-tokens" "$state/k3s-tokens.key" "$state/k3s-authorities"
+  "$state/k3s-tokens" "$state/k3s-tokens.key" "$state/k3s-authorities" "$state/k3s-service-files"
 
 # Remove the check for the active site; see `SiteCheckFiles`.
 systemctl disable --quiet --now helix-place.timer 2>/dev/null || true

@@ -68,7 +68,7 @@ extension SnapshotRestore {
         "marker": "\(name) \(sha256 ?? "")", "snapshot": source.path ?? "",
         "is_remote": source.isRemote, "uses_own_data": source.path == nil,
         "directory": SnapshotList.directory(of: cluster, on: host), "s3_flag": s3Flag(source),
-      ], using: [.dataDir])
+      ], using: [.dataDir, .k3sEnvironment])
     return [
       step(
         "reset", "restore etcd from \(origin) on \(host)", on: host,

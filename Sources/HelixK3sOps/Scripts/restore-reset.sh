@@ -15,6 +15,7 @@ directory=${directory?}
 s3_flag=${s3_flag?}
 
 . data-dir.sh
+. k3s-environment.sh
 
 if [ "$(cat "$helix_data/server/db/etcd/helix-restored" 2>/dev/null)" = "$marker" ]
 then echo 'an earlier run already restored the data'; exit 0; fi
@@ -66,10 +67,11 @@ for file in /etc/default/k3s /etc/sysconfig/k3s /etc/systemd/system/k3s.service.
   [ -f "$file" ] || continue
   while IFS= read -r line || [ -n "$line" ]; do
     case ${line%%=*} in
-    HTTP_PROXY | HTTPS_PROXY | NO_PROXY | AWS_[A-Z_]*[A-Z] | K3S_NODE_NAME | K3S_AGENT_TOKEN | K3S_AGENT_TOKEN_FILE) ;;
+    HTTP_PROXY | HTTPS_PROXY | NO_PROXY | http_proxy | https_proxy | no_proxy) ;;
+    AWS_[A-Z_]*[A-Z] | K3S_NODE_NAME | K3S_AGENT_TOKEN | K3S_AGENT_TOKEN_FILE) ;;
     *) continue ;;
     esac
-    case ${line%%=*} in *[!A-Z0-9_]*) continue ;; esac
+    case ${line%%=*} in *[!A-Za-z0-9_]*) continue ;; esac
     value=${line#*=}
     case $value in \"*\" | "'"*"'") value=${value#?}; value=${value%?} ;; esac
     export "${line%%=*}=$value"
@@ -101,8 +103,9 @@ restore() {
   olds=$(ls -d "$helix_data/server/db/etcd-old-"* 2>/dev/null) || true
   # Without server/token, k3s restores only with `--token` or K3S_TOKEN; `token-file` does not count (k3s
   # pkg/cli/server/server.go, 03485632e).
-  said=$(K3S_TOKEN=$(cat /etc/rancher/k3s/token) /usr/local/bin/k3s server --config "$config" "$@" \
-    --cluster-reset-restore-path="$from" 2>&1) || true
+  said=$(K3S_TOKEN=$(cat /etc/rancher/k3s/token); export K3S_TOKEN
+    helix_with_environment /usr/local/bin/k3s server --config "$config" "$@" \
+      --cluster-reset-restore-path="$from" 2>&1) || true
   printf '%s\n' "$said" | tail -n 30
   # After a successful reset, k3s prints this and exits with or without an error (pkg/cli/server/server.go,
   # pkg/etcd/etcd.go).

@@ -1,4 +1,4 @@
-import HelixModel
+package import HelixModel
 package import HelixPlan
 
 /// What runs have applied, as the hosts remember it: it tells whether a difference came from the files or
@@ -14,6 +14,8 @@ package struct AppliedState: Sendable {
   private var known: [HostName: [String: String]] = [:]
   /// The hosts on which the login user cannot become root, and so cannot store the state.
   private var withoutRoot: Set<HostName> = []
+  /// Scripts that write records of features which hosts lack; they are not part of the plan.
+  package var missingRecords: [HostName: String] = [:]
 
   package static let request = FactRequest(
     id: "applied", command: "[ ! -f \(path) ] || cat \(path)"
@@ -62,6 +64,19 @@ package struct AppliedState: Sendable {
 }
 
 extension AppliedState {
+  /// Runs the scripts of `missingRecords`; after a failure, the next run finds the same record missing.
+  package func writeMissingRecords(_ shells: HostShells, fence: Fence?) async {
+    await withTaskGroup(of: Void.self) { group in
+      for (host, text) in missingRecords {
+        let script = ShellScript(text, .stopsOnFailure, fence: fence?.prefix(on: host) ?? "")
+        group.addTask {
+          _ = try? await shells.shell(to: host).run(
+            .script(script, .change, become: shells.become(on: host), timeout: .seconds(20)))
+        }
+      }
+    }
+  }
+
   /// Lets hosts forget it all, after a command that has made them different from the files on purpose.
   package func forget(_ shells: HostShells, fence: Fence?) async {
     await withTaskGroup(of: Void.self) { group in

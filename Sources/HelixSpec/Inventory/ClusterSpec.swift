@@ -46,6 +46,8 @@ package struct K3sSpec: Sendable {
   package var images: [String]?
   /// The contents of every node's registries.yaml; nil if the file is not managed.
   package var registries: Located<Mapping>?
+  /// The environment variables of the k3s service.
+  package var environment: Located<Mapping>?
 
   package init(
     version: Located<K3sVersion>, servers: [HostName], agents: [HostName],
@@ -64,9 +66,10 @@ extension K3sSpec {
   package var secrets: [SecretName] {
     let ofHosts = (servers + agents).compactMap { hostConfig[$0] }.flatMap(\.entries)
     let shared = [config, serverConfig, agentConfig].flatMap(\.entries)
+    let files = [registries, environment].flatMap { $0?.value.entries ?? [] }
     return [token.value] + shared.flatMap(\.value.namedSecrets)
       + ofHosts.flatMap(\.value.namedSecrets).uniqued()
-      + (registries?.value.entries ?? []).flatMap(\.value.namedSecrets)
+      + files.flatMap(\.value.namedSecrets)
   }
 
   /// Returns a host's node name: `node-name` in its `k3s_config`, or else the host's name.

@@ -25,6 +25,15 @@ package struct Inventory: Sendable {
     hosts.lazy.compactMap { $0.variables["helix_place"]?.text }.first { $0 != "home" }
   }
 
+  /// The `k3s.environment` of these hosts; nil if it is empty, and on the machines of a failover or a drill, which
+  /// cannot reach the proxy of the primary site.
+  package var k3sEnvironment: Located<Mapping>? {
+    guard let environment = cluster?.k3s.environment, !environment.value.isEmpty,
+      hosts.allSatisfy({ $0.variables["helix_place"] == nil })
+    else { return nil }
+    return environment
+  }
+
   package init(
     hosts: [Host], groups: [Group], cluster: ClusterSpec? = nil, linode: LinodeSpec? = nil,
     warnings: [Diagnostic] = []

@@ -16,6 +16,8 @@ package enum K3sPaths {
   /// The user's drop-in files, which override the config in the order of their names.
   package static let configDirectory = "/etc/rancher/k3s/config.yaml.d"
   package static let registries = "/etc/rancher/k3s/registries.yaml"
+  /// The variables of `k3s.environment`.
+  package static let declaredEnvironment = "/etc/rancher/k3s/helix-infra.env"
   package static let token = "/etc/rancher/k3s/token"
   package static let kubeconfig = "/etc/rancher/k3s/k3s.yaml"
   package static let nodePassword = "/etc/rancher/node/password"
@@ -32,6 +34,11 @@ package enum K3sPaths {
   }
 
   package static func environment(_ role: K3sNodeRole) -> String { "\(unit(role)).env" }
+
+  /// Returns the drop-in that adds `declaredEnvironment` to a service; it sorts late, because the last value wins.
+  package static func environmentDropIn(_ service: String) -> String {
+    "/etc/systemd/system/\(service).service.d/zz-helix-infra-environment.conf"
+  }
 
   package static func uninstallScript(_ role: K3sNodeRole) -> String {
     "/usr/local/bin/\(role.service)-uninstall.sh"

@@ -15,6 +15,7 @@ import HelixSpec
 ///     through v1.29.1+k3s2
 ///     upgrade-agents concurrency=2 drain=300 cordon=false
 ///     registries {"mirrors": {}}
+///     environment {"HTTPS_PROXY": "http://proxy:3128"}
 ///     images app.tar
 ///     os-update concurrency=2 reboot=never
 ///     endpoint 192.0.2.10
@@ -73,6 +74,7 @@ struct K3sCaseCluster: Sendable {
   var given: Set<String> = []
   var upgrade: UpgradeSpec?
   var registries: Mapping?
+  var environment: Mapping?
   var images: [String]?
   /// With it the case is one of `helix.infra.rollout_update`.
   var osUpdate: OSUpdateSpec?
@@ -157,6 +159,8 @@ struct K3sCaseCluster: Sendable {
     case "os-update": osUpdate = update(rest)
     case "registries":
       registries = try JSONReader.read(rest.joined(separator: " ")).mapping
+    case "environment":
+      environment = try JSONReader.read(rest.joined(separator: " ")).mapping
     case "images": images = rest
     case "node": nodes.append((rest[0], Array(rest.dropFirst())))
     case "marks": marks[rest[0]] = Array(rest.dropFirst())
@@ -279,6 +283,7 @@ struct K3sCaseCluster: Sendable {
     k3s.agentConfig = Mapping(settings["agent-config"] ?? [])
     k3s.images = images
     k3s.registries = registries.map { Located($0, at: here) }
+    k3s.environment = environment.map { Located($0, at: here) }
     k3s.hostConfig = hostSettings.mapValues { Mapping($0) }
     k3s.holdsEndpoint = holdsEndpoint
     var cluster = ClusterSpec(name: Located("helix", at: here), k3s: k3s, location: here)

@@ -173,6 +173,22 @@ struct K3sRestartTests {
     #expect(change.confirmationReason(for: [same[1]], on: node) == nil)
   }
 
+  @Test("a removed file is restored by a rollback", arguments: ["good\n", "bad\n"])
+  func removal(config: String) throws {
+    let file = String(K3sPaths.declaredEnvironment.dropFirst())
+    try host.write("A=1\n", to: file)
+    try host.write(config, to: "\(Self.config).next")
+    let ran = try run(
+      K3sRestart(
+        node: try node(), service: "k3s-agent", release: nil,
+        files: [StagedFile(path: K3sPaths.config, fingerprint: config), .removal("/\(file)")],
+        canRollBack: true, watch: 0
+      ).instruction)
+    #expect(ran.status == (config == "good\n" ? 0 : 81), "\(ran.all)")
+    #expect(
+      try files.filter { $0.key.hasPrefix(file) } == (config == "good\n" ? [:] : [file: "A=1\n"]))
+  }
+
   @Test("a host that is not healthy with its old files either is distinguished from a bad change")
   func badHost() throws {
     try host.write("bad, too\n", to: Self.config)

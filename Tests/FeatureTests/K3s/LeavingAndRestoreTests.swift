@@ -135,6 +135,15 @@ struct LeavingAndRestoreTests {
     #expect(try host.files(below: [etcd]).isEmpty)
   }
 
+  @Test("the reset runs with k3s.environment, which overrides the user's file")
+  func resetEnvironment() throws {
+    let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
+    try host.write("HTTPS_PROXY=old\nno_proxy=own\n", to: "etc/systemd/system/k3s.service.env")
+    try host.write("HTTPS_PROXY='a b'\n", to: "etc/rancher/k3s/helix-infra.env")
+    try host.program("k3s", #"echo "<$HTTPS_PROXY><$no_proxy>""#)
+    #expect(try host.run(reset).output.contains("<a b><own>"))
+  }
+
   @Test("data that an interrupted run has restored is not restored again")
   func restoredOnce() throws {
     let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)

@@ -182,6 +182,16 @@ struct SnapshotShellTests {
     #expect(list.includesS3 == usesS3 && list.snapshots == (usesS3 ? [remote] : []))
   }
 
+  @Test("a snapshot runs k3s with k3s.environment")
+  func environment() throws {
+    try host.write("HTTPS_PROXY='a b'\n", to: "etc/rancher/k3s/helix-infra.env")
+    try host.program(
+      "k3s", #"echo "proxy: $HTTPS_PROXY"; echo 'restart without --cluster-reset flag now'"#)
+    let saved = try host.run(
+      .run(script: "\(ScriptLibrary.etcdSnapshot)\nhelix_etcd_snapshot 9 ls"))
+    #expect(saved.output.hasPrefix("proxy: a b\n"), "\(saved.all)")
+  }
+
   // MARK: - Restoring
 
   /// Runs the reset of a failover on a new machine.

@@ -1,0 +1,49 @@
+package import HelixModel
+package import HelixPlan
+
+/// The environment files and drop-ins of a k3s unit, whose checksums each node records; see Scripts/service-files.sh.
+///
+/// Modification times are not enough: installers rewrite these files on every run, and a file that changed before
+/// helix-infra recorded it must not restart a cluster.
+package enum ServiceFiles {
+  /// Returns the script that records the files, for each host that runs k3s without a current record.
+  ///
+  /// `apply` runs them before its first step, so that a task of the same run counts as a change.
+  package static func missingRecords(in observation: Observation) -> [HostName: String] {
+    var scripts: [HostName: String] = [:]
+    for host in observation.hosts.keys {
+      guard let unit = observation.value(of: K3sHostState.fact, on: host)?.unrecordedUnit
+      else { continue }
+      scripts[host] = recordScript(unit)
+    }
+    return scripts
+  }
+
+  static func recordScript(_ unit: String) -> String {
+    "\(ScriptLibrary.serviceFiles)\nhelix_record_service_files \(shellQuoted(unit))"
+  }
+
+  /// Returns the paths among the files of a running k3s that earlier tasks of this run write or delete.
+  static func changing(on host: HostName, _ facts: inout FactReader) throws(Diagnostic) -> [String]
+  {
+    let patterns = try facts.read(K3sHostState.fact, on: host).watchedFiles
+    return facts.changing("file", on: host).filter { planned in
+      patterns.contains { matches(planned.resource.address.name, $0) }
+        && changesContent(planned.change)
+    }.map(\.resource.address.name)
+  }
+
+  private static func changesContent(_ change: ResourceChange) -> Bool {
+    if change.action == .delete { return true }
+    let writes = change.steps.flatMap(\.instructions).contains { $0.content != nil }
+    let attributes = ["mode", "owner", "group"]
+    return writes && change.fields.contains { !attributes.contains($0.name) }
+  }
+
+  /// Supports one `*`; the next plan detects changes to the files of any other pattern.
+  private static func matches(_ path: String, _ pattern: String) -> Bool {
+    let halves = pattern.split(separator: "*", omittingEmptySubsequences: false).map(String.init)
+    guard halves.count == 2 else { return path == pattern }
+    return path.hasPrefix(halves[0]) && path.hasSuffix(halves[1])
+  }
+}

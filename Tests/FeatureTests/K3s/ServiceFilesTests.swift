@@ -1,0 +1,128 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+@testable import HelixK3s
+
+@Suite("changes to the environment files and drop-ins of k3s")
+struct ServiceFilesTests {
+  private static let file = "/etc/systemd/system/k3s.service.env"
+  private static let directory = "/etc/systemd/system/k3s.service.d"
+  private let host: ShellHost
+
+  init() throws {
+    host = try ShellHost()
+    try host.write("K3S_TOKEN=canary\n", to: Self.file)
+    try restart(id: "first", at: "2001-01-01")
+  }
+
+  /// Makes systemctl answer as systemd 257 does for a process that started on that day.
+  private func restart(id: String, at day: String) throws {
+    try host.program(
+      "systemctl",
+      """
+      case "$*" in
+      'show -p EnvironmentFiles k3s.service')
+        echo "EnvironmentFiles=$ROOT\(Self.file) (ignore_errors=yes)"
+        echo "EnvironmentFiles=$ROOT/etc/default/k3s (ignore_errors=yes)" ;;
+      'show -p InvocationID k3s.service') echo InvocationID=\(id) ;;
+      'show -p ExecMainStartTimestamp k3s.service') echo 'ExecMainStartTimestamp=Mon \(day) 00:00:00 UTC' ;;
+      'show -p Id -p ActiveState'*) printf '%s\\n' Id=k3s.service ActiveState=active MainPID=0 ;;
+      esac
+      """)
+  }
+
+  /// Runs what `apply` runs before its first step, and returns whether there was anything to record.
+  @discardableResult
+  private func record() throws -> Bool {
+    let answer = FactAnswer(status: 0, output: try host.askRaw(K3sHostState.fact).1)
+    let scripts = ServiceFiles.missingRecords(
+      in: Observation(hosts: ["master-1": .answered([K3sHostState.fact.request.id: answer])]))
+    let ran = try host.apply(scripts.values.map { .run(script: $0) })
+    #expect(ran.status == 0, "\(ran.all)")
+    return !scripts.isEmpty
+  }
+
+  private func changed() throws -> [String] {
+    let (state, output) = try host.askRaw(K3sHostState.fact)
+    #expect(!output.contains("canary") && !output.contains(/[0-9a-f]{64}/))
+    return state.newerFiles
+  }
+
+  @Test("count only after the first record, which reading the facts does not write")
+  func firstRecord() throws {
+    #expect(try changed() == [] && host.files(below: ["var/lib/helix-infra"]) == [:])
+    #expect(try record() && !record() && changed() == [])
+    try host.write("K3S_TOKEN=canary\nA=1\n", to: Self.file)
+    #expect(try !record() && changed() == [Self.file])
+  }
+
+  @Test("do not include a rewritten or empty file, a staged file or the active-site check")
+  func sameContent() throws {
+    try record()
+    try host.write("K3S_TOKEN=canary\n", to: Self.file)
+    try host.write("", to: "etc/default/k3s")
+    for name in ["helix-place.conf", "a.conf.next"] {
+      try host.write("[Service]\n", to: "\(Self.directory)/\(name)")
+    }
+    #expect(try changed() == [])
+  }
+
+  @Test("include an added and a removed file")
+  func addedAndRemoved() throws {
+    try record()
+    try host.write("[Service]\n", to: "\(Self.directory)/a.conf")
+    try host.remove(Self.file)
+    #expect(try changed() == ["\(Self.directory)/a.conf", Self.file])
+  }
+
+  @Test("do not count if k3s was restarted afterwards", arguments: ["2001-01-01", "2101-01-03"])
+  func restartedByOthers(day: String) throws {
+    try record()
+    try host.write("A=1\n", to: Self.file)
+    try restart(id: "second", at: day)
+    let isApplied = day.hasPrefix("2101")
+    #expect(try changed() == (isApplied ? [] : [Self.file]) && record() == isApplied)
+  }
+
+  @Test(
+    "by an earlier task restart k3s in the same run",
+    arguments: [
+      (file, "content", true), ("\(directory)/a.conf", "content", true), (file, "mode", false),
+      ("/etc/motd", "content", false),
+    ])
+  func earlierTask(path: String, field: String, restarts: Bool) throws {
+    let cluster = try K3sCaseCluster("server master-1 server")
+    let state =
+      try K3sScenario.profile("server", "k3s-state")
+      + "watches \(Self.file)\nwatches \(Self.directory)/*.conf\n"
+    let observation = try cluster.observation { $1 == K3sHostState.fact.request.id ? state : nil }
+    let copy = Stage(
+      title: "copy", items: [Stage.Item(resources: [Copy(path: path, field: field)])])
+    let desired = DesiredState(stages: try [copy] + cluster.desired(hosts: ["master-1"]).stages)
+    var complete = observation
+    for artifact in desired.artifacts(observation, fingerprints: PlainFingerprints()) {
+      complete.checksums[artifact] = "sha256-of-\(artifact.release)"
+    }
+    let plan = try Planner.plan(desired, observation: complete, fingerprints: PlainFingerprints())
+    #expect(plan.restartedHosts == (restarts ? ["master-1"] : []))
+  }
+
+  /// A task that rewrites a file because one field differs.
+  private struct Copy: Resource {
+    let path: String
+    let field: String
+    var address: ResourceAddress { ResourceAddress(host: "master-1", kind: "file", name: path) }
+    var requiredFacts: [FactQuery] { [] }
+
+    func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+      let write = Instruction.write(FileWrite(path: path, content: "A=1\n"))
+      return .change(
+        ResourceChange(
+          .update, fields: [FieldChange(field, after: "new")], reason: "file differs",
+          steps: [step("write", "write \(path)", on: "master-1", [write])]))
+    }
+  }
+}
