@@ -3,7 +3,7 @@ import HelixPlan
 
 /// The mode, owner and group that a task requests; omitted attributes are left unchanged.
 struct FileAttributes: Sendable {
-  let permissions: FilePermissions?
+  private(set) var permissions: FilePermissions?
   /// A name or numeric ID, as `chown` accepts it.
   let owner: String?
   let group: String?
@@ -15,6 +15,13 @@ struct FileAttributes: Sendable {
     permissions = try arguments.permissions("mode")
     owner = try Self.principal("owner", arguments)
     group = try Self.principal("group", arguments)
+  }
+
+  /// Returns the attributes as a user with this umask applies them.
+  func with(umask: Int) -> FileAttributes {
+    var attributes = self
+    attributes.permissions = permissions?.with(umask: umask)
+    return attributes
   }
 
   var isEmpty: Bool { permissions == nil && owner == nil && group == nil }

@@ -3,7 +3,7 @@ package import HelixPlan
 package import HelixSpec
 
 /// A file with the specified content, owner and mode (`ansible.builtin.copy`).
-package struct FileContentResource: TaskResource {
+package struct FileContentResource: TaskResource, FileTask {
   package static let module = ModuleSpec(
     names: ["ansible.builtin.copy", "copy"],
     parameters: [
@@ -36,8 +36,10 @@ package struct FileContentResource: TaskResource {
   /// Whether an existing file is left unchanged (`force: false`).
   private let keepsExisting: Bool
   private let validation: String?
-  /// The argument of chmod for missing parent directories, which then also get the file's owner.
-  private let directoryMode: String?
+  /// The mode of missing parent directories, which then also get the file's owner.
+  private let directoryMode: FilePermissions?
+  private var defaults = FileDefaults()
+  let user: TaskUser
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     let arguments = Arguments(call)
@@ -48,7 +50,9 @@ package struct FileContentResource: TaskResource {
     attributes = try FileAttributes(arguments)
     keepsExisting = arguments.bool("force") == false
     validation = try ValidationCommand.parse(arguments, for: path)
-    directoryMode = try arguments.permissions("directory_mode")?.word
+    directoryMode = try arguments.permissions("directory_mode")
+    user = TaskUser(
+      call, .write, path: path, pathInDirectory: pathInDirectory, attributes: attributes)
     address = ResourceAddress(host: host, kind: "file", name: path)
     location = call.location
     guard arguments.text("dest")?.hasSuffix("/") != true else {
@@ -75,8 +79,8 @@ package struct FileContentResource: TaskResource {
   }
 
   package var requiredFacts: [FactQuery] {
-    [path, pathInDirectory].compactMap { path in path.map { FactQuery(fact($0), on: host) } }
-      + attributes.requiredFacts(on: host)
+    let files = [path, pathInDirectory].compactMap(\.self).map { FactQuery(fact($0), on: host) }
+    return user.queries(files + attributes.requiredFacts(on: host))
   }
 
   /// Returns the path that a change writes if its `dest` is a directory.
@@ -85,7 +89,14 @@ package struct FileContentResource: TaskResource {
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    try user.compare(&facts) { facts, defaults throws(Diagnostic) in try compare(&facts, defaults) }
+  }
+
+  private func compare(
+    _ facts: inout FactReader, _ defaults: FileDefaults
+  ) throws(Diagnostic) -> ComparisonOutcome {
     var file = self
+    file.defaults = defaults
     var seen = try facts.read(fact(path), on: host)
     // If dest is a directory, Ansible copies the file into it (`_copy_file` in plugins/action/copy.py).
     if seen.resolvesToDirectory, let pathInDirectory, facts.newLink(above: path, on: host) == nil {
@@ -95,7 +106,8 @@ package struct FileContentResource: TaskResource {
       file.path = pathInDirectory
       seen = try facts.read(fact(pathInDirectory), on: host)
     }
-    file.attributes = try attributes.resolvingNames(for: [seen], on: host, &facts)
+    file.attributes = try attributes.with(umask: defaults.umask).resolvingNames(
+      for: [seen], on: host, &facts)
     return try file.compare(with: seen, facts)
   }
 
@@ -228,7 +240,7 @@ package struct FileContentResource: TaskResource {
   }
 
   /// The default mode of a new file, which is also the base of a symbolic mode.
-  private var newMode: String { content.holdsSecret ? Self.secretMode : "0644" }
+  private var newMode: String { content.holdsSecret ? Self.secretMode : defaults.fileMode }
 
   private func mode(over seen: FileState, mayExist: Bool) -> String {
     // A symbolic mode applies to whichever file exists when the step runs.
@@ -240,15 +252,16 @@ package struct FileContentResource: TaskResource {
     FileWrite(
       path: path, content: content,
       mode: mode(over: seen, mayExist: mayExist),
-      owner: attributes.owner ?? seen.owner?.name ?? "root",
-      group: attributes.group ?? seen.group?.name ?? "root",
+      owner: attributes.owner ?? seen.owner?.name ?? defaults.owner,
+      group: attributes.group ?? seen.group?.name ?? defaults.group,
       keeping: seen.type == .nothing ? keeping(mayExist: mayExist) : [],
-      validation: validation, directoryMode: directoryMode, isEncoded: bytes != nil)
+      validation: validation, directoryMode: directoryMode?.with(umask: defaults.umask).word,
+      umask: defaults.umaskDigits, isEncoded: bytes != nil)
   }
 }
 
 /// A file rendered from a template (`ansible.builtin.template`); the playbook parser has already rendered it.
-package struct TemplateFileResource: TaskResource {
+package struct TemplateFileResource: TaskResource, FileTask {
   package static let module = ModuleSpec(
     names: ["ansible.builtin.template", "template"],
     parameters: [.init("src", .sourceFile(rendered: true), required: true)]
@@ -258,6 +271,7 @@ package struct TemplateFileResource: TaskResource {
 
   package init(_ call: TaskCall) throws(Diagnostics) { file = try FileContentResource(call) }
 
+  var user: TaskUser { file.user }
   package var address: ResourceAddress { file.address }
   package var location: SourceLocation? { file.location }
   package var requiredFacts: [FactQuery] { file.requiredFacts }

@@ -16,9 +16,9 @@ package struct FilePermissions: Sendable {
     var operations: [(sign: Unicode.Scalar, permissions: [Unicode.Scalar])]
   }
 
-  private static let umask = 0o022
-
   private let form: Form
+  /// The umask of the user that runs the task.
+  private var umask = FileDefaults().umask
 
   /// The argument with which chmod(1) gives the same result as Ansible.
   ///
@@ -26,7 +26,7 @@ package struct FilePermissions: Sendable {
   var word: String {
     switch form {
     case .octal(let bits): "0" + Self.digits(bits)
-    case .symbolic(let clauses): clauses.flatMap(Self.words).joined(separator: ",")
+    case .symbolic(let clauses): clauses.flatMap(words).joined(separator: ",")
     }
   }
 
@@ -46,6 +46,13 @@ package struct FilePermissions: Sendable {
       clauses.append(clause)
     }
     form = .symbolic(clauses)
+  }
+
+  /// Returns the mode as a user with this umask applies it.
+  func with(umask: Int) -> FilePermissions {
+    var permissions = self
+    permissions.umask = umask
+    return permissions
   }
 
   /// Whether an operation combines `u`, `g` or `o` with other letters, which chmod(1) rejects.
@@ -71,10 +78,10 @@ package struct FilePermissions: Sendable {
   }
 
   /// Returns one chmod clause per operation and class, because Ansible evaluates `X` and copies in that order.
-  private static func words(of clause: Clause) -> [String] {
+  private func words(of clause: Clause) -> [String] {
     clause.operations.flatMap { sign, permissions in
       clause.users.map { user in
-        let masked = clause.isMasked ? umask >> shift(of: user) : 0
+        let masked = clause.isMasked ? umask >> Self.shift(of: user) : 0
         let bits: [Unicode.Scalar: Int] = ["r": 0o4, "w": 0o2, "x": 0o1]
         let letters = permissions.filter { masked & bits[$0, default: 0] == 0 }
         let word = "\(user)\(sign)\(String(String.UnicodeScalarView(letters)))"
@@ -116,15 +123,15 @@ package struct FilePermissions: Sendable {
     switch form {
     case .octal(let bits): return Self.digits(bits)
     case .symbolic(let clauses):
-      var bits = mode.flatMap { Int($0, radix: 8) } ?? (isDirectory ? 0o755 : 0o644)
-      for clause in clauses { bits = Self.applying(clause, to: bits, isDirectory: isDirectory) }
+      var bits = mode.flatMap { Int($0, radix: 8) } ?? (isDirectory ? 0o777 : 0o666) & ~umask
+      for clause in clauses { bits = applying(clause, to: bits, isDirectory: isDirectory) }
       return Self.digits(bits)
     }
   }
 
   private static func digits(_ bits: Int) -> String { String(bits, radix: 8).zeroPadded(to: 4) }
 
-  private static func applying(_ clause: Clause, to mode: Int, isDirectory: Bool) -> Int {
+  private func applying(_ clause: Clause, to mode: Int, isDirectory: Bool) -> Int {
     var mode = mode
     for (sign, permissions) in clause.operations {
       for user in clause.users {

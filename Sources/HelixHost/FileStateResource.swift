@@ -3,7 +3,7 @@ package import HelixPlan
 package import HelixSpec
 
 /// A directory, a link or an absent path, or only the mode and owner of a path (`ansible.builtin.file`).
-package struct FileStateResource: TaskResource {
+package struct FileStateResource: TaskResource, FileTask {
   package static let module = ModuleSpec(
     names: ["ansible.builtin.file", "file"],
     parameters: [
@@ -42,6 +42,7 @@ package struct FileStateResource: TaskResource {
   private let state: State
   private let attributes: FileAttributes
   private let recurses: Bool
+  let user: TaskUser
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     let arguments = Arguments(call)
@@ -61,6 +62,12 @@ package struct FileStateResource: TaskResource {
     case "file": state = .present(asFile: true)
     default: state = recurses ? .directory : .present(asFile: false)
     }
+    let operation: TaskUser.Operation =
+      switch state {
+      case .link, .absent: .unlink
+      case .directory, .present: recurses ? .setAttributesRecursively : .setAttributes
+      }
+    user = TaskUser(call, operation, path: path, attributes: attributes)
     guard isLink || arguments.text("src")?.isEmpty != false else {
       throw arguments.error(
         in: "src", "src requires state: link",
@@ -111,11 +118,17 @@ package struct FileStateResource: TaskResource {
   }
 
   package var requiredFacts: [FactQuery] {
-    [FactQuery(fact, on: host)] + attributes.requiredFacts(on: host)
-      + (recurses ? [FactQuery(DirectoryContents.fact(path), on: host)] : [])
+    let contents = recurses ? [FactQuery(DirectoryContents.fact(path), on: host)] : []
+    return user.queries([FactQuery(fact, on: host)] + attributes.requiredFacts(on: host) + contents)
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    try user.compare(&facts) { facts, defaults throws(Diagnostic) in try compare(&facts, defaults) }
+  }
+
+  private func compare(
+    _ facts: inout FactReader, _ defaults: FileDefaults
+  ) throws(Diagnostic) -> ComparisonOutcome {
     var seen = try facts.read(fact, on: host)
     var contents = recurses ? try facts.read(DirectoryContents.fact(path), on: host) : nil
     // An earlier change that may create the path before this task runs.
@@ -124,7 +137,7 @@ package struct FileStateResource: TaskResource {
     if let link = facts.newLink(above: path, on: host) ?? (facts.changesLink(file) ? file : nil) {
       (seen, contents, provider) = (.nothing, nil, link)
     }
-    let attributes = try attributes.resolvingNames(
+    let attributes = try attributes.with(umask: defaults.umask).resolvingNames(
       for: [seen] + (contents?.states ?? []), on: host, &facts)
     switch state {
     case .directory:
@@ -132,7 +145,7 @@ package struct FileStateResource: TaskResource {
         return .refused(linkLeavesDirectory(to: target))
       }
       let writer = recurses ? facts.change(below: path, on: host) ?? provider : nil
-      return directory(seen, contents, attributes, writtenBy: writer)
+      return directory(seen, contents, attributes, defaults, writtenBy: writer)
     case .link(let target): return link(seen, to: target)
     case .absent(let onlyDirectory):
       guard onlyDirectory, seen.type != .directory, seen.type != .nothing else {
@@ -151,7 +164,7 @@ package struct FileStateResource: TaskResource {
 
   private func directory(
     _ seen: FileState, _ contents: DirectoryContents?, _ attributes: FileAttributes,
-    writtenBy writer: ResourceAddress?
+    _ defaults: FileDefaults, writtenBy writer: ResourceAddress?
   ) -> ComparisonOutcome {
     guard seen.type == .directory || seen.type == .nothing else { return typeConflict(seen) }
     let isNew = seen.type == .nothing
@@ -173,7 +186,7 @@ package struct FileStateResource: TaskResource {
       [
         "path": path, "is_new": isNew, "owner": attributes.owner ?? "",
         "group": attributes.group ?? "", "mode": attributes.permissions?.word ?? "",
-        "recurses": changesContents,
+        "recurses": changesContents, "mask": defaults.umaskDigits,
       ])
     let title = isNew ? "create directory \(path)" : "set mode and owner of directory \(path)"
     return change(

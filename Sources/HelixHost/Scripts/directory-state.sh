@@ -9,6 +9,8 @@ group=${group?}
 mode=${mode?}
 # Whether the contents get the same attributes.
 recurses=${recurses?}
+# The umask for new directories.
+mask=${mask?}
 
 # The mode comes last, because chown clears the set-ID bits.
 set_attributes() {
@@ -19,7 +21,7 @@ set_attributes() {
 
 if "$is_new"; then
   # A symbolic mode applies to the mode that mkdir sets, including an inherited set-group-ID bit.
-  case $mode in 0*) umask 077 ;; *) umask 022 ;; esac
+  case $mode in 0*) umask 077 ;; *) umask "$mask" ;; esac
   # As with Ansible, missing parents get the same attributes.
   directory=$path
   set --

@@ -156,8 +156,10 @@ package struct FileWrite: Hashable, Sendable, Codable {
   package var keeping: [Part]?
   /// A shell command that must find the new file good before it stands there; `%s` is its path.
   package var validation: String?
-  /// The mode of missing folders on the way, which get the file's owner; nil means root's 0755.
+  /// The mode of missing folders on the way, which get the file's owner; nil leaves it to `umask`.
   package var directoryMode: String?
+  /// The umask for missing parent directories; nil means 022.
+  package var umask: String?
   /// Whether the content is Base64 of what the file is to hold; nil means no.
   package var isEncoded: Bool?
 
@@ -168,13 +170,13 @@ package struct FileWrite: Hashable, Sendable, Codable {
   private enum CodingKeys: String, CodingKey {
     case path, content, mode, owner, group, keeping, validation
     case directoryMode = "folderMode"
-    case isEncoded
+    case umask, isEncoded
   }
 
   package init(
     path: String, content: TemplateText, mode: String = "0644", owner: String = "root",
     group: String = "root", keeping: [Part] = [], validation: String? = nil,
-    directoryMode: String? = nil,
+    directoryMode: String? = nil, umask: String = "022",
     isEncoded: Bool = false
   ) {
     self.path = path
@@ -185,6 +187,7 @@ package struct FileWrite: Hashable, Sendable, Codable {
     self.keeping = keeping.isEmpty ? nil : keeping
     self.validation = validation
     self.directoryMode = directoryMode
+    self.umask = umask == "022" ? nil : umask
     self.isEncoded = isEncoded ? true : nil
   }
 }

@@ -3,7 +3,7 @@ import HelixPlan
 
 /// The scripts of file instructions, which take positional parameters and read content from stdin.
 enum HostScripts {
-  static let write = renderScript(PackageResources.write_file_sh)
+  static let write = renderScript(PackageResources.write_file_sh, using: [.selinuxLabel])
   static let install = renderScript(PackageResources.install_file_sh, using: [.selinuxLabel])
   static let receive = renderScript(PackageResources.receive_file_sh)
 

@@ -138,7 +138,7 @@ extension InstructionRunner {
         [
           file.path, file.mode, file.owner, file.group, String(size), context.nonce(),
           (file.keeping ?? []).map(\.rawValue).joined(separator: " "), file.validation ?? "",
-          file.directoryMode ?? "",
+          file.directoryMode ?? "", file.umask ?? "",
         ],
         input: .secret(content), become: become, timeout: remaining),
       orFail: "failed to write \(file.path)")

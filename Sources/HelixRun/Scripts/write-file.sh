@@ -1,4 +1,4 @@
-# Writes stdin to a file. Only root can read the content until the owner and mode are set, and the file
+# Writes stdin to a file. No other user can read the content until the owner and mode are set, and the file
 # gets its name only after it is on the disk.
 #
 #   $1 path
@@ -10,10 +10,12 @@
 #   $7 the attributes of an existing file that are preserved
 #   $8 a command that validates the new file, with %s for its path
 #   $9 the mode of missing parent directories, which then get the file's owner
+#   $10 the umask for those directories; 022 if empty
 
+. selinux-label.sh
 set -eu
 umask 077
-path=$1 mode=$2 owner=$3 group=$4 size=$5 kept=$7 check=$8 directory_mode=$9
+path=$1 mode=$2 owner=$3 group=$4 size=$5 kept=$7 check=$8 directory_mode=$9 mask=${10:-022}
 directory=${path%/*}
 part=$directory/.${path##*/}.helix-$6
 # As with Ansible, the validated file has the extension of the destination, from which some programs take the format.
@@ -26,7 +28,7 @@ while [ -n "$missing" ] && [ ! -d "$missing/" ]; do
   missing=${missing%/*}
 done
 if [ $# -gt 0 ]; then
-  (umask 022; mkdir -p "$directory")
+  (umask "$mask"; mkdir -p "$directory")
   if [ -n "$directory_mode" ]; then
     case " $kept " in *" group "*) chown "$owner" "$@" ;; *) chown "$owner:$group" "$@" ;; esac
     chmod "$directory_mode" "$@"
@@ -55,6 +57,7 @@ if [ -n "$check" ] && ! sh -c "${check%%%s*}$part${check#*%s}" >&2; then
   echo "validation failed: $check" >&2
   exit 1
 fi
+helix_keep_label "$part" "$path"
 sync "$part" 2>/dev/null || sync
 mv -f "$part" "$path"
 sync "$directory/" 2>/dev/null || :

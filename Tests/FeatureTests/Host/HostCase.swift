@@ -50,7 +50,8 @@ struct HostCase: CustomTestStringConvertible, Sendable {
   /// What the host answers: of each fact's file the first line is the status, the rest the output.
   func observation(of resource: any Resource) throws -> Observation {
     var answers: [FactID: FactAnswer] = [:]
-    for question in resource.requiredFacts {
+    // Without an answer about the account, the umask is 022.
+    for question in resource.requiredFacts where question.request.id != Account.fact.request.id {
       let name = question.request.id.rawValue.prefix { $0 != ":" }
       let data = try Data(contentsOf: folder.appending(path: "facts/\(name).txt"))
       let lineEnd = try #require(data.firstIndex(of: UInt8(ascii: "\n")))

@@ -2,6 +2,7 @@ import Foundation
 import HelixModel
 import HelixPlan
 import HelixRun
+import HelixSpec
 import TestSupport
 import Testing
 
@@ -9,17 +10,29 @@ import Testing
 
 /// Plans and applies host kinds for real, on the machine the tests run on.
 struct HostOnShell {
-  private let shells = HostShells(
-    hosts: [
-      HelixModel.Host(
-        name: HostCase.host, connection: Connection(address: "127.0.0.1"), groups: [],
-        variables: Mapping(),
-        location: SourceLocation(file: "inventory/hosts.yaml", line: 1, column: 1))
-    ], remote: LocalShells())
+  private let shells: HostShells
 
   /// The secrets that there are, by name.
   var secrets: [String: String] = [:]
   let told = Told()
+
+  init(remote: (any ShellProvider)? = nil) {
+    let host = HelixModel.Host(
+      name: HostCase.host, connection: Connection(address: "127.0.0.1"), groups: [],
+      variables: Mapping(),
+      location: SourceLocation(file: "inventory/hosts.yaml", line: 1, column: 1))
+    shells = HostShells(hosts: [host], remote: remote ?? LocalShells())
+  }
+
+  /// Plans consecutive tasks.
+  func plan(_ tasks: [TaskCall]) async throws -> Plan {
+    let items = try tasks.map { Stage.Item(resources: [try NativeModules.resource(for: $0)]) }
+    let desired = DesiredState(stages: [Stage(title: "play", items: items)])
+    let observer = Observer(shells: shells, key: KeyedDigests.key, events: told)
+    return try Planner.plan(
+      desired, observation: try await observer.observe(desired.requiredFacts),
+      fingerprints: KeyedDigests(secrets: Secrets(values: secrets)))
+  }
 
   /// What one task would do here now.
   func plan(_ module: String, _ arguments: [String: Value]) async throws -> Plan {

@@ -1,0 +1,94 @@
+import HelixModel
+import HelixPlan
+
+/// Predicts whether a user can make the change of a task, after the earlier tasks of the run.
+extension TaskUser {
+  /// The reason that a task needs root.
+  struct Obstacle {
+    var reason: String
+    /// A fix other than running the task as root.
+    var remedy: String?
+  }
+
+  private typealias Entry = PathAccess.Entry
+
+  private static let setGroupID = 0o2000
+  private static let sticky = 0o1000
+
+  /// Returns the reason that the user cannot make the change; nil if it can.
+  func obstacle(for account: Account, _ access: PathAccess, _ facts: FactReader) -> Obstacle? {
+    if attributes.owner.map(account.user.matches) == false {
+      return Obstacle(reason: "only root can set another owner")
+    }
+    if attributes.group.map(account.isMember) == false {
+      return Obstacle(reason: "\(subject) is not in the requested group")
+    }
+    if ConnectionGuard.covers(file: path) {
+      return Obstacle(reason: "the lockout protection of the file requires root")
+    }
+    let (parent, isWritable) = directory(for: account, access, facts)
+    let denied = isWritable ? nil : Obstacle(reason: "\(subject) cannot write to the directory")
+    guard let entry = planned(path, from: access.entry, account, facts) ?? access.entry else {
+      return denied
+    }
+    let foreign = Obstacle(
+      reason: "the path or its contents belong to another user or group, which is preserved",
+      remedy: isWritable ? "set owner and group once to give the path to \(subject)" : nil)
+    let isOwned = account.owns(entry)
+    switch operation {
+    case .setAttributes: return isOwned || attributes.isEmpty ? nil : foreign
+    case .setAttributesRecursively: return isOwned && !access.hasForeignContents ? nil : foreign
+    case .write where !access.isLink:
+      let inheritsGroup = parent.mode & Self.setGroupID != 0 && parent.group == entry.group
+      let keepsGroup = attributes.group != nil || account.isMember(of: entry.group) || inheritsGroup
+      return denied ?? (isOwned && keepsGroup ? nil : foreign)
+    case .write, .unlink:
+      let mayUnlink = isOwned || parent.mode & Self.sticky == 0 || account.owns(parent)
+      return denied ?? (mayUnlink && !access.hasForeignContents ? nil : foreign)
+    }
+  }
+
+  /// Returns the nearest parent directory that exists when the task runs, and whether the user can write to it.
+  private func directory(
+    for account: Account, _ access: PathAccess, _ facts: FactReader
+  ) -> (entry: Entry, isWritable: Bool) {
+    let missing = directories(above: path).prefix { $0 != access.parent }
+    let created = missing.lazy.compactMap { planned($0, from: nil, account, facts) }.first
+    guard let entry = created ?? planned(access.parent, from: access.parentEntry, account, facts)
+    else { return (access.parentEntry, access.isParentWritable) }
+    return (entry, account.canWrite(in: entry))
+  }
+
+  /// Returns the attributes of a path after the earlier changes of the run; nil if none affects it.
+  private func planned(
+    _ path: String, from current: Entry?, _ account: Account, _ facts: FactReader
+  ) -> Entry? {
+    var result: Entry?
+    for kind in ["file", "permissions-below", "permissions"] {
+      for earlier in facts.changing(kind, on: host) where earlier.change.action != .delete {
+        guard let task = (earlier.resource as? any FileTask)?.user else { continue }
+        let isParent = task.path.hasPrefix("\(path)/")
+        if let entry = result ?? current {
+          let isBelow =
+            task.operation == .setAttributesRecursively && path.hasPrefix("\(task.path)/")
+          if task.path == path || isBelow { result = task.applied(to: entry) }
+        } else if task.path == path || isParent {
+          let isOurs = earlier.change.steps.first?.user?.become == become
+          let entry = Entry(
+            mode: 0o755, owner: isOurs ? account.user.number : "",
+            group: isOurs ? account.groups[0].number : "")
+          // The mode of a file does not apply to the directories that are created for it.
+          result = isParent && task.operation == .write ? entry : task.applied(to: entry)
+        }
+      }
+    }
+    return result
+  }
+
+  private func applied(to entry: Entry) -> Entry {
+    let mode = attributes.permissions?.applied(to: String(entry.mode, radix: 8), isDirectory: true)
+    return Entry(
+      mode: mode.flatMap { Int($0, radix: 8) } ?? entry.mode,
+      owner: attributes.owner ?? entry.owner, group: attributes.group ?? entry.group)
+  }
+}

@@ -1,0 +1,150 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// A resource of the `file`, `copy` or `template` module.
+protocol FileTask: Resource {
+  var user: TaskUser { get }
+}
+
+/// The owner, group and umask of new files and directories.
+struct FileDefaults: Sendable {
+  var owner = "root"
+  var group = "root"
+  var umask = 0o022
+
+  var umaskDigits: String { String(umask, radix: 8).zeroPadded(to: 3) }
+  var fileMode: String { String(0o666 & ~umask, radix: 8).zeroPadded(to: 4) }
+}
+
+/// Runs a file task as the user that Ansible would use if that user can make the change, and as root otherwise.
+struct TaskUser: Sendable {
+  /// What a task does to its path, which determines the permissions that it needs.
+  enum Operation: Sendable {
+    /// Replaces the content through a rename.
+    case write
+    /// Creates a directory, or sets the attributes of a path.
+    case setAttributes
+    case setAttributesRecursively
+    /// Removes the path, or replaces it with a link.
+    case unlink
+  }
+
+  let host: HostName
+  private(set) var path: String
+  /// The path that a copy writes if `path` is a directory.
+  private var pathInDirectory: String?
+  let operation: Operation
+  let attributes: FileAttributes
+  let become: Become
+  private let isLoginSecret: Bool
+  private let location: SourceLocation
+
+  init(
+    _ call: TaskCall, _ operation: Operation, path: String, pathInDirectory: String? = nil,
+    attributes: FileAttributes
+  ) {
+    self.pathInDirectory = pathInDirectory
+    host = call.host
+    self.path = path
+    self.operation = operation
+    self.attributes = attributes
+    become = call.become
+    isLoginSecret = call.isLoginSecret
+    location = call.location
+  }
+
+  private var access: Fact<PathAccess> {
+    PathAccess.fact(
+      path, follows: operation == .setAttributes || operation == .setAttributesRecursively,
+      includesContents: operation == .unlink || operation == .setAttributesRecursively)
+  }
+
+  /// The same task for the file inside the directory at `path`; nil unless it copies a named source.
+  private var inDirectory: TaskUser? {
+    guard let pathInDirectory else { return nil }
+    var inner = self
+    inner.path = pathInDirectory
+    inner.pathInDirectory = nil
+    return inner
+  }
+
+  /// Returns the queries of a task, for each user that may run it.
+  func queries(_ own: [FactQuery]) -> [FactQuery] {
+    let shared = own + [FactQuery(Account.fact, on: host)]
+    guard become != .root else { return shared }
+    let paths = [access, inDirectory?.access].compactMap(\.self).map { FactQuery($0, on: host) }
+    return shared.map { $0.optional(as: .root) } + (shared + paths).map { $0.optional(as: become) }
+  }
+
+  /// Chooses the user, and returns the result of `body`, which reads the facts of that user.
+  func compare(
+    _ facts: inout FactReader,
+    _ body: (inout FactReader, FileDefaults) throws(Diagnostic) -> ComparisonOutcome
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    guard become != .root else {
+      // The steps contain the umask, so a saved plan need not rely on the fact.
+      let umask = facts.observation.value(of: Account.fact, on: host)?.umask
+      return try body(&facts, FileDefaults(umask: umask ?? FileDefaults().umask))
+    }
+    facts.user = become
+    defer { facts.user = .root }
+    let account = try facts.read(Account.fact, on: host)
+    let access = try facts.read(access, on: host)
+    if access.resolvesToDirectory, let inDirectory { return try inDirectory.compare(&facts, body) }
+    let defaults = FileDefaults(
+      owner: account.user.number, group: account.groups[0].number, umask: account.umask)
+    guard !account.isRoot else { return try body(&facts, FileDefaults(umask: account.umask)) }
+    let rootFailure = facts.observation.answer(Account.fact.request.id, on: host)?.failure
+    let obstacle = obstacle(for: account, access, facts)
+    if obstacle == nil || rootFailure != nil, access.isReadable {
+      let outcome = try body(&facts, defaults)
+      if case .unchanged = outcome { return outcome }
+      if obstacle == nil { return running(outcome, as: account, isFenced: rootFailure == nil) }
+    }
+    facts.user = .root
+    if obstacle == nil, rootFailure == nil {
+      // An earlier task grants the access, so only root can see the path yet.
+      let outcome = try body(&facts, defaults)
+      guard case .change(let change) = outcome, change.action != .create else {
+        return running(outcome, as: account, isFenced: true)
+      }
+    }
+    let cause = obstacle ?? Obstacle(reason: "\(subject) cannot read \(path)")
+    if var failure = rootFailure {
+      failure.reason = "\(failure.summary); the task needs root because \(cause.reason)"
+      failure.summary = "cannot manage \(path) without root"
+      throw failure
+    }
+    return warning(try body(&facts, FileDefaults()), about: cause)
+  }
+
+  /// The user in messages, which must be the same for all hosts.
+  var subject: String { if case .user(let name) = become { name } else { "the login user" } }
+
+  private func running(
+    _ outcome: ComparisonOutcome, as account: Account, isFenced: Bool
+  ) -> ComparisonOutcome {
+    guard case .change(var change) = outcome else { return outcome }
+    let name: String? = if case .user(let name) = become { name } else { nil }
+    for index in change.steps.indices {
+      change.steps[index].user = StepUser(name: name, isFenced: isFenced)
+    }
+    change.fields.append(
+      FieldChange("user", after: isLoginSecret ? subject : name ?? account.user.name))
+    return .change(change)
+  }
+
+  private func warning(_ outcome: ComparisonOutcome, about cause: Obstacle) -> ComparisonOutcome {
+    let warning = Diagnostic.runsAsRoot(
+      insteadOf: become, because: cause.reason, alternative: cause.remedy, at: location)
+    switch outcome {
+    case .unchanged(let reason, let other):
+      return .unchanged(reason: reason, warning: other ?? warning)
+    case .change(var change):
+      change.warnings.append(warning)
+      return .change(change)
+    case .deferred, .refused: return outcome
+    }
+  }
+}
