@@ -167,7 +167,7 @@ struct MachineGroup: Resource {
       AWS_PAGER= AWS_REGION=$2 AWS_DEFAULT_REGION=$2
       export AWS_PAGER AWS_REGION AWS_DEFAULT_REGION
       # Earlier ones may be of what aws.yaml said before.
-      since=$(date -u -d "@$(($(date +%s) - 300))" +%Y-%m-%dT%H:%M:%S)
+      since=$(TZ=UTC date -d "@$(($(date +%s) - 300))" +%Y-%m-%dT%H:%M:%S)
       aws autoscaling describe-scaling-activities --auto-scaling-group-name "$1" --max-items 10 \\
         --output text --query 'Activities[].[StartTime, StatusCode, StatusMessage]' |
         awk -F '\\t' -v since="$since" '$1 > since && $2 == "Failed" { last = $3; count++ }

@@ -2,7 +2,8 @@
 # `helix_read_state`. For a Job of earlier content it sets `outdated` and clears the result. For a complete Job it
 # sets `behind` to the workloads that are not rolled out. `ChartRollout` explains why the Job's age counts.
 
-helix_seconds() { [ -n "$1" ] && date -u -d "$(echo "$1" | tr T ' ' | tr -d Z)" +%s; }
+# `date -u -d` of uutils 0.0.30 is off by an hour in time zones with daylight saving time.
+helix_seconds() { [ -n "$1" ] && TZ=UTC date -d "$(echo "$1" | tr T ' ' | tr -d Z)" +%s; }
 
 # shellcheck disable=SC2034,SC2154  # The variables are those of rollout-state.sh.
 helix_chart() {
