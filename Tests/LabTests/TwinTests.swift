@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-private let ansiblePlaybook = ProcessInfo.processInfo.environment["HELIX_ORACLES"]
+let ansiblePlaybook = ProcessInfo.processInfo.environment["HELIX_ORACLES"]
   .map { "\($0)/bin/ansible-playbook" }
 
 /// Playbooks of ordinary tasks, by Ansible on one machine and by helix-infra on its twin.
@@ -11,10 +11,10 @@ extension OnRealMachines {
   struct TwinTests {
     private static let playbooks = repository.appending(path: "Tests/LabTests/Twins")
     /// The one that Ansible looks after, and the one that helix-infra does.
-    private static let (theirs, ours) = ("worker-1", "worker-2")
+    static let (theirs, ours) = ("worker-1", "worker-2")
 
-    private let lab: Lab
-    private let folder: ScratchFolder
+    let lab: Lab
+    let folder: ScratchFolder
 
     init() throws {
       lab = try Lab.take()
@@ -125,13 +125,13 @@ extension OnRealMachines {
       #expect(try state(of: Self.ours) == made)
     }
 
-    private func ansible(_ playbook: String, on host: String) throws -> ProcessResult {
+    func ansible(_ playbook: String, on host: String) throws -> ProcessResult {
       try reach(
         try #require(ansiblePlaybook),
         ["-i", "inventory/hosts.yaml", "--limit", host, playbook])
     }
 
-    private func helix(_ arguments: String...) throws -> ProcessResult {
+    func helix(_ arguments: String...) throws -> ProcessResult {
       try reach(helixInfra, arguments)
     }
 
@@ -150,7 +150,7 @@ extension OnRealMachines {
     }
 
     /// What a playbook can change, a line each.
-    private func state(of host: String) throws -> Set<String> {
+    func state(of host: String) throws -> Set<String> {
       let answer = try lab.inside(
         host,
         """

@@ -1,0 +1,122 @@
+import TestSupport
+
+/// Random units, and a playbook of tasks for them and for other host settings, all of which Ansible accepts.
+///
+/// It has no modprobe task, because Ansible's module fails on a kernel without loadable modules.
+struct RandomHostTasks {
+  private enum Unit: CaseIterable {
+    case plain, `static`, indirect, alias, instance, linked, oneshot
+    case enabledAtRuntime, masked, maskedAtRuntime
+  }
+
+  /// The default value of each parameter, and values that Ansible converts or the kernel reports differently.
+  private static let parameters: [(name: String, initial: String, values: [String])] = [
+    ("tcp_fin_timeout", "60", ["33", "\" 34 \"", "\"0x23\"", "\"044\""]),
+    ("tcp_slow_start_after_idle", "1", ["false", "no", "\"Off\"", "\"n\"", "0"]),
+    ("tcp_no_metrics_save", "0", ["true", "yes", "\"ON\"", "\"t\"", "\"1\""]),
+    ("tcp_rmem", "4096 131072 6291456", [#""8192\t87380   6291456""#, "\"8192 87380\""]),
+    ("ip_local_reserved_ports", "", ["\"20002,20001,20000\"", "\"20100-20102,20103\""]),
+  ]
+
+  /// The names of the kernel parameters that the tasks change.
+  static var parameterNames: [String] { parameters.map { "net.ipv4.\($0.name)" } }
+
+  /// A command that restores those parameters, because a node's network outlives its reinstallation.
+  static var reset: String {
+    parameters.map { "echo '\($0.initial)' >/proc/sys/net/ipv4/\($0.name)" }
+      .joined(separator: "\n")
+  }
+
+  private var random: SeededGenerator
+  private var definitions = ["set -e", reset, "cd /usr/lib/systemd/system"]
+  private var states: [String] = []
+  private var tasks: [String] = []
+
+  init(seed: UInt64, unitsOfEachType: Int) {
+    random = SeededGenerator(seed: seed)
+    for (index, unit) in (0..<unitsOfEachType).flatMap({ _ in Unit.allCases }).enumerated() {
+      addTask(for: unit, named: define(unit, "random-\(index)"))
+    }
+    for parameter in Self.parameters { addTask(for: parameter.name, parameter.values) }
+    tasks += [
+      "sysctl: { name: net.ipv4.route.flush, value: 1, sysctl_file: /etc/sysctl.d/60-flush.conf }",
+      "hostname: { name: \(any(["Node-A", "node.Example.COM", String(repeating: "n", count: 63)])) }",
+      "timezone: { name: \(any(["Europe/Berlin", "Europe/Bratislava", "Etc/GMT+3"])) }",
+    ]
+    tasks.shuffle(using: &random)
+  }
+
+  /// The script that gives a host its initial state.
+  var setup: String { (definitions + ["systemctl daemon-reload"] + states).joined(separator: "\n") }
+
+  var playbook: String {
+    "- hosts: all\n  become: true\n  gather_facts: false\n  tasks:\n"
+      + tasks.map { "    - \($0)\n" }.joined()
+  }
+
+  /// Adds a unit in a random state to the setup, and returns the name that its task uses.
+  private mutating func define(_ unit: Unit, _ name: String) -> String {
+    let service = #"[Service]\nExecStart=/bin/sleep infinity\n"#
+    let install = #"[Install]\nWantedBy=multi-user.target\n"#
+    var (file, text, used) = ("\(name).service", service + install, name)
+    switch unit {
+    case .plain, .masked, .maskedAtRuntime: break
+    case .static: text = service
+    case .indirect:
+      text = service + #"[Install]\nAlso=%N.timer\n"#
+      definitions.append(
+        #"printf %b '[Timer]\nOnCalendar=2099-01-01\n\#(install)' >\#(name).timer"#)
+    case .alias:
+      used = "\(name)-alias"
+      definitions.append("ln -s \(file) \(used).service")
+    case .instance: (file, used) = ("\(name)@.service", "\(name)@a")
+    case .linked:
+      (file, text) = ("/opt/\(file)", any([service, text]))
+      states.append("systemctl -q link \(file)")
+    case .oneshot: text = #"[Service]\nType=oneshot\nExecStart=/bin/touch /srv/%N\n"# + install
+    case .enabledAtRuntime:
+      text = any([service, text])
+      states.append("systemctl -q add-wants --runtime multi-user.target \(name)")
+    }
+    definitions.append("printf %b '\(text)' >\(file)")
+    let real = unit == .alias ? name : used
+    if text.contains("[Install]"), any([true, false]) {
+      states.append("systemctl -q enable \(real)")
+    }
+    if unit != .oneshot, any([true, false]) { states.append("systemctl start \(real)") }
+    if unit == .masked { states.append("systemctl -q mask \(name)") }
+    if unit == .maskedAtRuntime { states.append("systemctl -q mask --runtime \(name)") }
+    return used + any(["", ".service"])
+  }
+
+  private mutating func addTask(for unit: Unit, named name: String) {
+    var settings = [
+      any(["enabled: true", "enabled: false"]), any(["state: started", "state: stopped", ""]),
+    ]
+    switch unit {
+    case .masked: settings.append("masked: false")
+    case .maskedAtRuntime: settings = [any(["masked: true", "masked: false"])]
+    // Disabling a linked unit removes it, so that the task fails in the next run of Ansible, too.
+    case .linked: settings[0] = "enabled: true"
+    case .oneshot: settings[1] = "state: started"
+    case .plain: settings = any([settings, ["masked: true", "enabled: false", "state: stopped"]])
+    case .alias: settings = any([settings, settings, ["masked: true"]])
+    default: break
+    }
+    let arguments = (["name: \(name)"] + settings).filter { !$0.isEmpty }.joined(separator: ", ")
+    tasks.append("\(any(["systemd", "systemd_service"])): { \(arguments) }")
+  }
+
+  private mutating func addTask(for parameter: String, _ values: [String]) {
+    let name = any([
+      "net.ipv4.\(parameter)", "net/ipv4/\(parameter)", "\" net.ipv4.\(parameter) \"",
+    ])
+    let file = any(["", ", sysctl_file: /etc/sysctl.d/60-random.conf"])
+    let timing = any(["", ", sysctl_set: true", ", sysctl_set: true, reload: false"])
+    tasks.append("sysctl: { name: \(name), value: \(any(values))\(file)\(timing) }")
+  }
+
+  private mutating func any<Choice>(_ choices: [Choice]) -> Choice {
+    choices[Int.random(in: choices.indices, using: &random)]
+  }
+}
