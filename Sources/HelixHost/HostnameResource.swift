@@ -24,8 +24,9 @@ package struct HostnameResource: TaskResource {
         in: "name", "invalid hostname \"\(name)\"",
         reason:
           "a hostname has at most 64 letters, digits, dots and hyphens, and each label must"
-          + " start and end with a letter or digit"
-      )
+          + " start and end with a letter or digit",
+        // hostnamectl accepts a label of 64 characters, which DNS does not.
+        delegation: name.utf8.count == 64 && isPlain(name, and: "-") ? .always : .never)
     }
   }
 

@@ -26,7 +26,10 @@ package struct KernelModuleResource: TaskResource {
     address = ResourceAddress(host: host, kind: "kernel-module", name: name)
     location = call.location
     guard isPlain(name, and: "_-"), name.first != "-" else {
-      throw arguments.error(in: "name", "invalid kernel module name \"\(name)\"")
+      // Aliases such as "devname:fuse" contain other characters.
+      throw arguments.error(
+        in: "name", "invalid kernel module name \"\(name)\"",
+        delegation: isPlain(name, and: "_-:./,") && name.first != "-" ? .always : .never)
     }
   }
 
@@ -35,21 +38,15 @@ package struct KernelModuleResource: TaskResource {
     var isListed: Bool
   }
 
+  /// A regular expression for the name; modprobe(8) does not distinguish "-" from "_".
+  private var pattern: String { name.replacing("-", with: "_").replacing("_", with: "[-_]") }
+
   private var fact: Fact<ModuleState> {
-    // A module built into the kernel is loaded, whether or not it has parameters under /sys.
-    let underscored = name.replacing("-", with: "_")
-    let pattern = underscored.replacing("_", with: "[-_]")
-    return Fact(
+    Fact(
       "kernel-module:\(name)",
-      command: """
-        if [ -d /sys/module/\(underscored) ] || { read -r helix_kernel </proc/sys/kernel/osrelease &&
-          grep -q '/\(pattern)\\.ko' "/lib/modules/$helix_kernel/modules.builtin" 2>/dev/null; }
-        then echo loaded yes; fi
-        if grep -qsE '^[[:blank:]]*\(pattern)([[:blank:]]|$)' /etc/modules \
-          /etc/modules-load.d/*.conf /usr/lib/modules-load.d/*.conf
-        then echo listed yes; fi
-        :
-        """,
+      command: renderScript(
+        PackageResources.kernel_module_fact_sh,
+        ["helix_name": name.replacing("-", with: "_"), "helix_pattern": pattern]),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
         return ModuleState(isLoaded: lines["loaded"] == "yes", isListed: lines["listed"] == "yes")

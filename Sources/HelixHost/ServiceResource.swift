@@ -30,16 +30,9 @@ package struct ServiceResource: TaskResource {
   private let mustBeMasked: Bool?
   private let reloads: Bool
   /// How the unit loads changed files; nil if the task neither restarts nor reloads it.
-  private let refresh: Refresh?
+  private let refresh: UnitRefresh?
   /// Files that earlier tasks of the play write.
   private let files: [String]
-
-  private enum Refresh: String {
-    case restart, reload
-
-    /// The systemd property that records when the unit last loaded its files.
-    var timestamp: String { self == .restart ? "ActiveEnterTimestamp" : "StateChangeTimestamp" }
-  }
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     let arguments = Arguments(call)
@@ -60,7 +53,16 @@ package struct ServiceResource: TaskResource {
     address = ResourceAddress(host: host, kind: "service", name: Self.shortName(unit))
     location = call.location
     guard isPlain(name, and: ":-_.\\@"), name.first != "-" else {
-      throw arguments.error(in: "name", "invalid unit name \"\(name)\"")
+      // systemctl escapes other characters, and converts a path to a mount or device unit.
+      throw arguments.error(
+        in: "name", "invalid unit name \"\(name)\"",
+        delegation: name.first == "-" ? .never : .always)
+    }
+    guard !unit.contains("@.") else {
+      throw arguments.error(
+        in: "name", "\(unit) is a template",
+        reason: "systemd reports the state only of a template's instances",
+        remedy: "add the instance name after the @", delegation: .always)
     }
     guard !Self.runsK3s(unit) else {
       throw Diagnostics(Self.managedByRoleError(unit, at: .source(arguments.location(of: "name"))))
@@ -79,7 +81,9 @@ package struct ServiceResource: TaskResource {
       throw arguments.error(
         in: "masked", "\(unit) cannot be both masked and running",
         reason: "systemd cannot start a masked unit",
-        remedy: "remove masked, or stop and disable the unit")
+        remedy: "remove masked, or stop and disable the unit",
+        // Ansible accepts it if the unit is already running.
+        delegation: mustBeEnabled == true ? .never : .always)
     }
   }
 
@@ -124,52 +128,11 @@ package struct ServiceResource: TaskResource {
     unit.hasSuffix(".service") ? String(unit.dropLast(".service".count)) : unit
   }
 
-  private var fact: Fact<UnitState> {
-    Fact(
-      "unit:\(unit)",
-      command: """
-        helix_unit=$(systemctl show -p Id -p LoadState -p ActiveState -p UnitFileState \\
-          -p NeedDaemonReload -p Type -p RemainAfterExit -p SourcePath -- \(shellQuoted(unit)))
-        echo "$helix_unit" | sed 's/=/ /'
-        # The links in /etc/rc?.d determine whether an init script starts at boot.
-        case $helix_unit in *SourcePath=/etc/init.d/*)
-          echo "UnitFileState $(systemctl is-enabled -- \(shellQuoted(unit)) 2>/dev/null)" ;;
-        esac
-        """,
-      parse: { answer throws(Diagnostic) in
-        let lines = FactLines(answer.output)
-        guard let load = lines["LoadState"] else {
-          throw Diagnostic(
-            "cannot query systemd", reason: "systemctl show exited with status \(answer.status)",
-            remedy: "limit the task to hosts that run systemd")
-        }
-        // For an init script, the second UnitFileState replaces the first.
-        return UnitState(
-          id: lines["Id"] ?? unit, load: load, active: lines["ActiveState"] ?? "",
-          file: lines.all("UnitFileState").last ?? "",
-          runsOnce: lines["Type"] == "oneshot" && lines["RemainAfterExit"] == "no",
-          isOutdated: reloads && lines["NeedDaemonReload"] == "yes")
-      }, summary: \.summary)
-  }
+  private var fact: Fact<UnitState> { UnitState.fact(of: unit, checksDefinition: reloads) }
 
-  /// The files that were modified after the unit last loaded them.
-  private func newerFiles(_ refresh: Refresh) -> Fact<[String]> {
-    let paths = files.map(shellQuoted).joined(separator: " ")
-    return Fact(
-      "unit-files:\(refresh.rawValue) \(unit) \(files.joined(separator: " "))",
-      command: """
-        since=$(TZ=UTC systemctl show -p \(refresh.timestamp) --value -- \(shellQuoted(unit)))
-        [ -n "$since" ] || exit 0
-        # Times of systemd are cut to the second.
-        since=$(($(date -d "$since" +%s) + 1))
-        find -L \(paths) -maxdepth 0 -type f -newermt "@$since" -printf 'newer %p\\n' 2>/dev/null
-        :
-        """,
-      parse: { answer throws(Diagnostic) in FactLines(answer.output).all("newer") },
-      summary: {
-        $0.isEmpty
-          ? "no newer files" : "\($0.joined(separator: ", ")) changed since the service loaded them"
-      })
+  /// The files that were modified after the unit last loaded them; nil if the task ignores files.
+  private var newerFiles: Fact<[String]>? {
+    files.isEmpty ? nil : refresh?.newerFiles(among: files, of: unit)
   }
 
   /// The files that control access to the host, if the unit also does.
@@ -181,8 +144,7 @@ package struct ServiceResource: TaskResource {
   }
 
   package var requiredFacts: [FactQuery] {
-    [FactQuery(fact, on: host)]
-      + (files.isEmpty ? [] : refresh.map { [FactQuery(newerFiles($0), on: host)] } ?? [])
+    [FactQuery(fact, on: host)] + (newerFiles.map { [FactQuery($0, on: host)] } ?? [])
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -190,31 +152,18 @@ package struct ServiceResource: TaskResource {
     guard !Self.runsK3s(seen.id) else {
       return .refused(Self.managedByRoleError(seen.id, at: .resource(address)))
     }
-    let staysMasked = seen.isMasked && mustBeMasked != false
-    guard !staysMasked || (mustRun != true && mustBeEnabled != true) else {
-      return .refused(
-        Diagnostic(
-          "\(seen.id) is masked", reason: "systemd cannot start a masked unit",
-          remedy: "add masked: false to the task, or remove the task",
-          at: .resource(address)))
-    }
-    guard mustRun != true || !seen.runsOnce else {
-      return .refused(
-        Diagnostic(
-          "\(seen.id) is a oneshot unit that does not stay active",
-          reason: "every run would start it again",
-          remedy: "remove state, or start the timer that triggers it", at: .resource(address)))
-    }
+    if let masked = maskError(seen) { return .refused(masked) }
     let provider = seen.isMissing ? facts.provider(ofUnit: unit, on: host) : nil
     guard !seen.isMissing || provider != nil || (mustRun == nil && mustBeEnabled == nil) else {
       return .refused(missing)
     }
     let changedUnits = reloads ? facts.newUnitFile(on: host) : nil
-    let stale = try staleFile(seen, &facts)
-    let unmet = settings(of: seen).filter(\.isUnmet)
+    let staleFile = try staleFile(seen, &facts)
+    let stale = seen.isActive ? staleFile : nil
+    let unmet = settings(of: seen, isStale: staleFile != nil, facts).filter(\.isUnmet)
     let reload = reloads && (seen.isOutdated || changedUnits != nil)
     guard reload || stale != nil || !unmet.isEmpty else {
-      return .unchanged(reason: unchangedReason(with: seen))
+      return .unchanged(reason: unchangedReason(with: seen), warning: aliasWarning(seen))
     }
     var fields = reload ? [FieldChange("definition", before: "outdated", after: "reloaded")] : []
     fields += unmet.map(\.field)
@@ -222,13 +171,14 @@ package struct ServiceResource: TaskResource {
       fields.append(FieldChange("\(refresh.rawValue)ed for", after: stale))
     }
     let script = script(for: seen, unmet, refreshes: stale != nil)
-    let title = "update \(seen.id)"
+    let title = "update \(target(seen))"
     var change = ResourceChange(
       .update, fields: fields,
       reason: seen.isMissing
         ? "unit does not exist yet; \(provider?.onHost ?? "an earlier task") may install it"
         : "unit is not in the desired state",
       disruption: disruption(seen, isRefreshed: stale != nil),
+      warnings: aliasWarning(seen).map { [$0] } ?? [],
       steps: [step("set", title, on: host, [.run(titled: title, script)])])
     if ConnectionGuard.covers(unit: seen.isMissing ? unit : seen.id),
       stale != nil || !unmet.isEmpty
@@ -247,7 +197,8 @@ package struct ServiceResource: TaskResource {
       ? ["disable --now"]
       : [
         seen.isMasked ? nil : "unmask",
-        seen.canBeEnabled ? (seen.isEnabled ? "enable" : "disable") : nil,
+        seen.canBeEnabled && (seen.file != "indirect" || mustBeEnabled == true)
+          ? (seen.isEnabled ? "enable" : "disable") : nil,
         seen.isActive ? "restart" : "stop", seen.isMasked ? "mask" : nil,
       ].compactMap(\.self)
     change.steps = [
@@ -255,9 +206,42 @@ package struct ServiceResource: TaskResource {
         "set", "\(title) and verify SSH access", on: host,
         ConnectionGuard.guarding(
           script, on: host, title: title, files: files,
-          rollback: .unit(seen.isMissing ? unit : seen.id, commands: before)))
+          rollback: .unit(target(seen), commands: before)))
     ]
     change.rollout = ConnectionGuard.rollout
+  }
+
+  /// Returns the name to pass to systemctl.
+  ///
+  /// An alias is masked by its own name, because masking ctrl-alt-del.target must not mask reboot.target.
+  private func target(_ seen: UnitState) -> String {
+    seen.isMissing || mustBeMasked == true ? unit : seen.id
+  }
+
+  /// Whether `systemctl is-enabled` reports an alias, which it does not for an instance of a template.
+  private func isAlias(_ seen: UnitState) -> Bool { seen.id != unit && !unit.contains("@") }
+
+  /// Returns the error for a task that must start or enable a unit that stays masked.
+  private func maskError(_ seen: UnitState) -> Diagnostic? {
+    let starts = mustRun == true && (!seen.isActive || refresh != nil)
+    guard seen.isMaskedUntilReboot || seen.isMasked && mustBeMasked != false,
+      starts || mustBeEnabled == true
+    else { return nil }
+    return Diagnostic(
+      "\(seen.id) is masked", reason: "systemd cannot start a masked unit",
+      remedy: seen.isMaskedUntilReboot
+        ? "run on the host: sudo systemctl unmask --runtime \(shellQuoted(seen.id))"
+        : "add masked: false to the task, or remove the task", at: .resource(address))
+  }
+
+  private func aliasWarning(_ seen: UnitState) -> Diagnostic? {
+    guard mustBeEnabled == false, mustBeMasked != true, isAlias(seen), seen.isEnabled else {
+      return nil
+    }
+    return Diagnostic(
+      "\(seen.id) stays enabled",
+      reason: "\(unit) is an alias, which Ansible's module does not disable",
+      remedy: "set name: \(seen.id)", at: location.map { .source($0) }, severity: .warning)
   }
 
   private var missing: Diagnostic {
@@ -272,8 +256,9 @@ package struct ServiceResource: TaskResource {
   /// Returns a changed file or new package that the running unit will not have loaded when this task runs.
   private func staleFile(_ seen: UnitState, _ facts: inout FactReader) throws(Diagnostic) -> String?
   {
-    guard let refresh, seen.isActive else { return nil }
-    let newer = files.isEmpty ? [] : try facts.read(newerFiles(refresh), on: host)
+    guard refresh != nil, seen.isActive || seen.hasCompleted else { return nil }
+    var newer: [String] = []
+    if let newerFiles { newer = try facts.read(newerFiles, on: host) }
     let changed = files.filter {
       facts.changing(ResourceAddress(host: host, kind: "file", name: $0)) != nil
         || newer.contains($0)
@@ -298,78 +283,44 @@ package struct ServiceResource: TaskResource {
     return renderScript(
       PackageResources.service_state_sh,
       [
-        "unit": seen.isMissing ? unit : seen.id, "verbs": verbs.joined(separator: " "),
-        "reloads_systemd": reloads, "is_new": seen.isMissing, "checks_start": starts,
+        "unit": target(seen), "verbs": verbs.joined(separator: " "),
+        "reloads_systemd": reloads, "is_new": seen.isMissing && mustBeMasked != true,
+        "checks_start": starts, "stamp": UnitState.stamp(of: unit),
       ])
   }
 
   /// Returns the settings in the order they are applied: a masked unit can be neither enabled nor started.
-  private func settings(of seen: UnitState) -> [UnitSetting] {
-    let isKnown = !seen.isMissing
+  private func settings(of seen: UnitState, isStale: Bool, _ facts: FactReader) -> [UnitSetting] {
+    let changedFiles = facts.changing("file", on: host).map(\.resource.address.name)
+    // Ansible runs a oneshot unit every time; here, it runs again if anything may have changed its result.
+    let isComplete =
+      mustRun == true && seen.hasCompleted && !isStale && changedFiles.isEmpty
+      && facts.newPackage(on: host) == nil
+    // A mask hides whether the unit is enabled.
+    let isHidden = seen.isMasked && mustBeMasked == false && mustBeEnabled == false
+    // A new unit file may add an [Install] section.
+    let isEffective =
+      mustBeEnabled == true
+      ? seen.canBeEnabled || changedFiles.contains { $0.hasSuffix("/\(seen.id)") }
+      : !isAlias(seen)
     return [
       UnitSetting(
         "masked", wanted: mustBeMasked, current: seen.isMasked, words: ("unmasked", "masked"),
         verbs: ("unmask", "mask")),
       UnitSetting(
-        "at boot", wanted: seen.canBeEnabled ? mustBeEnabled : nil,
-        current: isKnown ? seen.isEnabled : nil, words: ("disabled", "enabled"),
+        "at boot", wanted: isEffective ? mustBeEnabled : nil,
+        current: seen.isMissing || isHidden ? nil : seen.isEnabled, words: ("disabled", "enabled"),
         verbs: ("disable", "enable")),
       UnitSetting(
-        "state", wanted: mustRun, current: isKnown ? seen.isActive : nil,
+        "state", wanted: mustRun, current: seen.isMissing ? nil : seen.isActive || isComplete,
         words: ("stopped", "running"), verbs: ("stop", "start")),
     ]
   }
 
   private func unchangedReason(with seen: UnitState) -> String {
-    mustBeEnabled == nil || seen.canBeEnabled
+    if mustRun == true, seen.hasCompleted { return "the oneshot unit has already run" }
+    return mustBeEnabled == nil || seen.canBeEnabled
       ? "already in the desired state"
       : "already in the desired state; the unit is \(seen.file), so other units start it"
-  }
-}
-
-/// A Boolean setting of a unit, which a task may leave unspecified.
-private struct UnitSetting {
-  let field: FieldChange
-  let verb: String
-  let isUnmet: Bool
-
-  /// Creates a setting; `words` and `verbs` are (false, true) pairs, and `current` is nil for a missing unit.
-  init(
-    _ name: String, wanted: Bool?, current: Bool?, words: (String, String), verbs: (String, String)
-  ) {
-    isUnmet = wanted != nil && wanted != current
-    let isWanted = wanted ?? current ?? false
-    field = FieldChange(
-      name, before: current.map { $0 ? words.1 : words.0 }, after: isWanted ? words.1 : words.0)
-    verb = isWanted ? verbs.1 : verbs.0
-  }
-}
-
-/// The state of a unit, according to systemd.
-private struct UnitState: Sendable {
-  /// The canonical name, which is needed because systemctl cannot enable a unit by an alias.
-  var id: String
-  var load: String
-  var active: String
-  var file: String
-  /// Whether it is a oneshot unit that does not remain active after it exits.
-  var runsOnce: Bool
-  /// Whether systemd needs to reload the unit's files and the task sets `daemon_reload`.
-  var isOutdated: Bool
-
-  var isMissing: Bool { load == "not-found" }
-  var isMasked: Bool { load == "masked" }
-  var isActive: Bool { ["active", "activating", "reloading", "refreshing"].contains(active) }
-  /// Whether the unit is enabled persistently; `enabled-runtime` does not survive a reboot.
-  var isEnabled: Bool { ["enabled", "alias"].contains(file) }
-  /// Whether `systemctl enable` has an effect, which excludes static, indirect, generated and transient units.
-  var canBeEnabled: Bool { !["static", "indirect", "generated", "transient"].contains(file) }
-
-  var summary: String {
-    let words = [
-      "\(id) \(load)", isActive ? "running" : "stopped", file, runsOnce ? "runs once" : "",
-      isOutdated ? "outdated" : "",
-    ]
-    return words.filter { !$0.isEmpty }.joined(separator: ", ")
   }
 }

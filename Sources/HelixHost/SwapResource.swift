@@ -22,6 +22,15 @@ package struct SwapResource: TaskResource {
     host = call.host
     address = ResourceAddress(host: host, kind: "swap")
     location = call.location
+    // Ansible selects entries by the second field of /etc/fstab, which is "none" or "swap" for all swap areas.
+    let arguments = Arguments(call)
+    let isGeneral = ["none", "swap"].contains(arguments.text("path") ?? "none")
+    guard isGeneral, arguments.text("src") == nil else {
+      throw arguments.error(
+        in: isGeneral ? "src" : "path", "the task selects a single entry of /etc/fstab",
+        reason: "a native task disables all swap", remedy: "set path: none and remove src",
+        delegation: .always)
+    }
   }
 
   private struct Swap: Sendable {
@@ -29,6 +38,8 @@ package struct SwapResource: TaskResource {
     var active: [String]
     /// The entries of /etc/fstab that would enable swap at boot.
     var listed: [String]
+    /// The other systemd units that would enable swap at boot.
+    var units: [String]
   }
 
   private static let fact = Fact<Swap>(
@@ -38,23 +49,31 @@ package struct SwapResource: TaskResource {
         while ((getline < "/proc/swaps") > 0) if (++line > 1) print "active " $1
         while ((getline < "/etc/fstab") > 0) if ($1 !~ /^#/ && $3 == "swap") print "listed " $1
       }'
+      \(ScriptLibrary.swapUnits)
+      helix_swap_units
       """,
     parse: { answer throws(Diagnostic) in
       let lines = FactLines(answer.output)
-      return Swap(active: lines.all("active"), listed: lines.all("listed"))
+      return Swap(
+        active: lines.all("active"), listed: lines.all("listed"),
+        units: (lines.all("disable") + lines.all("mask")).uniqued().sorted())
     },
     summary: {
       "active \(description($0.active) ?? "none"), in fstab \(description($0.listed) ?? "none")"
+        + (description($0.units).map { ", started by \($0)" } ?? "")
     })
 
   package var requiredFacts: [FactQuery] { [FactQuery(Self.fact, on: host)] }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let swap = try facts.read(Self.fact, on: host)
-    guard !(swap.active.isEmpty && swap.listed.isEmpty) else {
+    guard !(swap.active.isEmpty && swap.listed.isEmpty && swap.units.isEmpty) else {
       return .unchanged(reason: "swap is already disabled")
     }
-    let fields = [("active", swap.active), ("in /etc/fstab", swap.listed)].compactMap { name, all in
+    let sources = [
+      ("active", swap.active), ("in /etc/fstab", swap.listed), ("units at boot", swap.units),
+    ]
+    let fields = sources.compactMap { name, all in
       Self.description(all).map { FieldChange(name, before: $0) }
     }
     return .change(
@@ -69,15 +88,10 @@ package struct SwapResource: TaskResource {
 
   /// Returns the script that disables swap; swapped pages must fit into memory, and reading them may take minutes.
   private func script(for swap: Swap) -> String {
-    var lines: [String] = []
-    if !swap.active.isEmpty { lines.append("swapoff -a") }
-    if !swap.listed.isEmpty {
-      // The lines are commented out, so that the user can see the original entries.
-      let program = ##"$1 !~ /^#/ && $3 == "swap" { print "#" $0; next } { print }"##
-      lines.append("\(ScriptLibrary.rewriteFile)")
-      lines.append("helix_rewrite /etc/fstab awk \(shellQuoted(program))")
-    }
-    return lines.joined(separator: "\n")
+    renderScript(
+      PackageResources.swap_off_sh,
+      ["is_active": !swap.active.isEmpty, "is_listed": !swap.listed.isEmpty],
+      using: [.rewriteFile, .swapUnits])
   }
 
   private static func description(_ names: [String]) -> String? {

@@ -8,7 +8,7 @@ package struct SysctlResource: TaskResource {
     names: ["ansible.posix.sysctl", "sysctl"],
     parameters: [
       .init("name", required: true, aliases: ["key"]),
-      .init("value", aliases: ["val"]),
+      .init("value", .textOrBool, aliases: ["val"]),
       .init("state", choices: ["present", "absent"]),
       .init("sysctl_file", .path),
       .init("sysctl_set", .bool),
@@ -21,8 +21,8 @@ package struct SysctlResource: TaskResource {
   private let key: KernelParameter
   /// The name as the task writes it, dots or slashes; Ansible compares it exactly.
   private let writtenName: String
-  /// The value as written, because Ansible compares lines exactly; nil removes the parameter from the file.
-  private let value: String?
+  /// Nil removes the parameter from the file.
+  private let value: KernelValue?
   private let file: String
   /// Whether the value is also set in the running kernel, as Ansible does on request.
   private let setsNow: Bool
@@ -34,15 +34,15 @@ package struct SysctlResource: TaskResource {
     guard let key = KernelParameter(name) else {
       throw arguments.error(
         in: "name", "invalid kernel parameter \"\(name)\"",
-        remedy: "use the dotted name, for example net.ipv4.ip_forward")
+        remedy: "use the dotted name, for example net.ipv4.ip_forward",
+        // sysctl.d(5) also allows glob patterns, and a leading "-" that ignores errors.
+        delegation: isPlain(name.trimmingBlanks, and: "_-./:@+*?[]") && !name.contains("..")
+          && name.contains(where: { "*?[-".contains($0) }) ? .always : .never)
     }
     self.key = key
     writtenName = name.trimmingBlanks
     value =
-      arguments.text("state") == "absent"
-      ? nil
-      : try arguments.required("value").trimmingBlanks
-        .split(whereSeparator: \.isNewline).joined(separator: " ")
+      arguments.text("state") == "absent" ? nil : KernelValue(try arguments.required("value"))
     file =
       arguments.text("sysctl_file") == nil
       ? "/etc/sysctl.conf" : try arguments.path("sysctl_file")
@@ -57,6 +57,9 @@ package struct SysctlResource: TaskResource {
     var isKnown: Bool
     /// Nil when the file does not set it.
     var listed: String?
+    /// Whether the parameter triggers an action and has no value, such as vm.drop_caches.
+    var isWriteOnly: Bool
+    var isFileReadAtBoot: Bool
   }
 
   private static let program = shellQuoted(renderScript(PackageResources.sysctl_parameter_awk))
@@ -67,7 +70,9 @@ package struct SysctlResource: TaskResource {
       command: """
         action=read key=\(shellQuoted(key.path)) value=\(shellQuoted(key.file)) \
         file=\(shellQuoted(file)) awk \(Self.program)
-        [ ! -e \(shellQuoted(key.file)) ] || echo known yes
+        if [ -r \(shellQuoted(key.file)) ]; then echo known yes
+        elif [ -e \(shellQuoted(key.file)) ]; then echo known write-only; fi
+        \(bootCheck)
         """,
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
@@ -75,16 +80,48 @@ package struct SysctlResource: TaskResource {
         return Setting(
           running: lines.all("running").last.map(singleSpaced),
           isKnown: lines.has("running") || lines.has("known"),
-          listed: lines.all("listed").last?.trimmingBlanks)
+          listed: lines.all("listed").last?.trimmingBlanks,
+          isWriteOnly: lines["known"] == "write-only",
+          isFileReadAtBoot: !lines.has("unread-at-boot"))
       },
       summary: { "\($0.running ?? "unknown to the kernel"), in file \($0.listed ?? "unset")" })
+  }
+
+  /// A command that detects a file that systemd-sysctl does not read at boot.
+  ///
+  /// It reads only the directories in sysctl.d(5). Debian links /etc/sysctl.conf into one of them until version 12.
+  private var bootCheck: String {
+    let folders = ["/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"].map { "\($0)/sysctl.d" }
+    if file.hasSuffix(".conf"), folders.contains(directories(above: file).first ?? "") {
+      return ":"
+    }
+    return """
+      helix_file=$(readlink -f \(shellQuoted(file)))
+      for helix_link in \(folders.map { "\($0)/*.conf" }.joined(separator: " ")); do
+        if [ -L "$helix_link" ] || [ "$helix_link" -ef "$helix_file" ]; then
+          [ "$(readlink -f "$helix_link")" != "$helix_file" ] || exit 0
+        fi
+      done
+      [ ! -d /run/systemd/system ] || echo unread-at-boot
+      """
+  }
+
+  private var bootWarning: Diagnostic {
+    Diagnostic(
+      "\(file) is not read at boot, so a reboot resets the value",
+      reason:
+        "systemd reads only the *.conf files in /etc/sysctl.d and the other sysctl.d directories,"
+        + " and none of them links to this file",
+      remedy: "set sysctl_file: /etc/sysctl.d/99-sysctl.conf in the task",
+      at: location.map { .source($0) }, severity: .warning)
   }
 
   package var requiredFacts: [FactQuery] { [FactQuery(fact, on: host)] }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let seen = try facts.read(fact, on: host)
-    guard let value else { return absence(seen) }
+    guard let wanted = value else { return absence(seen) }
+    let value = wanted.text
     let mayAppear =
       facts.newPackage(on: host) != nil
       || ["kernel-module", "service"].contains { !facts.changing($0, on: host).isEmpty }
@@ -99,9 +136,14 @@ package struct SysctlResource: TaskResource {
             "correct the name, or load the module that provides it first; list the parameters with:"
             + " sysctl -a", at: location.map { .source($0) } ?? .resource(address)))
     }
-    let mustSet = setsNow && seen.running != singleSpaced(value)
     let mustList = seen.listed != value
-    guard mustSet || mustList else { return .unchanged(reason: "already \(value)") }
+    let isSet =
+      seen.running.map { wanted.isReported(as: $0, for: key) } ?? (seen.isWriteOnly && !mustList)
+    let mustSet = setsNow && !isSet
+    let warning = seen.isFileReadAtBoot ? nil : bootWarning
+    guard mustSet || mustList else {
+      return .unchanged(reason: "already \(value)", warning: warning)
+    }
     let fields = [
       mustSet ? FieldChange("running", before: seen.running, after: value) : nil,
       mustList ? FieldChange("in \(file)", before: seen.listed, after: value) : nil,
@@ -121,7 +163,7 @@ package struct SysctlResource: TaskResource {
     }
     var change = ResourceChange(
       seen.listed == nil ? .create : .update, fields: fields.compactMap(\.self),
-      reason: reason(for: seen, value, setting: mustSet),
+      reason: reason(for: seen, value, setting: mustSet), warnings: warning.map { [$0] } ?? [],
       steps: [step("set", title, on: host, instructions)])
     if former != nil { change.rollout = ConnectionGuard.rollout }
     return .change(change)
@@ -165,6 +207,29 @@ package struct SysctlResource: TaskResource {
   }
 }
 
+extension SysctlResource {
+  /// Returns a diagnostic for each task whose reload is expected to load what an earlier task only wrote.
+  ///
+  /// Ansible reloads the whole file, whereas a native task sets only its own parameter.
+  static func sharedReloads(among calls: [TaskCall]) -> [Diagnostic] {
+    var unloaded: [HostName: Set<String>] = [:]
+    var found: [Diagnostic] = []
+    for call in calls {
+      guard let task = try? SysctlResource(call) else { continue }
+      if !task.setsNow, task.value != nil { unloaded[call.host, default: []].insert(task.file) }
+      guard Arguments(call).bool("reload") ?? true, unloaded[call.host]?.contains(task.file) == true
+      else { continue }
+      found.append(
+        Diagnostic(
+          "this task also reloads parameters that earlier tasks write to \(task.file)",
+          reason: "a native task sets only its own parameter",
+          remedy: "remove reload: false from the earlier tasks", at: call.location
+        ).delegated())
+    }
+    return found.uniqued()
+  }
+}
+
 /// The name of a kernel parameter, in dotted and path form.
 ///
 /// According to sysctl.d(5), if the first separator is a dot, dots separate components and a slash represents a
@@ -180,7 +245,8 @@ struct KernelParameter: Sendable {
   /// Whether a change can remove the host's addresses or routes.
   var affectsConnectivity: Bool { path.hasPrefix("net/ipv4/conf/") || path.hasPrefix("net/ipv6/") }
 
-  init?(_ text: String) {
+  init?(_ written: String) {
+    let text = written.trimmingBlanks
     guard isPlain(text, and: "_-./:@+"), text.first != "-" else { return nil }
     let isPath = text.first { $0 == "." || $0 == "/" } == "/"
     path = isPath ? text : Self.swappingSeparators(text)

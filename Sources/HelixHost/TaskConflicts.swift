@@ -25,6 +25,7 @@ struct TaskConflicts {
   /// Runs the checks that need the complete set of tasks.
   mutating func compareAll(_ calls: [ResourceAddress: TaskCall]) {
     for call in parameters { checkFile(of: call, among: calls) }
+    found += SysctlResource.sharedReloads(among: parameters)
     for host in removed.keys.sorted() {
       for (path, calls) in (present[host] ?? [:]).sorted(by: { $0.key < $1.key }) {
         calls.forEach { checkDirectories(above: path, $0) }

@@ -73,15 +73,21 @@ package struct TimezoneResource: TaskResource {
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let seen = try facts.read(fact, on: host)
-    guard seen.isKnown else {
+    guard seen.isKnown || facts.newPackage(on: host) != nil else {
       return .refused(
         Diagnostic(
           "\(host) has no time zone named \"\(zone)\"",
           reason: "\(file) is missing or is not a time zone file",
-          remedy: "correct the name, or install tzdata in an earlier play",
+          remedy:
+            "correct the name, or install tzdata in an earlier task; names such as US/Eastern"
+            + " may require tzdata-legacy",
           at: .resource(address)))
     }
     guard seen.current != zone else { return .unchanged(reason: "already \(zone)") }
+    let check = """
+      [ "$(head -c 4 \(file))" = TZif ] || { echo '\(file) is not a time zone file' >&2; exit 1; }
+
+      """
     // Only older Debian versions use /etc/timezone, so it is updated but never created.
     let script = """
       \(ScriptLibrary.selinuxLabel)
@@ -94,6 +100,10 @@ package struct TimezoneResource: TaskResource {
       ResourceChange(
         .update, fields: [FieldChange("zone", before: seen.current, after: zone)],
         reason: "time zone differs",
-        steps: [step("set", "set the time zone to \(zone)", on: host, run: script)]))
+        steps: [
+          step(
+            "set", "set the time zone to \(zone)", on: host,
+            run: (seen.isKnown ? "" : check) + script)
+        ]))
   }
 }

@@ -120,7 +120,8 @@ struct EarlierTaskTests {
     #expect(stopped.fields.map(\.after) == ["disabled", "stopped"])
     #expect(
       try systemctlCalls(stopped, behind) == [
-        "show -p Id --value -- rpcbind.service", "disable -- real.service", "stop -- real.service",
+        "show -p Id --value -- rpcbind.service", "is-enabled -- rpcbind.service",
+        "disable -- real.service", "stop -- real.service",
       ])
     let restarted: (String, [String: Value]) = (
       "service", ["name": .text("rpcbind"), "state": .text("restarted")]
@@ -181,7 +182,11 @@ struct EarlierTaskTests {
     #expect(restart.disruption == "restarts ssh.service on node-1")
     #expect(try systemctlCalls(restart, changing).contains("restart -- ssh.service"))
     let stale = try plan(
-      [file, service], ["file": there, "unit": Self.running, "unit-files": "newer /etc/ssh/x.conf"])
+      [file, service],
+      [
+        "file": there, "unit": Self.running,
+        "unit-files": "loaded Sat 2026-12-26 09:33:31 UTC\nmodified 1798277612 /etc/ssh/x.conf\n",
+      ])
     #expect(stale.pending.map(\.address.kind) == ["service"])
     #expect(try plan([file, service], ["file": there, "unit": Self.running]).pending == [])
   }

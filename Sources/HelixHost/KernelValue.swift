@@ -1,0 +1,58 @@
+import HelixModel
+
+/// The value of a kernel parameter, as Ansible writes it to a sysctl file.
+struct KernelValue: Sendable {
+  let text: String
+
+  /// Converts a task's value like `_parse_value` of ansible.posix.sysctl, which replaces Boolean words.
+  init(_ argument: String) {
+    text =
+      switch argument.lowercased() {
+      case "y", "yes", "on", "t", "true": "1"
+      case "n", "no", "off", "f", "false": "0"
+      default: argument.trimmingBlanks.split(whereSeparator: \.isNewline).joined(separator: " ")
+      }
+  }
+
+  /// Whether the kernel reports `running` after this value is written.
+  ///
+  /// The kernel prints integers in decimal, keeps the rest of a vector that is written in part, ignores surplus
+  /// integers, and merges a set of ports into sorted ranges.
+  func isReported(as running: String, for key: KernelParameter) -> Bool {
+    if singleSpaced(text) == singleSpaced(running) { return true }
+    if key.path == "net/ipv4/ip_local_reserved_ports" {
+      return Self.ports(text).map { $0 == Self.ports(running) } ?? false
+    }
+    guard let wanted = Self.integers(text), let current = Self.integers(running) else {
+      return false
+    }
+    return zip(wanted, current).allSatisfy { $0 == $1 }
+  }
+
+  /// Parses a non-empty list of integers.
+  private static func integers(_ text: String) -> [Int]? {
+    let words = text.split(whereSeparator: \.isWhitespace)
+    let numbers = words.compactMap(integer)
+    return numbers.isEmpty || numbers.count < words.count ? nil : numbers
+  }
+
+  /// Parses a decimal, octal (`010`) or hexadecimal (`0x10`) integer.
+  private static func integer(_ word: Substring) -> Int? {
+    if word.lowercased().hasPrefix("0x") { return Int(word.dropFirst(2), radix: 16) }
+    return word.hasPrefix("+") ? nil : Int(word, radix: word.hasPrefix("0") ? 8 : 10)
+  }
+
+  /// Parses ports and port ranges that commas separate.
+  private static func ports(_ text: String) -> Set<Int>? {
+    var ports: Set<Int> = []
+    for item in text.split(separator: ",") {
+      let words = item.split(separator: "-")
+      let ends = words.compactMap(integer)
+      guard let first = ends.first, let last = ends.last, ends.count == words.count,
+        first <= last, last <= 65_535
+      else { return nil }
+      ports.formUnion(first...last)
+    }
+    return ports
+  }
+}

@@ -1,0 +1,57 @@
+import HelixModel
+import HelixPlan
+
+/// How a running unit loads changed files; the raw value is systemctl's command.
+enum UnitRefresh: String {
+  case restart, reload
+
+  /// The systemd property that records when the unit last loaded its files.
+  private var property: String {
+    self == .restart ? "ActiveEnterTimestamp" : "StateChangeTimestamp"
+  }
+
+  /// Returns the fact that lists the files that were modified after the unit last loaded them.
+  func newerFiles(among files: [String], of unit: String) -> Fact<[String]> {
+    let stamp = UnitState.stamp(of: unit)
+    return Fact(
+      "unit-files:\(rawValue) \(unit) \(files.joined(separator: " "))",
+      command: renderScript(
+        PackageResources.service_files_fact_sh, ["helix_name": unit, "helix_property": property],
+        arguments: [stamp] + files),
+      parse: { answer throws(Diagnostic) in
+        let lines = FactLines(answer.output)
+        let time = lines["loaded"].flatMap { $0 == "n/a" ? nil : $0 }
+        let loaded = time.flatMap(Self.seconds)
+        guard answer.status == 0, time == nil || loaded != nil else {
+          throw Diagnostic(
+            "cannot determine whether \(unit) has loaded its current files",
+            reason: answer.status == 0
+              ? "systemd reported the time \"\(time ?? "")\" in an unknown format"
+              : "systemctl show or stat exited with status \(answer.status)",
+            remedy: "set helix_engine: ansible in the play's vars to \(rawValue) it on every run")
+        }
+        let modified = lines.all("modified").compactMap { line -> (path: String, time: Int)? in
+          let words = line.split(separator: " ", maxSplits: 1)
+          guard words.count == 2, let time = Int(words[0]) else { return nil }
+          return (String(words[1]), time)
+        }
+        let completed = modified.first { $0.path == stamp }?.time
+        guard let since = [loaded, completed].compactMap(\.self).max() else { return [] }
+        return modified.filter { $0.time > since }.map(\.path)
+      },
+      summary: {
+        $0.isEmpty
+          ? "no newer files" : "\($0.joined(separator: ", ")) changed since the service loaded them"
+      })
+  }
+
+  /// Converts a timestamp such as `Sat 2026-12-26 09:33:31 UTC` to seconds since 1970.
+  ///
+  /// `systemctl --timestamp=unix` requires systemd 251, which Ubuntu 22.04 lacks.
+  private static func seconds(_ timestamp: String) -> Int? {
+    let numbers = timestamp.split(whereSeparator: { " -:".contains($0) }).compactMap { Int($0) }
+    guard numbers.count == 6, timestamp.hasSuffix(" UTC") else { return nil }
+    let date = CalendarDate(year: numbers[0], month: numbers[1], day: numbers[2])
+    return date.daysSince1970 * 86_400 + numbers[3] * 3600 + numbers[4] * 60 + numbers[5]
+  }
+}
