@@ -141,11 +141,10 @@ package struct FileStateResource: TaskResource, FileTask {
       for: [seen] + (contents?.states ?? []), on: host, &facts)
     switch state {
     case .directory:
-      if let target = contents.flatMap(attributes.mismatchedTarget) {
-        return .refused(linkLeavesDirectory(to: target))
-      }
       let writer = recurses ? facts.change(below: path, on: host) ?? provider : nil
-      return directory(seen, contents, attributes, defaults, writtenBy: writer)
+      let outcome = directory(seen, contents, attributes, defaults, writtenBy: writer)
+      guard let target = contents.flatMap(attributes.mismatchedTarget) else { return outcome }
+      return outcome.adding(warning: linkLeavesDirectory(to: target))
     case .link(let target): return link(seen, to: target)
     case .absent(let onlyDirectory):
       guard onlyDirectory, seen.type != .directory, seen.type != .nothing else {
@@ -198,11 +197,10 @@ package struct FileStateResource: TaskResource, FileTask {
   /// Ansible's `recursive_set_attributes` also changes the targets of symlinks, which may be system files.
   private func linkLeavesDirectory(to target: String) -> Diagnostic {
     Diagnostic(
-      "a symlink in \(path) points to \(target), which has a different mode or owner",
+      "a symlink in \(path) points to \(target), which keeps its mode and owner",
       reason: "Ansible would change it, but helix-infra changes nothing outside the directory",
-      remedy: "add follow: false to leave it unchanged, or follow: true to change it;"
-        + " Ansible then runs the play",
-      at: .resource(address))
+      remedy: "if it must change too, add a file task for \(target)",
+      at: .resource(address), severity: .warning)
   }
 
   // MARK: - Links, removal and permissions

@@ -17,6 +17,8 @@ package struct SwapResource: TaskResource {
   package let address: ResourceAddress
   package let location: SourceLocation?
   private let host: HostName
+  /// The swap area that the task names, if any.
+  private let selected: String?
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     host = call.host
@@ -24,13 +26,8 @@ package struct SwapResource: TaskResource {
     location = call.location
     // Ansible selects entries by the second field of /etc/fstab, which is "none" or "swap" for all swap areas.
     let arguments = Arguments(call)
-    let isGeneral = ["none", "swap"].contains(arguments.text("path") ?? "none")
-    guard isGeneral, arguments.text("src") == nil else {
-      throw arguments.error(
-        in: isGeneral ? "src" : "path", "the task selects a single entry of /etc/fstab",
-        reason: "a native task disables all swap", remedy: "set path: none and remove src",
-        delegation: .always)
-    }
+    selected =
+      arguments.text("src") ?? arguments.text("path").flatMap { $0.hasPrefix("/") ? $0 : nil }
   }
 
   private struct Swap: Sendable {
@@ -79,11 +76,27 @@ package struct SwapResource: TaskResource {
     return .change(
       ResourceChange(
         .delete, fields: fields, reason: "the kubelet expects swap to be off",
+        warnings: warnings(for: swap),
         steps: [
           step(
             "off", "disable swap now and at boot", on: host,
             [.run(titled: "disable swap", script(for: swap))], timeout: 600)
         ]))
+  }
+
+  /// Returns a warning if the task names one swap area, and the host has others.
+  private func warnings(for swap: Swap) -> [Diagnostic] {
+    guard let selected,
+      let others = Self.description(swap.listed.filter { $0 != selected } + swap.units)
+    else { return [] }
+    return [
+      Diagnostic(
+        "the task names \(selected), but also disables \(others)",
+        reason: "a native task disables all swap",
+        remedy:
+          "to remove only one entry of /etc/fstab, set helix_engine: ansible in the play's vars",
+        at: location.map { .source($0) }, severity: .warning)
+    ]
   }
 
   /// Returns the script that disables swap; swapped pages must fit into memory, and reading them may take minutes.

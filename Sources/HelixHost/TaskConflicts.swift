@@ -146,7 +146,7 @@ extension TaskConflicts {
       let value = Arguments(call).text("value"),
       let file = calls[ResourceAddress(host: call.host, kind: "file", name: path)],
       let content = file.arguments["content"]?.text,
-      parameter.value(in: content) != value.trimmingBlanks
+      parameter.value(in: content) != KernelValue(value).text
     else { return }
     refuse(call, file, "one task overwrites \(path) without the line that the other sets")
   }

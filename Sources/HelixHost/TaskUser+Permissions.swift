@@ -28,9 +28,14 @@ extension TaskUser {
     }
     let (parent, isWritable) = directory(for: account, access, facts)
     let denied = isWritable ? nil : Obstacle(reason: "\(subject) cannot write to the directory")
-    guard let entry = planned(path, from: access.entry, account, facts) ?? access.entry else {
-      return denied
+    let existing = planned(path, from: access.entry, account, facts) ?? access.entry
+    if losesSetGroupID(existing, in: parent, account) {
+      return Obstacle(reason: "only root or a member of the group can set the set-group-ID bit")
     }
+    if operation == .setAttributesRecursively, hasForeignChange(below: path, facts) {
+      return Obstacle(reason: "an earlier task writes to the directory as another user")
+    }
+    guard let entry = existing else { return denied }
     let foreign = Obstacle(
       reason: "the path or its contents belong to another user or group, which is preserved",
       remedy: isWritable ? "set owner and group once to give the path to \(subject)" : nil)
@@ -45,6 +50,25 @@ extension TaskUser {
     case .write, .unlink:
       let mayUnlink = isOwned || parent.mode & Self.sticky == 0 || account.owns(parent)
       return denied ?? (mayUnlink && !access.hasForeignContents ? nil : foreign)
+    }
+  }
+
+  /// Whether the requested mode has the set-group-ID bit, which chmod(2) silently clears for a user outside the group.
+  private func losesSetGroupID(_ entry: Entry?, in parent: Entry, _ account: Account) -> Bool {
+    let inherited = parent.mode & Self.setGroupID != 0 ? parent.group : nil
+    guard let permissions = attributes.permissions,
+      let group = attributes.group ?? entry?.group ?? inherited, !account.isMember(of: group)
+    else { return false }
+    let mode = permissions.applied(to: entry.map { String($0.mode, radix: 8) }, isDirectory: true)
+    return (Int(mode, radix: 8) ?? 0) & Self.setGroupID != 0
+  }
+
+  /// Whether another user creates or changes a path in a directory earlier in the run.
+  private func hasForeignChange(below directory: String, _ facts: FactReader) -> Bool {
+    facts.changing("file", on: host).contains { earlier in
+      let path = FileContentResource.pathInDirectory(earlier.change)
+      return (path ?? earlier.resource.address.name).hasPrefix("\(directory)/")
+        && earlier.change.action != .delete && earlier.change.steps.first?.user?.become != become
     }
   }
 

@@ -116,7 +116,9 @@ struct TaskUser: Sendable {
       failure.summary = "cannot manage \(path) without root"
       throw failure
     }
-    return warning(try body(&facts, FileDefaults()), about: cause)
+    return try body(&facts, FileDefaults()).adding(
+      warning: .runsAsRoot(
+        insteadOf: become, because: cause.reason, alternative: cause.remedy, at: location))
   }
 
   /// The user in messages, which must be the same for all hosts.
@@ -134,17 +136,18 @@ struct TaskUser: Sendable {
       FieldChange("user", after: isLoginSecret ? subject : name ?? account.user.name))
     return .change(change)
   }
+}
 
-  private func warning(_ outcome: ComparisonOutcome, about cause: Obstacle) -> ComparisonOutcome {
-    let warning = Diagnostic.runsAsRoot(
-      insteadOf: become, because: cause.reason, alternative: cause.remedy, at: location)
-    switch outcome {
+extension ComparisonOutcome {
+  /// Returns the outcome with a warning; an unchanged resource keeps the one that it already has.
+  func adding(warning: Diagnostic) -> ComparisonOutcome {
+    switch self {
     case .unchanged(let reason, let other):
       return .unchanged(reason: reason, warning: other ?? warning)
     case .change(var change):
       change.warnings.append(warning)
       return .change(change)
-    case .deferred, .refused: return outcome
+    case .deferred, .refused: return self
     }
   }
 }

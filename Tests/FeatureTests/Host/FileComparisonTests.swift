@@ -116,10 +116,6 @@ struct FileComparisonTests {
       ("mkdir d; ln -s d l", "file: { path: @/l/, state: absent }", "a symlink to a directory"),
       ("mkdir d; ln -s d l", "copy: { content: a, dest: @/l }", "a symlink to a directory"),
       ("mkdir d", "copy: { content: a, dest: @/d, force: false }", "is a directory"),
-      (
-        "mkdir d; touch f; ln -s ../f d/l", "file: { path: @/d, recurse: 1, mode: u+x }",
-        "/f, which"
-      ),
     ])
   func deferred(setup: String, task: String, reason: String) async throws {
     let root = try folder.folder("host")
@@ -127,6 +123,22 @@ struct FileComparisonTests {
     let desired = try compile(Self.playbook([task.replacing("@", with: root)])).desired
     let plan = try await here.plan(desired)
     #expect(plan.leftOut.map { $0.reason?.contains(reason) } == [true], "\(plan.changes)")
+  }
+
+  @Test(
+    "recurse warns about a symlink that leaves the directory, and does not change its target",
+    .needsRootOrUserNamespace)
+  func linkOutOfTree() async throws {
+    let root = try folder.folder("host")
+    let setup = "cd \(root); umask 022; mkdir d; touch f d/g; ln -s ../f d/l"
+    try #require(try run(script: setup).status == 0)
+    let task = "file: { path: \(root)/d, recurse: true, mode: u+x }"
+    let desired = try compile(Self.playbook([task])).desired
+    await here.apply(try await here.plan(desired))
+    #expect(try run(script: "cd \(root); stat -c %a f d/g").output == "644\n744\n")
+    let again = try await here.plan(desired)
+    #expect(again.pending == [] && again.deferred == [])
+    #expect(again.warnings.map { $0.summary.hasSuffix("keeps its mode and owner") } == [true])
   }
 
   @Test("an empty src is an error, and does not copy the files directory")

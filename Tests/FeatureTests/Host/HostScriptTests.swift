@@ -71,6 +71,18 @@ struct HostScriptTests {
     #expect(host.root.text(of: "etc/fstab") == "/dev/a / ext4\n#/dev/b none swap\n")
   }
 
+  @Test(
+    "a task that names a swap area stays native, and warns if the host has others",
+    arguments: [["path": "none", "src": "/swapfile"], ["path": "/swapfile"]])
+  func namedSwap(selection: [String: String]) throws {
+    let arguments = selection.merging(["fstype": "swap", "state": "absent"]) { $1 }
+    let only = try plan("mount", arguments, answer: "active /swapfile\nlisted /swapfile\n")
+    #expect(only.pending.count == 1 && only.warnings.isEmpty)
+    let several = try plan("mount", arguments, answer: "listed /swapfile\nlisted /dev/b\n")
+    #expect(
+      several.warnings.map(\.summary) == ["the task names /swapfile, but also disables /dev/b"])
+  }
+
   @Test("removes a new directory whose owner cannot be set")
   func directory() throws {
     try stub("chown", "exit 1")

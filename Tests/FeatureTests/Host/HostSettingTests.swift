@@ -66,13 +66,26 @@ struct HostSettingTests {
   }
 
   @Test(
+    "a copy of the sysctl file conflicts unless it has the value that the task writes",
+    arguments: [("1", 0), ("on", 1)])
+  func copiedSysctlFile(listed: String, conflicts: Int) throws {
+    var declared = TaskDeclarations()
+    for task in [
+      ("copy", ["dest": "/etc/sysctl.conf", "content": "net.a=\(listed)\n"]),
+      ("sysctl", ["name": "net.a", "value": "on"]),
+    ] {
+      let call = TaskHost.call(task)
+      declared.add(call, try NativeModules.resource(for: call).address)
+    }
+    #expect(declared.findContradictions().count == conflicts)
+  }
+
+  @Test(
     "delegates arguments that only Ansible handles",
     arguments: [
       ("systemd", ["name": "getty@", "enabled": "true"]),
       ("systemd", ["name": "/srv/data", "state": "started"]),
       ("sysctl", ["name": "net.ipv4.conf.*.rp_filter", "value": "2"]),
-      ("mount", ["path": "none", "src": "/swapfile", "fstype": "swap", "state": "absent"]),
-      ("mount", ["path": "/swapfile", "fstype": "swap", "state": "absent"]),
       ("modprobe", ["name": "devname:fuse"]),
       ("hostname", ["name": String(repeating: "a", count: 64)]),
     ])

@@ -171,6 +171,25 @@ struct TaskUserTests {
         == ["65534:65534 640", "65534:65534 640", "0:0 644"])
   }
 
+  @Test("a directory of a group that the user is not in keeps its set-group-ID bit")
+  func setGroupID() async throws {
+    try shell("cd home; mkdir a b; chown 65534:1 a b; chmod 2755 a b")
+    try await converge([
+      task("file", "home/a", ["mode": "g+w"]),
+      task("file", "home/b", ["state": "directory", "mode": "2770"]),
+    ])
+    #expect(try state("home/a home/b") == ["65534:1 2775", "65534:1 2770"])
+  }
+
+  @Test("recurse runs as root if an earlier task writes to the directory as root")
+  func recurseAfterRoot() async throws {
+    try await converge([
+      task("copy", "home/f", as: .root),
+      task("file", "home", ["recurse": "true", "owner": "nobody"]),
+    ])
+    #expect(try state("home/f") == ["65534:0 644"])
+  }
+
   @Test("a copy into a directory needs access to that directory, not to its parent")
   func intoDirectory() async throws {
     var call = task("copy", "home")
