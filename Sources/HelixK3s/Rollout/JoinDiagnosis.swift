@@ -9,11 +9,9 @@ package enum JoinDiagnosis {
   package static let diagnosis = TimeoutDiagnosis(
     name: name,
     script: renderScript(
-      PackageResources.k3s_exits_sh, ["helix_exiting": exiting, "helix_looping": crashLoop],
-      using: [.k3sJournal]),
+      PackageResources.k3s_exits_sh, ["helix_exiting": exiting], using: [.k3sJournal]),
     knownErrors: knownErrors + [
-      TimeoutDiagnosis.KnownError(exiting, cause: "k3s keeps exiting", remedy: logsRemedy),
-      crashLoopError,
+      TimeoutDiagnosis.KnownError(exiting, cause: "k3s keeps exiting", remedy: logsRemedy)
     ])
 
   /// A k3s in a crash loop recovers if it only waits for another server, but not after a restart in
@@ -21,10 +19,11 @@ package enum JoinDiagnosis {
   package static let afterRestart = TimeoutDiagnosis(
     name: "k3s-upgraded",
     script: "\(ScriptLibrary.k3sJournal)\nhelix_report_crash_loop\nhelix_k3s_journal",
-    knownErrors: knownErrors + [crashLoopError])
+    knownErrors: knownErrors + [
+      TimeoutDiagnosis.KnownError(
+        crashLoop, cause: "k3s is in a crash loop on this node", remedy: logsRemedy, fatal: true)
+    ])
 
-  private static let crashLoopError = TimeoutDiagnosis.KnownError(
-    crashLoop, cause: "k3s is in a crash loop on this node", remedy: logsRemedy, fatal: true)
   private static let logsRemedy = "check the logs: journalctl -u k3s -u k3s-agent"
   private static let exiting = "helix-infra: k3s exited with"
 

@@ -3,9 +3,8 @@
 # The log of the current invocation has no cause if k3s keeps exiting and has just started again. The last exit is
 # therefore printed twice: first with a marker, which any known error overrides, and last for the error message.
 
-# The markers of a k3s that has exited a few times, and of one that is not expected to recover.
+# The marker of a k3s that keeps exiting.
 helix_exiting=${helix_exiting?}
-helix_looping=${helix_looping?}
 
 . k3s-journal.sh
 
@@ -20,8 +19,7 @@ for helix_unit in $(helix_k3s_units); do
     /level=fatal|^FATA|Shutdown request received|^panic: |^Error: |^F[0-9][0-9][0-9][0-9] / { fatal = $0 }
     /: Main process exited/ { last = fatal == "" ? $0 : fatal }
     END { print last }')
-  if [ "$helix_exits" -ge 10 ]; then helix_marker=$helix_looping; else helix_marker=$helix_exiting; fi
-  printf '%s: %s\n' "$helix_marker" "$helix_last"
+  printf '%s: %s\n' "$helix_exiting" "$helix_last"
 done
 helix_k3s_journal
 [ -z "$helix_last" ] || printf '%s\n' "$helix_last"

@@ -117,7 +117,8 @@ struct PreflightTests {
         "the host has no default route", true
       ),
       (2, "something new", "k3s keeps exiting", false),
-      (10, "something new", "k3s is in a crash loop on this node", true),
+      // A server exits every few seconds for as long as it waits for another one.
+      (500, "something new", "k3s keeps exiting", false),
     ])
   func exits(count: Int, message: String, cause: String, isFatal: Bool) throws {
     let host = try ShellHost()
