@@ -114,7 +114,11 @@ helix_apt_change_removing() {
 helix_apt_refresh() {
   helix_apt_paths
   rm -f "$helix_refresh_record"
-  helix_apt_change -o APT::Update::Error-Mode=any update || return
+  helix_apt_change -o APT::Update::Error-Mode=any update || {
+    helix_status=$?
+    echo "if a source keeps failing, correct or remove it in /etc/apt/sources.list or /etc/apt/sources.list.d" >&2
+    return "$helix_status"
+  }
   if ! helix_digest=$(helix_apt_digest); then
     echo "apt has no package lists after a refresh; add a source to /etc/apt/sources.list.d" >&2
     return 1

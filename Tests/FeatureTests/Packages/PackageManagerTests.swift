@@ -149,8 +149,12 @@ struct PackageManagerTests {
       apt-get -qq update || touch var/lib/apt/periodic/update-success-stamp
       """)
     #expect(try osUpdate(host).deferred.count == 1)
-    #expect(try refresh(host).status == 100)
+    let failed = try refresh(host)
+    #expect(failed.status == 100 && failed.errors.contains("correct or remove it in"))
     #expect(try osUpdate(host).deferred.count == 1)
+    try host.shell("sed -i '$d' etc/apt/sources.list")
+    #expect(try refresh(host).status == 0)
+    #expect(try osUpdate(host).changes.last?.reason == "up to date")
   }
 
   @Test("updates in lists that another program refreshed are installed by one apply")
