@@ -22,7 +22,10 @@ struct Firewall: Sendable {
       let parts = line.split(separator: " ", maxSplits: 2, omittingEmptySubsequences: false).map(
         String.init)
       guard parts.count == 3 else { continue }
-      filters += NFTable(family: parts[0], name: parts[1], json: parts[2]).filters
+      let prefix = "\(parts[0]) \(parts[1]) "
+      let sets = lines.all("nft-set").filter { $0.hasPrefix(prefix) }
+        .map { String($0.dropFirst(prefix.count)) }
+      filters += NFTable(family: parts[0], name: parts[1], json: parts[2], sets: sets).filters
     }
     if lines.has("firewalld"), !filters.contains(where: { $0.manager == .firewalld }) {
       filters.append(.unreadable(.firewalld))

@@ -7,10 +7,16 @@ struct NFTable {
   /// The objects of the table; nil if the output is incomplete.
   private let objects: [Mapping]?
 
-  init(family: String, name: String, json: String) {
+  /// `sets` has the listings of single sets and maps, which take precedence over the table's, as they have elements.
+  init(family: String, name: String, json: String, sets: [String]) {
     self.family = family
     self.name = name
-    objects = (try? JSONReader.read(json))?.mapping?["nftables"]?.list?.compactMap(\.mapping)
+    let listed = sets.flatMap { Self.objects(in: $0) ?? [] }
+    objects = Self.objects(in: json).map { listed + $0 }
+  }
+
+  private static func objects(in json: String) -> [Mapping]? {
+    (try? JSONReader.read(json))?.mapping?["nftables"]?.list?.compactMap(\.mapping)
   }
 
   var filters: [PacketFilter] {

@@ -151,6 +151,75 @@ struct FirewallTests {
     #expect(try scenario.plan().preflight.map { $0.hasPrefix("warning") } == [true])
   }
 
+  /// Runs the fact on a host where ufw is enabled and whose `nft` and `iptables` are the given scripts.
+  private func answer(on host: ShellHost, nft: String = "", iptables: String = "") throws -> String
+  {
+    try host.write("ENABLED=yes\n", to: "ufw.conf")
+    try host.program("nft", nft)
+    try host.program("iptables", iptables)
+    try host.program("ip6tables", "")
+    try host.program("systemctl", "exit 3")
+    let script = Firewall.fact.request.command.replacing(
+      "/etc/ufw/ufw.conf", with: host.path("ufw.conf"))
+    return try host.run(.run(script: script)).output
+  }
+
+  @Test("the fact reads neither a blocklist nor the table of kube-proxy")
+  func largeRuleset() throws {
+    let host = try ShellHost()
+    try host.write(try recorded("nftables-blocklist"), to: "listings")
+    let output = try answer(
+      on: host,
+      nft: """
+        listing() { sed -n "$1s/^[^{]*//p" "$ROOT/listings"; }
+        case "$*" in
+        *chains) for table in 'inet filter' 'ip kube-proxy'; do
+          printf 'table %s {\\nchain input {\\ntype filter hook input priority 0;\\n}\\n}\\n' "$table"
+        done ;;
+        '-j -t list table inet filter') listing 1 ;;
+        '-j list map inet filter ports') listing 2 ;;
+        '-j list set inet filter nodes') listing 3 ;;
+        *) exit 1 ;;
+        esac
+        """)
+    #expect(try !host.calls.contains { $0.hasSuffix(" bad") || $0.contains("kube-proxy") })
+    var scenario = try scenario(Self.nodes, "nftables-blocklist")
+    #expect(try output.hasSuffix(recorded("nftables-blocklist")))
+    scenario.answers["master-1/k3s-firewall"] = output
+    #expect(try scenario.plan().preflight == [])
+  }
+
+  @Test(
+    "the rules of network policies cause no warning about pods",
+    arguments: [
+      (
+        "vxlan", "ufw-default", "",
+        "-A INPUT -m comment --comment \"KUBE-ROUTER rule\" -m mark --mark 0x20000/0x20000 -j ACCEPT"
+      ),
+      (
+        "none", "ufw-fixed",
+        """
+        -N cali-INPUT
+        -N cali-wl-to-host
+        -A INPUT -m comment --comment "cali:Cz_u1IQiXIMmKD4c" -j cali-INPUT
+        -A cali-INPUT -i cali+ -g cali-wl-to-host
+        -A cali-wl-to-host -m comment --comment "Unknown interface" -j DROP
+        """, ""
+      ),
+    ])
+  func networkPolicies(backend: String, firewall: String, first: String, last: String) throws {
+    let host = try ShellHost()
+    let rules = try recorded(firewall).split(separator: "\n").filter { $0.hasPrefix("iptables -") }
+      .map { String($0.dropFirst("iptables ".count)) }
+    try host.write(([first] + rules + [last, ""]).joined(separator: "\n"), to: "rules")
+    var scenario = try scenario(
+      "server-config flannel-backend \(backend)\nserver master-1 fresh", firewall)
+    let output = try answer(on: host, iptables: "grep . \"$ROOT/rules\"")
+    #expect(output.contains("ufw-user-input"))
+    scenario.answers["master-1/k3s-firewall"] = output
+    #expect(try scenario.plan().preflight == [])
+  }
+
   @Test("the fact runs neither ufw nor firewall-cmd")
   func slowPrograms() throws {
     let host = try ShellHost()
