@@ -75,7 +75,12 @@ package struct FileContentResource: TaskResource, FileTask {
 
   /// The file's state, without anything that could reveal the secrets in it.
   private func fact(_ path: String) -> Fact<FileState> {
-    content.holdsSecret ? .sealedFile(path) : .file(path)
+    isSealed(path) ? .sealedFile(path) : .file(path)
+  }
+
+  /// Whether the file may have secrets before or after the task.
+  private func isSealed(_ path: String) -> Bool {
+    content.holdsSecret || bytes == nil && K3sPaths.isSecretEnvironment(path)
   }
 
   package var requiredFacts: [FactQuery] {
@@ -204,7 +209,7 @@ package struct FileContentResource: TaskResource, FileTask {
       let sum = fingerprints.digest(of: bytes)
       return seen.sha256 == sum ? [] : [FieldChange("sha256", before: seen.sha256, after: sum)]
     }
-    guard let text = content.plain else {
+    guard let text = content.plain, !isSealed(path) else {
       return try secretDifference(from: seen, fingerprints)
     }
     return plainDifference(from: seen, to: text, sum: fingerprints.digest(of: text))

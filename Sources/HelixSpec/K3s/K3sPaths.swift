@@ -35,6 +35,14 @@ package enum K3sPaths {
 
   package static func environment(_ role: K3sNodeRole) -> String { "\(unit(role)).env" }
 
+  /// Returns whether a path is an environment file to which helix-infra or the k3s installer writes secrets.
+  ///
+  /// The installer's file has `K3S_TOKEN`, and its unit is `k3s` or `k3s-NAME` (k3s install.sh, `create_env_file`).
+  package static func isSecretEnvironment(_ path: String) -> Bool {
+    path == declaredEnvironment
+      || path.hasPrefix("/etc/systemd/system/k3s") && path.hasSuffix(".service.env")
+  }
+
   /// Returns the drop-in that adds `declaredEnvironment` to a service; it sorts late, because the last value wins.
   package static func environmentDropIn(_ service: String) -> String {
     "/etc/systemd/system/\(service).service.d/zz-helix-infra-environment.conf"
