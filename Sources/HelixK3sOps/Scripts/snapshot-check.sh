@@ -10,6 +10,7 @@ secret_name=${secret_name?}
 
 . token-key.sh
 . snapshot-file.sh
+. k3s-environment.sh
 
 umask 077
 # The directory is on disk, because /run and /tmp may be too small. Its name is fixed, so that the next run
@@ -22,7 +23,7 @@ snapshot=/var/lib/helix-infra/snapshot-check/$name
 
 key=$(helix_snapshot_key)
 # `helix_request` cannot sign a request, or read credentials from stdin.
-curl -K - -o "$snapshot" || {
+helix_with_environment curl -K - -o "$snapshot" || {
   printf 'cannot download %s\n' "$url"
   echo 'this host needs curl 7.87 or newer, access to S3, and etcd-s3 credentials that can read the snapshot'
   exit 1

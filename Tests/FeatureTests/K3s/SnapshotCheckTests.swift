@@ -88,6 +88,13 @@ struct SnapshotCheckTests {
     #expect(ran.status == 1 && ran.errors.contains(message), "\(ran.all)")
   }
 
+  @Test("downloads through the proxy of k3s.environment")
+  func proxy() throws {
+    try host.write("HTTPS_PROXY=http://proxy.example:3128\n", to: "etc/rancher/k3s/helix-infra.env")
+    try host.program("curl", #"echo "through $HTTPS_PROXY"; exit 22"#)
+    #expect(try check("plain").errors.contains("through http://proxy.example:3128"))
+  }
+
   @Test("is refused without keys for S3")
   func withoutKeys() throws {
     guard case .refused(let why) = try compare("plain", keys: "") else {
