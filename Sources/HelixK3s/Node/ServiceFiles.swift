@@ -27,17 +27,16 @@ package enum ServiceFiles {
   static func changing(on host: HostName, _ facts: inout FactReader) throws(Diagnostic) -> [String]
   {
     let patterns = try facts.read(K3sHostState.fact, on: host).watchedFiles
-    return facts.changing("file", on: host).filter { planned in
-      patterns.contains { matches(planned.resource.address.name, $0) }
-        && changesContent(planned.change)
-    }.map(\.resource.address.name)
+    return facts.changing("file", on: host).compactMap(changedPath).filter { path in
+      patterns.contains { matches(path, $0) }
+    }
   }
 
-  private static func changesContent(_ change: ResourceChange) -> Bool {
-    if change.action == .delete { return true }
-    let writes = change.steps.flatMap(\.instructions).contains { $0.content != nil }
-    let attributes = ["mode", "owner", "group"]
-    return writes && change.fields.contains { !attributes.contains($0.name) }
+  /// Returns the path whose content changes; the address of a `copy` may be the directory that it writes into.
+  private static func changedPath(_ planned: FactReader.PlannedChange) -> String? {
+    if planned.change.action == .delete { return planned.resource.address.name }
+    for case .write(let file) in planned.change.steps.flatMap(\.instructions) { return file.path }
+    return nil
   }
 
   /// Supports one `*`; the next plan detects changes to the files of any other pattern.

@@ -91,7 +91,7 @@ struct ServiceFilesTests {
     "by an earlier task restart k3s in the same run",
     arguments: [
       (file, "content", true), ("\(directory)/a.conf", "content", true), (file, "mode", false),
-      ("/etc/motd", "content", false),
+      ("/etc/motd", "content", false), (directory, "content", true),
     ])
   func earlierTask(path: String, field: String, restarts: Bool) throws {
     let cluster = try K3sCaseCluster("server master-1 server")
@@ -110,7 +110,7 @@ struct ServiceFilesTests {
     #expect(plan.restartedHosts == (restarts ? ["master-1"] : []))
   }
 
-  /// A task that rewrites a file because one field differs.
+  /// A task that acts as `copy` does when one field differs.
   private struct Copy: Resource {
     let path: String
     let field: String
@@ -118,7 +118,8 @@ struct ServiceFilesTests {
     var requiredFacts: [FactQuery] { [] }
 
     func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-      let write = Instruction.write(FileWrite(path: path, content: "A=1\n"))
+      let file = FileWrite(path: path.hasSuffix(".d") ? "\(path)/a.conf" : path, content: "A=1\n")
+      let write: Instruction = field == "mode" ? .run(script: "chmod 600 \(path)") : .write(file)
       return .change(
         ResourceChange(
           .update, fields: [FieldChange(field, after: "new")], reason: "file differs",
