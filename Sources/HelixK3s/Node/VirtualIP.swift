@@ -212,7 +212,7 @@ struct VirtualIPState: Sendable, Hashable {
   var check = ""
   /// Whether keepalived or curl is missing, and no package manager can install it.
   var isUninstallable = false
-  /// Whether a curl that keepalived starts is configured with a proxy.
+  /// Whether a curl that keepalived starts would reach 127.0.0.1 through a proxy.
   var hasProxy = false
 
   static func fact(_ address: String) -> Fact<VirtualIPState> {

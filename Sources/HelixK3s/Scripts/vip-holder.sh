@@ -9,7 +9,7 @@
 #   uninstallable     keepalived or curl is missing, and no package manager can install it
 #   config LINE       for each line of keepalived.conf
 #   check LINE        for each line of its health check
-#   proxy             a curl that keepalived starts is configured with a proxy
+#   proxy             a curl that keepalived starts would reach 127.0.0.1 through a proxy
 #   whole
 
 helix_address=${helix_address?}
@@ -40,5 +40,8 @@ echo
 sed 's/^/check /' /etc/keepalived/k3s-api 2>/dev/null
 helix_pid=$(systemctl show -p MainPID keepalived | cut -d= -f2)
 { tr '\0' '\n' <"/proc/$helix_pid/environ"; cat /root/.curlrc /root/.config/curlrc; } 2>/dev/null |
-  grep -qiE '^(https_proxy=.|all_proxy=.|[[:blank:]]*(-x|(--)?(proxy|socks[45][a-z-]*)[[:blank:]=:]))' && echo proxy
+  awk '{ $0 = tolower($0); sub(/^[ \t]*(--)?/, "") }
+    /^((https|all)_proxy=.|-x|(proxy|socks[45][a-z-]*)[ \t=:])/ { proxy = 1 }
+    /^no_?proxy[ \t=:]/ && /[ \t=:,"](127[.]0[.]0[.][01]|[*]"?$)/ { bypass = 1 }
+    END { if (proxy && !bypass) print "proxy" }'
 echo whole

@@ -79,6 +79,24 @@ struct VirtualIPTests {
     #expect(written.contains { $0.contains("vrrp_instance") } == !proxy.isEmpty)
   }
 
+  @Test(
+    "a proxy counts only if keepalived's environment does not exempt the loopback address",
+    arguments: [("localhost", true), ("localhost,127.0.0.1", false), ("*", false)])
+  func exemptedCheck(noProxy: String, hasProxy: Bool) throws {
+    let host = try ShellHost()
+    for name in ["ip", "timeout"] { try host.program(name, "true") }
+    // The process stands for keepalived.
+    try host.program(
+      "systemctl",
+      """
+      [ "$1" = show ] || exit 0
+      env -i https_proxy=http://proxy.example:3128 NO_PROXY='\(noProxy)' sleep 20 >/dev/null 2>&1 &
+      until grep -qx sleep /proc/$!/comm; do :; done
+      echo MainPID=$!
+      """)
+    #expect(try host.ask(VirtualIPState.fact(Self.address)).hasProxy == hasProxy)
+  }
+
   @Test("a server reports its own address and interface, whether or not it holds the virtual IP")
   func fact() throws {
     let host = try ShellHost()
