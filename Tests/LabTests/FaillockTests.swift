@@ -9,29 +9,9 @@ extension OnRealMachines {
       let lab = try Lab.take()
       let workingCopy = try WorkingCopy(lab)
       try workingCopy.inventory(servers: 1, agents: 2)
+      try lab.install(workingCopy.hosts)
       let nodes = ["worker-1", "worker-2"]
-      defer {
-        for node in nodes {
-          _ = try? lab.inside(
-            node,
-            """
-            mv /etc/pam.d/common-auth.lab /etc/pam.d/common-auth
-            rm -f /etc/sudoers.d/zz-asks; faillock --user ops --reset
-            """)
-        }
-      }
-      for node in nodes {
-        let made = try lab.inside(
-          node,
-          """
-          echo ops:right | chpasswd && echo 'ops ALL=(ALL) PASSWD: ALL' >/etc/sudoers.d/zz-asks
-          mv /etc/pam.d/common-auth /etc/pam.d/common-auth.lab
-          printf 'auth %s\\n' 'required pam_faillock.so preauth' \\
-            '[success=1 default=bad] pam_unix.so' '[default=die] pam_faillock.so authfail' \\
-            'sufficient pam_faillock.so authsucc' >/etc/pam.d/common-auth
-          """)
-        try #require(made.status == 0, "\(made.all)")
-      }
+      for node in nodes { try lab.applyProfile("hardened", to: node, password: "right") }
       try workingCopy.write(
         "ansible_become_password: wrong\n", to: "inventory/group_vars/worker.yaml")
       try workingCopy.write(

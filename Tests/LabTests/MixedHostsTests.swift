@@ -49,9 +49,11 @@ extension OnRealMachines {
       let servers = profiles.keys.count { $0.hasPrefix("master") }
       try workingCopy.inventory(servers: servers, agents: profiles.count - servers)
       try lab.install(workingCopy.hosts + [Self.proxyHost])
-      try applyProfile("proxy-server", to: Self.proxyHost)
+      try lab.applyProfile("proxy-server", to: Self.proxyHost)
       for (host, names) in profiles {
-        for name in names { try applyProfile(name, to: host) }
+        for name in names {
+          try lab.applyProfile(name, to: host, password: Self.password, proxy: Self.proxy)
+        }
       }
       for group in ["master", "worker"] {
         try workingCopy.write("packages: [jq]\n", to: "inventory/group_vars/\(group).yaml")
@@ -62,16 +64,6 @@ extension OnRealMachines {
         $0 = $0.replacing(
           "\nk3s:\n", with: "\nk3s:\n  environment: { HTTPS_PROXY: { secret: proxy } }\n")
       }
-    }
-
-    private func applyProfile(_ name: String, to host: String) throws {
-      let script = try String(
-        contentsOf: repository.appending(path: "Tests/Lab/profiles/\(name).sh"), encoding: .utf8)
-      let ran = try run(
-        Lab.script,
-        ["exec", host, "--name", lab.name, "--dir", lab.folder.path, "--", "env"]
-          + ["PASSWORD=\(Self.password)", "PROXY=\(Self.proxy)", "sh", "-c", script])
-      try #require(ran.status == 0, "\(name) on \(host): \(ran.all)")
     }
 
     private func setPassword(_ password: String) throws {
