@@ -35,7 +35,7 @@ if [ $# -gt 0 ]; then
   fi
 fi
 rm -f "$directory/.${path##*/}.helix-"*
-trap 'rm -f "$part"' EXIT
+trap 'rm -f "$part" "$part.acl"' EXIT
 trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 143' TERM
 cat >"$part"
 arrived=$(wc -c <"$part")
@@ -53,6 +53,16 @@ case " $kept " in *" group "*) group=$(stat -c %g "$part") ;; esac
 done
 chown "$owner:$group" "$part"
 for change in $mode; do chmod "$change" "$part"; done
+# As with Ansible, an ACL is kept; without it, the group would get the permissions of the mask. It passes through an
+# empty file, so that the old mode never applies to the new content.
+case $(ls -ld "$path" 2>/dev/null) in -?????????+*)
+  : >"$part.acl"
+  cp --attributes-only --preserve=mode "$path" "$part.acl"
+  chmod --reference="$part" "$part.acl"
+  # cp opens its destination for writing.
+  chmod u+w "$part"
+  cp --attributes-only --preserve=mode "$part.acl" "$part" ;;
+esac
 if [ -n "$check" ] && ! sh -c "${check%%%s*}$part${check#*%s}" >&2; then
   echo "validation failed: $check" >&2
   exit 1

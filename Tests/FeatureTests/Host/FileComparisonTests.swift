@@ -141,6 +141,49 @@ struct FileComparisonTests {
     #expect(again.warnings.map { $0.summary.hasSuffix("keeps its mode and owner") } == [true])
   }
 
+  @Test("a replaced file keeps its ACL", .needsRootOrUserNamespace)
+  func accessControlList() async throws {
+    let file = try folder.write("old", to: "host/f")
+    // The format is that of linux/posix_acl_xattr.h: the owner and one named user can write, the group cannot.
+    let script = """
+      import os, struct, sys
+      entries = [(1, 6, -1), (2, 6, os.getuid()), (4, 0, -1), (16, 6, -1), (32, 0, -1)]
+      acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
+      if sys.argv[2] == "set": os.setxattr(sys.argv[1], "system.posix_acl_access", acl)
+      assert os.getxattr(sys.argv[1], "system.posix_acl_access") == acl
+      """
+    try #require(try run("python3", ["-c", script, file, "set"]).status == 0)
+    try await here.triple("copy", ["dest": .text(file), "content": .text("new")], .update)
+    #expect(try run("python3", ["-c", script, file, "check"]).status == 0)
+    #expect(folder.files(below: "host").count == 1)
+  }
+
+  @Test("a file that is copied into a directory provides a unit, but must not control access")
+  func laterTasks() throws {
+    try folder.write("", to: "files/app.service")
+    try folder.write("", to: "files/sshd_config")
+    let tasks = [
+      "copy: { src: app.service, dest: /etc/systemd/system }",
+      "service: { name: app, state: started }", "copy: { src: sshd_config, dest: /etc/ssh }",
+    ]
+    let desired = try compile(Self.playbook(tasks)).desired
+    let answers = (desired.requiredFacts[HostCase.host] ?? []).map { request in
+      let output =
+        switch request.id.rawValue {
+        case "file:/etc/systemd/system", "file:/etc/ssh": "sort directory\nmode 755\n"
+        case let id where id.hasPrefix("file:"): "sort nothing\n"
+        default: "Id app.service\nLoadState not-found\nActiveState inactive\n"
+        }
+      return (request.id, FactAnswer(status: 0, output: output))
+    }
+    let plan = try Planner.plan(
+      desired,
+      observation: Observation(hosts: [HostCase.host: .answered(Dictionary(answers) { $1 })]),
+      fingerprints: TrueDigests())
+    #expect(plan.pending.map(\.address.kind) == ["file", "service"])
+    #expect(plan.leftOut.map(\.reason) == ["/etc/ssh is a directory"])
+  }
+
   @Test("an empty src is an error, and does not copy the files directory")
   func emptySource() throws {
     let error = try #require(throws: Diagnostics.self) {
