@@ -87,6 +87,9 @@ extension Observer {
     to requests: [FactRequest], on host: HostName, as user: Become, _ shell: any Shell
   ) async throws -> [FactID: FactAnswer] {
     let script = ObservationScript(requests, nonce: nonce())
+    // Another user's processes can read this input, so they get the key only if a fact needs it.
+    let needsKey = user == .root || requests.contains(where: \.takesFingerprint)
+    let key = needsKey ? self.key : SecretValue("")
     let output = try await shell.run(
       Command(
         "sh -s", input: .secret(script.text(key: key, now: clock.wallTime / 1000)),
@@ -116,5 +119,6 @@ extension Observer {
 }
 
 extension FactRequest {
+  fileprivate var takesFingerprint: Bool { command.contains("helix_fingerprint") }
   fileprivate var readsLocalTime: Bool { command.contains("${\(FactPrelude.nowVariable)") }
 }

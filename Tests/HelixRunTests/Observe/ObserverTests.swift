@@ -54,6 +54,26 @@ struct ObserverTests {
     #expect(log.events.count == 4)
   }
 
+  @Test("a user other than root gets the key only for a fingerprint", arguments: [false, true])
+  func keyOfOtherUser(takesFingerprint: Bool) async throws {
+    let shell = SpyShell(
+      "web-1",
+      spoil: { command in
+        var command = command
+        command.become = .never
+        return command
+      })
+    let observer = Observer(
+      shells: HostShells(hosts: [host("web-1")], remote: ScriptedProvider([shell])),
+      key: SecretValue("secret-key"), clock: ManualClock(), events: log)
+    let request = FactRequest(
+      id: FactID("one"), command: takesFingerprint ? "helix_fingerprint </dev/null" : "echo 1"
+    ).optional(as: .user("app"))
+    let observation = try await observer.observe(["web-1": [request]])
+    #expect(observation.answer(request.id, on: "web-1")?.status == 0)
+    #expect(shell.commands.map { $0.wholeText.contains("secret-key") } == [takesFingerprint])
+  }
+
   @Test("a shell that echoes its script does not reveal the key")
   func keyInComplaint() async throws {
     let shell = ScriptedShell(
