@@ -269,7 +269,7 @@ package struct ApplyRun: Sendable {
 extension Plan {
   /// Whether any step runs as root, or on a host where the login user could become root.
   var requiresLock: Bool {
-    graph.steps.contains { $0.host != nil && $0.user?.isFenced != false }
+    graph.steps.contains { !$0.instructions.isEmpty && $0.user?.isFenced != false }
   }
 
   /// Returns a `--limit` pattern that excludes the hosts with refused changes; nil if that would not help.
