@@ -11,8 +11,8 @@ struct SudoTests {
     let sudo: FakeSudo
     let server: SSHServer
 
-    init(password: String?, environment: [String] = []) throws {
-      sudo = try FakeSudo(password: password)
+    init(password: String?, environment: [String] = [], countsNonInteractive: Bool = false) throws {
+      sudo = try FakeSudo(password: password, countsNonInteractive: countsNonInteractive)
       server = try SSHServer(environment: [sudo.path] + environment)
     }
 
@@ -65,6 +65,23 @@ struct SudoTests {
       #expect(results.count { $0.hasPrefix("the sudo password was not sent") } == 4)
     }
     #expect(machines.map(\.sudo.failures).sorted() == [0, 0, 0, 1])
+    await provider.closeAll()
+  }
+
+  @Test("a missing password counts once, and blocks no other user", arguments: TransportChoice.both)
+  func missingPassword(transport: TransportChoice) async throws {
+    let machine = try Machine(password: "right", countsNonInteractive: true)
+    let provider = SSHShellProvider(local: machine.server.local)
+    let shell = try await machine.shell("h", password: nil, provider, transport: transport)
+    await #expect(throws: Diagnostic.self) {
+      try await shell.run(Command(":", become: .user("other")))
+    }
+    for _ in 0..<2 {
+      #expect(await run(on: [shell]).allSatisfy { $0.hasPrefix("sudo requires a password") })
+    }
+    let passwordless = Command("cat", input: .text("ran"), become: .user("open"))
+    #expect(try await shell.run(passwordless).output == "ran")
+    #expect(machine.sudo.failures == 1)
     await provider.closeAll()
   }
 

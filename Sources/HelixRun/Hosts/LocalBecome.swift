@@ -47,7 +47,7 @@ struct LocalBecome {
       input: password.map { $0.reveal() + [Self.newline] } ?? [])
   }
 
-  /// The command as the other user; with a password, `passwordCheck` must have passed.
+  /// The command as the other user; if sudo may prompt, `passwordCheck` must have passed.
   ///
   /// sudo reads the password from the command's input, or leaves it there if it needs none. So the input is
   /// skipped up to the marker.
@@ -55,6 +55,7 @@ struct LocalBecome {
     var call = LocalCall(command)
     var escalation = escalation
     if escalation.withholdsPassword { escalation.password = nil }
+    escalation.withholdsPassword = false
     var script = #"exec /bin/sh -c "$1""#
     let arguments = ["sh", command.line, call.file ?? ""]
     if let password = escalation.password {

@@ -55,7 +55,7 @@ package struct LocalShell: Shell {
   }
 
   private func checkPassword(_ become: LocalBecome) async throws -> BecomeProblem? {
-    guard become.escalation.password != nil else { return nil }
+    guard become.escalation.mayPrompt else { return nil }
     let check = Command(":")
     let output = try await run(become.passwordCheck, check, until: .now + check.timeout)
     guard case .failure(let problem) = become.result(output) else { return nil }

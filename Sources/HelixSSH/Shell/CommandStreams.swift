@@ -22,7 +22,7 @@ struct CommandStreams: Sendable {
   var process: Int? { output.announcement.flatMap { Int($0) } }
 
   /// Nobody on the far side takes the input for a password any more.
-  var mayWriteInput: Bool { script.escalation?.password == nil || output.announcement != nil }
+  var mayWriteInput: Bool { script.escalation?.mayPrompt != true || output.announcement != nil }
 
   /// The password and a line's end, once for the first prompt.
   mutating func takePassword() -> [UInt8]? {

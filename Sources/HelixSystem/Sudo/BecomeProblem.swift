@@ -37,6 +37,9 @@ package enum BecomeProblem: Error, Hashable, Sendable {
       "Interaction is required", "doas: Auth") != nil
     {
       self = .passwordNeeded
+    } else if !escalation.mayPrompt, line("PAM error: Authentication token manipulation") != nil {
+      // With -n, sudo-rs 0.2.5 passes on the error of pam_unix if the PAM stack does not replace it.
+      self = .passwordNeeded
     } else if let said = line(
       "not in the sudoers", "is not allowed to execute", "is not allowed to run sudo",
       " may not run ", "I'm afraid I can't do that", "doas: Operation not permitted")

@@ -4,7 +4,7 @@ package import HelixModel
 package struct PrivilegeEscalation: Hashable, Sendable {
   package var method: BecomeMethod.Method
   package var user: String
-  /// The password for sudo; nil means that sudo must not prompt.
+  /// The password for sudo; nil if none is configured.
   package var password: SecretValue?
   /// Whether sudo is killed at its first prompt, so that the command runs only if it needs no password.
   ///
@@ -18,14 +18,17 @@ package struct PrivilegeEscalation: Hashable, Sendable {
     self.password = method == .sudo ? password : nil
   }
 
+  /// Whether sudo may prompt; otherwise it fails if it needs a password.
+  package var mayPrompt: Bool { password != nil || withholdsPassword }
+
   /// The number of password prompts that get an answer.
   package var answers: Int { password == nil || withholdsPassword ? 0 : 1 }
 
   /// The words before the command.
   package func commandPrefix(prompt: String) -> [String] {
-    switch (method, password) {
-    case (.sudo, nil): ["sudo", "-n", "-u", user, "--"]
-    case (.sudo, .some): ["sudo", "-S", "-p", "\(prompt)\n", "-u", user, "--"]
+    switch (method, mayPrompt) {
+    case (.sudo, false): ["sudo", "-n", "-u", user, "--"]
+    case (.sudo, true): ["sudo", "-S", "-p", "\(prompt)\n", "-u", user, "--"]
     case (.doas, _): ["doas", "-n", "-u", user]
     }
   }
@@ -35,7 +38,7 @@ package struct PrivilegeEscalation: Hashable, Sendable {
   /// The command must print `marker` on standard error first, and then run `restoreLanguage`.
   package func launcher(prompt: String, marker: String) -> String {
     let run =
-      password == nil
+      !mayPrompt
       ? Self.plainLauncher
       : renderScript(
         PackageResources.sudo_guard_sh,

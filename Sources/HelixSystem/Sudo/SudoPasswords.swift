@@ -17,6 +17,8 @@ package actor SudoPasswords {
   private var accepted: Set<Use> = []
   private var problems: [Use: BecomeProblem] = [:]
   private var checking: Set<Use> = []
+  /// The hosts without a configured password whose sudo has asked for one.
+  private var prompting: Set<HostName> = []
   private var waiters: [AsyncStream<Void>.Continuation] = []
 
   package init() {}
@@ -28,7 +30,16 @@ package actor SudoPasswords {
     _ escalation: PrivilegeEscalation, on host: HostName, check: @escaping Check,
     attempt: @Sendable (PrivilegeEscalation) async throws -> Result<Value, BecomeProblem>
   ) async throws -> Result<Value, BecomeProblem> {
-    guard let password = escalation.password else { return try await attempt(escalation) }
+    guard let password = escalation.password else {
+      // `sudo -n` is the fastest, but may count as a failure, so it is not repeated on a host where it failed.
+      var guarded = escalation
+      guarded.withholdsPassword = await isPrompting(host)
+      let result = try await attempt(guarded)
+      if escalation.method == .sudo, case .failure(.passwordNeeded) = result {
+        await recordPrompt(on: host)
+      }
+      return result
+    }
     let use = Use(password: password, host: host)
     if await !isAccepted(use) {
       var withheld = escalation
@@ -57,6 +68,10 @@ package actor SudoPasswords {
     guard problems[use] == nil, let other = refusingHost(of: password) else { return }
     problems[use] = .passwordWithheld(refusedBy: other)
   }
+
+  private func isPrompting(_ host: HostName) -> Bool { prompting.contains(host) }
+
+  private func recordPrompt(on host: HostName) { prompting.insert(host) }
 
   private func isAccepted(_ use: Use) -> Bool { accepted.contains(use) }
 

@@ -75,6 +75,7 @@ struct SudoPasswordsTests {
   private static let failures: [(errors: String, hasPassword: Bool, problem: BecomeProblem)] = [
     ("sudo: interactive authentication is required", false, .passwordNeeded),
     ("sudo-rs: PAM error: Permission denied", false, .passwordNeeded),
+    ("sudo-rs: PAM error: Authentication token manipulation error", false, .passwordNeeded),
     ("[sudo: P\n] Password: \nsudo-rs: PAM error: Permission denied", true, .passwordRefused),
     (
       "[sudo: P\n] Password: \nsudo: Authentication failed, try again.\n[sudo: P\n] Password: ",

@@ -5,16 +5,20 @@ import TestSupport
 struct FakeSudo {
   let folder: ScratchFolder
 
-  /// A nil password stands for NOPASSWD.
-  init(password: String?) throws {
+  /// A nil password stands for NOPASSWD, which the user `open` always has.
+  ///
+  /// With `countsNonInteractive`, a refused `sudo -n` is a failure too, as with sudo-rs 0.2.5.
+  init(password: String?, countsNonInteractive: Bool = false) throws {
     folder = try ScratchFolder()
     try folder.program(
       """
       #!/bin/sh
       say() { case ${LANGUAGE-} in de*) echo 'sudo: Fehler' ;; *) echo "$1" ;; esac >&2; }
-      if [ "$1" = -n ]; then shift 4; else prompt=$3; shift 6; fi
+      if [ "$1" = -n ]; then user=$3; shift 4; else prompt=$3 user=$5; shift 6; fi
       [ "$1 $2" = 'sh -c' ] || { say 'sudo: only sh -c is allowed'; exit 1; }
       \(password == nil ? #"exec "$@""# : "")
+      [ "$user" != open ] || exec "$@"
+      [ -n "${prompt-}" ] || ! \(countsNonInteractive) || echo >>\(folder.file("failures"))
       [ -n "${prompt-}" ] || { say 'sudo: a password is required'; exit 1; }
       for try in 1 2 3; do
         printf %s "$prompt" >&2
