@@ -91,10 +91,9 @@ struct EnvironmentTests {
     arguments: ["it's \"$HOME\" `id` \\ %n # ;", " two\nlines\\\n", "'", "", "ü\r\n\t"])
   func quoting(text: String) throws {
     var scenario = try scenario(#""SECRET":{"secret":"hidden"}"#)
+    let location = scenario.cluster.here
     scenario.cluster.environment?.set(
-      .init(
-        key: "PLAIN", keyLocation: scenario.cluster.here,
-        value: YAMLNode(.text(text), at: scenario.cluster.here)))
+      .init(key: "PLAIN", keyLocation: location, value: YAMLNode(.text(text), at: location)))
     scenario.secrets["hidden"] = "canary\(text)"
     #expect(try value("PLAIN", scenario) == text && value("SECRET", scenario) == "canary\(text)")
     let fields = try scenario.plan().changes.flatMap(\.fields)
