@@ -158,6 +158,8 @@ extension OnRealMachines {
     @Test("a firewall that blocks the API is reported by the plan")
     func firewall() throws {
       try installHosts()
+      // The rules belong to the node's network namespace, which outlasts a reinstallation.
+      defer { _ = try? lab.inside("master-1", "ufw disable") }
       try prepare("master-1", "apt-get install --yes ufw; ufw allow 22/tcp; ufw --force enable")
       let planned = try workingCopy.helix("plan", Self.k3s)
       #expect(planned.mentions("ufw on master-1 blocks 6443/tcp"), "\(planned.all)")
