@@ -49,7 +49,7 @@ extension OnRealMachines {
       try installHosts()
       try prepare("worker-1", "sed -i '1i sleep 5' /home/ops/.bashrc")
       let status = try workingCopy.helix("status")
-      #expect(status.mentions("worker-1 agent no k3s"), "\(status.all)")
+      #expect(status.all.contains(/worker-1 +agent .* %/), "\(status.all)")
       #expect(!status.mentions("the clock of"), "\(status.all)")
     }
 
