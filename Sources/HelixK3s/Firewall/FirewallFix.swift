@@ -33,7 +33,7 @@ struct FirewallFix {
     let counts = Dictionary(gaps.map { ($0.required.port, 1) }, uniquingKeysWith: +)
     for gap in gaps where gap.sender != nil {
       let subnet = counts[gap.required.port, default: 0] > Self.longestList ? gap.subnet : nil
-      let source = subnet.flatMap(Self.network) ?? gap.source
+      let source = subnet?.subnet ?? gap.source
       if bySource[source] == nil { order.append(source) }
       bySource[source, default: []].append(gap)
     }
@@ -49,15 +49,6 @@ struct FirewallFix {
       if let index { groups[index].sources.append(source) } else { groups.append(group) }
     }
     return groups
-  }
-
-  /// Returns an IPv4 subnet without the host's own bits.
-  private static func network(_ subnet: CIDR) -> String? {
-    guard subnet.base.family == .ipv4 else { return nil }
-    let bytes = subnet.base.bytes.enumerated().map { index, byte in
-      byte & ~(UInt8.max >> max(0, subnet.length - 8 * index))
-    }
-    return "\(bytes.map { "\($0)" }.joined(separator: "."))/\(subnet.length)"
   }
 
   /// firewalld names a zone's chain `filter_IN_ZONE` with nftables, and `IN_ZONE` with iptables.

@@ -73,8 +73,7 @@ struct K3sRestart {
       ],
       using: [
         .dataDir, .http, .kubectl, .nodeHealth, .k3sJournal, .watchCanary, .sqliteUpgrade,
-        .selinuxLabel, .k3sLabel,
-        .serviceFiles,
+        .selinuxLabel, .k3sLabel, .serviceFiles,
       ])
   }
 
