@@ -116,9 +116,10 @@ extension InstructionRunner {
 
   private func piece(of path: String, at offset: Int) async throws -> [UInt8] {
     let number = offset / Self.pieceSize
+    // uutils 0.0.30 drops the end of a large output block if more than 1 KiB follows its last newline.
     let output = try await ask(
-      "dd if=\(shellQuoted(path)) bs=\(Self.pieceSize) skip=\(number) count=1 2>/dev/null | base64 -w 0"
-    )
+      "dd if=\(shellQuoted(path)) ibs=\(Self.pieceSize) obs=512 skip=\(number) count=1 2>/dev/null"
+        + " | base64 -w 0")
     guard let bytes = Base64.decode(output.filter { !$0.isWhitespace }) else {
       throw Diagnostic(
         "the download of \(path) is corrupt", reason: "the host returned invalid Base64",

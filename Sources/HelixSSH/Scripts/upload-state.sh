@@ -28,7 +28,8 @@ size=$(wc -c <"$path")
 count=$((size / bs))
 exec 3<"$path"
 while [ "$count" -gt 0 ]; do
-  sum=$(dd bs="$bs" count=1 iflag=fullblock <&3 2>/dev/null | $checksummer)
+  # uutils 0.0.30 may drop the end of a large output block.
+  sum=$(dd ibs="$bs" obs=512 count=1 iflag=fullblock <&3 2>/dev/null | $checksummer)
   echo "block ${sum%% *}"
   count=$((count - 1))
 done

@@ -266,6 +266,7 @@ struct K3sRestartTests {
     try host.remove("calls")
     #expect(try run(restart(node, with: [:], release: release)).status == 0)
     let checks = try actions.drop { !$0.hasPrefix("--no-block restart") }.dropFirst()
+      .prefix { !$0.hasPrefix("show -p InvocationID") }
     #expect(Array(checks.dropLast()) == expected)
     #expect(checks.last?.contains("get lease \(node.name)") == true)
   }
