@@ -17,6 +17,8 @@ struct EnvironmentTests {
     var scenario = try K3sScenario(
       "server master-1 server", "agent worker-1 agent",
       variables.map { "environment {\($0)}" } ?? "", more)
+    try scenario.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11")
+    try scenario.setConfig(of: "worker-1", adding: "node-ip: {address}")
     for host in scenario.cluster.hosts {
       scenario.answers["\(host.name)/k3s-environment"] = "end\n"
       scenario.answers["\(host.name)/k3s-machine"] =
@@ -173,7 +175,9 @@ struct EnvironmentTests {
     #expect(try value("NO_PROXY", own) == ".corp,\(derived)")
     #expect(try value("no_proxy", own) == ".corp,\(derived)")
     #expect(try value("CONTAINERD_NO_PROXY", own) == "list,\(derived)")
-    let dualStack = try scenario(Self.proxy, "server-config cluster-cidr 10.42.0.0/16,fd00:42::/56")
+    let pods = "10.42.0.0/16,fd00:42::/56"
+    var dualStack = try scenario(Self.proxy, "server-config cluster-cidr \(pods)")
+    try dualStack.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11", "cluster-cidr: \(pods)")
     #expect(try value("NO_PROXY", dualStack).contains(",192.0.2.0/24,2001:db8:0:1::/64,"))
   }
 

@@ -94,11 +94,13 @@ struct ServiceFilesTests {
       ("/etc/motd", "content", false), (directory, "content", true),
     ])
   func earlierTask(path: String, field: String, restarts: Bool) throws {
-    let cluster = try K3sCaseCluster("server master-1 server")
-    let state =
+    var scenario = try K3sScenario("server master-1 server")
+    try scenario.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11")
+    scenario.answers["master-1/k3s-state"] =
       try K3sScenario.profile("server", "k3s-state")
       + "watches \(Self.file)\nwatches \(Self.directory)/*.conf\n"
-    let observation = try cluster.observation { $1 == K3sHostState.fact.request.id ? state : nil }
+    let cluster = scenario.cluster
+    let observation = try cluster.observation { scenario.answers["\($0)/\($1.rawValue)"] }
     let copy = Stage(
       title: "copy", items: [Stage.Item(resources: [Copy(path: path, field: field)])])
     let desired = DesiredState(stages: try [copy] + cluster.desired(hosts: ["master-1"]).stages)

@@ -91,7 +91,7 @@ struct SnapshotCheckTests {
   @Test("downloads through the proxy of k3s.environment")
   func proxy() throws {
     try host.write("HTTPS_PROXY=http://proxy.example:3128\n", to: "etc/rancher/k3s/helix-infra.env")
-    try host.program("curl", #"echo "through $HTTPS_PROXY"; exit 22"#)
+    try host.program("curl", #"echo "through $HTTPS_PROXY" >&2; exit 22"#)
     #expect(try check("plain").errors.contains("through http://proxy.example:3128"))
   }
 
