@@ -23,7 +23,8 @@ struct PrepareQuestionsTests {
   }
 
   private static let queries = [
-    "file:/etc/motd", "file:/etc/motd/motd.j2", "file:/etc/systemd/journald.conf.d/50-k3s.conf",
+    "account", "file:/etc/motd", "file:/etc/motd/motd.j2",
+    "file:/etc/systemd/journald.conf.d/50-k3s.conf",
     "followed-attributes:/etc/systemd/journald.conf.d", "hostname", "kernel-module:br_netfilter",
     "kernel-module:overlay", "package:jq libnss-myhostname nfs-common open-iscsi", "swap",
     "sysctl:fs.inotify.max_user_instances in /etc/sysctl.d/90-k3s.conf",
