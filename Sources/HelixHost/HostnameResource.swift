@@ -65,9 +65,10 @@ package struct HostnameResource: TaskResource {
     guard now.persistent != name || now.running != name else {
       return .unchanged(reason: "already \(name)")
     }
+    // Ansible sets the pretty hostname too.
     let script = """
       if [ -d /run/systemd/system ]; then
-        hostnamectl set-hostname \(name)
+        hostnamectl --pretty --static --transient set-hostname \(name)
       else
         echo \(name) >/etc/hostname
         hostname \(name)

@@ -163,7 +163,7 @@ package struct ServiceResource: TaskResource {
     let unmet = settings(of: seen, isStale: staleFile != nil, facts).filter(\.isUnmet)
     let reload = reloads && (seen.isOutdated || changedUnits != nil)
     guard reload || stale != nil || !unmet.isEmpty else {
-      return .unchanged(reason: unchangedReason(with: seen), warning: aliasWarning(seen))
+      return .unchanged(reason: unchangedReason(with: seen))
     }
     var fields = reload ? [FieldChange("definition", before: "outdated", after: "reloaded")] : []
     fields += unmet.map(\.field)
@@ -178,7 +178,6 @@ package struct ServiceResource: TaskResource {
         ? "unit does not exist yet; \(provider?.onHost ?? "an earlier task") may install it"
         : "unit is not in the desired state",
       disruption: disruption(seen, isRefreshed: stale != nil),
-      warnings: aliasWarning(seen).map { [$0] } ?? [],
       steps: [step("set", title, on: host, [.run(titled: title, script)])])
     if ConnectionGuard.covers(unit: seen.isMissing ? unit : seen.id),
       stale != nil || !unmet.isEmpty
@@ -197,8 +196,7 @@ package struct ServiceResource: TaskResource {
       ? ["disable --now"]
       : [
         seen.isMasked ? nil : "unmask",
-        seen.canBeEnabled && (seen.file != "indirect" || mustBeEnabled == true)
-          ? (seen.isEnabled ? "enable" : "disable") : nil,
+        isEnabled(seen) ? "enable" : seen.canBeEnabled ? "disable" : nil,
         seen.isActive ? "restart" : "stop", seen.isMasked ? "mask" : nil,
       ].compactMap(\.self)
     change.steps = [
@@ -218,9 +216,6 @@ package struct ServiceResource: TaskResource {
     seen.isMissing || mustBeMasked == true ? unit : seen.id
   }
 
-  /// Whether `systemctl is-enabled` reports an alias, which it does not for an instance of a template.
-  private func isAlias(_ seen: UnitState) -> Bool { seen.id != unit && !unit.contains("@") }
-
   /// Returns the error for a task that must start or enable a unit that stays masked.
   private func maskError(_ seen: UnitState) -> Diagnostic? {
     let starts = mustRun == true && (!seen.isActive || refresh != nil)
@@ -232,16 +227,6 @@ package struct ServiceResource: TaskResource {
       remedy: seen.isMaskedUntilReboot
         ? "run on the host: sudo systemctl unmask --runtime \(shellQuoted(seen.id))"
         : "add masked: false to the task, or remove the task", at: .resource(address))
-  }
-
-  private func aliasWarning(_ seen: UnitState) -> Diagnostic? {
-    guard mustBeEnabled == false, mustBeMasked != true, isAlias(seen), seen.isEnabled else {
-      return nil
-    }
-    return Diagnostic(
-      "\(seen.id) stays enabled",
-      reason: "\(unit) is an alias, which Ansible's module does not disable",
-      remedy: "set name: \(seen.id)", at: location.map { .source($0) }, severity: .warning)
   }
 
   private var missing: Diagnostic {
@@ -300,21 +285,25 @@ package struct ServiceResource: TaskResource {
     let isHidden = seen.isMasked && mustBeMasked == false && mustBeEnabled == false
     // A new unit file may add an [Install] section.
     let isEffective =
-      mustBeEnabled == true
-      ? seen.canBeEnabled || changedFiles.contains { $0.hasSuffix("/\(seen.id)") }
-      : !isAlias(seen)
+      mustBeEnabled != true || seen.canBeEnabled
+      || changedFiles.contains { $0.hasSuffix("/\(seen.id)") }
     return [
       UnitSetting(
         "masked", wanted: mustBeMasked, current: seen.isMasked, words: ("unmasked", "masked"),
         verbs: ("unmask", "mask")),
       UnitSetting(
         "at boot", wanted: isEffective ? mustBeEnabled : nil,
-        current: seen.isMissing || isHidden ? nil : seen.isEnabled, words: ("disabled", "enabled"),
+        current: seen.isMissing || isHidden ? nil : isEnabled(seen), words: ("disabled", "enabled"),
         verbs: ("disable", "enable")),
       UnitSetting(
         "state", wanted: mustRun, current: seen.isMissing ? nil : seen.isActive || isComplete,
         words: ("stopped", "running"), verbs: ("stop", "start")),
     ]
+  }
+
+  /// An indirect unit with links must be disabled, but may still lack some of the links that enabling creates.
+  private func isEnabled(_ seen: UnitState) -> Bool {
+    seen.isEnabled || mustBeEnabled == false && seen.hasIndirectLinks
   }
 
   private func unchangedReason(with seen: UnitState) -> String {

@@ -10,6 +10,8 @@ struct UnitState: Sendable {
   var file: String
   /// Whether `systemctl enable` would create no link, although the unit is not reported as enabled.
   var hasNothingToEnable: Bool
+  /// Whether the unit is indirect, and `systemctl disable` would remove a link.
+  var hasIndirectLinks: Bool
   /// Whether it is a oneshot unit that does not remain active after it exits.
   var runsOnce: Bool
   /// Whether it is such a unit, and a task has run it successfully since the host booted.
@@ -60,7 +62,8 @@ extension UnitState {
         return UnitState(
           id: lines["Id"] ?? unit, load: load, active: active,
           file: lines.all("UnitFileState").last ?? "",
-          hasNothingToEnable: lines.has("nothing-to-enable"), runsOnce: runsOnce,
+          hasNothingToEnable: lines.has("nothing-to-enable"),
+          hasIndirectLinks: lines.has("indirect-links"), runsOnce: runsOnce,
           hasCompleted: runsOnce && active == "inactive" && lines.has("completed"),
           isOutdated: checksDefinition && lines["NeedDaemonReload"] == "yes")
       }, summary: \.summary)

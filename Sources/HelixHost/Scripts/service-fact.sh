@@ -35,4 +35,8 @@ case $helix_unit in
 *UnitFileState=indirect* | *UnitFileState=linked* | *UnitFileState=enabled-runtime*)
   helix_can_enable "$helix_name" 3 || echo nothing-to-enable ;;
 esac
+# Ansible reads the same output, and counts a unit as enabled if a link follows its state.
+case $helix_unit in *UnitFileState=indirect*)
+  if systemctl is-enabled -l -- "$helix_name" | grep -q '^ */etc/'; then echo indirect-links; fi ;;
+esac
 [ ! -e "$helix_stamp" ] || echo completed

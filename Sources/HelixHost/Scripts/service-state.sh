@@ -11,13 +11,8 @@ checks_start=${checks_start?}
 stamp=${stamp?}
 
 if "$reloads_systemd"; then systemctl daemon-reload; fi
-name=$unit
 if "$is_new"; then unit=$(systemctl show -p Id --value -- "$unit"); fi
 for verb in $verbs; do
-  # Ansible disables neither the target of an alias nor the units in Also=.
-  if [ "$verb" = disable ]; then
-    case $(systemctl is-enabled -- "$name") in alias | indirect) continue ;; esac
-  fi
   systemctl "$verb" -- "$unit"
   if [ "$verb" = unmask ] && [ "$(systemctl is-enabled -- "$unit")" = masked ]; then
     echo "$unit is still masked; unmask its template, or the unit that it is an alias of" >&2

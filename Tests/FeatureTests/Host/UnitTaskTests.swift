@@ -25,6 +25,9 @@ struct UnitTaskTests {
         show*) for name in Id LoadState ActiveState UnitFileState Type RemainAfterExit; do show $name; done; : ;;
         cat*) printf '[Service]\\n[Install]\\n%s\\n' '\(install)' ;;
         'is-enabled -- a.timer') echo \(also) ;;
+        'is-enabled -l'*)
+          echo indirect
+          [ '\(also)' != enabled ] || echo '  /etc/systemd/system/timers.target.wants/a.timer' ;;
         is-enabled*) echo enabled ;;
         is-active*) exit 3 ;;
         *) echo "$*" >>calls ;;
@@ -72,12 +75,17 @@ struct UnitTaskTests {
         == ["mask -- ctrl-alt-del.target"])
   }
 
-  @Test("warns instead of disabling a unit by its alias")
+  @Test("disables a unit by its alias")
   func disableAlias() throws {
     try stubUnit("UnitFileState=enabled")
-    let plan = try host.plan([("systemd", ["name": "b", "enabled": "false"])])
-    #expect(plan.pending.isEmpty)
-    #expect(plan.warnings.map(\.remedy) == ["set name: a.service"])
+    #expect(try commands(["name": "b", "enabled": "false"]) == ["disable -- a.service"])
+  }
+
+  @Test("disables an indirect unit only if it has links", arguments: ["enabled", "disabled"])
+  func disableIndirect(also: String) throws {
+    try stubUnit("UnitFileState=indirect", install: "Also=a.timer", also: also)
+    #expect(
+      try commands(["enabled": "false"]) == (also == "enabled" ? ["disable -- a.service"] : []))
   }
 
   @Test("makes a runtime mask persistent, and does not remove one", arguments: [true, false])
