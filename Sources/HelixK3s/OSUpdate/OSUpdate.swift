@@ -98,7 +98,9 @@ extension OSUpdate {
       .update,
       fields: [drain.field(context.clusterState.nodes[node.name])] + fields(packages),
       reason: reason(packages),
-      disruption: disruption(need, context), steps: steps(need, kubectlHost, context))
+      disruption: disruption(need, context),
+      warnings: packages.lists == .unverified ? [mayInstallMore] : [],
+      steps: steps(need, kubectlHost, context))
     change.canarySteps = steps(need, kubectlHost, context, watch: node.cluster.rollout.watch)
     change.rollout =
       context.clusterState.rolloutDependencies(
@@ -222,6 +224,14 @@ extension OSUpdate {
     Diagnostic(
       "apt cannot resolve the package updates on \(node.host)", reason: trouble,
       remedy: "repair the packages on the host: apt-get -f install", at: place)
+  }
+
+  /// It names no host, so that a plan shows it once.
+  private var mayInstallMore: Diagnostic {
+    Diagnostic(
+      "the update may install more packages than the plan shows",
+      reason: "the plan uses package lists that may be incomplete, and apply refreshes them first",
+      at: node.location, severity: .warning)
   }
 
   private func untilRefreshed(_ lists: PendingPackages.Lists) -> Diagnostic {

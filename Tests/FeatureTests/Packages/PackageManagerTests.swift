@@ -163,6 +163,7 @@ struct PackageManagerTests {
     let plan = try osUpdate(host)
     let refresh = try step("refresh", of: plan)
     #expect(try plan.deferred.isEmpty && step("locks", of: plan).after.contains(refresh.id))
+    #expect(plan.warnings.contains { $0.summary.contains("more packages than the plan shows") })
     let update = try upgrade(in: plan)
     try host.shell(AptHost.script(of: [refresh, update]))
     #expect(try host.packages() == ["aa=2"])
