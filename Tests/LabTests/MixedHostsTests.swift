@@ -75,7 +75,9 @@ extension OnRealMachines {
     private func mistypePassword(hardened: String) throws {
       try setPassword("mistyped")
       let applied = try workingCopy.helix("apply", "--auto-approve")
-      #expect(applied.status != 0 && applied.all.contains("refused the password"), "\(applied.all)")
+      // Any host that prompts can be the first.
+      let isRefused = applied.all.contains(/refused the (same )?password/)
+      #expect(applied.status != 0 && isRefused, "\(applied.all)")
       let failures = try lab.inside(hardened, "faillock --user ops | grep -c ' V$'").output
       #expect(["0\n", "1\n"].contains(failures), "\(failures)")
       let attempts = try onEach(

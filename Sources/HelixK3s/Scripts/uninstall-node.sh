@@ -75,6 +75,7 @@ rm -f "$state/k3s-trial" "$state/k3s-trial.lock" "$state/k3s-taken-back" /usr/lo
 systemctl disable --quiet --now helix-place.timer 2>/dev/null || true
 rm -f "$state/place-request" "$state/place-check" /etc/systemd/system/k3s.service.d/helix-place.conf \
   /etc/systemd/system/helix-place.service /etc/systemd/system/helix-place.timer "$state/place" "$state/place-generation"
+rmdir "/etc/systemd/system/$service.service.d" 2>/dev/null || true
 
 # Otherwise the host would keep claiming the virtual IP; see `VirtualIP`.
 if grep -qs '^# Written by helix-infra' /etc/keepalived/keepalived.conf; then
