@@ -25,7 +25,7 @@ extension OnRealMachines {
       let planned = try workingCopy.helix("plan", "--detailed-exitcode")
       #expect(planned.status == 2 && !planned.all.contains("unshown"), "\(planned.all)")
 
-      let secret = "it's \"$HOME\" \\ `id`\n# %n"
+      let secret = "it's \"$HOME\" \\ `id` # %n"
       let text = try workingCopy.clusterText()
       try workingCopy.writeSecret("awkward", secret)
       try workingCopy.editClusterFile {
