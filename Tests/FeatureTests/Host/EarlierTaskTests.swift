@@ -120,8 +120,7 @@ struct EarlierTaskTests {
     #expect(stopped.fields.map(\.after) == ["disabled", "stopped"])
     #expect(
       try systemctlCalls(stopped, behind) == [
-        "show -p Id --value -- rpcbind.service", "is-enabled -- rpcbind.service",
-        "disable -- real.service", "stop -- real.service",
+        "show -p Id --value -- rpcbind.service", "disable -- real.service", "stop -- real.service",
       ])
     let restarted: (String, [String: Value]) = (
       "service", ["name": .text("rpcbind"), "state": .text("restarted")]
