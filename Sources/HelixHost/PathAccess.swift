@@ -17,7 +17,7 @@ struct PathAccess: Sendable {
   let entry: Entry?
   private let flags: [String]
 
-  /// Whether the user can tell if the path exists.
+  /// Whether the user can check that the path exists.
   var isVisible: Bool { flags.contains("searchable") }
   var isParentWritable: Bool { isVisible && flags.contains("writable") }
   var isReadable: Bool { isVisible && !flags.contains("unreadable") }

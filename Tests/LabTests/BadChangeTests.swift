@@ -74,9 +74,10 @@ extension OnRealMachines {
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()
       #expect(try starts().allSatisfy { before[$0.key] != $0.value })
-      let transfers = try onEach("journalctl -b -u k3s | grep 'leadership transfer finished'")
+      let transfers = try workingCopy.onEach(
+        "journalctl -b -u k3s | grep 'leadership transfer finished'")
       #expect(transfers["master-3"]?.isEmpty == false, "the leader restarted without a transfer")
-      let lost = try onEach("journalctl -b -u k3s | grep -ci 'leaderelection lost'")
+      let lost = try workingCopy.onEach("journalctl -b -u k3s | grep -ci 'leaderelection lost'")
       #expect(lost.values.allSatisfy { $0 == "0\n" }, "\(lost)")
     }
 
@@ -106,17 +107,12 @@ extension OnRealMachines {
     }
 
     private func configs() throws -> [String: String] {
-      try onEach("sha256sum </etc/rancher/k3s/config.yaml; ls /etc/rancher/k3s")
+      try workingCopy.onEach("sha256sum </etc/rancher/k3s/config.yaml; ls /etc/rancher/k3s")
     }
 
     /// When k3s last started on each node.
     private func starts() throws -> [String: String] {
-      try onEach("systemctl show -p ActiveEnterTimestampMonotonic k3s k3s-agent")
-    }
-
-    private func onEach(_ command: String) throws -> [String: String] {
-      try Dictionary(
-        uniqueKeysWithValues: workingCopy.hosts.map { ($0, try lab.inside($0, command).output) })
+      try workingCopy.onEach("systemctl show -p ActiveEnterTimestampMonotonic k3s k3s-agent")
     }
   }
 }

@@ -80,7 +80,7 @@ extension OnRealMachines {
       #expect(applied.status != 0 && isRefused, "\(applied.all)")
       let failures = try lab.inside(hardened, "faillock --user ops | grep -c ' V$'").output
       #expect(["0\n", "1\n"].contains(failures), "\(failures)")
-      let attempts = try onEach(
+      let attempts = try workingCopy.onEach(
         "journalctl -b | grep -c 'pam_unix(sudo:auth): authentication fail'")
       #expect(attempts.values.filter { $0 != "0\n" } == ["1\n"], "\(attempts)")
       try setPassword(Self.password)
@@ -99,7 +99,7 @@ extension OnRealMachines {
         #expect(ran.output.contains("root\n") && ran.output.contains("\(text)\n"), "\(ran.all)")
       }
       let process = "$(systemctl show --value -p MainPID k3s k3s-agent | sort -n | tail -n 1)"
-      for (host, variables) in try onEach("tr '\\0' '\\n' </proc/\(process)/environ") {
+      for (host, variables) in try workingCopy.onEach("tr '\\0' '\\n' </proc/\(process)/environ") {
         #expect(variables.contains("HTTPS_PROXY=\(Self.proxy)\n"), "\(host)")
         #expect(variables.contains(/NO_PROXY=.*10\.77\.0\.0\/24/), "\(host): \(variables)")
       }
@@ -109,13 +109,13 @@ extension OnRealMachines {
     private func rollBack() throws {
       let cluster = try workingCopy.clusterText()
       let files = "cd /etc/rancher/k3s && stat -c '%n %U %a' * && sha256sum *"
-      let before = try onEach(files)
+      let before = try workingCopy.onEach(files)
       for role in ["agent", "server"] {
         try workingCopy.set("kubelet-arg: [max-pods=many]", of: role, in: cluster)
         let applied = try workingCopy.helix("apply", "--auto-approve")
         let isRolledBack = applied.all.contains(/was rolled back|rolled back on/)
         #expect(applied.status != 0 && isRolledBack, "\(applied.all)")
-        #expect(try onEach(files) == before)
+        #expect(try workingCopy.onEach(files) == before)
       }
       try workingCopy.editClusterFile { $0 = cluster }
       try workingCopy.expectNothingToDo()
@@ -123,10 +123,10 @@ extension OnRealMachines {
 
     private func restartAllNodes() throws {
       let starts = "systemctl show -p ActiveEnterTimestampMonotonic k3s k3s-agent"
-      let before = try onEach(starts)
+      let before = try workingCopy.onEach(starts)
       try workingCopy.editClusterFile { $0 = $0.replacing("threshold=55", with: "threshold=56") }
       try workingCopy.apply()
-      #expect(try onEach(starts).allSatisfy { before[$0.key] != $0.value })
+      #expect(try workingCopy.onEach(starts).allSatisfy { before[$0.key] != $0.value })
       try workingCopy.expectNothingToDo()
     }
 
@@ -137,7 +137,7 @@ extension OnRealMachines {
       }
       let boots = try workingCopy.hosts.map(lab.bootID)
       // As image builders do. The first run refreshes the lists, and the second installs.
-      _ = try onEach("rm -rf /var/lib/apt/lists/*")
+      _ = try workingCopy.onEach("rm -rf /var/lib/apt/lists/*")
       try workingCopy.apply(playbook, expecting: 3)
       try workingCopy.apply(playbook)
       for (host, boot) in zip(workingCopy.hosts, boots) {
@@ -153,7 +153,7 @@ extension OnRealMachines {
     private func reset() throws {
       let reset = try workingCopy.helix("reset", "--auto-approve")
       #expect(reset.status == 0 && !reset.all.contains("cannot open"), "\(reset.all)")
-      let left = try onEach(
+      let left = try workingCopy.onEach(
         "ls -d /usr/local/bin/k3s* /etc/rancher/k3s /var/lib/rancher/k3s /etc/systemd/system/k3s*")
       #expect(left.values.allSatisfy { $0.isEmpty }, "\(left)")
     }
@@ -163,11 +163,6 @@ extension OnRealMachines {
       let requests = try lab.inside(Self.proxyHost, log).output.split(separator: "\n")
       #expect(requests.contains { $0.contains("packages.test/./jq_") })
       #expect(requests.filter { !$0.contains("://packages.test/") } == [])
-    }
-
-    private func onEach(_ command: String) throws -> [String: String] {
-      try Dictionary(
-        uniqueKeysWithValues: workingCopy.hosts.map { ($0, try lab.inside($0, command).output) })
     }
   }
 }

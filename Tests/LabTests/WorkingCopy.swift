@@ -138,6 +138,11 @@ final class WorkingCopy {
     (1...size.servers).map { "master-\($0)" } + (1...size.agents).map { "worker-\($0)" }
   }
 
+  /// Runs a shell command as root on every host, and returns each host's output.
+  func onEach(_ command: String) throws -> [String: String] {
+    try Dictionary(uniqueKeysWithValues: hosts.map { ($0, try lab.inside($0, command).output) })
+  }
+
   /// Where tests ask: most of them do something to the first server.
   var witness: String { size.servers > 1 ? "master-2" : "master-1" }
 
