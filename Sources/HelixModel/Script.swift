@@ -51,10 +51,10 @@ package struct ScriptLibrary: Sendable, CustomStringConvertible {
 
   package init(
     _ name: String, _ source: [UInt8], _ inputs: [String: any ScriptInput] = [:],
-    using libraries: [ScriptLibrary] = []
+    arguments: [String] = [], using libraries: [ScriptLibrary] = []
   ) {
     self.name = name
-    description = renderScript(source, inputs, using: libraries)
+    description = renderScript(source, inputs, arguments: arguments, using: libraries)
   }
 }
 

@@ -22,6 +22,8 @@ package struct ResourceChange: Sendable {
   package var rollout: RolloutPosition?
   /// The steps to use instead if its host is the canary of the rollout.
   package var canarySteps: [Step]?
+  /// The fields to show in addition if its host is the canary.
+  package var canaryFields: [FieldChange] = []
   /// The role of the change as a hook; nil for other changes.
   package var hook: Hook?
   /// Whether dependents run without waiting for its steps, except those that ask for it.

@@ -47,7 +47,10 @@ extension [ResourceComparison] {
           change.confirmationReason
           ?? group.confirmationReason(before: host, concurrency: position.concurrency)
       }
-      if group.canary == host, let steps = change.canarySteps { change.steps = steps }
+      if group.canary == host, let steps = change.canarySteps {
+        change.steps = steps
+        change.fields += change.canaryFields
+      }
       return comparison.with(change)
     }
   }

@@ -34,7 +34,7 @@ struct ClusterChecks {
     let agents = checkingHosts ? select("agents") : nil
     if let servers { checkServers(servers, agents: agents ?? []) }
     if let conflict = RolloutDocument.nameConflict(top) { problems.append(conflict) }
-    if checkingHosts { problems += RolloutDocument.hookProblems(top, in: inventory) }
+    if checkingHosts { problems += RolloutDocument.problems(top, in: inventory) }
     let nodes = (servers ?? []) + (agents ?? [])
     problems += NodeNameChecks.problems(of: nodes.uniqued().compactMap { hosts[$0] }, hostConfigs)
     checkEndpoint(servers: servers ?? [], agents: agents ?? [])

@@ -23,8 +23,8 @@ enum ClusterDocument {
     .optional("os-update", OSUpdateDocument.schema, "Settings for OS package updates and reboots."),
     .optional(
       "rollout", RolloutDocument.schema,
-      "Settings for rolling a change out to the nodes: the canary period and the"
-        + " hooks."),
+      "Settings for rolling a change out to the nodes: the canary period, the"
+        + " checks and the hooks."),
     .deprecated(
       "turns", RolloutDocument.deprecatedSchema,
       "The old name of `rollout`. It has the hooks next to `watch` instead of under"

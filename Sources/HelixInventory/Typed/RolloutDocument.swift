@@ -6,6 +6,11 @@ enum RolloutDocument {
   static let schema = Schema.fields([
     watch,
     .optional(
+      "checks", commands([hosts], example: "curl -fsS http://localhost/", timeout: checkTimeout),
+      "Shell commands that run as root on the canary, before its change and during `watch`."
+        + " If one passed before and then fails three times in a row, the canary fails its"
+        + " health check. `$HELIX_NODE` is the name of the node."),
+    .optional(
       "hooks", .fields(hooks),
       "Shell commands that run before and after nodes are restarted, drained,"
         + " upgraded over SSH or rebooted. Each hook is one command or a list of commands,"
@@ -14,6 +19,9 @@ enum RolloutDocument {
 
   /// The schema of `turns:`, which has the hooks next to `watch`.
   static let deprecatedSchema = Schema.fields([watch] + hooks)
+
+  /// The default timeout of a check, in seconds.
+  private static let checkTimeout = 10
 
   private static let watch = Schema.Field.optional(
     "watch", .duration,
@@ -44,23 +52,28 @@ enum RolloutDocument {
       "Where the command runs: `here` is the machine that runs helix-infra, and"
         + " `node` is the node being changed, as root.",
       default: .text(HookCommand("").place.rawValue)),
-    .optional(
-      "hosts", .either(.list(of: .text(example: "worker")), .text(example: "worker")),
-      "A host pattern that selects the nodes for which the command runs. Defaults to"
-        + " all nodes."),
+    hosts,
   ]
 
-  private static func commands(_ more: [Schema.Field]) -> Schema {
+  private static let hosts = Schema.Field.optional(
+    "hosts", .either(.list(of: .text(example: "worker")), .text(example: "worker")),
+    "A host pattern that selects the nodes for which the command runs. Defaults to"
+      + " all nodes.")
+
+  private static func commands(
+    _ more: [Schema.Field], example: String = "./drain-storage",
+    timeout: Int = HookCommand("").timeout
+  ) -> Schema {
     let command = Schema.either(
-      .text(example: "./drain-storage"),
+      .text(example: example),
       .fields(
         [
           .required(
-            "run", .text(example: "./drain-storage"),
+            "run", .text(example: example),
             "The shell command to run. It is interpreted by `sh`."),
           .optional(
             "timeout", .duration, "How long the command may run before it is treated as failed.",
-            default: .duration(seconds: HookCommand("").timeout)),
+            default: .duration(seconds: timeout)),
         ] + more))
     return .either(.list(of: command), command)
   }
@@ -69,6 +82,12 @@ enum RolloutDocument {
   static func spec(_ top: Fields, in hosts: Inventory) -> RolloutSpec {
     var spec = RolloutSpec()
     spec.watch = (top.fields("rollout") ?? top.fields("turns"))?.seconds("watch") ?? spec.watch
+    if let rollout = top.fields("rollout") {
+      var defaults = HookCommand("")
+      defaults.place = .node
+      defaults.timeout = checkTimeout
+      spec.checks = commands(rollout, "checks", in: hosts, defaults: defaults)
+    }
     guard let part = hookSections(top).first else { return spec }
     spec.before = commands(part, "before", in: hosts)
     spec.after = commands(part, "after", in: hosts)
@@ -83,20 +102,25 @@ enum RolloutDocument {
   }
 
   private static func commands(
-    _ part: Fields, _ key: String, in hosts: Inventory
+    _ part: Fields, _ key: String, in hosts: Inventory, defaults: HookCommand = HookCommand("")
   ) -> [HookCommand] {
     nodes(part, key).compactMap { node in
-      guard let fields = Fields(node) else { return node.scalarText.map(HookCommand.init) }
-      guard let script = fields.text("run") else { return nil }
-      var command = HookCommand(script.value)
+      guard let script = script(of: node) else { return nil }
+      var command = defaults
+      command.script = script
+      guard let fields = Fields(node) else { return command }
       command.place = fields.text("on").flatMap { .init(rawValue: $0.value) } ?? command.place
       command.timeout = fields.seconds("timeout") ?? command.timeout
-      // Bad patterns were reported by `hookProblems`.
+      // Bad patterns were reported by `problems`.
       if let pattern = try? HostPattern(joining: fields.texts("hosts")) {
         command.hosts = (try? pattern.select(from: hosts)).map { Set($0) }
       }
       return command
     }
+  }
+
+  private static func script(of node: YAMLNode) -> String? {
+    Fields(node)?.text("run")?.value ?? node.scalarText
   }
 
   private static func nodes(_ part: Fields, _ key: String) -> [YAMLNode] {
@@ -115,38 +139,65 @@ enum RolloutDocument {
       at: old.keyLocation)
   }
 
-  /// Returns the errors in hooks that the schema cannot detect.
-  static func hookProblems(_ top: Fields, in hosts: Inventory) -> [Diagnostic] {
-    hookSections(top).flatMap { problems($0, in: hosts) }
+  /// Returns the errors in hooks and checks that the schema cannot detect.
+  static func problems(_ top: Fields, in hosts: Inventory) -> [Diagnostic] {
+    let hooks = hookSections(top).flatMap { part in
+      ["before", "after", "before-all", "after-all"].flatMap { nodes(part, $0) }
+    }
+    return problems(hooks, of: "hook", in: hosts)
+      + (top.fields("rollout").map { checkProblems($0, in: hosts) } ?? [])
   }
 
-  private static func problems(_ part: Fields, in hosts: Inventory) -> [Diagnostic] {
-    patternProblems(part, in: hosts)
-      + ["before", "after", "before-all", "after-all"].flatMap { nodes(part, $0) }.filter {
-        $0.text?.hasPrefix("-") == true
-      }.map {
+  private static func checkProblems(_ rollout: Fields, in hosts: Inventory) -> [Diagnostic] {
+    let checks = nodes(rollout, "checks").filter { $0.value != .null }
+    var found = problems(checks, of: "check", in: hosts)
+    if !checks.isEmpty, rollout.seconds("watch") == 0, let watch = rollout.mapping["watch"] {
+      found.append(
         Diagnostic(
-          "invalid hook command \"\($0.text ?? "")\"",
+          "rollout.checks would never run, because rollout.watch is 0",
+          reason: "checks run while the canary is watched",
+          remedy: "set watch to a duration such as 30s, or remove checks", at: watch.location))
+    }
+    // timeout(1) treats 0 as no limit.
+    for fields in checks.compactMap({ Fields($0) }) where fields.seconds("timeout") == 0 {
+      guard let timeout = fields.mapping["timeout"] else { continue }
+      found.append(
+        Diagnostic(
+          "the timeout of a check cannot be 0",
+          reason: "a check that hangs would prevent the rollback",
+          remedy: "set a duration such as \(checkTimeout)s", at: timeout.location))
+    }
+    return found
+  }
+
+  /// Returns the errors of commands; `noun` is what messages call them.
+  private static func problems(
+    _ commands: [YAMLNode], of noun: String, in hosts: Inventory
+  ) -> [Diagnostic] {
+    commands.compactMap { patternProblem($0, of: noun, in: hosts) }
+      + commands.filter { $0.text?.hasPrefix("-") == true }.map {
+        Diagnostic(
+          "invalid \(noun) command \"\($0.text ?? "")\"",
           reason: "each list item is a separate command, not an argument",
           remedy: "write the command and its arguments as one string", at: $0.location)
       }
   }
 
-  /// Returns the errors for host patterns that are invalid or match no host; such a hook would never run.
-  private static func patternProblems(_ part: Fields, in hosts: Inventory) -> [Diagnostic] {
-    ["before", "after"].flatMap { nodes(part, $0) }.compactMap { node in
-      let patterns = Fields(node)?.texts("hosts") ?? []
-      do throws(Diagnostic) {
-        guard let pattern = try HostPattern(joining: patterns),
-          try pattern.select(from: hosts).isEmpty
-        else { return nil }
-        return Diagnostic(
-          "host pattern \"\(pattern.text.value)\" matches no hosts, so this hook would never run",
-          remedy: "correct the pattern, or remove \"hosts\" to run the hook for every node",
-          at: pattern.text.location)
-      } catch {
-        return error
-      }
+  /// Returns the error for a host pattern that is invalid or matches no host; its command would never run.
+  private static func patternProblem(
+    _ command: YAMLNode, of noun: String, in hosts: Inventory
+  ) -> Diagnostic? {
+    let patterns = Fields(command)?.texts("hosts") ?? []
+    do throws(Diagnostic) {
+      guard let pattern = try HostPattern(joining: patterns),
+        try pattern.select(from: hosts).isEmpty
+      else { return nil }
+      return Diagnostic(
+        "host pattern \"\(pattern.text.value)\" matches no hosts, so this \(noun) would never run",
+        remedy: "correct the pattern, or remove \"hosts\" to run the \(noun) for every node",
+        at: pattern.text.location)
+    } catch {
+      return error
     }
   }
 }

@@ -118,10 +118,12 @@ package struct KubeconfigSpec: Sendable {
   }
 }
 
-/// The `rollout:` section of cluster.yaml: the canary period and the hooks of a rollout.
+/// The `rollout:` section of cluster.yaml: the canary period, the checks and the hooks of a rollout.
 package struct RolloutSpec: Sendable {
   /// Seconds for which the canary must stay healthy before other nodes get the change.
   package var watch = 60
+  /// The commands that must keep succeeding on the canary during that time.
+  package var checks: [HookCommand] = []
   /// The hooks that run before a node is changed, and after it has recovered.
   package var before: [HookCommand] = []
   package var after: [HookCommand] = []
@@ -134,7 +136,7 @@ package struct RolloutSpec: Sendable {
   package var hasCommands: Bool { ![before, after, beforeAll, afterAll].allSatisfy(\.isEmpty) }
 }
 
-/// A user-defined command that runs as a hook.
+/// A user-defined command that runs as a hook or as a check.
 package struct HookCommand: Sendable, Hashable {
   package enum Place: String, Sendable, Hashable, CaseIterable {
     /// The machine that runs helix-infra.
@@ -145,7 +147,7 @@ package struct HookCommand: Sendable, Hashable {
   /// POSIX sh.
   package var script: String
   package var place = Place.here
-  /// The hosts that the hook applies to; nil for all.
+  /// The hosts that the command applies to; nil for all.
   package var hosts: Set<HostName>?
   /// Seconds.
   package var timeout = 300

@@ -1,0 +1,32 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The commands of `rollout.checks` that run on one node, using Scripts/rollout-checks.sh.
+struct RolloutChecks: Sendable {
+  private let nodeName: String
+  private let commands: [HookCommand]
+
+  /// Selects the checks of a node; only a canary has any.
+  init(on node: K3sNode, isCanary: Bool) {
+    nodeName = node.name
+    commands = isCanary ? node.cluster.rollout.checks.filter { $0.isFor(node.host) } : []
+  }
+
+  var isEmpty: Bool { commands.isEmpty }
+
+  /// Defines `helix_checks_before` and `helix_checks_poll`.
+  var library: ScriptLibrary {
+    ScriptLibrary(
+      "rollout-checks.sh", PackageResources.rollout_checks_sh, ["helix_checked_node": nodeName],
+      arguments: commands.flatMap { ["\($0.timeout)", $0.script] })
+  }
+
+  /// The most seconds that the baseline and the last poll add to a script.
+  ///
+  /// Each check runs up to four times, with 3 seconds to stop it each time and two pauses of 5 seconds.
+  var timeout: Int { commands.map { 4 * ($0.timeout + 3) + 10 }.reduce(0, +) }
+
+  /// The lines that show the checks in the plan.
+  var fields: [FieldChange] { commands.map { FieldChange("canary check", after: $0.script) } }
+}
