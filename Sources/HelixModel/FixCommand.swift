@@ -17,6 +17,7 @@ package enum FixCommand {
 
   /// Returns the command that runs kubectl on a server; the user's own kubectl may be missing or use another cluster.
   package static func kubectl(_ arguments: String, on server: HostName) -> String {
-    asRoot("k3s kubectl \(arguments)", on: server)
+    // The secure_path of sudo on RHEL lacks /usr/local/bin.
+    asRoot("/usr/local/bin/k3s kubectl \(arguments)", on: server)
   }
 }
