@@ -86,6 +86,31 @@ struct RolloutSectionTests {
     #expect(found == errors("turns: { \(hook) }").map(\.summary))
   }
 
+  @Test("checks are one command or a list, with a default timeout of 10 s")
+  func checks() throws {
+    let one = try #require(read("rollout: { checks: ./probe }").cluster?.rollout)
+    #expect(one.checks.map(\.script) == ["./probe"] && !one.hasCommands)
+    let list = try #require(
+      read("rollout: { checks: [a, { run: b }, { run: c, hosts: s1, timeout: 1m }] }")
+        .cluster?.rollout.checks)
+    #expect(list.map(\.script) == ["a", "b", "c"])
+    #expect(list.map(\.timeout) == [10, 10, 60])
+    #expect(list.map(\.hosts) == [nil, nil, [HostName("s1")]])
+  }
+
+  @Test(
+    "a check that could not work is an error at its position",
+    arguments: [
+      ("checks: [curl, -f]", "3:27"), ("checks: { run: a, hosts: 'all:!s1' }", "3:37"),
+      ("watch: 0s, checks: a", "3:19"), ("checks: { run: a, timeout: 0s }", "3:39"),
+      ("checks: { run: a, on: here }", "3:30"),
+    ])
+  func badChecks(section: String, position: String) {
+    let found = errors("rollout: { \(section) }")
+    #expect(found.count == 1)
+    #expect(found.plainText.hasPrefix("inventory/cluster.yaml:\(position): "), "\(found.plainText)")
+  }
+
   @Test("a hook directly under rollout is an error")
   func flatHook() {
     #expect(errors("rollout: { after: ./add }").count == 1)

@@ -144,30 +144,8 @@ enum RolloutDocument {
     let hooks = hookSections(top).flatMap { part in
       ["before", "after", "before-all", "after-all"].flatMap { nodes(part, $0) }
     }
-    return problems(hooks, of: "hook", in: hosts)
-      + (top.fields("rollout").map { checkProblems($0, in: hosts) } ?? [])
-  }
-
-  private static func checkProblems(_ rollout: Fields, in hosts: Inventory) -> [Diagnostic] {
-    let checks = nodes(rollout, "checks").filter { $0.value != .null }
-    var found = problems(checks, of: "check", in: hosts)
-    if !checks.isEmpty, rollout.seconds("watch") == 0, let watch = rollout.mapping["watch"] {
-      found.append(
-        Diagnostic(
-          "rollout.checks would never run, because rollout.watch is 0",
-          reason: "checks run while the canary is watched",
-          remedy: "set watch to a duration such as 30s, or remove checks", at: watch.location))
-    }
-    // timeout(1) treats 0 as no limit.
-    for fields in checks.compactMap({ Fields($0) }) where fields.seconds("timeout") == 0 {
-      guard let timeout = fields.mapping["timeout"] else { continue }
-      found.append(
-        Diagnostic(
-          "the timeout of a check cannot be 0",
-          reason: "a check that hangs would prevent the rollback",
-          remedy: "set a duration such as \(checkTimeout)s", at: timeout.location))
-    }
-    return found
+    let checks = top.fields("rollout").map { nodes($0, "checks") } ?? []
+    return problems(hooks, of: "hook", in: hosts) + problems(checks, of: "check", in: hosts)
   }
 
   /// Returns the errors of commands; `noun` is what messages call them.

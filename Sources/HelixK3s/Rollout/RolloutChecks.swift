@@ -4,14 +4,8 @@ import HelixSpec
 
 /// The commands of `rollout.checks` that run on one node, using Scripts/rollout-checks.sh.
 struct RolloutChecks: Sendable {
-  private let nodeName: String
-  private let commands: [HookCommand]
-
-  /// Selects the checks of a node; only a canary has any.
-  init(on node: K3sNode, isCanary: Bool) {
-    nodeName = node.name
-    commands = isCanary ? node.cluster.rollout.checks.filter { $0.isFor(node.host) } : []
-  }
+  let nodeName: String
+  let commands: [HookCommand]
 
   var isEmpty: Bool { commands.isEmpty }
 
@@ -28,5 +22,20 @@ struct RolloutChecks: Sendable {
   var timeout: Int { commands.map { 4 * ($0.timeout + 3) + 10 }.reduce(0, +) }
 
   /// The lines that show the checks in the plan.
-  var fields: [FieldChange] { commands.map { FieldChange("canary check", after: $0.script) } }
+  var fields: [FieldChange] {
+    commands.map { command in
+      let lines = command.script.split(whereSeparator: \.isNewline)
+      return lines.count > 1
+        ? FieldChange("canary check", diff: unifiedDiff(from: "", to: command.script))
+        : FieldChange("canary check", after: lines.joined())
+    }
+  }
+}
+
+extension RolloutChecks {
+  /// Selects the checks of a node; only a canary has any.
+  init(on node: K3sNode, isCanary: Bool) {
+    let commands = node.cluster.rollout.checks.filter { $0.isFor(node.host) }
+    self.init(nodeName: node.name, commands: isCanary ? commands : [])
+  }
 }
