@@ -65,7 +65,7 @@ extension [HookCommand] {
     var after = first
     return enumerated().map { number, command in
       let title = "run \(command.title) \(command.locationText(node))"
-      let id = StepID(address, "run-\(number + 1)")
+      let id = HookStep.command(number + 1, of: address)
       var lines = node.map { ["export HELIX_NODE=\(shellQuoted($0.name))"] } ?? []
       let step: Step
       if command.place == .node, let node {
@@ -116,8 +116,8 @@ extension K3sCluster {
 
 /// The hook before the first node of a run is changed.
 package struct BeforeAllHook: Resource {
-  package static let address = ResourceAddress(.cluster, kind: "before-all")
-  fileprivate static let mark = StepID(address, "mark")
+  package static let address = ResourceAddress(.cluster, kind: HookStep.Phase.beforeAll.rawValue)
+  fileprivate static let mark = HookStep.mark(of: address)
   let cluster: K3sCluster
 
   package var address: ResourceAddress { Self.address }
@@ -142,7 +142,7 @@ package struct BeforeAllHook: Resource {
 
 /// The hook after the last node of a run, successful or not, once all nodes are in service.
 package struct AfterAllHook: Resource {
-  package static let address = ResourceAddress(.cluster, kind: "after-all")
+  package static let address = ResourceAddress(.cluster, kind: HookStep.Phase.afterAll.rawValue)
   let cluster: K3sCluster
   /// The resources of the rollout in this play.
   let follows: [ResourceAddress]
@@ -159,7 +159,7 @@ package struct AfterAllHook: Resource {
       isPending || !commands.isEmpty || !cluster.rollout.beforeAll.isEmpty
     else { return .unchanged(reason: "no hooks to run") }
     let check = Step(
-      StepID(address, "back"),
+      HookStep.check(of: address),
       title: "check on \(server) that all changed nodes are back in service", on: server,
       after: isPending ? [] : [BeforeAllHook.mark], [.wait(Self.allNodesInService)])
     let steps = [check] + commands.steps(of: address, in: cluster, after: [check.id])

@@ -62,7 +62,7 @@ struct NodeHooks: Sendable {
 ///
 /// An interrupted run leaves the annotation, so the next run detects that the after hook is pending.
 package struct BeforeHook: K3sResource {
-  package static let kind = "before"
+  package static let kind = HookStep.Phase.before.rawValue
   let hooks: NodeHooks
 
   package var node: K3sNode { hooks.resource.node }
@@ -78,7 +78,7 @@ package struct BeforeHook: K3sResource {
   package var ownFacts: [FactQuery] { hooks.resource.ownFacts }
 
   static func mark(_ node: HostName, _ purpose: NodeHooks.Purpose) -> StepID {
-    StepID(NodeHooks.before(node, purpose), "mark")
+    HookStep.mark(of: NodeHooks.before(node, purpose))
   }
 
   package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -117,7 +117,7 @@ package struct BeforeHook: K3sResource {
 
 /// The hook after a node is healthy again, whether its change succeeded or was rolled back.
 package struct AfterHook: K3sResource {
-  package static let kind = "after"
+  package static let kind = HookStep.Phase.after.rawValue
   let hooks: NodeHooks
 
   package var node: K3sNode { hooks.resource.node }
@@ -138,7 +138,8 @@ package struct AfterHook: K3sResource {
     // If the before hook did not start, there is nothing to undo.
     let begin = isPending ? [] : [BeforeHook.mark(node.host, hooks.purpose)]
     let check = step(
-      "back", "check on \(server) that \(node.name) is back in service", on: server, after: begin,
+      HookStep.check(of: address).name, "check on \(server) that \(node.name) is back in service",
+      on: server, after: begin,
       [.wait(nodeInService)])
     let steps = [check] + commands.steps(of: address, on: node, in: node.cluster, after: [check.id])
     let done = step(

@@ -198,7 +198,7 @@ extension Executor {
       ends: walk.outcomes.map { step, outcome in
         RunSummary.End(step: step.id, title: step.title, host: step.host, outcome: outcome)
       },
-      seconds: seconds, leftOut: leftOut)
+      seconds: seconds, leftOut: leftOut, pendingHooks: HookStep.pending(in: walk.outcomes))
   }
 }
 

@@ -93,8 +93,9 @@ extension InstructionRunner {
     guard output.status == 0 else {
       throw failure(
         "step \"\(step.title)\" failed with exit status \(output.status)", output,
-        shownLines: output.output.withoutNotes + output.errors)
+        shownLines: output.output + output.errors)
     }
+    await reportHookOutput(output)
   }
 
   private func tell(_ notes: AsyncStream<String>) async throws {
@@ -219,15 +220,8 @@ extension InstructionRunner {
   }
 
   func evidence(status: Int?, _ lastLines: [String]) -> Diagnostic.Evidence {
-    Diagnostic.Evidence(command: instruction.summary, status: status, lastLines: lastLines)
-  }
-}
-
-extension String {
-  /// What was told already.
-  fileprivate var withoutNotes: String {
-    split(separator: "\n", omittingEmptySubsequences: false)
-      .filter { !$0.hasPrefix(Command.notePrefix) }.joined(separator: "\n")
+    Diagnostic.Evidence(
+      command: instruction.summary, status: status, lastLines: lastLines.filter { !$0.isNote })
   }
 }
 

@@ -15,6 +15,7 @@ extension InstructionRunner {
     var scripts = LaunchScripts(launch, of: step.id, run: context.run)
     // The record of the launch that is running on the host.
     var awaited = scripts
+    var reported = ReportedOutput()
     do {
       var state = try await begin(scripts)
       await report(state)
@@ -27,7 +28,7 @@ extension InstructionRunner {
           state = try await begin(scripts)
           await report(state)
         } else {
-          guard let next = try await follow(state, scripts) else { return }
+          guard let next = try await follow(state, scripts, &reported) else { return }
           state = next
         }
       }
@@ -46,7 +47,8 @@ extension InstructionRunner {
   ///
   /// A rollback is the exception: the plan predates it, so it cannot have approved another attempt.
   private func awaitEarlierLaunch(_ earlier: LaunchScripts) async throws {
-    let state = try await watch(earlier)
+    var reported = ReportedOutput()
+    let state = try await watch(earlier, &reported)
     let rolledBack = BackgroundScript.rolledBackStatus
     if state.status == rolledBack, earlier.launch.failures?[rolledBack] != nil {
       throw launchFailure(state, earlier)
@@ -116,12 +118,14 @@ extension InstructionRunner {
   ///
   /// - Returns: The next state, or nil if the step has succeeded.
   private func follow(
-    _ state: LaunchState, _ scripts: LaunchScripts
+    _ state: LaunchState, _ scripts: LaunchScripts, _ reported: inout ReportedOutput
   ) async throws -> LaunchState? {
+    if state.phase == .finished { await reportOutput(of: state, after: &reported) }
     switch state.phase {
-    case .begun, .starting, .running: return try await watch(scripts)
+    case .begun, .starting, .running: return try await watch(scripts, &reported)
     case .rebooted:
       await note("the host rebooted during the step; restarting the step")
+      reported = ReportedOutput()
       return try await begin(scripts)
     case .finished where state.status == 0:
       try await acknowledge(scripts)
@@ -130,9 +134,10 @@ extension InstructionRunner {
     }
   }
 
-  /// Polls until the step stops running, and reports its last line of output whenever that changes.
-  private func watch(_ scripts: LaunchScripts) async throws -> LaunchState {
-    var reported = ""
+  /// Polls until the step stops running, and reports its output in the meantime.
+  private func watch(
+    _ scripts: LaunchScripts, _ reported: inout ReportedOutput
+  ) async throws -> LaunchState {
     var polls = 0
     while remaining > .zero {
       let wait = Self.waits[min(polls, Self.waits.count - 1)]
@@ -145,10 +150,7 @@ extension InstructionRunner {
       }
       guard state.phase == .running || state.phase == .starting else { return state }
       polls += 1
-      if let line = state.lines.last, line != reported {
-        reported = line
-        await note(await redactor().redacted(lines: state.lines).lastLines.last ?? "")
-      }
+      await reportOutput(of: state, after: &reported)
     }
     throw Diagnostic(
       "timed out after \(step.timeout) s waiting for \"\(scripts.launch.title)\" to finish",

@@ -60,6 +60,8 @@ package struct RunSummary: Hashable, Sendable {
   package let seconds: Double
   /// What the plan has left for a later run.
   package var leftOut: [LeftOut] = []
+  /// The after and after-all hooks that the next run has to complete.
+  var pendingHooks: [HookStep] = []
 }
 
 extension RunSummary {

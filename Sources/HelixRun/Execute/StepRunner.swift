@@ -135,7 +135,7 @@ extension StepRunner {
       remedy: "check the host's load and logs, then run apply again")
   }
 
-  /// Asked for only when something failed: most runs never need the values for this.
+  /// Called only when there is output to show, so most steps never read the secrets for it.
   private func redactor() async -> Redactor {
     let found = await learned.values
     let texts = confidential + found.keys.map { "\(learned: $0)" }

@@ -1,0 +1,28 @@
+import HelixModel
+import HelixPlan
+
+extension HookStep {
+  /// Returns the after and after-all hooks that are due and have not completed, in the order of the plan.
+  static func pending(in outcomes: [(step: Step, outcome: StepOutcome)]) -> [HookStep] {
+    let done = Set(outcomes.filter { $0.outcome == .done }.map(\.step.id))
+    // A hook is not due if its before hook never started: there is nothing to undo.
+    let notDue = Set(
+      outcomes.map(\.step).filter { step in
+        step.id == check(of: step.id.address)
+          && step.after.contains { $0 == mark(of: $0.address) && !done.contains($0) }
+      }.map(\.id.address))
+    var seen: Set<HookStep> = []
+    return outcomes.map(\.step.id).filter { !done.contains($0) && !notDue.contains($0.address) }
+      .compactMap { HookStep($0) }
+      .filter { [.after, .afterAll].contains($0.phase) && seen.insert($0).inserted }
+  }
+}
+
+extension RunSummary {
+  /// The sentences for the last line of a run that leaves hooks pending; nil if there are none.
+  package var pendingHooksMessage: String? {
+    guard !pendingHooks.isEmpty else { return nil }
+    return "Hooks NOT completed: \(pendingHooks.map(\.description).joined(separator: ", "))."
+      + " The next apply runs them once the nodes are back in service."
+  }
+}

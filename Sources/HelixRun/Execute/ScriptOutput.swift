@@ -1,0 +1,53 @@
+import HelixModel
+import HelixPlan
+
+/// The output of a background script that has been reported; every poll returns its last lines again.
+struct ReportedOutput {
+  private var lines: [String] = []
+
+  /// Returns the lines of a poll that the previous poll did not have.
+  mutating func newLines(in polled: [String]) -> [String] {
+    defer { lines = polled }
+    let overlap = (0...min(lines.count, polled.count)).last {
+      lines.suffix($0).elementsEqual(polled.prefix($0))
+    }
+    return Array(polled.dropFirst(overlap ?? 0))
+  }
+}
+
+extension InstructionRunner {
+  /// Reports the last lines that a hook printed; the output of other scripts is not shown.
+  func reportHookOutput(_ output: CommandOutput) async {
+    guard let hook = HookStep(step.id) else { return }
+    let lines = [output.output, output.errors].flatMap { plainLines($0) }.filter { !$0.isNote }
+    guard !lines.isEmpty else { return }
+    await report(await redactor().redacted(lines: lines).lastLines, of: hook)
+  }
+
+  /// Reports what a background script has printed since the last poll.
+  ///
+  /// That is every line of a hook. For other scripts it is their notes, and their last line while they run.
+  func reportOutput(of state: LaunchState, after reported: inout ReportedOutput) async {
+    let count = reported.newLines(in: state.lines).count
+    guard count > 0 else { return }
+    let lines = Array(await redactor().redacted(lines: state.lines).lastLines.suffix(count))
+    if let hook = HookStep(step.id) {
+      // The error quotes the output of a failed hook.
+      if state.status ?? 0 == 0 { await report(lines, of: hook) }
+      return
+    }
+    for line in lines where line.isNote {
+      await note(String(line.dropFirst(Command.notePrefix.count)))
+    }
+    if state.phase == .running, let last = lines.last, !last.isNote { await note(last) }
+  }
+
+  private func report(_ lines: [String], of hook: HookStep) async {
+    for line in lines where !line.isEmpty { await note("\(hook.phase.rawValue) hook: \(line)") }
+  }
+}
+
+extension String {
+  /// Whether a line of output is a note, which is reported when it is printed.
+  var isNote: Bool { hasPrefix(Command.notePrefix) }
+}
