@@ -104,7 +104,8 @@ let package = Package(
     module(
       "HelixStatus",
       [
-        "HelixHost", "HelixK3s", "HelixManifests", "HelixModel", "HelixPlan", "HelixSpec",
+        "HelixHost", "HelixK3s", "HelixKubernetes", "HelixManifests", "HelixModel", "HelixPlan",
+        "HelixSpec",
         "HelixUpgradeController",
       ], hasScripts: true),
     module(

@@ -180,6 +180,7 @@ extension HealthChecks {
 
   private var endpoint: Diagnostic? {
     guard let endpoint = report.endpoint, endpoint.answers == false else { return nil }
+    if reading.clusterState?.endpointServes == true { return endpointWithoutAPI(endpoint.address) }
     return Diagnostic(
       "the cluster endpoint \(endpoint.address) is unreachable",
       reason:

@@ -58,7 +58,13 @@ extension StatusFacts {
     guard case .running = clusterState.status else {
       return StatusReport.Endpoint(address: address, answers: nil)
     }
-    return StatusReport.Endpoint(address: address, answers: clusterState.endpointServes)
+    guard clusterState.endpointServes else {
+      return StatusReport.Endpoint(address: address, answers: false)
+    }
+    // One server is enough, because some load balancers do not route a client to itself.
+    let requests = hosts.values.compactMap(\.endpoint).filter { $0 != .notSent }
+    return StatusReport.Endpoint(
+      address: address, answers: requests.isEmpty ? nil : requests.contains(.served))
   }
 
   private var plans: [UpgradePlanState] {

@@ -16,6 +16,7 @@ struct StatusFacts: Sendable {
     var lock: ServerLock?
     var copiedSnapshot: CopiedSnapshot?
     var siteCheck: InstalledSiteCheck?
+    var endpoint: EndpointRequest?
   }
 
   let query: StatusQuery
@@ -84,7 +85,8 @@ struct StatusFacts: Sendable {
       clusterMessages: takeIfAsked(ClusterMessages.fact),
       lock: isServer ? take(LockQuery.fact) : nil,
       copiedSnapshot: takeIfAsked(CopiedSnapshot.fact),
-      siteCheck: isServer && query.readsActiveSite ? take(InstalledSiteCheck.fact) : nil)
+      siteCheck: isServer && query.readsActiveSite ? take(InstalledSiteCheck.fact) : nil,
+      endpoint: EndpointRequest.fact(of: cluster, on: member.host).flatMap { takeIfAsked($0) })
   }
 
   /// The time of the newest snapshot in S3 that any server knows of.
@@ -164,6 +166,10 @@ package struct StatusQuery: Sendable {
       requiredFacts[agent.host] = Self.ofEveryHost
     }
     for server in cluster.servers { requiredFacts[server.host] = Self.ofEveryHost + ofServers }
+    for server in cluster.servers {
+      guard let fact = EndpointRequest.fact(of: cluster, on: server.host) else { continue }
+      requiredFacts[server.host]?.append(fact.request)
+    }
     for query in cluster.facts.directories { requiredFacts[query.host]?.append(query.request) }
     return requiredFacts
   }

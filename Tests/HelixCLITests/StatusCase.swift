@@ -15,6 +15,7 @@ import Testing
 ///     agent worker-1 silent
 ///     endpoint 192.0.2.10
 ///     endpoint-down
+///     endpoint-without-etcd
 ///     disconnects master-1
 ///     limit worker-1 worker-2
 ///     node worker-2 not-ready KubeletNotReady container runtime network not ready
@@ -44,6 +45,8 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
   private(set) var hosts: [CaseHost] = []
   private var endpoint: String?
   private var endpointIsDown = false
+  /// Whether the endpoint leads to a server that serves its CA, but no API request.
+  private var endpointLacksEtcd = false
   /// The server that becomes unreachable when it is asked for the nodes.
   private var disconnects: HostName?
   private var limit: [HostName]?
@@ -88,6 +91,7 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
           address: "192.0.2.\((word == "server" ? 10 : 20) + number)"))
     case "endpoint": endpoint = rest[0]
     case "endpoint-down": endpointIsDown = true
+    case "endpoint-without-etcd": endpointLacksEtcd = true
     case "disconnects": disconnects = HostName(rest[0])
     case "limit": limit = rest.map { HostName($0) }
     case "node": nodes[rest[0]] = Array(rest.dropFirst())
@@ -179,6 +183,10 @@ extension StatusCase {
 
   private func answer(_ fact: FactID, of host: CaseHost) throws -> FactAnswer {
     if fact == "k3s-machine" { return FactAnswer(status: 0, output: "machine x86_64\n") }
+    if fact == "k3s-endpoint-request" {
+      let result = endpointIsDown || endpointLacksEtcd ? "failed\n" : "served\n"
+      return FactAnswer(status: 0, output: host.profile == "server" ? result : "")
+    }
     if fact == "k3s-copied-snapshot" {
       if snapshot?[0] == "unread" { return FactAnswer(status: 0, output: "unread\n") }
       let failed = snapshot?.dropFirst(2).first.map { "failed \($0) Access Denied.\n" } ?? ""

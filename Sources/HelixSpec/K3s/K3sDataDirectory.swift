@@ -36,7 +36,8 @@ package struct K3sDataDirectory: Sendable, Hashable {
   package var serverToken: String { "\(server)/token" }
   /// A link to the server's token, unless agents have their own (k3s pkg/server/server.go, `printTokens`).
   package var agentToken: String { "\(server)/agent-token" }
-  package var serverCA: String { "\(server)/tls/server-ca.crt" }
+  package var tls: String { "\(server)/tls" }
+  package var serverCA: String { "\(tls)/server-ca.crt" }
   /// The keys with which a server encrypts Secrets.
   package var secretsKey: String { "\(server)/cred/encryption-config.json" }
   package var secretsState: String { "\(server)/cred/encryption-state.json" }

@@ -1,0 +1,29 @@
+import HelixK3s
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+
+/// The result of an authenticated read that a server sends through the cluster's endpoint.
+enum EndpointRequest: Sendable, Hashable {
+  case served, failed
+  /// The server has no admin certificate.
+  case notSent
+
+  /// Returns nil if the cluster has no endpoint.
+  static func fact(of cluster: K3sCluster, on server: HostName) -> Fact<EndpointRequest>? {
+    cluster.endpointURL.map { fact(url: $0, tls: cluster.dataDirectory(of: server, .server).tls) }
+  }
+
+  static func fact(url: String, tls: String) -> Fact<EndpointRequest> {
+    Fact<EndpointRequest>(
+      "k3s-endpoint-request",
+      command: renderScript(
+        PackageResources.endpoint_request_sh, ["helix_url": url, "helix_tls": tls],
+        using: [.kubectl]),
+      parse: { (answer) throws(Diagnostic) in
+        let lines = FactLines(answer.output)
+        return lines.has("served") ? .served : lines.has("failed") ? .failed : .notSent
+      },
+      summary: { "\($0)" })
+  }
+}
