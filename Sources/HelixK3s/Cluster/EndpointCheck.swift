@@ -24,7 +24,8 @@ package struct EndpointCheck: Sendable {
 
   /// Returns a warning if the cluster responds at a server's address but not at the endpoint.
   package func warning(_ observation: Observation) -> Diagnostic? {
-    guard let target = cluster.endpoint.map(cluster.authority) else { return nil }
+    guard let target = cluster.endpoint.map(cluster.authority), let server = cluster.servers.first
+    else { return nil }
     let probes = cluster.servers.compactMap {
       observation.value(of: cluster.facts.served, on: $0.host)
     }
@@ -36,7 +37,8 @@ package struct EndpointCheck: Sendable {
       "nothing answers on the endpoint https://\(target)",
       reason: "the servers respond at their own addresses, but the kubeconfig uses the endpoint",
       remedy: cluster.holdsEndpoint
-        ? "check keepalived on the servers: journalctl -u keepalived"
+        ? "read the log of keepalived on each server, for example: "
+          + FixCommand.asRoot("journalctl -u keepalived -n 50 --no-pager", on: server.host)
         : "check the load balancer, DNS name or kube-vip that provides it; to let the servers hold"
           + " a virtual IP instead, set endpoint: { address: \(address) }",
       at: endpoint.location, severity: .warning)

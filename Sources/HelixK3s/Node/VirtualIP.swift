@@ -4,8 +4,8 @@ import HelixPlan
 
 /// The virtual IP of the API, which the distribution's keepalived assigns to one server at a time.
 ///
-/// A server releases it when its API does not respond, regardless of etcd's quorum, and the address does
-/// not fail back (keepalived.conf(5): `track_script` of weight 0, `nopreempt`).
+/// A server releases it while Scripts/vip-check.sh fails, and the address does not fail back (keepalived.conf(5):
+/// `track_script` of weight 0, `nopreempt`).
 struct VirtualIP: Resource {
   static let kind = "k3s-address"
   let cluster: K3sCluster
@@ -14,13 +14,13 @@ struct VirtualIP: Resource {
   let location: SourceLocation
 
   private static let directory = "/etc/keepalived"
-  private static let config = "\(directory)/keepalived.conf"
+  static let config = "\(directory)/keepalived.conf"
   private static let check = "\(directory)/k3s-api"
   private static let mark = "# Written by helix-infra"
 
   var address: ResourceAddress { Self.address(on: member.host) }
 
-  private static func address(on host: HostName) -> ResourceAddress {
+  static func address(on host: HostName) -> ResourceAddress {
     ResourceAddress(host: host, kind: kind)
   }
 
@@ -43,29 +43,32 @@ struct VirtualIP: Resource {
         reason: "a server is unreachable, so the keepalived peer list is not updated")
     }
     let text = text(own, holders)
-    guard own.config != text || !Self.hasWorkingCheck(own) || !own.isActive else {
+    let check = checkText(holders)
+    guard own.config != text || own.check != check || !own.isActive else {
       let two = holders.filter(\.value.holds).keys.sorted()
       return .unchanged(
         reason: own.holds ? "holds virtual IP \(value)" : "on standby for virtual IP \(value)",
         warning: two.count > 1 ? heldTwice(two) : nil)
     }
     if own.isUninstallable { return .refused(withoutPackageManager) }
+    let files = [(Self.config, own.config, text), (Self.check, own.check, check)]
     var change = ResourceChange(
       own.isActive ? .update : .create,
-      fields: own.config == text
-        ? [] : [FieldChange(Self.config, diff: unifiedDiff(from: own.config, to: text))],
-      reason: own.isActive ? "keepalived configuration differs" : "keepalived is not running",
-      steps: [step(text)])
-    if own.isActive, own.config == text {
-      change.fields = [
-        FieldChange(Self.check, diff: unifiedDiff(from: own.check, to: Self.checkText))
-      ]
-    }
+      fields: files.filter { $0.1 != $0.2 }.map {
+        FieldChange($0.0, diff: unifiedDiff(from: $0.1, to: $0.2))
+      },
+      reason: reason(own), steps: [step(config: text, check: check)])
     // Active peers must list a new server before it sends VRRP advertisements.
     change.dependencies = Dependency.on(
       own.isActive ? [] : holders.filter(\.value.isActive).keys.sorted().map(Self.address),
       .succeededIfChanged)
     return .change(change)
+  }
+
+  private func reason(_ own: VirtualIPState) -> String {
+    guard own.isActive else { return "keepalived is not running" }
+    return own.hasEarlierCheck
+      ? "this version of helix-infra has a new health check" : "keepalived configuration differs"
   }
 
   private func obstacle(_ own: VirtualIPState, _ holders: [HostName: VirtualIPState]) -> Diagnostic?
@@ -90,7 +93,8 @@ struct VirtualIP: Resource {
       return refusal(
         "virtual IP \(value) is already assigned to \(other.key)",
         "kube-vip or another program on that host manages the address",
-        "remove the address from that host first; to find it, run: ip address show to \(value)")
+        "remove the address from that host first; to find its interface, run: "
+          + FixCommand.asRoot("ip address show to \(value)", on: other.key))
     }
     // An unreachable server may be the one that has the address.
     guard own.isAnswered, !holders.values.contains(where: \.holds),
@@ -131,9 +135,18 @@ extension VirtualIP {
     "\(cluster.name) \(value)".utf8.reduce(7) { ($0 * 31 + Int($1)) % 255 } + 1
   }
 
+  /// Returns the addresses of the other servers in the network of the virtual IP.
+  private func peers(_ holders: [HostName: VirtualIPState]) -> [String] {
+    cluster.servers.filter { $0.host != member.host }.map { holders[$0.host]?.source ?? $0.address }
+  }
+
+  /// Returns keepalived.conf.
+  ///
+  /// The check takes up to five seconds, and keepalived counts a timeout as a failure. It skips the intervals during
+  /// which the check still runs, and keeps the check's state over a reload if its path is the same (keepalived
+  /// vrrp_scheduler.c, `vrrp_script_thread`; vrrp.c, `clear_diff_script`).
   private func text(_ own: VirtualIPState, _ holders: [HostName: VirtualIPState]) -> String {
-    let others = cluster.servers.filter { $0.host != member.host }
-    let peers = others.map { "    \(holders[$0.host]?.source ?? $0.address)\n" }.joined()
+    let peers = peers(holders).map { "    \($0)\n" }.joined()
     let rank = cluster.servers.firstIndex(of: member) ?? 0
     return """
       \(Self.mark): the servers of \(cluster.name) hold \(value) together.
@@ -144,7 +157,7 @@ extension VirtualIP {
       vrrp_script k3s {
         script "\(Self.check)"
         interval 1
-        timeout 2
+        timeout 10
         fall 2
         rise 2
       }
@@ -169,28 +182,29 @@ extension VirtualIP {
       """
   }
 
-  /// Earlier versions wrote the check without `--noproxy`; it is replaced only where curl would use a proxy.
-  private static func hasWorkingCheck(_ state: VirtualIPState) -> Bool {
-    state.check == checkText
-      || !state.hasProxy && state.check == checkText.replacing(" --noproxy '*'", with: "")
+  private func checkText(_ holders: [HostName: VirtualIPState]) -> String {
+    renderScript(
+      PackageResources.vip_check_sh,
+      ["port": cluster.apiPort, "tls": cluster.dataDirectory(of: member.host, .server).tls],
+      arguments: peers(holders).map(cluster.authority)) + "\n"
   }
 
-  /// The health check; any response passes, because the API still returns errors without etcd's quorum.
-  private static let checkText = """
-    #!/bin/sh
-    exec curl --noproxy '*' --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
-
+  /// The policy lets keepalived neither read k3s's keys nor connect to the API's port, except through a script of this
+  /// type (selinux-policy policy/modules/contrib/keepalived.te).
+  private static let labelCheck = """
+    if selinuxenabled 2>/dev/null; then chcon -t keepalived_unconfined_script_exec_t \(check) || true; fi
     """
 
-  private func step(_ text: String) -> Step {
+  private func step(config: String, check: String) -> Step {
     step(
       "keepalived", "set up keepalived for virtual IP \(value) on \(member.host)", on: member.host,
       [
         .run(
           titled: "install keepalived and curl if they are missing",
           renderScript(PackageResources.install_keepalived_sh, using: [.packageChange])),
-        .write(FileWrite(path: Self.check, content: TemplateText(Self.checkText), mode: "0755")),
-        .write(FileWrite(path: Self.config, content: TemplateText(text))),
+        .write(FileWrite(path: Self.check, content: TemplateText(check), mode: "0755")),
+        .run(titled: "label the health check for SELinux", Self.labelCheck),
+        .write(FileWrite(path: Self.config, content: TemplateText(config))),
         .run(script: "systemctl enable --quiet keepalived\nsystemctl reload-or-restart keepalived"),
       ], timeout: 600 + PackageManager.lockTimeout)
   }
@@ -212,8 +226,15 @@ struct VirtualIPState: Sendable, Hashable {
   var check = ""
   /// Whether keepalived or curl is missing, and no package manager can install it.
   var isUninstallable = false
-  /// Whether a curl that keepalived starts would reach 127.0.0.1 through a proxy.
-  var hasProxy = false
+
+  /// Whether the health check is that of an earlier version, which accepted any response.
+  var hasEarlierCheck: Bool {
+    check.replacing(" --noproxy '*'", with: "") == """
+      #!/bin/sh
+      exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
+
+      """
+  }
 
   static func fact(_ address: String) -> Fact<VirtualIPState> {
     Fact<VirtualIPState>(
@@ -230,8 +251,7 @@ struct VirtualIPState: Sendable, Hashable {
           source: lines["source"] ?? "", interface: lines["interface"] ?? "",
           isBehindRouter: lines.has("elsewhere"), holds: lines.has("holds"),
           isAnswered: lines.has("answered"), isActive: lines.has("active"),
-          config: text("config"), check: text("check"), isUninstallable: lines.has("uninstallable"),
-          hasProxy: lines.has("proxy"))
+          config: text("config"), check: text("check"), isUninstallable: lines.has("uninstallable"))
       },
       // The current holder is omitted, because it can change at any time and does not affect a plan.
       summary: {

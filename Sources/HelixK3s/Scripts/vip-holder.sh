@@ -9,7 +9,6 @@
 #   uninstallable     keepalived or curl is missing, and no package manager can install it
 #   config LINE       for each line of keepalived.conf
 #   check LINE        for each line of its health check
-#   proxy             a curl that keepalived starts would reach 127.0.0.1 through a proxy
 #   whole
 
 helix_address=${helix_address?}
@@ -19,7 +18,8 @@ helix_address=${helix_address?}
 if helix_row=$(ip -o address show to "$helix_address" | grep .); then
   echo holds
   helix_interface=$(printf '%s\n' "$helix_row" | awk 'NR == 1 { print $2 }')
-  helix_source=$(ip -o address show dev "$helix_interface" scope global |
+  case $helix_address in *:*) helix_family=-6 ;; *) helix_family=-4 ;; esac
+  helix_source=$(ip -o "$helix_family" address show dev "$helix_interface" scope global |
     awk -v own="$helix_address" '{ sub("/.*", "", $4) } $4 != own { print $4; exit }')
 else
   helix_row=$(ip -o route get "$helix_address" 2>/dev/null)
@@ -38,10 +38,4 @@ systemctl is-active --quiet keepalived && echo active
 sed 's/^/config /' /etc/keepalived/keepalived.conf 2>/dev/null
 echo
 sed 's/^/check /' /etc/keepalived/k3s-api 2>/dev/null
-helix_pid=$(systemctl show -p MainPID keepalived | cut -d= -f2)
-{ tr '\0' '\n' <"/proc/$helix_pid/environ"; cat /root/.curlrc /root/.config/curlrc; } 2>/dev/null |
-  awk '{ $0 = tolower($0); sub(/^[ \t]*(--)?/, "") }
-    /^((https|all)_proxy=.|-x|(proxy|socks[45][a-z-]*)[ \t=:])/ { proxy = 1 }
-    /^no_?proxy[ \t=:]/ && /[ \t=:,"](127[.]0[.]0[.][01]|[*]"?$)/ { bypass = 1 }
-    END { if (proxy && !bypass) print "proxy" }'
 echo whole

@@ -50,51 +50,112 @@ struct VirtualIPTests {
     #expect(refusals.map(\.summary).contains(summary), "\(refusals)")
   }
 
+  /// The answers of servers that run keepalived with the planned files, after `edit` has changed them.
+  private func running(
+    edit: (_ config: inout String, _ check: inout String) -> Void = { _, _ in }
+  ) throws -> [HostName: String] {
+    let (configs, checks) = (try configurations(plan([:])), try files("k3s-api", plan([:])))
+    var answers: [HostName: String] = [:]
+    for (host, planned) in configs {
+      var (config, check) = (planned, checks[host] ?? "")
+      edit(&config, &check)
+      let lines =
+        config.split(separator: "\n").map { "config \($0)\n" }
+        + check.split(separator: "\n").map { "check \($0)\n" }
+      answers[host] = "\(Self.held)active\n" + lines.joined()
+    }
+    return answers
+  }
+
   @Test("a firewall between two holders is named")
   func twice() throws {
-    let answers = try configurations(plan([:])).mapValues { text in
-      let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
-      return "\(Self.held)active\n" + lines.map { "config \($0)\n" }.joined()
-    }
-    let check =
-      "check #!/bin/sh\ncheck exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version\n"
-    let plan = try plan(answers.mapValues { $0 + check })
+    let plan = try plan(running())
     #expect(
       plan.warnings.contains { $0.reason?.contains("dropping VRRP") == true }, "\(plan.warnings)")
   }
 
-  @Test("a released health check is replaced only behind a proxy", arguments: ["", "proxy\n"])
-  func releasedCheck(proxy: String) throws {
-    let check = """
-      check #!/bin/sh
-      check exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
+  @Test(
+    "a released health check is replaced by a reload, and k3s is not restarted",
+    arguments: ["", " --noproxy '*'"])
+  func releasedCheck(noProxy: String) throws {
+    let answers = try running { config, check in
+      config = config.replacing("timeout 10", with: "timeout 2")
+      check = """
+        #!/bin/sh
+        exec curl\(noProxy) --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
 
-      """
-    let answers = try configurations(plan([:])).mapValues { text in
-      let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
-      return "\(Self.held)active\n" + lines.map { "config \($0)\n" }.joined() + check + proxy
+        """
     }
-    let written = try plan(answers).graph.steps.flatMap(\.instructions).compactMap(\.content?.plain)
-    #expect(written.contains { $0.contains("curl --noproxy '*'") } == !proxy.isEmpty)
-    #expect(written.contains { $0.contains("vrrp_instance") } == !proxy.isEmpty)
+    let updated = try plan(answers, profile: "server")
+    let changes = updated.changes.filter { $0.address.kind == VirtualIP.kind }
+    #expect(changes.map(\.action) == [.update, .update, .update])
+    #expect(changes.allSatisfy { $0.reason.contains("new health check") && $0.fields.count == 2 })
+    let current = try plan(running(), profile: "server")
+    let added = Set(updated.graph.steps.map(\.id)).subtracting(current.graph.steps.map(\.id))
+    #expect(added.map(\.name) == ["keepalived", "keepalived", "keepalived"])
   }
 
   @Test(
-    "a proxy counts only if keepalived's environment does not exempt the loopback address",
-    arguments: [("localhost", true), ("localhost,127.0.0.1", false), ("*", false)])
-  func exemptedCheck(noProxy: String, hasProxy: Bool) throws {
+    "the check fails if k3s is down, or if the API stays unready while a peer's is ready",
+    arguments: [
+      ("200", "500", "500", true), ("500", "500", "200", false), ("503", "200", "down", false),
+      ("slow", "down", "200", false), ("down", "200", "200", false),
+      // No quorum, and credentials that work nowhere.
+      ("slow", "500", "down", true), ("401", "401", "401", true),
+      // A leader election ends between the requests.
+      ("slow 200", "200", "200", true),
+    ])
+  func check(own: String, second: String, third: String, passes: Bool) throws {
+    var answers: [HostName: String] = [:]
+    for number in 1...3 {
+      answers[HostName("master-\(number)")] = "source 192.0.2.\(number)\ninterface eth0\n"
+    }
+    let script = try #require(try files("k3s-api", plan(answers))["master-1"])
     let host = try ShellHost()
-    for name in ["ip", "timeout"] { try host.program(name, "true") }
-    // The process stands for keepalived.
+    try host.program("sleep", ":")
+    // curl(1): 7 is a refused connection, 22 an HTTP error with --fail, and 28 a timeout.
     try host.program(
-      "systemctl",
+      "curl",
       """
-      [ "$1" = show ] || exit 0
-      env -i https_proxy=http://proxy.example:3128 NO_PROXY='\(noProxy)' sleep 20 >/dev/null 2>&1 &
-      until grep -qx sleep /proc/$!/comm; do :; done
-      echo MainPID=$!
+      case "$*" in
+      *//127.0.0.1:6443/*) states='\(own)' ;;
+      *//192.0.2.2:6443/*) states=\(second) ;;
+      *//192.0.2.3:6443/*) states=\(third) ;;
+      *) exit 7 ;;
+      esac
+      state=${states%% *}
+      [ "$(grep -c '127.0.0.1:6443/readyz' "$ROOT/calls")" -lt 2 ] || state=${states##* }
+      [ "$state" != down ] || exit 7
+      case "$*" in *server/tls/client-admin.crt*client-admin.key*/readyz) ;; *) state=401 ;; esac
+      case "$state $*" in slow*) exit 28 ;; [45]*--fail*) exit 22 ;; esac
       """)
-    #expect(try host.ask(VirtualIPState.fact(Self.address)).hasProxy == hasProxy)
+    #expect((try host.run(.run(script: script)).status == 0) == passes)
+    #expect(try host.calls.allSatisfy { $0 == "1" || $0.contains("--noproxy *") })
+  }
+
+  @Test("the check uses a custom data directory and brackets IPv6 peers")
+  func checkInputs() throws {
+    var cluster = try K3sCaseCluster(
+      "server master-1 fresh\nserver master-2 fresh\nconfig data-dir /srv/k3s")
+    cluster.endpoint = "2001:db8::100"
+    cluster.holdsEndpoint = true
+    let k3s = try K3sCluster(
+      #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
+    let resource = VirtualIP(
+      cluster: k3s, member: k3s.servers[0], value: "2001:db8::100", location: cluster.here)
+    var observation = Observation()
+    for (index, query) in resource.requiredFacts.enumerated() {
+      let output = "source 2001:db8::\(index + 1)\ninterface eth0\nwhole\n"
+      observation.hosts[query.host] = .answered([
+        query.request.id: FactAnswer(status: 0, output: output)
+      ])
+    }
+    var facts = FactReader(observation: observation, fingerprints: PlainFingerprints())
+    guard case .change(let change) = try resource.compare(&facts) else {
+      throw Diagnostic("no change")
+    }
+    let diff = try #require(change.fields.last?.diff)
+    #expect(diff.contains("/srv/k3s/server/tls") && diff.contains("[2001:db8::2]:6443"), "\(diff)")
   }
 
   @Test("a server reports its own address and interface, whether or not it holds the virtual IP")
@@ -107,7 +168,7 @@ struct VirtualIPTests {
         """
         case "$*" in
         *'show to \(Self.address)') ! \(holds) || echo '2: eth0 inet \(Self.address)/32' ;;
-        *'show dev eth0'*) printf '2: eth0 inet %s/24\\n' \(Self.address) 192.0.2.1 ;;
+        *'-4 address show dev eth0'*) printf '2: eth0 inet %s/24\\n' \(Self.address) 192.0.2.1 ;;
         *route*) echo '\(Self.address) dev eth0 src 192.0.2.1 uid 0' ;;
         neighbour*) echo lladdr ;;
         esac
@@ -162,9 +223,13 @@ struct VirtualIPTests {
 
   /// What the plan writes for keepalived, by server.
   private func configurations(_ plan: Plan) throws -> [HostName: String] {
+    try files("keepalived.conf", plan)
+  }
+
+  private func files(_ name: String, _ plan: Plan) throws -> [HostName: String] {
     var texts: [HostName: String] = [:]
     for step in plan.graph.steps {
-      for case .write(let file) in step.instructions where file.path.hasSuffix("/keepalived.conf") {
+      for case .write(let file) in step.instructions where file.path.hasSuffix("/\(name)") {
         texts[try #require(step.host)] = file.content.plain
       }
     }
