@@ -82,7 +82,21 @@ extension K3sPhases {
       && !cluster.servers.contains { earlier.contains($0.host) }
   }
 
-  private var preflightChecks: [any Resource] { nodes.map { K3sPreflight(node: $0) } }
+  private var preflightChecks: [any Resource] {
+    nodes.map { node in
+      var preflight = K3sPreflight(node: node)
+      if node.host == nodes.last?.host { preflight.undeclaredVirtualIPs = undeclaredVirtualIPs }
+      return preflight
+    }
+  }
+
+  /// What remains of a virtual IP that is no longer declared; only a run on all nodes can tell whether it is in use.
+  private var undeclaredVirtualIPs: [UndeclaredVirtualIP] {
+    guard !cluster.holdsEndpoint, cluster.rotation == nil,
+      cluster.members.allSatisfy({ cluster.managed.contains($0.host) })
+    else { return [] }
+    return cluster.servers.map { UndeclaredVirtualIP(cluster: cluster, host: $0.host) }
+  }
 
   private var snapshotDirectories: [any Resource] {
     servers.compactMap { SnapshotDirectory(on: $0) }

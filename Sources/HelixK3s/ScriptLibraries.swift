@@ -29,6 +29,8 @@ extension ScriptLibrary {
   package static let k3sEnvironment = ScriptLibrary(
     "k3s-environment.sh", PackageResources.k3s_environment_sh)
 
+  static let removeKeepalived = ScriptLibrary(
+    "remove-keepalived.sh", PackageResources.remove_keepalived_sh)
   static let serviceFiles = ScriptLibrary("service-files.sh", PackageResources.service_files_sh)
   static let sqliteUpgrade = ScriptLibrary(
     "sqlite-upgrade.sh", PackageResources.sqlite_upgrade_sh, using: [.sqlite])

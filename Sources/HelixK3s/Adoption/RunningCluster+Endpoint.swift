@@ -22,7 +22,7 @@ extension RunningCluster {
   }
 
   /// Returns the host of a URL in lower case and without brackets, and its port.
-  private static func authority(of url: String) -> (host: String, port: String?) {
+  static func authority(of url: String) -> (host: String, port: String?) {
     let rest = url.firstRange(of: "://").map { url[$0.upperBound...] } ?? url[...]
     let authority = rest.prefix { $0 != "/" }.split(separator: "@").last ?? ""
     let end = authority.lastIndex(of: "]") ?? authority.startIndex

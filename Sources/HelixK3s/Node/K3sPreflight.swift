@@ -6,6 +6,8 @@ import HelixSpec
 package struct K3sPreflight: K3sResource {
   package static let kind = "k3s-host"
   package let node: K3sNode
+  /// The servers' keepalived configurations to look for; one node of a plan has them.
+  var undeclaredVirtualIPs: [UndeclaredVirtualIP] = []
 
   package init(node: K3sNode) {
     self.node = node
@@ -17,7 +19,7 @@ package struct K3sPreflight: K3sResource {
   package var ownFacts: [FactQuery] {
     [FactQuery(MachineFacts.fact, on: node.host), FactQuery(ClockReading.fact, on: node.host)]
       + (ports.map { [FactQuery($0, on: node.host)] } ?? []) + directoryQueries
-      + FirewallCheck.facts(of: node)
+      + FirewallCheck.facts(of: node) + (undeclaredVirtualIPs.first?.requiredFacts ?? [])
   }
 
   private var directoryQueries: [FactQuery] {
@@ -33,7 +35,10 @@ package struct K3sPreflight: K3sResource {
 
   /// Returns the node's further problems, and on the first server the undeclared nodes, which are the same for all.
   package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
-    let further: [any Resource] = Array(((try? results(&facts)) ?? []).dropFirst())
+    var further: [any Resource] = Array(((try? results(&facts)) ?? []).dropFirst())
+    for leftover in undeclaredVirtualIPs where leftover.exists(in: facts.observation) {
+      further.append(leftover)
+    }
     let cluster = node.cluster
     guard node.host == cluster.servers.first?.host else { return further }
     let undeclared = UndeclaredNodes(cluster: cluster)

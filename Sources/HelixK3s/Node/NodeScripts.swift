@@ -107,7 +107,8 @@ package enum NodeScripts {
         "default_service": role.service,
       ],
       using: [
-        .killK3s, .ownData, ScriptLibrary("k3s-uninstall.sh", Array(uninstall(role).utf8)),
+        .killK3s, .ownData, .removeKeepalived,
+        ScriptLibrary("k3s-uninstall.sh", Array(uninstall(role).utf8)),
         ScriptLibrary("k3s-uninstall-custom.sh", Array(uninstall(role, in: .onHost).utf8)),
       ])
     let stillMounted = Diagnostic(

@@ -10,6 +10,7 @@ default_service=${default_service?}
 
 . kill-k3s.sh
 . own-data.sh
+. remove-keepalived.sh
 
 # `mounts_below DIRECTORY…` prints the mount points that `rm -r` would enter. The stored scripts have a copy.
 #
@@ -78,7 +79,5 @@ rm -f "$state/place-request" "$state/place-check" /etc/systemd/system/k3s.servic
 rmdir "/etc/systemd/system/$service.service.d" 2>/dev/null || true
 
 # Otherwise the host would keep claiming the virtual IP; see `VirtualIP`.
-if grep -qs '^# Written by helix-infra' /etc/keepalived/keepalived.conf; then
-  systemctl disable --quiet --now keepalived || true
-  rm -f /etc/keepalived/keepalived.conf /etc/keepalived/k3s-api
-fi
+helix_remove_keepalived
+

@@ -1,0 +1,98 @@
+import HelixModel
+import HelixPlan
+import TestSupport
+import Testing
+
+@testable import HelixK3s
+
+@Suite("a virtual IP that cluster.yaml no longer declares")
+struct UndeclaredVirtualIPTests {
+  private static let address = "192.0.2.100"
+  private static let running = "address \(address)\nenabled\n"
+
+  /// The plan of two servers with keepalived and an agent; `lines` adds to the cluster, and `agent` has facts by ID.
+  private func plan(
+    _ lines: String = "", servers: String = Self.running, agent: [String: String] = [:]
+  ) throws -> Plan {
+    let cluster = try K3sCaseCluster(
+      "server master-1 server\nserver master-2 server\nagent worker-1 agent\n\(lines)")
+    let observation = try cluster.observation { host, fact in
+      if host == "worker-1" { return agent[fact.rawValue] }
+      return fact == "k3s-address-use" && host.rawValue.hasPrefix("master") ? servers : nil
+    }
+    return try FeatureTests.plan(cluster, observation)
+  }
+
+  private func removals(_ plan: Plan) -> [HostName?] {
+    plan.graph.steps.filter { $0.title.hasPrefix("remove the keepalived") }.map(\.host)
+  }
+
+  private func expectKept(_ plan: Plan, because reason: String) {
+    #expect(removals(plan).isEmpty)
+    let warnings = plan.warnings.filter { $0.summary.hasPrefix("keepalived still provides") }
+    #expect(warnings.map { $0.reason?.hasPrefix(reason) } == [true], "\(plan.warnings)")
+  }
+
+  @Test(
+    "is removed once nothing uses it",
+    arguments: [
+      ("", ""), ("endpoint 192.0.2.10", ""), ("endpoint k3s.example.org", "endpoint other\n"),
+    ])
+  func unused(line: String, answer: String) throws {
+    #expect(removals(try plan(line, servers: Self.running + answer)) == ["master-1", "master-2"])
+  }
+
+  @Test(
+    "is kept while the endpoint or an unknown node may use it",
+    arguments: [
+      ("endpoint \(address)", "", "the endpoint \(address) uses"),
+      ("endpoint k3s.example.org", "endpoint same\n", "the endpoint k3s.example.org uses"),
+      ("endpoint k3s.example.org", "", "the endpoint k3s.example.org does not resolve"),
+      ("agent worker-2 silent", "", "worker-2 is unreachable"),
+      ("node stray ready", "", "stray is not in the inventory"),
+    ])
+  func kept(line: String, answer: String, reason: String) throws {
+    expectKept(try plan(line, servers: Self.running + answer), because: reason)
+  }
+
+  @Test("is kept while an agent may use it", arguments: [address, "old.example.org"])
+  func agent(name: String) throws {
+    let config = "mode 600 root\n|server: https://\(name):6443\nend\n"
+    expectKept(try plan(agent: ["k3s-config": config]), because: "worker-1 is configured to join")
+    expectKept(
+      try plan(agent: ["k3s-address-use": "balancer https://\(name):6443\n"]),
+      because: "the agent on worker-1 falls back")
+  }
+
+  @Test("is kept by a run that does not include all nodes")
+  func limited() throws { #expect(removals(try plan("limit master-1 master-2")).isEmpty) }
+
+  @Test("is removed after a handover, when keepalived is disabled")
+  func handover() throws {
+    let planned = try plan("endpoint \(Self.address)", servers: "address \(Self.address)\n")
+    #expect(removals(planned) == ["master-1", "master-2"])
+  }
+
+  @Test("only a configuration of helix-infra is reported and removed", arguments: [true, false])
+  func onHost(isOurs: Bool) throws {
+    let host = try RelocatedHost()
+    let config =
+      (isOurs ? "# Written by helix-infra: …\n" : "")
+      + "vrrp_instance k3s {\n  virtual_ipaddress {\n    \(Self.address) dev eth0\n  }\n}\n"
+    try host.install(config, at: "/etc/keepalived/keepalived.conf")
+    try host.install(
+      "{\n  \"ServerURL\": \"https://\(Self.address):6443\",\n  \"ServerAddresses\": []\n}",
+      at: "/var/lib/rancher/k3s/agent/etc/k3s-agent-load-balancer.json")
+    try host.root.program("#!/bin/sh\necho '\(Self.address) STREAM'\n", "bin/getent")
+    let fact = VirtualIPUse.fact(endpoint: "k3s.example.org", .standard)
+    let output = try host.run(fact.request.command).output
+    #expect(
+      try fact.parse(FactAnswer(status: 0, output: output))
+        == VirtualIPUse(
+          address: isOurs ? Self.address : nil, isEnabled: isOurs, isEndpoint: isOurs ? true : nil,
+          balancerURL: "https://\(Self.address):6443"))
+    #expect(try host.run("\(ScriptLibrary.removeKeepalived)\nhelix_remove_keepalived").status == 0)
+    #expect(host.calls.contains("disable --quiet --now keepalived") == isOurs)
+    #expect(host.root.text(of: "etc/keepalived/keepalived.conf").isEmpty == isOurs)
+  }
+}

@@ -1,0 +1,182 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  @Suite("a virtual IP that follows a ready API", .long)
+  struct VirtualIPReadinessTests {
+    private static let address = "10.77.0.100"
+    private static let declaration = "endpoint: { address: \(address) } "
+    private static let servers = ["master-1", "master-2", "master-3"]
+    private let lab: Lab
+    private let workingCopy: WorkingCopy
+
+    init() throws {
+      lab = try Lab.take()
+      workingCopy = try WorkingCopy(lab)
+      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.editClusterFile {
+        $0 = $0.replacing("endpoint: 10.77.0.10 ", with: Self.declaration)
+      }
+      try workingCopy.formCluster()
+      for server in Self.servers { try succeed(server, "apt-get install -y nftables") }
+    }
+
+    @Test("moves only to a server that is ready, and is removed once it is unused")
+    func follows() throws {
+      try #require(try waited { try holders().count == 1 }, "\(logs())")
+      try workingCopy.expectNothingToDo()
+      try movesWithoutEtcd()
+      try staysDuringElections()
+      try staysWithoutQuorum()
+      try statusRequestsTheAPI()
+      try isRemoved()
+    }
+
+    private func movesWithoutEtcd() throws {
+      let first = try holder()
+      try withoutEtcd([first]) {
+        let start = ContinuousClock.now
+        let hasMoved = try waited { try holders().contains { $0 != first } }
+        print("the virtual IP moved \(ContinuousClock.now - start) after its holder lost etcd")
+        try #require(hasMoved, "\(logs())")
+      }
+      let second = try holder()
+      #expect(second != first, "it failed back: \(logs())")
+    }
+
+    private func staysDuringElections() throws {
+      let before = try holder()
+      let leader = try #require(Self.servers.first { $0 != before })
+      for server in [before, leader] { try lead(server) }
+      try withoutEtcd([leader]) {
+        let others = Self.servers.filter { $0 != leader }
+        try #require(try waited { try others.contains(where: leads) && others.allSatisfy(isReady) })
+      }
+      #expect(try holders() == [before], "\(logs())")
+    }
+
+    private func staysWithoutQuorum() throws {
+      try withoutEtcd(Self.servers) {
+        try #require(try waited { try !Self.servers.contains(where: isReady) })
+        // Two failed checks would have released the address by now.
+        Thread.sleep(forTimeInterval: 12)
+        #expect(try waited { try holders().count == 1 }, "\(logs())")
+      }
+    }
+
+    /// A check that always passes keeps the address on a server without etcd, as a load balancer might.
+    private func statusRequestsTheAPI() throws {
+      let server = try holder()
+      let healthy = try workingCopy.helix("status")
+      #expect(healthy.output.contains("\(Self.address) reachable"), "\(healthy.all)")
+      try lead(try #require(Self.servers.first { $0 != server }))
+      try succeed(server, "sed -i '1a exit 0' /etc/keepalived/k3s-api")
+      try withoutEtcd([server]) {
+        let status = try workingCopy.helix("status")
+        #expect(status.output.contains("\(Self.address) unreachable"), "\(status.all)")
+      }
+      try workingCopy.apply()
+      #expect(try holders() == [server], "the update of the check moved it: \(logs())")
+    }
+
+    private func isRemoved() throws {
+      try workingCopy.editClusterFile {
+        $0 = $0.replacing(Self.declaration, with: "endpoint: \(Self.address) ")
+      }
+      let kept = try workingCopy.helix("plan", "--detailed-exitcode")
+      #expect(kept.status == 0 && kept.all.contains("keepalived still provides"), "\(kept.all)")
+      try workingCopy.editClusterFile {
+        $0 = $0.replacing("endpoint: \(Self.address) ", with: "endpoint: 10.77.0.10 ")
+          .replacing("tls-san: [10.77.0.10]", with: "tls-san: [10.77.0.10, \(Self.address)]")
+      }
+      // The agent joined through the address if it was available then.
+      try workingCopy.apply()
+      try succeed("worker-1", "systemctl restart k3s-agent")
+      let balancer = "/var/lib/rancher/k3s/agent/etc/k3s-agent-load-balancer.json"
+      try #require(
+        try waited { try lab.inside("worker-1", "grep -F \(Self.address) \(balancer)").status != 0 }
+      )
+      let removal = try workingCopy.helix("apply", "--auto-approve")
+      #expect(try removal.status == 0 && holders().isEmpty, "\(removal.all)")
+      for server in Self.servers {
+        try succeed(server, "! systemctl is-enabled keepalived && [ ! -e /etc/keepalived/k3s-api ]")
+      }
+      try workingCopy.expectNothingToDo()
+    }
+
+    /// Drops etcd's peer traffic on some servers, and waits afterwards until all are ready again.
+    private func withoutEtcd(_ servers: [String], _ body: () throws -> Void) throws {
+      do {
+        // The rules would survive a wipe of the node.
+        defer { for server in servers { _ = try? lab.inside(server, "nft delete table inet cut") } }
+        for server in servers {
+          try succeed(
+            server,
+            "nft 'add table inet cut; add chain inet cut in { type filter hook input priority 0; };"
+              + " add rule inet cut in tcp dport 2380 drop; add rule inet cut in tcp sport 2380 drop'"
+          )
+        }
+        try body()
+      }
+      try #require(try waited { try Self.servers.allSatisfy(isReady) })
+      // A server needs two passed checks and three advertisement intervals before it could claim the address.
+      Thread.sleep(forTimeInterval: 7)
+    }
+
+    private func lead(_ server: String) throws {
+      let script = """
+        cd /var/lib/rancher/k3s/server/tls/etcd
+        api() {
+          curl -fsS --cacert server-ca.crt --cert client.crt --key client.key -d "$2" "https://127.0.0.1:2382/v3/$1"
+        }
+        id=$(api cluster/member/list '{}' | tr -d ' ' | tr '{' '\\n' |
+          sed -n 's/^"ID":"\\([0-9]*\\)","name":"\(server)-.*/\\1/p')
+        api maintenance/transfer-leadership "{\\"targetID\\":\\"$id\\"}"
+        """
+      try #require(
+        try waited {
+          for other in Self.servers where other != server { _ = try lab.inside(other, script) }
+          return try leads(server)
+        })
+    }
+
+    private func leads(_ server: String) throws -> Bool {
+      try lab.inside(
+        server, "curl -fsS http://127.0.0.1:2381/metrics | grep -q '^etcd_server_is_leader 1'"
+      ).status == 0
+    }
+
+    private func isReady(_ server: String) throws -> Bool {
+      try lab.inside(
+        server,
+        "cd /var/lib/rancher/k3s/server/tls && curl -fsk -m 2 --cert client-admin.crt"
+          + " --key client-admin.key https://127.0.0.1:6443/readyz"
+      ).status == 0
+    }
+
+    private func holders() throws -> [String] {
+      try Self.servers.filter {
+        try lab.inside($0, "ip -o address show to \(Self.address)").output.contains(Self.address)
+      }
+    }
+
+    private func holder() throws -> String {
+      let found = try holders()
+      try #require(found.count == 1, "\(found): \(logs())")
+      return found[0]
+    }
+
+    private func logs() -> String {
+      Self.servers.map {
+        (try? lab.inside($0, "journalctl -u keepalived | grep -v 'skipping run' | tail -n 25").all)
+          ?? ""
+      }.joined(separator: "\n")
+    }
+
+    private func succeed(_ node: String, _ command: String) throws {
+      let result = try lab.inside(node, command)
+      try #require(result.status == 0, "\(command) on \(node): \(result.all)")
+    }
+  }
+}
