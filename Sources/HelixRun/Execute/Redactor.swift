@@ -1,25 +1,70 @@
-import HelixModel
+package import HelixModel
 
 /// Removes secret values from messages.
 ///
 /// Nothing should print a secret in the first place; this is for what a program on a host says about
 /// its own configuration when it fails.
-struct Redactor: Sendable {
-  private var entries: [(text: String, replacement: String)]
+package struct Redactor: Sendable {
+  private struct Form {
+    let bytes: [UInt8]
+    let replacement: String
+  }
+
+  /// The forms by a hash of their first bytes, so that one pass over a journal finds all of them.
+  private let buckets: [[Form]]
+  private let prefixLength: Int
 
   /// Shorter text would take ordinary words out of messages.
   private static let shortest = 5
 
-  init(values: [(name: String, value: SecretValue)]) {
-    entries = values.flatMap { name, value in
-      Self.forms(of: value.reveal()).map { (text: $0, replacement: "‹secret \(name)›") }
+  /// Creates a redactor; with `prefixLength` it also finds values that were truncated to at least that many bytes.
+  package init(values: [(name: String, value: SecretValue)], prefixLength: Int = .max) {
+    let forms = values.flatMap { name, value in
+      Self.forms(of: value.reveal()).map {
+        Form(bytes: Array($0.utf8), replacement: "‹secret \(name)›")
+      }
     }
-    // The longest first, so that no part of a value is left when another value begins it.
-    entries.sort { $0.text.utf8.count > $1.text.utf8.count }
+    var buckets = [[Form]](repeating: [], count: forms.count * 8 + 1)
+    for form in forms { buckets[Self.hash(form.bytes, at: 0) % buckets.count].append(form) }
+    self.buckets = buckets
+    self.prefixLength = prefixLength
   }
 
-  func redacted(_ text: String) -> String {
-    entries.reduce(text) { $0.replacing($1.text, with: $1.replacement) }
+  package func redacted(_ text: String) -> String { redacted(Array(text.utf8), and: []) }
+
+  /// Redacts the values and further ranges together, so that neither can leave a part of the other.
+  package func redacted(_ text: [UInt8], and ranges: [Range<Int>]) -> String {
+    let found = (matches(in: text) + ranges.map { (range: $0, replacement: "‹redacted›") })
+      .sorted { ($0.range.lowerBound, $1.range.count) < ($1.range.lowerBound, $0.range.count) }
+    var clean: [UInt8] = []
+    var end = 0
+    for (range, replacement) in found where range.upperBound > end {
+      if range.lowerBound >= end { clean += text[end..<range.lowerBound] + replacement.utf8 }
+      end = range.upperBound
+    }
+    return String(decoding: clean + text[end...], as: UTF8.self)
+  }
+
+  private func matches(in text: [UInt8]) -> [(range: Range<Int>, replacement: String)] {
+    guard buckets.count > 1, text.count >= Self.shortest else { return [] }
+    var found: [(range: Range<Int>, replacement: String)] = []
+    for start in 0...(text.count - Self.shortest) {
+      let forms = buckets[Self.hash(text, at: start) % buckets.count]
+      guard !forms.isEmpty else { continue }
+      for form in forms {
+        let limit = min(form.bytes.count, text.count - start)
+        var length = 0
+        while length < limit, form.bytes[length] == text[start + length] { length += 1 }
+        guard length >= min(form.bytes.count, prefixLength) else { continue }
+        found.append((start..<start + length, form.replacement))
+      }
+    }
+    return found
+  }
+
+  private static func hash(_ bytes: [UInt8], at start: Int) -> Int {
+    ((Int(bytes[start]) * 131 + Int(bytes[start + 1])) * 131 + Int(bytes[start + 2])) * 131
+      + Int(bytes[start + 3])
   }
 
   /// Redacts complete lines of output together, so that a secret of several lines is found whole.
@@ -56,14 +101,27 @@ struct Redactor: Sendable {
       forms.insert(text)
       forms.formUnion(base64Forms(of: Array(text.utf8)))
       forms.formUnion(urlForms(of: text))
-      for coding in [SecretName.Coding.quotedForJSON, .quotedForShell] {
-        guard let quoted = coding.applied(to: text), quoted != text else { continue }
+      forms.formUnion(jsonForms(of: text))
+      if let quoted = SecretName.Coding.quotedForShell.applied(to: text), quoted != text {
         forms.insert(String(quoted.dropFirst().dropLast()))
       }
     }
     // A final line break stays in the output, or two lines would be joined.
     return Set(forms.map { String($0.dropLast(while: \.isNewline)) })
       .filter { $0.utf8.count >= shortest }
+  }
+
+  /// The value as Python and Go escape it in a string, and again for a log message that quotes that string.
+  private static func jsonForms(of text: String) -> [String] {
+    func escaped(_ text: String) -> String {
+      String(JSONText.write(.text(text)).dropFirst().dropLast())
+    }
+    let python = SecretName.Coding.quotedForJSON.applied(to: text) ?? ""
+    // encoding/json also escapes the characters that are special in HTML.
+    let go = escaped(text).replacing("&", with: "\\u0026").replacing("<", with: "\\u003c")
+      .replacing(">", with: "\\u003e")
+    let forms = [String(python.dropFirst().dropLast()), escaped(text), go]
+    return forms + forms.map(escaped)
   }
 
   /// With and without what may stand in a path, blanks as `%20` and as `+`, digits in either case.
