@@ -45,6 +45,12 @@ package struct HostShells: Sendable {
     }
   }
 
+  /// The login and sudo passwords of all hosts, including those that the user typed.
+  package var passwords: [SecretValue] {
+    hosts.values.flatMap { [$0.connection.password, $0.connection.becomeMethod.password] }
+      .compactMap(\.self)
+  }
+
   /// Ends the connection to a host; the next command makes a new one.
   func disconnect(_ name: HostName) async {
     try? await shell(to: name).close()

@@ -65,6 +65,12 @@ package final class CombinedSecretStore: SecretStore {
     }
   }
 
+  /// The plain names of all secrets, whether or not the inventory uses them; a source that cannot be read has none.
+  package var names: [SecretName] {
+    let keys = files.flatMap(sopsSecrets.topLevelKeys).map { SecretName($0) }
+    return ((try? folder.names()) ?? []) + keys
+  }
+
   private func place(of name: SecretName, in file: String) -> SOPSSecrets.Place {
     SOPSSecrets.Place(file: file, document: 0, steps: [.key(name.rawValue)])
   }

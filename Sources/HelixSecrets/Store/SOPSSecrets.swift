@@ -47,6 +47,8 @@ package final class SOPSSecrets: Sendable {
 
   /// The names that a file's first document has at its top; none when it cannot be opened.
   func topLevelKeys(of file: String) -> [String] {
+    // The first lookup opens the file.
+    _ = try? valueIfPresent(at: Place(file: file, document: 0, steps: []))
     guard case .success(let values)? = files.withLock({ $0[file] }) else { return [] }
     let keys = values.keys.filter { $0.document == 0 }.compactMap { place -> String? in
       if case .key(let key)? = place.steps.first { key } else { nil }

@@ -1,0 +1,43 @@
+import Foundation
+import HelixK3s
+package import HelixModel
+import HelixRun
+
+/// Removes known secrets, and text that has the form of a credential, from the output of other programs.
+package struct TextRedactor: Sendable {
+  /// Other programs truncate messages; a shorter prefix would match ordinary text.
+  private static let prefixLength = 12
+
+  private let redactor: Redactor
+
+  package init(values: [(name: String, value: SecretValue)]) {
+    redactor = Redactor(values: values, prefixLength: Self.prefixLength)
+  }
+
+  package func redacted(_ text: String) -> String {
+    let bytes = Array(text.utf8)
+    return redactor.redacted(bytes, and: CredentialPatterns.ranges(in: bytes))
+  }
+
+  /// Redacts each string of JSON or JSON Lines on its own, so that the document stays valid.
+  ///
+  /// An invalid string is removed. A process that was killed may have left one at the end of a file.
+  package func redacted(json: String) -> String {
+    let quote = UInt8(ascii: "\"")
+    let decoder = JSONDecoder()
+    var rest = Array(json.utf8)[...]
+    var clean: [UInt8] = []
+    while let start = rest.firstIndex(of: quote) {
+      var end = start + 1
+      while end < rest.endIndex, rest[end] != quote {
+        end += rest[end] == UInt8(ascii: "\\") ? 2 : 1
+      }
+      end = min(end + 1, rest.endIndex)
+      let text = try? decoder.decode(String.self, from: Data(rest[start..<end]))
+      clean += rest[..<start]
+      clean += JSONText.write(.text(text.map { redacted($0) } ?? "‹redacted›")).utf8
+      rest = rest[end...]
+    }
+    return String(decoding: clean + rest, as: UTF8.self)
+  }
+}

@@ -1,0 +1,72 @@
+import Foundation
+import HelixApp
+import HelixModel
+import Testing
+
+@Suite("redaction of logs for a support bundle")
+struct SupportRedactionTests {
+  private let patterns = TextRedactor(values: [])
+
+  @Test(
+    "an unknown credential is found by its form or name",
+    arguments: [
+      ("join K10ab12::server:canary now", "join K10ab12::‹redacted› now"),
+      ("K10ab12::abcdef.canary0123456789", "K10ab12::‹redacted›"),
+      ("bootstrap abcdef.canary0123456789 used", "bootstrap ‹redacted› used"),
+      ("mysql://me:can/a@ry@tcp(db:3306)/k3s", "mysql://‹redacted›@tcp(db:3306)/k3s"),
+      ("HTTPS_PROXY=http://me:canary@proxy:3128", "HTTPS_PROXY=http://‹redacted›@proxy:3128"),
+      ("name=tailscale,joinKey=canary x", "name=tailscale,joinKey=‹redacted› x"),
+      ("k3s --etcd-s3-secret-key canary1 --debug", "k3s --etcd-s3-secret-key ‹redacted› --debug"),
+      ("AWS_SECRET_ACCESS_KEY='can ary' x", "AWS_SECRET_ACCESS_KEY='‹redacted›' x"),
+      (#"{"password": "can\"ary","a":1}"#, #"{"password": "‹redacted›","a":1}"#),
+      (#"msg="{\"token\":\"canary\"}""#, #"msg="{\"token\":\"‹redacted›\"}""#),
+      ("db_pass: canary12", "db_pass: ‹redacted›"),
+      ("Authorization: Bearer canary12", "Authorization: Bearer ‹redacted›"),
+      ("curl -u me:canary host", "curl -u ‹redacted› host"),
+      ("jwt eyJcanarycanary.eyJcanary.canary-x end", "jwt ‹redacted› end"),
+      ("AGE-SECRET-KEY-1CANARYCANARY", "‹redacted›"),
+      ("id AKIACANARYCANARY1234", "id ‹redacted›"),
+      ("data LS0tLS1CRUdJTiBFQyBQUklW+canary/x== end", "data ‹redacted› end"),
+      (
+        "-----BEGIN EC PRIVATE KEY-----\nk3s[1]: canary\n-----END EC PRIVATE KEY-----\nnext",
+        "-----BEGIN EC PRIVATE KEY-----‹redacted›-----END EC PRIVATE KEY-----\nnext"
+      ),
+      ("canary\n-----END PRIVATE KEY-----", "‹redacted›-----END PRIVATE KEY-----"),
+      ("-----BEGIN PRIVATE KEY-----\ncanary", "-----BEGIN PRIVATE KEY-----‹redacted›"),
+    ])
+  func unknown(text: String, expected: String) { #expect(patterns.redacted(text) == expected) }
+
+  @Test(
+    "diagnostic text is kept",
+    arguments: [
+      "failed to validate token: connection refused",
+      "open /var/lib/rancher/k3s/server/token: no such file or directory",
+      "--token is required", "--anonymous-auth=false --token-file=/etc/rancher/k3s/token",
+      "eviction-hard=nodefs.available<90%", "docker-pullable://rancher/pause@sha256:ab12",
+      "https://example.org/users/me@example.org", "token: ‹secret k3s-token›", "token=", "-u", "",
+    ])
+  func kept(text: String) { #expect(patterns.redacted(text) == text) }
+
+  @Test("a known value is found truncated, escaped by Go, and inside a longer credential")
+  func known() {
+    let redactor = TextRedactor(values: [
+      ("long", SecretValue("canary-0123456789abcdef")), ("odd", SecretValue(#"a&b"cä<"#)),
+      ("phrase", SecretValue("two words")),
+    ])
+    #expect(redactor.redacted("cut canary-01234567…") == "cut ‹secret long›…")
+    #expect(redactor.redacted("canary-0") == "canary-0")
+    for escaped in [#"a\u0026b\"cä\u003c"#, #"a&b\"cä<"#, #"a&b\\\"cä<"#] {
+      #expect(redactor.redacted("x \(escaped) y") == "x ‹secret odd› y")
+    }
+    #expect(redactor.redacted("password=1two words end") == "password=‹redacted› end")
+  }
+
+  @Test("JSON stays valid, and an incomplete string is removed")
+  func json() {
+    let redactor = TextRedactor(values: [("pin", SecretValue("12345"))])
+    #expect(
+      redactor.redacted(json: #"{"n":12345,"a":"pin 12345","b":"token=\"x\" y"}"#)
+        == #"{"n":12345,"a":"pin ‹secret pin›","b":"token=\"‹redacted›\" y"}"#)
+    #expect(redactor.redacted(json: #"{"a":"123\"#) == #"{"a":"‹redacted›""#)
+  }
+}
