@@ -74,10 +74,7 @@ package struct HostConnections {
       secrets: SecretsContext(inventory).store(directory: "secrets"))
   }
 
-  /// Reads facts for a read-only command, then closes all sessions.
-  ///
-  /// `followUp` returns further requests that depend on the answers so far, until there are none. The fingerprint key
-  /// is random, because no fingerprint is shown or stored.
+  /// Reads facts for a read-only command as `read` does, then closes all sessions.
   package func observe(
     _ requests: [HostName: [FactRequest]], _ progress: (any RunProgress)? = nil,
     events: (any EventSink)? = nil,
@@ -85,13 +82,7 @@ package struct HostConnections {
   ) async throws -> Observation {
     let sink: any EventSink = events ?? progress ?? MultiplexEventSink([])
     do {
-      let observer = Observer(shells: shells, key: SecretValue(randomNonce()), events: sink)
-      var observation = Observation()
-      var next = requests
-      while !next.isEmpty {
-        observation.merge(try await observer.observe(next))
-        next = followUp(observation)
-      }
+      let observation = try await read(requests, events: sink, followUp: followUp)
       await progress?.finish()
       await close()
       return observation
@@ -99,6 +90,23 @@ package struct HostConnections {
       await close()
       throw error
     }
+  }
+
+  /// Reads facts; `followUp` returns further requests that depend on the answers so far, until there are none.
+  ///
+  /// The fingerprint key is random, because no fingerprint is shown or stored.
+  package func read(
+    _ requests: [HostName: [FactRequest]], events: any EventSink,
+    followUp: (Observation) -> [HostName: [FactRequest]] = { _ in [:] }
+  ) async throws -> Observation {
+    let observer = Observer(shells: shells, key: SecretValue(randomNonce()), events: events)
+    var observation = Observation()
+    var next = requests
+    while !next.isEmpty {
+      observation.merge(try await observer.observe(next))
+      next = followUp(observation)
+    }
+    return observation
   }
 
   package func close() async {

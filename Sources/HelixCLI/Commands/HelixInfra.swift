@@ -38,7 +38,7 @@ package struct HelixInfra: AsyncParsableCommand {
           EtcdCommand.self,
           TokenCommand.self, SecretsEncryptCommand.self, CertificateCommand.self, PoolCommand.self,
           FailoverCommand.self, ResetCommand.self,
-          UnlockCommand.self,
+          UnlockCommand.self, SupportBundleCommand.self,
         ]),
       CommandGroup(
         name: "Host",

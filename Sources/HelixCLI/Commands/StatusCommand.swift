@@ -40,7 +40,7 @@ struct StatusCommand: AsyncParsableCommand {
       let selection = try HostSelection.read(limit, in: try inventory.read(), onlyToNodes: true)
       console.report(selection.inventory.warnings)
       guard let cluster = selection.inventory.cluster else {
-        throw Diagnostics(noCluster(in: selection.inventory.directory))
+        throw Diagnostics(Self.noCluster(in: selection.inventory.directory))
       }
       let inquiry = try StatusQuery(
         cluster, inventory: selection.inventory, shown: selection.names)
@@ -62,7 +62,7 @@ struct StatusCommand: AsyncParsableCommand {
     }
   }
 
-  private func noCluster(in directory: String) -> Diagnostic {
+  static func noCluster(in directory: String) -> Diagnostic {
     Diagnostic(
       "no cluster is defined", reason: "the inventory has no cluster.yaml",
       remedy:

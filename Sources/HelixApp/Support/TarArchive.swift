@@ -1,0 +1,79 @@
+import Foundation
+package import HelixModel
+import HelixSSH
+import HelixSystem
+
+/// A .tar.gz file that is built in memory; the system's tar would need temporary files.
+///
+/// The format is POSIX pax: https://pubs.opengroup.org/onlinepubs/9699919799/utilities/pax.html.
+package struct TarArchive {
+  private static let blockSize = 512
+  private static let nameSize = 100
+
+  private let time: Int
+  private var bytes: [UInt8] = []
+
+  /// Creates an empty archive whose files have a modification time in seconds since 1970.
+  package init(time: Int) { self.time = time }
+
+  /// Adds a file that only its owner can read.
+  package mutating func add(_ path: String, _ text: String) {
+    if path.utf8.count > Self.nameSize {
+      // The length of a record includes its own digits.
+      let record = " path=\(path)\n"
+      let length = record.utf8.count + String(record.utf8.count).utf8.count
+      add("pax", type: "x", "\(record.utf8.count + String(length).utf8.count)\(record)")
+    }
+    add(path, type: "0", text)
+  }
+
+  /// Checks that a new file can be created at a path.
+  package static func checkDestination(_ path: String) throws(Diagnostic) {
+    var status = stat()
+    guard lstat(path, &status) != 0 else { throw unwritable(path, SystemError(code: EEXIST)) }
+    let directory = (path as NSString).deletingLastPathComponent
+    guard access(directory.isEmpty ? "." : directory, W_OK) == 0 else {
+      throw unwritable(path, .current)
+    }
+  }
+
+  /// Writes a new file with mode 0600; it never replaces a file, and leaves none if it fails.
+  package func create(at path: String) throws(Diagnostic) {
+    do {
+      try LocalFile.create(path, gzipped(bytes + Self.zeros(2 * Self.blockSize)))
+    } catch {
+      throw Self.unwritable(path, error)
+    }
+  }
+
+  private mutating func add(_ path: String, type: String, _ text: String) {
+    func octal(_ number: Int, _ width: Int) -> String {
+      String(number, radix: 8).zeroPadded(to: width - 1)
+    }
+    var header = Self.zeros(Self.blockSize)
+    func set(_ offset: Int, _ field: some Collection<UInt8>) {
+      header.replaceSubrange(offset..<offset + field.count, with: field)
+    }
+    set(0, path.utf8.prefix(Self.nameSize))
+    // The mode, owner, group, size, time, blanks in place of the checksum, type and format.
+    let fields = [
+      (100, octal(0o600, 8)), (108, octal(0, 8)), (116, octal(0, 8)),
+      (124, octal(text.utf8.count, 12)), (136, octal(time, 12)), (148, "        "), (156, type),
+      (257, "ustar\u{0}00"),
+    ]
+    for (offset, field) in fields { set(offset, field.utf8) }
+    let checksum = header.reduce(0) { $0 + Int($1) }
+    set(148, "\(octal(checksum, 7))\u{0}".utf8)
+    bytes += header
+    bytes += text.utf8
+    bytes += Self.zeros((Self.blockSize - bytes.count % Self.blockSize) % Self.blockSize)
+  }
+
+  private static func zeros(_ count: Int) -> [UInt8] { [UInt8](repeating: 0, count: count) }
+
+  private static func unwritable(_ path: String, _ error: SystemError) -> Diagnostic {
+    Diagnostic(
+      "cannot create \"\(path)\"", reason: error.reason,
+      remedy: "specify a new file in a writable directory with --output")
+  }
+}

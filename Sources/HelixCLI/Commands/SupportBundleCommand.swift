@@ -1,0 +1,102 @@
+import ArgumentParser
+import HelixApp
+import HelixModel
+import HelixRun
+import HelixSpec
+import HelixStatus
+
+/// Writes an archive with the diagnostic data of the cluster.
+struct SupportBundleCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "support-bundle",
+    abstract: "Collect status, logs and configuration in one archive, without secrets.",
+    discussion: """
+      The archive has the status, host facts, k3s configuration and journals, etcd members, \
+      Kubernetes events and the last run record. Secrets are redacted; host names and addresses \
+      are not. Changes nothing on the hosts, and also works when nodes or the API are down.
+
+      Exits with 0 if the archive was written. Its missing.txt lists what could not be collected.
+
+      Examples:
+        helix-infra support-bundle
+        helix-infra support-bundle --limit worker-1 --output outage.tar.gz
+      """)
+
+  @Option(
+    name: .shortAndLong,
+    help: ArgumentHelp(
+      "The .tar.gz file to create (default: support-bundle-TIME.tar.gz).", valueName: "file"),
+    completion: .file())
+  var output: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "Collect only from nodes that match this Ansible host pattern, and from all servers.",
+      valueName: "pattern"))
+  var limit = "all"
+
+  @Flag(help: "Write the archive even if a secret cannot be read, and so may not be redacted.")
+  var allowUnreadableSecrets = false
+
+  @OptionGroup var inventory: InventoryOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
+  @OptionGroup var secrets: SecretsOptions
+  @OptionGroup var common: CommonOptions
+
+  func validate() throws {
+    guard output != "" else { throw ValidationError("--output must not be empty") }
+  }
+
+  func run() async throws {
+    try await Console(common).reportingErrors { console in
+      let selection = try HostSelection.read(limit, in: try inventory.read(), onlyToNodes: true)
+      console.report(selection.inventory.warnings)
+      let collector = try SupportCollector(selection)
+      let now = SystemClock().wallTime
+      let name = "support-bundle-\(UTCTime(milliseconds: now).compact)"
+      let path = output ?? "\(name).tar.gz"
+      try TarArchive.checkDestination(path)
+      var known = KnownSecrets(selection.inventory, secretsDirectory: secrets.secrets)
+      guard known.unreadable.isEmpty || allowUnreadableSecrets else {
+        throw Failure(.refused, known.unreadable + [Self.refusal])
+      }
+
+      var bundle = try await collect(collector, selection.inventory, &known, console)
+      bundle.addLastRun()
+      var archive = TarArchive(time: Int(now / 1000))
+      for (file, text) in bundle.redactedFiles(known) { archive.add("\(name)/\(file)", text) }
+      try archive.create(at: path)
+      console.answer(bundle.summary(path: path, unreadableSecrets: known.unreadable) + "\n")
+    }
+  }
+
+  private func collect(
+    _ collector: SupportCollector, _ inventory: Inventory, _ known: inout KnownSecrets,
+    _ console: Console
+  ) async throws -> SupportBundle {
+    let store = known.store
+    // With `reaching: []`, a missing login secret makes only its own host unreachable.
+    let connections = try await HostConnections(
+      inventory.hosts.filter { collector.hosts.contains($0.name) }, connection.settings(),
+      reaching: [], secrets: store)
+    known.add(passwordsOf: connections.shells)
+    let progress = Progress(console)
+    do {
+      let bundle = try await collector.collect { requests, followUp in
+        try await connections.read(requests, events: progress, followUp: followUp)
+      }
+      await progress.finish()
+      await connections.close()
+      return bundle
+    } catch {
+      await connections.close()
+      throw error
+    }
+  }
+
+  private static let refusal = Diagnostic(
+    "no support bundle was written",
+    reason: "a secret that cannot be read on this machine cannot be found and redacted in logs",
+    remedy: "make the secrets readable, or add --allow-unreadable-secrets and review the archive"
+      + " before you share it")
+}

@@ -1,0 +1,79 @@
+import Foundation
+import HelixApp
+import HelixModel
+import HelixRun
+import HelixSystem
+
+/// The contents of a support bundle before redaction.
+struct SupportBundle {
+  /// The text of each file by its path in the archive.
+  var files: [String: String] = [:]
+  /// The credentials that each host has, which are redacted in all files.
+  var credentials: [HostName: [SecretValue]] = [:]
+  /// The hosts and files that could not be collected.
+  private(set) var missing: [(part: String, reason: Diagnostic)] = []
+
+  /// Returns the path of a host's file; a host name may contain any character.
+  static func file(_ directory: String, _ host: HostName, _ suffix: String) -> String {
+    let name = host.rawValue.replacing("%", with: "%25").replacing("/", with: "%2F")
+    return "\(directory)/\(name).\(suffix)"
+  }
+
+  /// Collects a part, or records why it is missing.
+  mutating func attempt(_ part: String, _ collect: (inout SupportBundle) throws -> Void) {
+    do {
+      try collect(&self)
+    } catch {
+      missing.append((part, error as? Diagnostic ?? Diagnostic("\(error)")))
+    }
+  }
+
+  mutating func add(json document: some Encodable, as file: String) throws {
+    files[file] = String(decoding: try document.jsonDocument(), as: UTF8.self)
+  }
+
+  mutating func addLastRun() {
+    attempt("last-run.jsonl") { bundle in
+      guard let path = RunHistory.list().last?.path, let bytes = try LocalFile.read(path) else {
+        throw Diagnostic("\(StateFolder.path)/runs has no run record")
+      }
+      bundle.files["last-run.jsonl"] = String(decoding: bytes, as: UTF8.self)
+    }
+  }
+
+  /// Returns all files in order, including missing.txt, without secrets and terminal control characters.
+  func redactedFiles(_ secrets: KnownSecrets) -> [(path: String, text: String)] {
+    var secrets = secrets
+    for (host, values) in credentials.sorted(by: { $0.key < $1.key }) {
+      secrets.add(values, named: "on \(host)")
+    }
+    let redactor = secrets.redactor
+    var files = files
+    files["version.txt"] = "helix-infra \(HelixInfra.version)\n"
+    let gaps =
+      missing.map { (title: $0.part, reason: $0.reason) }
+      + secrets.unreadable.map { (title: "a secret may not be redacted", reason: $0) }
+    files["missing.txt"] = gaps.map { "# \($0.title)\n\(DiagnosticText().render($0.reason))\n" }
+      .joined(separator: "\n")
+    return files.sorted { $0.key < $1.key }.map { path, text in
+      let isJSON = path.hasSuffix(".json") || path.hasSuffix(".jsonl")
+      return (
+        path,
+        isJSON ? redactor.redacted(json: text) : sanitizedKeepingColours(redactor.redacted(text))
+      )
+    }
+  }
+
+  /// Returns the last line of the command.
+  func summary(path: String, unreadableSecrets: [Diagnostic]) -> String {
+    var line = "Wrote \(printable(path)). "
+    line +=
+      missing.isEmpty
+      ? "Nothing is missing."
+      : "Missing: \(printable(nameRanges(missing.map(\.part), most: 6))); see missing.txt in the archive."
+    if !unreadableSecrets.isEmpty {
+      line += " It may contain secrets that could not be read; review it before you share it."
+    }
+    return line
+  }
+}

@@ -1,0 +1,212 @@
+import Foundation
+import HelixApp
+import HelixModel
+import HelixPlan
+import HelixRun
+import TestSupport
+import Testing
+
+@testable import HelixCLI
+@testable import HelixK3s
+
+@Suite("support-bundle")
+struct SupportBundleTests {
+  private let root: ScratchFolder
+
+  /// A project whose hosts are unreachable, without any network access.
+  init() throws {
+    root = try ScratchFolder()
+    try root.write(
+      """
+      all:
+        vars:
+          ansible_ssh_common_args: -o ProxyCommand=false
+          ansible_become_password: canaryAAAAAA
+        children:
+          master: { hosts: { master-1: { ansible_host: 192.0.2.1 } } }
+          worker: { hosts: { worker-1: { ansible_host: 192.0.2.2 } } }
+      """, to: "inventory/hosts.yaml")
+    try root.write(
+      """
+      cluster: helix
+      k3s: { version: v1.29.4+k3s1, servers: master, agents: worker, token: { secret: k3s-token } }
+      rollout:
+        hooks: { before: "curl -u me:canaryBBBBBB https://example.org" }
+      """, to: "inventory/cluster.yaml")
+    try root.write("canaryCCCCCC\n", to: "secrets/k3s-token")
+    try root.write("canaryDDDDDD\n", to: "secrets/old-token")
+  }
+
+  private func bundle(_ arguments: String...) throws -> ProcessResult {
+    try run(
+      helixInfra, ["support-bundle"] + arguments, in: URL(fileURLWithPath: root.path),
+      environment: ["PATH": "/usr/bin:/bin", "HOME": root.path, "LINODE_TOKEN": "canaryEEEEEE"])
+  }
+
+  /// Unpacks an archive with the system's tar, and returns its files.
+  private func unpack(_ archive: String) throws -> [String: String] {
+    let ran = try run(
+      "/bin/tar", ["-xzf", root.file(archive), "--strip-components=1", "-C", root.folder("out")])
+    try #require(ran.status == 0, "\(ran.all)")
+    return Dictionary(
+      uniqueKeysWithValues: root.files(below: "out").map { ($0, root.text(of: "out/\($0)")) })
+  }
+
+  @Test("without any host, the archive has the local data, no secret, and lists what is missing")
+  func withoutHosts() throws {
+    let secrets = "canaryAAAAAA canaryBBBBBB canaryCCCCCC canaryDDDDDD canaryEEEEEE"
+    try root.write("{}\n", to: ".helix-infra/runs/20260101T000000Z-1.jsonl")
+    try root.write(
+      #"{"text":"hook printed \#(secrets)"}"#, to: ".helix-infra/runs/20260102T000000Z-1.jsonl")
+    let before = root.files(below: ".")
+    let ran = try bundle("-o", "b.tar.gz")
+    try #require(ran.status == 0, "\(ran.all)")
+    #expect(
+      ran.output
+        == "Wrote b.tar.gz. Missing: master-1, worker-1, events.txt; see missing.txt in the archive.\n"
+    )
+    #expect(root.files(below: ".").filter { !before.contains($0) } == ["b.tar.gz"])
+    #expect(try root.mode(of: "b.tar.gz") == 0o600)
+    let files = try unpack("b.tar.gz")
+    #expect(
+      files.keys.sorted() == [
+        "facts.json", "last-run.jsonl", "missing.txt", "status.json", "status.txt", "version.txt",
+      ])
+    #expect(files["last-run.jsonl"]?.contains("hook printed ‹secret in the inventory›") == true)
+    #expect(files["missing.txt"]?.contains("# worker-1\nworker-1") == true, "\(files)")
+    #expect(!files.values.contains { $0.contains("canary") }, "\(files)")
+  }
+
+  @Test("an existing file is not replaced")
+  func existingFile() throws {
+    try root.write("mine", to: "b.tar.gz")
+    let ran = try bundle("-o", "b.tar.gz")
+    #expect(ran.status == 1 && ran.errors.contains("why: file exists"), "\(ran.all)")
+    #expect(throws: Diagnostic.self) { try TarArchive(time: 0).create(at: root.file("b.tar.gz")) }
+    #expect(root.text(of: "b.tar.gz") == "mine")
+  }
+
+  @Test("an unreadable secret prevents the archive, unless the user accepts the risk")
+  func unreadableSecret() throws {
+    try FileManager.default.removeItem(atPath: root.file("secrets/k3s-token"))
+    let refused = try bundle("-o", "b.tar.gz")
+    #expect(refused.status == 4 && refused.errors.contains("k3s-token"), "\(refused.all)")
+    #expect(!root.files(below: ".").contains("b.tar.gz"))
+    let allowed = try bundle("-o", "b.tar.gz", "--allow-unreadable-secrets")
+    #expect(allowed.output.hasSuffix("review it before you share it.\n"), "\(allowed.all)")
+    #expect(try unpack("b.tar.gz")["missing.txt"]?.contains("a secret may not be redacted") == true)
+  }
+
+  @Test("tar reads long names and files of any length")
+  func archive() throws {
+    let long = SupportBundle.file("journals", HostName(String(repeating: "../h", count: 25)), "log")
+    let files = [long: "ä\n", "empty": "", "block": String(repeating: "x", count: 512)]
+    var archive = TarArchive(time: 1_700_000_000)
+    for (path, text) in files { archive.add("top/\(path)", text) }
+    try archive.create(at: root.file("a.tar.gz"))
+    #expect(try unpack("a.tar.gz") == files)
+  }
+
+  @Test("the credentials of an adopted node are in neither its configuration nor any journal")
+  func adoptedNode() throws {
+    try writeAdoptedNode()
+    let observation = try observe(
+      [SupportFacts.credentials.request] + RedactedNodeConfig.requests(.server))
+    let config = try RedactedNodeConfig.text(of: "master-1", .server, in: observation)
+    var bundle = SupportBundle()
+    bundle.credentials["master-1"] = try SupportFacts.credentials.value(
+      in: observation, of: "master-1")
+    bundle.files["config"] = config
+    bundle.files["journal"] = """
+      started canary01 canary02 canary03 canary04 canary05 canary06 canary07 canary08 canary09
+      canary@10 canary11 canary12 canary13 canary14 canary15 canary16 canary17 canary18 canary19
+      """
+    let inventory = try Project.inventory(root.file("inventory"), reader: DiskSourceReader())
+    let known = KnownSecrets(inventory, secretsDirectory: root.file("secrets"), environment: [:])
+    let text = bundle.redactedFiles(known).map(\.text).joined()
+    #expect(!text.contains("canary"), "\(text)")
+    for kept in [
+      "  - eviction-hard=nodefs.available<90%\n", "tokn: ‹redacted›\n", "started ‹secret on ",
+      " --tokn=‹redacted› --node-label a=b\n", "HTTPS_PROXY=‹redacted›\n", "10-s3.yaml\n",
+    ] {
+      #expect(text.contains(kept), "\(kept) is not in \(text)")
+    }
+  }
+
+  @Test("events that were cut lose their first line, and an API error is reported")
+  func events() throws {
+    let cut = "nary\n" + String(repeating: "x", count: 2 << 20)
+    #expect(try !SupportFacts.events.parse(FactAnswer(status: 0, output: cut)).contains("nary"))
+    let error = #expect(throws: Diagnostic.self) {
+      try SupportFacts.events.parse(FactAnswer(status: 1, output: "etcdserver: no leader\n"))
+    }
+    #expect(error?.reason == "etcdserver: no leader")
+  }
+
+  private func writeAdoptedNode() throws {
+    let command =
+      "/usr/local/bin/k3s server --token canary01 --agent-token-file \(root.file("agent"))"
+      + " --tokn=canary-typo --node-label a=b"
+    let unit = "etc/systemd/system/k3s.service"
+    let files = [
+      "agent": "canary02",
+      "etc/rancher/k3s/config.yaml": """
+      # token: canary03
+      vpn-auth: name=tailscale,joinKey=canary04
+      tokn: canary-typo
+      canary-stray-line
+      kubelet-arg:
+        - eviction-hard=nodefs.available<90%
+      etcd-s3-access-key: "canary05"
+      """,
+      "etc/rancher/k3s/config.yaml.d/10-s3.yaml": "etcd-s3-secret-key: >-\n  canary06\n",
+      "etc/rancher/k3s/registries.yaml": """
+      configs:
+        one: { auth: { username: me, password: canary07 } }
+        two:
+          auth:
+            auth: \(Base64.encode(Array("me:canary08".utf8)))
+      """,
+      "\(unit).env": """
+      K3S_DATASTORE_ENDPOINT="postgres://me:canary09@db/k3s"
+      HTTPS_PROXY=http://me:canary%4010@proxy:3128
+      #K3S_TOKEN=canary11
+      AWS_SECRET_ACCESS_KEY='canary12'
+      """,
+      unit: "[Service]\nEnvironment=\"ODD=canary13\"\nExecStart=\(command)\n",
+      "var/lib/rancher/k3s/server/token": "K10ab12::server:canary14\n",
+      "var/lib/rancher/k3s/server/cred/passwd": "canary15,node,node,k3s:agent\n",
+      "var/lib/helix-infra/k3s-tokens": "canary16\ncanary17\n",
+      "etc/rancher/node/password": "canary18\n", "etc/rancher/k3s/token": "canary19\n",
+    ]
+    for (path, text) in files { try root.write(text, to: path) }
+    // The output has the form of systemd 257.
+    try root.program(
+      """
+      #!/bin/sh
+      case " $* " in *' k3s.service '*) ;; *) [ "$1" = show ]; exit ;; esac
+      [ "$1" = show ] || exec cat \(root.file(unit))
+      for property; do
+        case $property in
+        Id) echo Id=k3s.service ;;
+        MainPID) echo MainPID=0 ;;
+        ExecStart) echo 'ExecStart={ path=/usr/local/bin/k3s ; argv[]=\(command) ; ignore_errors=no ; status=0/0 }' ;;
+        Environment) echo Environment=ODD=canary13 ;;
+        EnvironmentFiles) echo 'EnvironmentFiles=\(root.file(unit)).env (ignore_errors=yes)' ;;
+        esac
+      done
+      """, "bin/systemctl")
+  }
+
+  /// Runs facts with the scratch directory as the host's root.
+  private func observe(_ requests: [FactRequest]) throws -> Observation {
+    let script = ObservationScript(requests, nonce: "nonce")
+    let text = String(
+      decoding: script.text(key: SecretValue("key"), now: 0).reveal(), as: UTF8.self)
+    let relocated = ["/etc/rancher", "/etc/systemd", "/usr/local/bin", "/var/lib"].reduce(text) {
+      $0.replacing($1, with: root.path + $1)
+    }
+    let ran = try run(script: "PATH=\(root.path)/bin:$PATH\n\(relocated)")
+    return Observation(hosts: ["master-1": .answered(try script.answers(in: ran.output))])
+  }
+}

@@ -1,0 +1,154 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  @Suite("support-bundle", .long)
+  struct SupportBundleTests {
+    /// The prefix of all canaries, as text and at each offset in base64.
+    private static let needles: [String] = {
+      let canary = Array("canary0f".utf8)
+      return ["canary0f"]
+        + (0..<3).map { before in
+          let text = Data([UInt8](repeating: 0, count: before) + canary).base64EncodedString()
+          let end = (before + canary.count) * 8 / 6
+          return String(text.prefix(end).dropFirst((before * 8 + 5) / 6))
+        }
+    }()
+
+    /// The token, values that only the workstation or only the agent has, and values that no file has.
+    private static let leak = [
+      "planted", Lab.token, "canary0f-stored", "canary0f-sops", "canary0f-registry",
+      "canary0f-proxy", "canary0f-s3key", "canary0f-old",
+      Data("me:canary0f-registry".utf8).base64EncodedString(), "K10ab12::server:canary0f-foreign",
+      "postgres://me:canary0f-db@db/k3s", "end",
+    ].joined(separator: " ")
+
+    private let lab: Lab
+    private let workingCopy: WorkingCopy
+
+    init() throws {
+      lab = try Lab.take()
+      workingCopy = try WorkingCopy(lab)
+      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.newCluster()
+    }
+
+    @Test("the archive has no secret, with a healthy cluster and with two dead servers")
+    func bundles() throws {
+      try plantCanaries()
+
+      let healthy = try bundle("healthy", lastLine: "Nothing is missing.")
+      #expect(
+        healthy["status.txt"]?.hasPrefix("helix: healthy") == true, "\(healthy["status.txt"] ?? "")"
+      )
+      expect("planted ‹secret", in: "events.txt", of: healthy)
+      expect("secrets-encryption: true", in: "config/master-2.txt", of: healthy)
+      expect("master-3-", in: "etcd-members/master-1.json", of: healthy)
+
+      for server in ["master-2", "master-3"] { _ = try lab.lab("kill", server) }
+      let outage = try bundle("outage", lastLine: "Missing: master-2, master-3, ")
+      expect("helix: unhealthy", in: "status.txt", of: outage)
+      expect("secrets-encryption: true", in: "config/master-1.txt", of: outage)
+      for part in ["master-2", "master-3", "events.txt"] {
+        expect("# \(part)\n", in: "missing.txt", of: outage)
+      }
+      // k3s may have exited by now, because it cannot renew its leases.
+      if outage["etcd-members/master-1.json"] == nil {
+        expect("# etcd-members/master-1.json\n", in: "missing.txt", of: outage)
+      }
+      for files in [healthy, outage] {
+        expect("planted ‹secret", in: "journals/worker-1.log", of: files)
+        expect("planted ‹secret", in: "last-run.jsonl", of: files)
+        expect("etcd-s3-secret-key: ‹redacted›", in: "config/worker-1.txt", of: files)
+        expect("\"hostname\" : \"worker-1\"", in: "facts.json", of: files)
+        expect("k3s", in: "journals/master-1.log", of: files)
+      }
+      expect("planted ‹secret", in: "journals/master-1.log", of: healthy)
+    }
+
+    private func plantCanaries() throws {
+      try workingCopy.writeSecret("linode-token", "canary0f-stored")
+      try workingCopy.editClusterFile { $0 += "\nsecrets: { identity: .age.key }\n" }
+      try workingCopy.write(
+        "value: canary0f-sops\n", to: "inventory/group_vars/worker/own.sops.yaml")
+      try workingCopy.write(
+        #"{"text":"\#(Self.leak)"}"# + "\n", to: ".helix-infra/runs/29990101T000000Z-1.jsonl")
+      let encrypt = """
+        recipient=$("$0" secrets keygen -o .age.key)
+        printf 'creation_rules: [{ age: %s }]\\n' "$recipient" >.sops.yaml
+        "$0" secrets encrypt -i inventory/group_vars/worker/own.sops.yaml
+        """
+      let encrypted = try workingCopy.reach("/bin/sh", ["-ec", encrypt, helixInfra])
+      try #require(encrypted.status == 0, "\(encrypted.all)")
+
+      try shell(
+        "worker-1",
+        """
+        mkdir -p /etc/rancher/k3s/config.yaml.d /var/lib/helix-infra
+        echo 'etcd-s3-secret-key: canary0f-s3key' >/etc/rancher/k3s/config.yaml.d/s3.yaml
+        echo 'configs: { r: { auth: { password: canary0f-registry } } }' >/etc/rancher/k3s/registries.yaml
+        echo 'HTTPS_PROXY=http://me:canary0f-proxy@proxy:3128' >>/etc/systemd/system/k3s-agent.service.env
+        echo canary0f-old >/var/lib/helix-infra/k3s-tokens
+        """)
+      for (node, unit) in [("master-1", "k3s"), ("worker-1", "k3s-agent")] {
+        // journald attributes a message to the unit of its sender's cgroup.
+        try shell(
+          node,
+          """
+          group=$(sed -n 's/^0:://p' "/proc/$(systemctl show -p MainPID --value \(unit))/cgroup")
+          echo $$ >"/sys/fs/cgroup$group/cgroup.procs"
+          systemd-cat sh -c 'echo "\(Self.leak)"; sleep 1'
+          journalctl -u \(unit) | grep -q canary0f-foreign
+          """)
+      }
+      try shell(
+        "master-1",
+        """
+        k3s kubectl create -f - <<END
+        apiVersion: v1
+        kind: Event
+        metadata: { name: planted, namespace: default }
+        involvedObject: { kind: Pod, name: planted, namespace: default }
+        message: "\(Self.leak)"
+        END
+        """)
+    }
+
+    private func shell(_ node: String, _ script: String) throws {
+      let ran = try lab.inside(node, "set -e\n\(script)")
+      try #require(ran.status == 0, "\(node): \(ran.all)")
+    }
+
+    /// Writes and unpacks a bundle, checks that it has no canary, and returns its files.
+    private func bundle(_ name: String, lastLine: String) throws -> [String: String] {
+      let ran = try workingCopy.helix("support-bundle", "-o", "\(name).tar.gz")
+      try #require(ran.status == 0, "\(ran.all)")
+      let scratch = try ScratchFolder()
+      let unpacked = try run(
+        "/bin/tar",
+        ["-xzf", "\(name).tar.gz", "--strip-components=1", "-C", scratch.folder("out")],
+        in: workingCopy.folder)
+      try #require(unpacked.status == 0, "\(unpacked.all)")
+      let files = Dictionary(
+        uniqueKeysWithValues: scratch.files(below: "out").map {
+          ($0, scratch.text(of: "out/\($0)"))
+        })
+      #expect(
+        ran.output.hasPrefix("Wrote \(name).tar.gz. \(lastLine)"),
+        "\(ran.all)\(files["missing.txt"] ?? "")")
+      for (path, text) in files.merging(["output": ran.all], uniquingKeysWith: +) {
+        let leaks = text.split(separator: "\n").filter { line in
+          Self.needles.contains { line.contains($0) }
+        }
+        #expect(leaks.isEmpty, "\(path): \(leaks)")
+      }
+      return files
+    }
+
+    private func expect(_ text: String, in path: String, of files: [String: String]) {
+      let isFound = files[path]?.contains(text) == true
+      #expect(isFound, "\(text) is not in \(path): \(files[path]?.suffix(4000) ?? "no such file")")
+    }
+  }
+}
