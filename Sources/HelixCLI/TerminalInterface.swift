@@ -25,8 +25,8 @@ struct TerminalInterface: ApplyInterface {
     console.note(RunText(style: console.errors).summary(summary, record: recordPath))
   }
 
-  func show(deferred: [LeftOut]) {
-    if let text = RunText.rest(leftOut: deferred, rolledBackHosts: []) { console.note("\(text)\n") }
+  func show(_ outcome: RunOutcome, of command: String) {
+    console.note(OutcomeText(outcome: outcome, command: command).text)
   }
 
   func note(_ text: String) { console.note(text) }

@@ -12,6 +12,9 @@ package struct Plan: Sendable, Codable {
   /// How votes are counted before a step that may cost one; nil when no step does.
   package var quorum: QuorumCheck?
   package var warnings: [Diagnostic]
+  package var notes = PlanNotes()
+
+  private enum CodingKeys: CodingKey { case format, changes, graph, quorum, warnings }
 
   package init(
     changes: [Change], graph: StepGraph, quorum: QuorumCheck? = nil, warnings: [Diagnostic] = []

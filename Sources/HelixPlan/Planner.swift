@@ -9,6 +9,7 @@ package struct Planner {
   private var facts: FactReader
   /// As the first resource told of it that has steps which cost a vote.
   private var quorum: Quorum?
+  private var notes = PlanNotes()
 
   private init(facts: FactReader) { self.facts = facts }
 
@@ -34,10 +35,12 @@ package struct Planner {
         refusals.merge(found) { first, _ in first }
         continue
       }
-      return Plan(
+      var plan = Plan(
         changes: layout.changes, graph: graph,
         quorum: layout.steps.contains { $0.spends != nil } ? planner.quorum?.counting : nil,
         warnings: warnings + layout.warnings)
+      plan.notes = planner.notes
+      return plan
     }
   }
 }
@@ -72,6 +75,7 @@ extension Planner {
   private mutating func compare(_ resource: any Resource, isFound: Bool) -> ResourceComparison {
     let outcome = counted(outcome(of: resource), of: resource)
     if case .change(let change) = outcome { facts.expect(change, of: resource) }
+    notes.add(resource, outcome, facts)
     return ResourceComparison(
       resource: resource, outcome: outcome, relied: facts.takeUsedFacts(), isFound: isFound)
   }

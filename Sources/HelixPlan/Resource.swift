@@ -35,6 +35,14 @@ package protocol Resource: Sendable {
   func outcome(
     whenUnreachable silence: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome
+  /// The goal that the last line of the run reports, given the result of the comparison.
+  ///
+  /// - Throws: a `Diagnostic` when a fact cannot be read; there is then no goal.
+  func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal?
+  /// Whether its change only accompanies another one, and so is not drift.
+  func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool
+  /// Its desired content, if a new version of helix-infra can change that.
+  func generatedContent(_ facts: inout FactReader) -> GeneratedContent?
 }
 
 extension Resource {
@@ -48,6 +56,11 @@ extension Resource {
   package func outcome(
     whenUnreachable silence: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome { .deferred(silence) }
+  package func goal(
+    _ outcome: ComparisonOutcome, _ facts: inout FactReader
+  ) throws(Diagnostic) -> Goal? { nil }
+  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { false }
+  package func generatedContent(_ facts: inout FactReader) -> GeneratedContent? { nil }
 }
 
 /// A fact to ask of a host.

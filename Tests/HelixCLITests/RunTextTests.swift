@@ -38,7 +38,6 @@ struct RunTextTests {
       text == """
         interrupted master-1/k3s-service#start, which may be partially applied
         Apply: 1 step, 1 interrupted in 2 s. Record: runs/one
-        The run was interrupted. Run apply again: it makes only the remaining changes.
 
         """)
   }
@@ -67,7 +66,6 @@ struct RunTextTests {
       text == """
         Skipped because of a failure: 2 steps on master-2, 1 on each of worker-1 … worker-3.
         Apply: 6 steps, 1 failed, 5 skipped in 2 s. Record: runs/one
-        No step succeeded. Fix the errors, then run apply again.
 
         """)
   }

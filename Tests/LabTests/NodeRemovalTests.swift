@@ -103,6 +103,8 @@ extension OnRealMachines {
       let arguments = ["apply", "--auto-approve"] + nodes.flatMap { ["--lost", $0] }
       let ran = try workingCopy.begin(arguments).finish()
       try #require(ran.status == status, "\(ran.all)")
+      let last = ran.errors.split(separator: "\n").last ?? ""
+      #expect(last.hasPrefix(status == 0 ? "Removed " : "Quorum is restored on "), "\(ran.all)")
     }
   }
 }

@@ -45,6 +45,8 @@ extension OnRealMachines {
         ran = try workingCopy.helix("secrets-encrypt", "rotate-keys", "--auto-approve")
       }
       #expect(ran.status == 0 && failures == stages.count, "\(failures): \(ran.all)")
+      #expect(ran.errors.hasSuffix("The Secrets encryption key was rotated.\n"), "\(ran.all)")
+      #expect(!ran.output.contains("No changes"), "\(ran.all)")
       let keys = try workingCopy.lab.inside("master-3", "k3s secrets-encrypt status -o json")
       #expect(keys.output.contains("reencrypt_finished"), "\(keys.all)")
       #expect(!keys.output.contains("inactivekeys"), "\(keys.all)")
@@ -80,6 +82,7 @@ extension OnRealMachines {
       try workingCopy.powerOn("master-2")
       let resumed = try workingCopy.helix("certificate", "rotate-ca", "--auto-approve")
       #expect(resumed.status == 0, "\(resumed.all)")
+      #expect(resumed.errors.hasSuffix("The CA was rotated.\n"), "\(resumed.all)")
       let identities = try Set(Self.servers.map { try workingCopy.identity(on: $0) })
       #expect(identities.count == 1 && !identities.contains(first), "\(identities)")
       try workingCopy.expectAllNodesReady()
@@ -91,10 +94,12 @@ extension OnRealMachines {
       try workingCopy.kill("certificate", "rotate", at: "master-2/k3s-service#restart")
       let renewed = try workingCopy.helix("certificate", "rotate", "--auto-approve")
       #expect(renewed.status == 0, "\(renewed.all)")
+      #expect(renewed.errors.hasSuffix("The certificates were rotated.\n"), "\(renewed.all)")
       #expect(try lab.inside("master-1", serial).output != before)
       for command in ["rotate", "rotate-ca"] {
         let again = try workingCopy.helix("certificate", command, "--auto-approve")
         #expect(again.status == 0 && again.output.contains("No changes"), "\(again.all)")
+        #expect(again.errors.contains("not rotated again"), "\(again.all)")
       }
       try workingCopy.expectAllNodesReady()
       try workingCopy.expectNothingToDo()

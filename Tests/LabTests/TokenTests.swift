@@ -12,6 +12,9 @@ extension OnRealMachines {
       try workingCopy.inventory(servers: 3, agents: 1)
       try workingCopy.newCluster()
       let writer = try APIWriter(workingCopy)
+      let early = try workingCopy.helix("token", "rotate", "--auto-approve")
+      #expect(
+        early.status == 1 && early.errors.contains("The token was not rotated: "), "\(early.all)")
       try workingCopy.writeSecret("k3s-token", "another-token-of-the-lab")
       let refused = try workingCopy.helix("plan")
       #expect(refused.all.contains("helix-infra token rotate"), "\(refused.all)")
@@ -40,12 +43,14 @@ extension OnRealMachines {
       #expect(plain.status == 4 && plain.all.contains("helix-infra token rotate"), "\(plain.all)")
       let resumed = try workingCopy.helix("token", "rotate", "--auto-approve")
       #expect(resumed.status == 0, "\(resumed.all)")
+      #expect(resumed.errors.hasSuffix("an earlier run started is complete.\n"), "\(resumed.all)")
       watch.end()
       #expect(watch.looks > 3 && watch.seen.isEmpty, "\(watch.seen)")
       try workingCopy.expectAllNodesReady()
       try workingCopy.expectNothingToDo()
       let again = try workingCopy.helix("token", "rotate", "--auto-approve")
       #expect(again.status == 0 && again.output.contains("No changes"), "\(again.all)")
+      #expect(again.errors.contains("The token was not rotated again"), "\(again.all)")
       try writer.expectNothingLost()
 
       // Its node goes without its member, as when the finalizer of k3s is removed by hand.

@@ -176,6 +176,7 @@ extension OnRealMachines {
       for release in releases {
         let hop = try workingCopy.helix("apply", "--auto-approve")
         #expect(hop.status == (release == releases.last ? 0 : 3), "\(hop.all)")
+        #expect(hop.errors.contains("\nUpgraded to \(release)"), "\(hop.all)")
         try workingCopy.expectAllNodesReady()
         try workingCopy.expectEverywhere(release)
       }

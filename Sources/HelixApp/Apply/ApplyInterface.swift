@@ -9,8 +9,8 @@ package protocol ApplyInterface: Sendable {
   func makeProgress() -> any RunProgress
   func show(_ plan: Plan, hostCount: Int)
   func show(_ summary: RunSummary, recordPath: String)
-  /// Shows the deferred changes of a run that has no steps.
-  func show(deferred: [LeftOut])
+  /// Shows the last lines of a run: the skipped hosts, the outcome and what to do next.
+  func show(_ outcome: RunOutcome, of command: String)
   func note(_ text: String)
   func report(_ diagnostics: [Diagnostic])
   /// Returns after the user has typed `word`.

@@ -17,8 +17,6 @@ package struct ApplyRun: Sendable {
   package var saved: SavedPlan?
   /// Whether the cluster's name has to be typed to approve.
   package var asksForClusterName = false
-  /// Returns the advice to print after a successful run, if any.
-  package var nextStep: (@Sendable (Inventory) -> String?)?
   /// The operation that this run is a phase of; nil if it is the whole command.
   package var parent: Parent?
   /// The digest of the source files at the time an earlier round was approved.
@@ -91,18 +89,19 @@ package struct ApplyRun: Sendable {
       }
       if deciding.isRequested { throw Failure(.interrupted) }
       await applied?.writeMissingRecords(session.connections.shells, fence: held?.fence)
+      var summary: RunSummary?
       if !plan.pending.isEmpty {
-        try await execute(plan, applied, session, run, held, progress, signals)
+        summary = try await execute(plan, applied, session, run, held, progress, signals)
       } else {
         if let applied { await session.remember(plan, applied, nil, fence: held?.fence) }
         try await recordDeferred(plan, session, run)
       }
       await held?.release()
-      if parent == nil { await checkEndpoint(after: plan, session, signals) }
-      await session.close()
-      guard plan.deferred.isEmpty || parent?.skipsUnreachableHosts == true else {
-        throw Failure(.partlyApplied)
+      if (summary?.verdict ?? .done) == .done {
+        if parent == nil { await checkEndpoint(after: plan, session, signals) }
+        await session.close()
       }
+      try conclude(RunOutcome(plan: plan, summary: summary), lost: await held?.loss)
       return (plan, project.digest)
     } catch {
       await held?.release()
@@ -157,10 +156,14 @@ package struct ApplyRun: Sendable {
       try saved.refuseApplied(now: present)
       try saved.refuseChangedFacts(now: present, key: session.fingerprints)
     }
-    let plan = saved?.plan ?? present
+    var plan = saved?.plan ?? present
+    plan.notes = present.notes
     if !lockErrors.isEmpty, plan.requiresLock { throw Failure(.refused, lockErrors) }
     ui.report(plan.warnings)
-    ui.show(plan, hostCount: session.project.hosts.count)
+    // After the rounds of an operation, "No changes" would contradict its outcome.
+    if approvedDigest == nil || plan.changes.contains(where: \.isDifference) {
+      ui.show(plan, hostCount: session.project.hosts.count)
+    }
     try refuseUnsafe(plan, isSaved: saved != nil)
     if let saved {
       try refuseUnsafe(present, isSaved: true)
@@ -212,7 +215,7 @@ package struct ApplyRun: Sendable {
     _ plan: Plan, _ applied: AppliedState?, _ session: CommandContext, _ run: RunIdentity,
     _ held: HeldLock?,
     _ progress: any RunProgress, _ signals: StopSignals
-  ) async throws {
+  ) async throws -> RunSummary {
     // Another run may have taken the lock while the approval was pending.
     if let loss = await held?.loss { throw Failure(.locked, loss) }
     let record = try parent?.record ?? RunRecord()
@@ -230,11 +233,15 @@ package struct ApplyRun: Sendable {
     await held?.recheck(after: summary.failures.map(\.diagnostic))
     // Release the lock before the summary is printed.
     await held?.release()
-    try await conclude(summary, lost: held?.loss, record)
-    if let next = nextStep?(session.project.inventory) { ui.note("\(next)\n") }
+    if let failure = await record.failure { ui.report([failure]) }
+    ui.show(summary, recordPath: record.path)
+    // The causes are printed near the end, where users look first.
+    if !summary.failures.isEmpty { ui.note("\n") }
+    ui.report(summary.failures.map(\.diagnostic))
+    return summary
   }
 
-  /// Reports and records a run in which every change was deferred.
+  /// Records a run in which every change was deferred.
   private func recordDeferred(
     _ plan: Plan, _ session: CommandContext, _ run: RunIdentity
   ) async throws {
@@ -244,25 +251,17 @@ package struct ApplyRun: Sendable {
     _ = await session.apply(
       plan, as: run, fence: nil, parallelism: settings.parallelism, stop: StopRequest(),
       events: MultiplexEventSink(sinks), permit: nil, ask: { _ in nil })
-    ui.show(deferred: plan.leftOut)
   }
 
-  private func conclude(
-    _ summary: RunSummary, lost: Diagnostic?, _ record: RunRecord
-  ) async throws {
-    if let failure = await record.failure { ui.report([failure]) }
-    ui.show(summary, recordPath: record.path)
-    // The cause is printed last, where users look first.
-    if !summary.failures.isEmpty { ui.note("\n") }
-    ui.report(summary.failures.map(\.diagnostic))
-    if let lost, summary.verdict != .done { throw Failure(.locked, lost) }
-    switch summary.verdict {
-    case .done: return
-    case .failed: throw Failure(.failed)
-    case .partlyDone where summary.failures.isEmpty && parent?.skipsUnreachableHosts == true: return
-    case .partlyDone: throw Failure(.partlyApplied)
-    case .interrupted: throw Failure(.interrupted)
-    }
+  /// Prints the last lines, and throws the exit status unless the run did all that was requested.
+  private func conclude(_ outcome: RunOutcome, lost: Diagnostic?) throws {
+    let isLockLost = lost != nil && (outcome.summary?.verdict ?? .done) != .done
+    if let lost, isLockLost { ui.report([lost]) }
+    if parent == nil || outcome.summary != nil { ui.show(outcome, of: command) }
+    let status =
+      isLockLost
+      ? .locked : outcome.status(skipsUnreachableHosts: parent?.skipsUnreachableHosts == true)
+    guard status == .success else { throw Failure(status) }
   }
 }
 

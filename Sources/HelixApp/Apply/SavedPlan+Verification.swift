@@ -38,8 +38,7 @@ extension SavedPlan {
   }
 
   func refuseApplied(now plan: Plan) throws {
-    let left = Set(
-      plan.changes.filter { $0.action != .none || $0.status != .planned }.map(\.address))
+    let left = Set(plan.changes.filter(\.isDifference).map(\.address))
     let wanted = self.plan.pending.map(\.address)
     guard !wanted.isEmpty, left.isDisjoint(with: wanted) else { return }
     throw Failure(

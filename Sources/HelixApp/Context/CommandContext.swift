@@ -108,22 +108,7 @@ package struct CommandContext {
     let selected = Set(project.hosts)
     applied.missingRecords = ServiceFiles.missingRecords(in: observation)
       .filter { selected.contains($0.key) }
-    let steps = Dictionary(
-      plan.graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
-    var changedInFiles: Set<ResourceAddress> = []
-    for index in plan.changes.indices
-    where plan.changes[index].action != .none
-      && !Catalogue.selfDriftingTypes.contains(plan.changes[index].address.kind)
-    {
-      let change = plan.changes[index]
-      let origin = applied.origin(of: change, in: steps, sources: project.digest)
-      if origin == .files { changedInFiles.insert(change.address) }
-      // A change that depends on an edit of the source files, such as a restart, may be caused by that edit.
-      let isConsequence = change.steps.contains { id in
-        steps[id]?.after.contains { changedInFiles.contains($0.address) } ?? false
-      }
-      plan.changes[index].origin = origin == .host && isConsequence ? nil : origin
-    }
+    applied.attribute(&plan, sources: project.digest, except: Catalogue.selfDriftingTypes)
     return (plan, applied)
   }
 
@@ -133,14 +118,17 @@ package struct CommandContext {
   ) async {
     let done = summary?.ends.filter { $0.outcome == .done }.map(\.step) ?? []
     if project.operation?.leavesDrift == true {
-      if !done.isEmpty { await applied.forget(connections.shells, fence: fence) }
+      if !done.isEmpty {
+        await applied.store(applied.unsettledRecords, connections.shells, fence: fence)
+      }
       return
     }
     let isWhole = plan.deferred.isEmpty && project.request.isWhole && project.operation == nil
-    await applied.remember(
-      plan, done: Set(done),
-      sources: isWhole && (summary?.verdict ?? .done) == .done ? project.digest : nil,
-      connections.shells, fence: fence)
+    let isDone = (summary?.verdict ?? .done) == .done
+    let records = applied.records(
+      after: plan, done: Set(done), sources: isWhole && isDone ? project.digest : nil,
+      settledBy: K3sService.kind)
+    await applied.store(records, connections.shells, fence: fence)
   }
 
   /// Returns a warning if the run applied the k3s role and nothing answers on the cluster's endpoint.

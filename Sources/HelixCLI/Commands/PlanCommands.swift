@@ -137,9 +137,10 @@ struct DriftCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "drift", abstract: "Detect drift between the hosts and the configuration files.",
     discussion: """
-      Lists each resource that differs, and whether it changed in the files or on the host. Run \
-      plan to see the differences in full. Does not change any host. Exits with 0 if there is no \
-      drift, and with 2 if there is.
+      Lists each resource that differs, and whether it changed in the files, on the host or in \
+      helix-infra. Run plan to see the differences in full, with the restarts and hooks that they \
+      cause. Does not change any host. Exits with 0 if there is no drift, and with 2 if there is or \
+      if a host could not be checked.
 
       Examples:
         helix-infra drift
@@ -157,15 +158,8 @@ struct DriftCommand: AsyncParsableCommand {
     try await Console(options.common).reportingErrors { console in
       let plan = try await Plan.read(playbooks, options, console)
       console.report(plan.warnings + plan.refusals)
-      let lines = plan.changes.filter { $0.action != .none || $0.status != .planned }.map {
-        change in
-        if case .deferred(let why) = change.status {
-          return "\(change.address)  unknown: \(printable(why.summary))\n"
-        }
-        let who = change.origin.map(ChangeText.description) ?? "source of the change unknown"
-        return "\(change.address)  \(printable(change.reason))  (\(who))\n"
-      }
-      console.answer(lines.isEmpty ? "No drift.\n" : lines.joined())
+      let lines = DriftText(plan: plan).lines
+      console.answer(lines.isEmpty ? "No drift.\n" : lines.map { $0 + "\n" }.joined())
       guard lines.isEmpty else { throw Failure(.changesPending) }
     }
   }

@@ -20,7 +20,8 @@ struct TokenRotateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "rotate", abstract: "Rotate the cluster token to the current value of its secret.",
     discussion: """
-      First store the new token in the secret that k3s.token refers to.
+      First store the new token in the secret that k3s.token refers to. Exits with 1 if the \
+      secret has no new value, unless the token was rotated within the last hour.
 
       Shows a plan and asks for approval. Then saves the old and new tokens on every server, \
       rotates the cluster token, performs a rolling restart of the servers and then the agents, \

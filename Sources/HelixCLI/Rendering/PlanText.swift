@@ -84,8 +84,7 @@ extension PlanText {
   }
 
   private func sections(_ plan: Plan) -> [SharedChanges.Section] {
-    SharedChanges.sections(
-      plan.changes.filter { $0.action != .none || $0.status != .planned })
+    SharedChanges.sections(plan.changes.filter(\.isDifference))
   }
 
   /// What is deferred or refused, each reason once.

@@ -67,15 +67,6 @@ extension RunText {
     lines.append(
       "Apply: \(counted(summary.ends.count, "step")), \(tally.joined(separator: ", "))"
         + " in \(Int(summary.seconds.rounded())) s. Record: \(record)")
-    switch summary.verdict {
-    case .done: break
-    case .interrupted: lines.append("The run was interrupted. Run apply again: \(Self.again)")
-    case .failed: lines.append("No step succeeded. Fix the errors, then run apply again.")
-    case .partlyDone where summary.failures.isEmpty: break
-    case .partlyDone: lines.append("Fix the errors, then run apply again: \(Self.again)")
-    }
-    lines += [Self.rest(leftOut: summary.leftOut, rolledBackHosts: summary.rolledBackHosts)]
-      .compactMap(\.self)
     return lines.map { $0 + "\n" }.joined()
   }
 
@@ -96,8 +87,6 @@ extension RunText {
     ].compactMap(\.self)
     return parts.isEmpty ? nil : parts.joined(separator: "; ")
   }
-
-  private static let again = "it makes only the remaining changes."
 
   /// Counts names: `12 steps on master-2, 11 on each of worker-1 … worker-4`.
   private func byHost(_ names: [String]) -> String {

@@ -58,6 +58,8 @@ extension SnapshotRestore {
     }
   }
 
+  static let resetStep = "reset"
+
   /// Runs `k3s server --cluster-reset` in the background.
   func resetEtcd(to source: Source) -> [Step] {
     let host = source.server.host
@@ -71,7 +73,7 @@ extension SnapshotRestore {
       ], using: [.dataDir, .k3sEnvironment])
     return [
       step(
-        "reset", "restore etcd from \(origin) on \(host)", on: host,
+        Self.resetStep, "restore etcd from \(origin) on \(host)", on: host,
         [
           .write(FileWrite(path: K3sPaths.token, content: tokenLine, mode: "0600")),
           .launch(BackgroundScript("restore etcd from \(origin)", script: script, timeout: 3600)),

@@ -10,6 +10,7 @@ import HelixSpec
 /// names them.
 struct AuthorityRotation: Resource {
   static let address = ResourceAddress(.cluster, kind: "certificate-authorities")
+  static let storeStep = StepID(address, "store")
   let cluster: K3sCluster
 
   /// The directory in which one server creates the authorities, next to the current keys in the k3s data directory.
@@ -153,7 +154,9 @@ extension AuthorityRotation {
       }
       """
     return [
-      step("store", "store the new CA in the datastore on \(server)", on: server, run: script)
+      step(
+        Self.storeStep.name, "store the new CA in the datastore on \(server)", on: server,
+        run: script)
     ]
   }
 }

@@ -80,12 +80,15 @@ struct RotationChecks {
 
 extension Fact where Value == Bool {
   /// Whether a file was written within the last hour, during which the same command resumes instead of starting again.
-  static func recentlyWritten(_ path: String, id: String, using libraries: [ScriptLibrary] = [])
-    -> Self
-  {
+  ///
+  /// With `notAfter`, that other file must have been written since.
+  static func recentlyWritten(
+    _ path: String, id: String, notAfter other: String? = nil, using libraries: [ScriptLibrary] = []
+  ) -> Self {
     Fact(
       id,
       command: libraries.map { "\($0)\n" }.joined()
+        + (other.map { "[ \(path) -nt \($0) ] || " } ?? "")
         + "[ ! -e \(path) ] || [ $(($(date +%s) - $(stat -c %Y \(path)))) -ge 3600 ] || echo recent",
       parse: { FactLines($0.output).has("recent") }, summary: { $0 ? "recent" : "not recent" })
   }

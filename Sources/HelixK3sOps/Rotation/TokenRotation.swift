@@ -9,11 +9,19 @@ import HelixSpec
 /// exits. After an interruption, the same command reads from etcd which token is current, and resumes.
 struct TokenRotation: Resource {
   static let address = ResourceAddress(.cluster, kind: "token")
+  static let rotateStep = StepID(address, "rotate")
   let cluster: K3sCluster
   var location: SourceLocation? { cluster.version.location }
 
   var address: ResourceAddress { Self.address }
-  var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+  var requiredFacts: [FactQuery] {
+    cluster.facts.clusterState
+      + cluster.servers.map { FactQuery(Self.recentlyRotated, on: $0.host) }
+  }
+
+  /// Whether the server got a new token file from a rotation that started within the last hour.
+  static let recentlyRotated = Fact.recentlyWritten(
+    K3sPaths.keptTokens, id: "k3s-token-rotated", notAfter: K3sPaths.token)
 
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
     try ClusterState.read(cluster, &facts).quorum
@@ -106,7 +114,7 @@ extension TokenRotation {
       PackageResources.rotate_token_sh, ["api_port": cluster.apiPort], using: [.etcdAPI, .tokenKey])
     return [
       step(
-        "rotate", "rotate the cluster token on \(server)", on: server,
+        Self.rotateStep.name, "rotate the cluster token on \(server)", on: server,
         [.feed(StdinScript("rotate the token", script: script, input: token))], spends: .membership)
     ]
   }

@@ -5,13 +5,15 @@ package import HelixPlan
 /// from the host.
 ///
 /// A host remembers the digest of all files of the last run after which nothing was left to do, and of each
-/// field that a run has changed.
+/// field that a run has changed. For content that helix-infra generates, it also has the digest of the last apply.
 package struct AppliedState: Sendable {
   private static let path = "\(HostPaths.state)/applied"
-  private static let sources = "sources"
+  static let sources = "sources"
+  /// Present after a command that made the host differ from the files on purpose, until a run has repaired it.
+  static let unsettled = "unsettled"
 
   /// Digests by what they are of.
-  private var known: [HostName: [String: String]] = [:]
+  private(set) var known: [HostName: [String: String]] = [:]
   /// The hosts on which the login user cannot become root, and so cannot store the state.
   private var withoutRoot: Set<HostName> = []
   /// Scripts that write records of features which hosts lack; they are not part of the plan.
@@ -33,33 +35,33 @@ package struct AppliedState: Sendable {
     }
   }
 
-  /// What has changed since the last apply; nil when nobody remembers.
-  package func origin(
-    of change: Change, in steps: [StepID: Step], sources: String
-  ) -> Change.Origin? {
-    // What Ansible does is no state that anybody could remember.
-    guard !change.steps.isEmpty, let host = Self.host(of: change, steps), let known = known[host]
-    else { return nil }
-    if known[Self.sources] == sources { return .host }
-    let fields = Self.fields(of: change, steps)
-    let remembered = fields.filter { known[$0.key] != nil }
-    guard !remembered.isEmpty else { return nil }
-    return remembered.allSatisfy { known[$0.key] == $0.value } ? .host : .files
-  }
-
-  private static func host(of change: Change, _ steps: [StepID: Step]) -> HostName? {
+  static func host(of change: Change, _ steps: [StepID: Step]) -> HostName? {
     change.address.host ?? change.steps.first.flatMap { steps[$0]?.host }
   }
 
-  /// A field that is shown as a difference has what is written to stand for it.
-  private static func fields(of change: Change, _ steps: [StepID: Step]) -> [String: String] {
-    let written = change.steps.flatMap { steps[$0]?.instructions ?? [] }
-      .compactMap { $0.content?.shown }.joined()
+  static func key(of field: FieldChange, in change: Change) -> String {
+    "\(change.address)\t\(oneLine(field.name))"
+  }
+
+  static func generatedKey(of address: ResourceAddress) -> String { "generated\t\(address)" }
+
+  static func written(by change: Change, _ steps: [StepID: Step]) -> String {
+    change.steps.flatMap { steps[$0]?.instructions ?? [] }.compactMap { $0.content?.shown }.joined()
+  }
+
+  /// Returns the digests of the desired fields; a field with a diff has that of all content that the change writes.
+  static func fields(of change: Change, _ steps: [StepID: Step]) -> [String: String] {
+    let written = Self.written(by: change, steps)
     return Dictionary(
       change.fields.map { field in
-        let value = field.diff == nil ? field.after ?? "" : written
-        return ("\(change.address)\t\(oneLine(field.name))", shortDigest(value))
+        (key(of: field, in: change), shortDigest(field.diff == nil ? field.after ?? "" : written))
       }, uniquingKeysWith: { first, _ in first })
+  }
+}
+
+extension Plan {
+  var stepsByID: [StepID: Step] {
+    Dictionary(graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
   }
 }
 
@@ -77,39 +79,58 @@ extension AppliedState {
     }
   }
 
-  /// Lets hosts forget it all, after a command that has made them different from the files on purpose.
-  package func forget(_ shells: HostShells, fence: Fence?) async {
-    await withTaskGroup(of: Void.self) { group in
-      for host in known.keys where known[host]?.isEmpty == false {
-        group.addTask { await replace(by: [:], on: host, shells, fence: fence) }
-      }
+  /// The records after a command that made the hosts differ from the files on purpose, such as a restore.
+  ///
+  /// The fields are kept, because the run that repairs a host records only those that it changes.
+  package var unsettledRecords: [HostName: [String: String]] {
+    known.filter { !$0.value.isEmpty }.mapValues { record in
+      record.filter { $0.key != Self.sources }.merging([Self.unsettled: "1"]) { _, new in new }
     }
   }
 
-  /// Lets hosts remember what a run has done there; `sources` are the digest of all files, where nothing
-  /// is left to do.
+  /// Returns the records after a run.
   ///
-  /// What cannot be written is missed by the next plan alone, so nobody is told.
-  package func remember(
-    _ plan: Plan, done: Set<StepID>, sources: String?, _ shells: HostShells, fence: Fence?
-  ) async {
-    let steps = Dictionary(
-      plan.graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
-    var news: [HostName: [String: String]] = [:]
-    for change in plan.pending where !change.steps.isEmpty && change.steps.allSatisfy(done.contains)
-    {
-      guard let host = Self.host(of: change, steps) else { continue }
-      news[host, default: [:]].merge(Self.fields(of: change, steps)) { _, new in new }
-    }
-    if let sources {
-      for (host, values) in known where values[Self.sources] != sources {
-        news[host, default: [:]][Self.sources] = sources
+  /// - Parameters:
+  ///   - plan: The plan of the run.
+  ///   - done: The steps that succeeded.
+  ///   - sources: The digest of all files, if nothing is left to do.
+  ///   - type: The resource type that repairs a host after `unsettledRecords`.
+  /// - Returns: The complete record of each host.
+  package func records(
+    after plan: Plan, done: Set<StepID>, sources: String?, settledBy type: String
+  ) -> [HostName: [String: String]] {
+    let steps = plan.stepsByID
+    var records = known
+    for change in plan.changes
+    where change.status == .planned && change.steps.allSatisfy(done.contains) {
+      if let host = Self.host(of: change, steps) {
+        if !change.steps.isEmpty {
+          records[host, default: [:]].merge(Self.fields(of: change, steps)) { _, new in new }
+        }
+        if change.address.kind == type { records[host]?[Self.unsettled] = nil }
+      }
+      guard let content = plan.notes.generated[change.address] else { continue }
+      let digest = shortDigest(content.text)
+      // Any server may apply the next change of an object in the cluster.
+      for host in change.address.host.map({ [$0] }) ?? Array(known.keys) {
+        records[host]?[Self.generatedKey(of: change.address)] = digest
       }
     }
+    guard let sources else { return records }
+    for host in known.keys {
+      records[host]?[Self.sources] = sources
+      records[host]?[Self.unsettled] = nil
+    }
+    return records
+  }
+
+  /// Writes the records that have changed; a failure is ignored, because it only costs the next plan its labels.
+  package func store(
+    _ records: [HostName: [String: String]], _ shells: HostShells, fence: Fence?
+  ) async {
     await withTaskGroup(of: Void.self) { group in
-      for (host, values) in news where !withoutRoot.contains(host) {
-        let all = (known[host] ?? [:]).merging(values) { _, new in new }
-        group.addTask { await replace(by: all, on: host, shells, fence: fence) }
+      for (host, record) in records where record != known[host] && !withoutRoot.contains(host) {
+        group.addTask { await replace(by: record, on: host, shells, fence: fence) }
       }
     }
   }

@@ -108,12 +108,7 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
   func run() async throws {
     let restore = RestoreSnapshot(
       name: snapshot, sha256: try checksum(), allowsNewerVersion: anyRelease)
-    try await options.apply("etcd restore", restore) {
-      $0.nextStep = { inventory in
-        (inventory.cluster?.k3s.servers.count ?? 0) > 1
-          ? "The other servers are stopped. To rejoin them, run: helix-infra apply" : nil
-      }
-    }
+    try await options.apply("etcd restore", restore)
   }
 
   /// Of a file on this machine; nil when the name is one of a snapshot on a server.

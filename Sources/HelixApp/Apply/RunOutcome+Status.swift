@@ -1,0 +1,14 @@
+import HelixPlan
+import HelixRun
+
+extension RunOutcome {
+  /// Returns the exit status; deferred changes do not count in a run that skips unreachable hosts.
+  func status(skipsUnreachableHosts: Bool = false) -> ExitStatus {
+    if summary?.verdict == .interrupted { return .interrupted }
+    if summary?.verdict == .failed { return .failed }
+    if summary?.failures.isEmpty == false { return .partlyApplied }
+    if !plan.deferred.isEmpty, !skipsUnreachableHosts { return .partlyApplied }
+    guard plan.notes.goals.contains(where: \.isFailure) else { return .success }
+    return summary == nil ? .failed : .partlyApplied
+  }
+}

@@ -1,0 +1,50 @@
+import HelixModel
+import HelixPlan
+
+/// The output of `drift`: the differences with their origins, then what could not be compared.
+struct DriftText {
+  let plan: Plan
+
+  /// The lines; empty if every resource was compared and none differs.
+  var lines: [String] { differences + uncompared + unreachable }
+
+  private var differences: [String] {
+    let all = plan.changes.filter { $0.action != .none }
+    let causes = all.filter { !plan.notes.consequences.contains($0.address) }
+    // A plan with changes must never look like one without drift.
+    let shown = causes.isEmpty && uncompared.isEmpty && unreachable.isEmpty ? all : causes
+    return shown.map { change in
+      let label =
+        switch change.status {
+        case .planned: ChangeText.origin(of: change) ?? "source of the change unknown"
+        case .deferred: "deferred"
+        case .refused: "refused"
+        }
+      return "\(change.address)  \(printable(change.reason))  (\(label))"
+    }
+  }
+
+  /// One line for each reason on a reachable host, however many resources share it.
+  private var uncompared: [String] {
+    let rows = plan.changes.compactMap { change -> (address: ResourceAddress, text: String)? in
+      let isUnreachable = change.address.host.map { plan.notes.unreachable[$0] != nil } ?? false
+      guard change.action == .none, !isUnreachable else { return nil }
+      switch change.status {
+      case .planned: return nil
+      case .deferred(let why): return (change.address, "deferred: \(printable(why.summary))")
+      case .refused(let why): return (change.address, "refused: \(printable(why.summary))")
+      }
+    }
+    return rows.groups { [$0.address.scope.name, $0.text] }.map { _, rows in
+      let address = rows[0].address
+      return "\(rows.count == 1 ? address.description : address.scope.name)  \(rows[0].text)"
+    }
+  }
+
+  private var unreachable: [String] {
+    let affected = plan.changes.filter { $0.status != .planned }.compactMap(\.address.host)
+    return affected.uniqued().compactMap { host in
+      plan.notes.unreachable[host].map { "\(host)  could not be checked: \(printable($0.summary))" }
+    }
+  }
+}

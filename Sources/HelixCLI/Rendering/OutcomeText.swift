@@ -1,0 +1,48 @@
+import HelixModel
+import HelixPlan
+import HelixRun
+
+/// The end of a run's output: the skipped hosts, then one line with the outcome and what to do next.
+struct OutcomeText {
+  let outcome: RunOutcome
+  /// The name of the command, such as `apply` or `token rotate`.
+  let command: String
+
+  /// The lines; empty after a successful run without a goal.
+  var text: String {
+    let hooks = outcome.summary?.pendingHooksMessage
+    let sentences = [interruption] + goals.map(outcome.sentence) + [rollback, hooks, advice]
+    let last = sentences.compactMap(\.self).map { printable($0) }.joined(separator: " ")
+    let skipped = RunText.rest(leftOut: outcome.plan.leftOut, rolledBackHosts: []) ?? ""
+    return [skipped, last].filter { !$0.isEmpty }.map { $0 + "\n" }.joined()
+  }
+
+  private var goals: [Goal] { outcome.plan.notes.goals }
+
+  private var interruption: String? {
+    outcome.summary?.verdict == .interrupted ? "The run was interrupted." : nil
+  }
+
+  private var rollback: String? {
+    guard let hosts = outcome.summary?.rolledBackHosts, !hosts.isEmpty else { return nil }
+    return "The change was rolled back on \(hosts.map(\.rawValue).joined(separator: ", "))."
+  }
+
+  /// The next step; it is last, because it may end with a command.
+  private var advice: String? {
+    // apply refuses to continue the work of some other commands, such as a rotation.
+    let again = command == "apply" ? "apply again" : "the same command again"
+    let rest = command == "apply" ? ": it makes only the remaining changes." : "."
+    if let summary = outcome.summary {
+      if summary.verdict == .interrupted { return "Run \(again)\(rest)" }
+      if summary.verdict == .failed {
+        return "No step succeeded. Fix the errors, then run \(again)."
+      }
+      if !summary.failures.isEmpty { return "Fix the errors, then run \(again)\(rest)" }
+    }
+    guard goals.allSatisfy(outcome.isReached) else {
+      return "Run \(again) when the remaining nodes can be changed."
+    }
+    return goals.compactMap(\.next).first
+  }
+}

@@ -1,0 +1,32 @@
+package import HelixModel
+package import HelixPlan
+
+extension UpgradePath.Hop {
+  /// Returns the goal of the hop, which the changes of some resources reach.
+  package func goal(resources: [ResourceAddress]) -> Goal {
+    let position = isLast ? "" : " (\(description))"
+    return Goal(
+      resources: resources, reached: "Upgraded to \(to)\(position).",
+      next: then.first.map { "Run apply again to upgrade to \($0)." },
+      incomplete: "The upgrade to \(to)\(position) is incomplete.")
+  }
+}
+
+extension RemainingUpgrades {
+  func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
+    let round = try UpgradeRound.read(cluster, &facts)
+    guard let hop = round.hop else { return nil }
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let behind = cluster.members.filter { member in
+      round.changes[member.host] != nil
+        || clusterState.nodes[member.nodeName]?.version.map { $0 < hop.to } == true
+    }
+    guard !behind.isEmpty else { return nil }
+    var goal = hop.goal(resources: behind.map { ClusterState.service($0.host) })
+    // A node that is behind although its service needs no change is not upgraded by this run.
+    if behind.contains(where: { facts.changing(ClusterState.service($0.host)) == nil }) {
+      goal.isAttainable = false
+    }
+    return goal
+  }
+}

@@ -1,0 +1,51 @@
+import HelixK3s
+package import HelixModel
+package import HelixPlan
+
+// The last lines of `etcd restore` and `apply --lost`.
+
+extension SnapshotRestore {
+  package func goal(
+    _ outcome: ComparisonOutcome, _ facts: inout FactReader
+  ) throws(Diagnostic) -> Goal? {
+    // A failover reports its own outcome.
+    guard part == .whole else { return nil }
+    return Goal(
+      resources: [address], reached: "The snapshot was restored.",
+      next: cluster.servers.count > 1
+        ? "The other servers are stopped. To rejoin them, run: helix-infra apply" : nil,
+      incomplete: "The restore did not complete.")
+  }
+}
+
+extension QuorumRecovery {
+  func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
+    guard case .change(let change) = outcome,
+      let server = change.steps.first(where: { $0.id.name == SnapshotRestore.resetStep })?.host
+    else { return nil }
+    return Goal(
+      resources: [address], reached: "Quorum is restored on \(server).",
+      next: "To remove the lost nodes and make the remaining changes, run: helix-infra apply"
+        + lost.map { " --lost \(shellQuoted($0))" }.joined(),
+      incomplete: "The recovery of quorum did not complete.")
+  }
+}
+
+extension NodeRemoval {
+  /// The goal of all removals of lost nodes, which the last one reports.
+  func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
+    guard isLost, name == allRemoved.last else { return nil }
+    let removals = allRemoved.map { ResourceAddress(host: HostName($0), kind: address.kind) }
+      .filter { facts.changing($0) != nil }
+    guard !removals.isEmpty else { return nil }
+    let names = removals.map(\.scope.name).joined(separator: ", ")
+    let declared = (cluster.lost.servers + cluster.lost.agents).map(\.rawValue)
+    return Goal(
+      resources: removals, reached: "Removed \(names) from the cluster.",
+      next: declared.isEmpty
+        ? nil
+        : "Before the next apply, remove or replace \(declared.joined(separator: ", ")) in the"
+          + " inventory.",
+      incomplete: "The removal of \(names) did not complete.")
+  }
+}

@@ -1,0 +1,38 @@
+package import HelixPlan
+
+/// The result of an approved plan, measured against its goals.
+package struct RunOutcome: Sendable {
+  package let plan: Plan
+  /// Nil if the plan had no steps to run.
+  package let summary: RunSummary?
+
+  package init(plan: Plan, summary: RunSummary?) {
+    self.plan = plan
+    self.summary = summary
+  }
+
+  /// Returns whether every resource of a goal is in the plan and needs no further change.
+  package func isReached(_ goal: Goal) -> Bool {
+    guard goal.isAttainable else { return false }
+    let done = Set((summary?.ends ?? []).filter { $0.outcome == .done }.map(\.step))
+    let complete = plan.changes.filter {
+      $0.status == .planned && $0.steps.allSatisfy(done.contains)
+    }
+    return Set(complete.map(\.address))
+      .isSuperset(of: goal.resources ?? plan.changes.map(\.address))
+  }
+
+  /// Returns the sentence that reports the result for a goal.
+  package func sentence(for goal: Goal) -> String? {
+    if isReached(goal) { return goal.reached }
+    guard let notStarted = goal.notStarted else { return goal.incomplete }
+    // A step that failed or was interrupted may still have taken effect.
+    let isAttempted = (summary?.ends ?? []).contains { end in
+      switch end.outcome {
+      case .done, .failed, .interrupted: notStarted.isFirstStep(end.step)
+      case .skipped, .notBegun: false
+      }
+    }
+    return isAttempted ? goal.incomplete : notStarted.sentence
+  }
+}

@@ -1,0 +1,128 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+import Testing
+
+@testable import HelixK3s
+@testable import HelixRun
+
+@Suite("the origin of drift")
+struct DriftOriginTests {
+  private typealias Records = [HostName: [String: String]]
+  private static let host: HostName = "master-1"
+  private static let unit = ResourceAddress(host: host, kind: K3sUnit.kind)
+
+  private func fixture(_ name: String) throws -> Plan {
+    let fixture = try K3sCase(folder: K3sCase.fixtures.appending(path: "k3s/\(name)"))
+    return try plan(fixture.cluster, fixture.observation())
+  }
+
+  private func drift(_ plan: Plan) -> [String] {
+    plan.pending.map(\.address).filter { !plan.notes.consequences.contains($0) }.map { "\($0)" }
+  }
+
+  @Test("hooks, restarts, drains and snapshots are consequences of the changed files")
+  func consequences() throws {
+    #expect(
+      drift(try fixture("turns-around-agents")) == (1...3).map { "worker-\($0)/k3s-config" })
+    let upgrade = drift(try fixture("turns-around-an-upgrade"))
+    #expect(!upgrade.isEmpty && upgrade.allSatisfy { $0.hasSuffix("/k3s-artifact") }, "\(upgrade)")
+  }
+
+  @Test("pending hooks and a restart without a changed file are differences of their own")
+  func leftovers() throws {
+    #expect(drift(try fixture("turns-owed")) == ["worker-1/after:restart", "cluster/after-all"])
+    #expect(drift(try fixture("restart-forgotten")).contains { $0.hasSuffix("/k3s-service") })
+  }
+
+  @Test("the plan notes an unreachable host, and the files that helix-infra generates")
+  func notes() throws {
+    let notes = try fixture("server-unreachable").notes
+    #expect(Array(notes.unreachable.keys) == ["master-2"])
+    #expect(notes.generated[Self.unit]?.fixedFields.contains(K3sPaths.killScript) == true)
+  }
+
+  // MARK: - Records
+
+  /// Reads records in the format of the file on the host.
+  private func state(_ records: Records) -> AppliedState {
+    let text = (records[Self.host] ?? [:]).map { "\($0.value)\t\($0.key)\n" }.joined()
+    return AppliedState(
+      Observation(hosts: [
+        Self.host: .answered([AppliedState.request.id: FactAnswer(status: 0, output: text)])
+      ]))
+  }
+
+  /// Returns a plan that writes a file, which it shows by its digest or as a diff.
+  private func writing(
+    _ text: String, over current: String, asDiff: Bool, kind: String = K3sUnit.kind
+  ) throws -> Plan {
+    let address = ResourceAddress(host: Self.host, kind: kind)
+    let step = Step(
+      StepID(address, "write"), title: "write", on: Self.host,
+      [.write(FileWrite(path: "/file", content: TemplateText(text)))])
+    let field =
+      asDiff
+      ? FieldChange("/file", diff: unifiedDiff(from: current, to: text))
+      : FieldChange("/file", before: current, after: text)
+    var plan = Plan(
+      changes: [
+        Change(address: address, action: .update, fields: [field], reason: "", steps: [step.id])
+      ], graph: try StepGraph([step]))
+    if kind == K3sUnit.kind {
+      plan.notes.generated[address] = GeneratedContent(text, fixedFields: ["/file"])
+    }
+    return plan
+  }
+
+  private func applying(_ plan: Plan, to records: Records = [:], sources: String?) -> Records {
+    state(records).records(
+      after: plan, done: Set(plan.graph.steps.map(\.id)), sources: sources,
+      settledBy: K3sService.kind)
+  }
+
+  private func origin(_ plan: Plan, _ records: Records, sources: String) -> String {
+    var plan = plan
+    state(records).attribute(&plan, sources: sources, except: [])
+    let change = plan.changes[0]
+    return change.origin?.rawValue
+      ?? (change.changedInHelixInfra == true ? "helix-infra" : "unknown")
+  }
+
+  @Test(
+    "new generated content comes from helix-infra, and an edit of it from the host",
+    arguments: [true, false], [true, false])
+  func newerVersion(asDiff: Bool, isReleasedState: Bool) throws {
+    var records = applying(try writing("one", over: "", asDiff: asDiff), sources: "files")
+    if isReleasedState { records[Self.host]?[AppliedState.generatedKey(of: Self.unit)] = nil }
+    for sources in ["files", "edited files"] {
+      let newer = try writing("two", over: "one", asDiff: asDiff)
+      #expect(origin(newer, records, sources: sources) == "helix-infra")
+      let edited = try writing("one", over: "edited", asDiff: asDiff)
+      #expect(origin(edited, records, sources: sources) == "host")
+    }
+  }
+
+  @Test("without a record of generated content, the host is not blamed")
+  func noRecord() throws {
+    let newer = try writing("two", over: "one", asDiff: false)
+    #expect(origin(newer, [Self.host: ["sources": "files"]], sources: "files") == "unknown")
+  }
+
+  @Test("an apply without changes records the generated content")
+  func recordsUnchanged() throws {
+    let records = applying(try fixture("nothing-to-do"), sources: "files")
+    #expect(records[Self.host]?[AppliedState.generatedKey(of: Self.unit)] != nil)
+  }
+
+  @Test("after a restore, an edit is attributed again once a run has repaired the host")
+  func afterRestore() throws {
+    let created = try writing("one", over: "", asDiff: true, kind: "file")
+    let edited = try writing("one", over: "edited", asDiff: true, kind: "file")
+    let restored = state(applying(created, sources: "files")).unsettledRecords
+    #expect(origin(edited, restored, sources: "files") == "unknown")
+    // A rotation, or an apply of one playbook, does not record the digest of all files.
+    let repaired = applying(try fixture("nothing-to-do"), to: restored, sources: nil)
+    #expect(origin(edited, repaired, sources: "edited files") == "host")
+  }
+}

@@ -1,0 +1,63 @@
+import HelixModel
+import HelixPlan
+import Testing
+
+@testable import HelixCLI
+
+@Suite("the output of drift")
+struct DriftTextTests {
+  private func change(
+    _ host: HostName, _ kind: String, _ status: ChangeStatus = .planned
+  ) -> Change {
+    Change(
+      address: ResourceAddress(host: host, kind: kind),
+      action: status == .planned ? .update : .none, reason: status == .planned ? "differs" : "",
+      status: status)
+  }
+
+  private func plan(_ changes: [Change]) throws -> Plan {
+    Plan(changes: changes, graph: try StepGraph([]))
+  }
+
+  @Test("an unreachable host has one line, which says that it could not be checked")
+  func unreachable() throws {
+    let why = Diagnostic("cannot connect")
+    var plan = try plan(
+      ["k3s-token", "k3s-config"].map { change("master-3", $0, .refused(why)) }
+        + [change("master-3", "hostname", .deferred(why))])
+    plan.notes.unreachable["master-3"] = why
+    #expect(DriftText(plan: plan).lines == ["master-3  could not be checked: cannot connect"])
+  }
+
+  @Test("resources that are deferred or refused for one reason share a line")
+  func uncompared() throws {
+    let waiting = ["k3s-token", "k3s-config"].map {
+      change("worker-1", $0, .deferred(Diagnostic("no quorum")))
+    }
+    let refused = change("worker-2", "k3s-token", .refused(Diagnostic("another token")))
+    #expect(
+      DriftText(plan: try plan(waiting + [refused])).lines
+        == ["worker-1  deferred: no quorum", "worker-2/k3s-token  refused: another token"])
+  }
+
+  @Test("consequences are omitted, unless nothing else would be listed")
+  func consequences() throws {
+    var config = change("worker-1", "k3s-config")
+    config.origin = .files
+    let hook = change("worker-1", "before")
+    var plan = try plan([hook, config])
+    plan.notes.consequences = [hook.address]
+    #expect(DriftText(plan: plan).lines == ["worker-1/k3s-config  differs  (changed in the files)"])
+    plan.changes = [hook]
+    #expect(DriftText(plan: plan).lines.count == 1)
+  }
+
+  @Test("drift and plan label a change that comes from helix-infra")
+  func newerVersion() throws {
+    var unit = change("worker-1", "k3s-unit")
+    unit.changedInHelixInfra = true
+    let plan = try plan([unit])
+    #expect(DriftText(plan: plan).lines == ["worker-1/k3s-unit  differs  (changed in helix-infra)"])
+    #expect(PlanText().render(plan, hostCount: 1).contains("differs  (changed in helix-infra)"))
+  }
+}

@@ -1,0 +1,120 @@
+import Foundation
+import HelixModel
+import Testing
+
+@testable import HelixApp
+@testable import HelixCLI
+@testable import HelixPlan
+@testable import HelixRun
+
+@Suite("the last line of a run")
+struct OutcomeTextTests {
+  private static let service = ResourceAddress(host: "master-1", kind: "k3s-service")
+  private let rotation = Goal(reached: "Rotated.", incomplete: "Incomplete.")
+
+  /// A run with one step for each outcome, all of one change.
+  private func run(
+    _ outcomes: [StepOutcome], goal: Goal? = nil, deferring: Bool = false
+  ) throws -> RunOutcome {
+    let ends = outcomes.enumerated().map {
+      RunSummary.End(step: StepID(Self.service, "\($0)"), title: "", host: "master-1", outcome: $1)
+    }
+    var changes = [
+      Change(
+        address: Self.service, action: ends.isEmpty ? .none : .update, reason: "",
+        steps: ends.map(\.step))
+    ]
+    if deferring {
+      changes.append(
+        Change(
+          address: ResourceAddress(.cluster, kind: "upgrade-ladder"), action: .none, reason: "",
+          status: .deferred(Diagnostic("later"))))
+    }
+    var plan = Plan(changes: changes, graph: try StepGraph([]))
+    plan.notes.goals = [goal].compactMap(\.self)
+    return RunOutcome(
+      plan: plan,
+      summary: ends.isEmpty ? nil : RunSummary(ends: ends, seconds: 1, leftOut: plan.leftOut))
+  }
+
+  private func text(_ outcome: RunOutcome, _ command: String = "apply") -> String {
+    OutcomeText(outcome: outcome, command: command).text
+  }
+
+  @Test("a successful apply without a goal adds no line")
+  func silent() throws {
+    #expect(text(try run([.done])) == "")
+    #expect(try run([.done]).status() == .success)
+  }
+
+  @Test("a reached goal follows the deferred changes, which still set the exit status")
+  func hop() throws {
+    let goal = Goal(resources: [Self.service], reached: "Upgraded.", next: "Again.", incomplete: "")
+    let outcome = try run([.done], goal: goal, deferring: true)
+    #expect(text(outcome) == "changes deferred in: cluster (later)\nUpgraded. Again.\n")
+    #expect(outcome.status() == .partlyApplied)
+    #expect(outcome.status(skipsUnreachableHosts: true) == .success)
+  }
+
+  @Test("a rollback is reported with what to do next")
+  func rollback() throws {
+    var why = Diagnostic("unhealthy")
+    why.evidence = .init(
+      command: "restart", status: BackgroundScript.rolledBackStatus, lastLines: [])
+    let outcome = try run([.done, .failed(why)])
+    #expect(
+      text(outcome) == "The change was rolled back on master-1. Fix the errors, then run apply"
+        + " again: it makes only the remaining changes.\n")
+    #expect(outcome.status() == .partlyApplied)
+  }
+
+  @Test("an interrupted rotation is resumed by its own command, not by apply")
+  func interrupted() throws {
+    let outcome = try run([.done, .notBegun], goal: rotation)
+    #expect(
+      text(outcome, "token rotate")
+        == "The run was interrupted. Incomplete. Run the same command again.\n")
+    #expect(outcome.status() == .interrupted)
+  }
+
+  @Test("hooks that have not run are named in the last line")
+  func pendingHooks() throws {
+    let stopped = try run([.done, .notBegun])
+    var summary = try #require(stopped.summary)
+    let hook = HookStep(HookStep.command(1, of: ResourceAddress(.cluster, kind: "after-all")))
+    summary.pendingHooks = [hook].compactMap(\.self)
+    let lines = text(RunOutcome(plan: stopped.plan, summary: summary)).split(separator: "\n")
+    #expect(lines.last?.contains("Hooks NOT completed: after-all.") == true, "\(lines)")
+  }
+
+  @Test("a run in which every step failed reports that")
+  func failed() throws {
+    let outcome = try run([.failed(Diagnostic("no room"))])
+    #expect(text(outcome) == "No step succeeded. Fix the errors, then run apply again.\n")
+    #expect(outcome.status() == .failed)
+  }
+
+  @Test("a rotation with deferred changes is incomplete although every step succeeded")
+  func deferred() throws {
+    let text = text(try run([.done], goal: rotation, deferring: true), "certificate rotate")
+    #expect(
+      text.hasSuffix(
+        "\nIncomplete. Run the same command again when the remaining nodes can be changed.\n"))
+  }
+
+  @Test("a command that could not do what was requested does not exit with 0")
+  func nothingRotated() throws {
+    var goal = Goal.unneeded("Not rotated.")
+    #expect(try run([], goal: goal).status() == .success)
+    goal.isFailure = true
+    #expect(text(try run([], goal: goal)) == "Not rotated.\n")
+    #expect(try run([], goal: goal).status() == .failed)
+    #expect(try run([.done], goal: goal).status() == .partlyApplied)
+  }
+
+  @Test("goals are not part of a saved plan")
+  func notSaved() throws {
+    let json = try JSONEncoder().encode(try run([.done], goal: rotation).plan)
+    #expect(!String(decoding: json, as: UTF8.self).contains("notes"))
+  }
+}
