@@ -109,6 +109,13 @@ struct DriftOriginTests {
     #expect(origin(newer, [Self.host: ["sources": "files"]], sources: "files") == "unknown")
   }
 
+  @Test("content that a resource recognizes as that of an earlier version needs no record")
+  func recognized() throws {
+    var newer = try writing("two", over: "one", asDiff: true)
+    newer.notes.generated[Self.unit]?.replacesEarlierVersion = true
+    #expect(origin(newer, [Self.host: ["sources": "files"]], sources: "files") == "helix-infra")
+  }
+
   @Test("an apply without changes records the generated content")
   func recordsUnchanged() throws {
     let records = applying(try fixture("nothing-to-do"), sources: "files")
