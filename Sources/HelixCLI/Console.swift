@@ -11,6 +11,7 @@ struct Console: Sendable {
   let output: Style
   let errors: Style
   private let loss = Loss()
+  private let inventory = InventoryInFixes(arguments: Array(CommandLine.arguments.dropFirst()))
   /// The names of the files whose source lines diagnostics may show, where every other may hold a secret;
   /// nil for all files in which none is seen.
   private let quoted: Set<String>?
@@ -23,7 +24,7 @@ struct Console: Sendable {
 
   /// Text for people; `control` moves the cursor or erases before it.
   func answer(_ text: String, after control: String = "") {
-    answer(Data((control + sanitizedKeepingColours(text)).utf8))
+    answer(Data((control + displayed(text)).utf8))
   }
 
   func answer(_ data: Data) {
@@ -32,7 +33,11 @@ struct Console: Sendable {
   }
 
   func note(_ text: String, after control: String = "") {
-    _ = write(Data((control + sanitizedKeepingColours(text)).utf8), to: STDERR_FILENO)
+    _ = write(Data((control + displayed(text)).utf8), to: STDERR_FILENO)
+  }
+
+  private func displayed(_ text: String) -> String {
+    sanitizedKeepingColours(inventory?.adding(to: text) ?? text)
   }
 
   /// Prints diagnostics with their source lines.

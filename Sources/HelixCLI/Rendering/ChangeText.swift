@@ -13,6 +13,8 @@ struct PlanLine: Hashable {
     case label
     /// A line of a file or an object.
     case content
+    /// A remedy with a command, which must stay on one line and name one host to work when pasted.
+    case command
   }
 
   var text: String
@@ -87,10 +89,12 @@ extension ChangeText {
   }
 
   private static func explanation(_ why: Diagnostic) -> [PlanLine] {
-    [
-      why.summary == "deferred" ? nil : why.summary, why.reason.map { "why: \($0)" },
-      why.remedy.map { "fix: \($0)" },
-    ].compactMap { $0.map { PlanLine(printable($0)) } }
+    let texts = [why.summary == "deferred" ? nil : why.summary, why.reason.map { "why: \($0)" }]
+    let fix = why.remedy.map { remedy in
+      // Commands and settings to paste follow a colon.
+      PlanLine(printable("fix: \(remedy)"), role: remedy.contains(": ") ? .command : .plain)
+    }
+    return texts.compactMap { $0.map { PlanLine(printable($0)) } } + [fix].compactMap(\.self)
   }
 
   private static func fields(_ fields: [FieldChange], of action: Action) -> [PlanLine] {

@@ -124,7 +124,7 @@ extension PlanText {
     while place < details.count {
       let block = details[place...].prefix { $0.role == details[place].role }
       switch details[place].role {
-      case .plain, .label: lines += block
+      case .plain, .label, .command: lines += block
       case .field: lines += joined(Array(block), isNew: change.change.action == .create)
       case .content: lines += excerpt(block, keeping: change.variants)
       }
@@ -291,9 +291,11 @@ extension PlanText {
 
   private func render(_ lines: [PlanLine]) -> String {
     lines.map { line in
-      // The lines of a text stay what they are.
-      line.role == .content
-        ? "        \(painted(line))\n" : indented(line.text, by: 6, line.colour)
+      switch line.role {
+      case .content: "        \(painted(line))\n"
+      case .command: "      \(painted(line))\n"
+      case .plain, .field, .label: indented(line.text, by: 6, line.colour)
+      }
     }.joined()
   }
 

@@ -120,7 +120,7 @@ struct SharedChange {
     return [text.mark.text, text.name.replacingName(host, with: "\0")]
       + words.dropFirst().map { line in
         line.map { wordPattern(String($0), on: host) }.joined(separator: " ")
-      }
+      } + text.details.filter { $0.role == .command }.map(\.text)
   }
 
   fileprivate var words: [[Substring]] {
