@@ -159,7 +159,10 @@ extension K3sCluster {
     upgrade.flatMap { $0.strategy == .ssh ? $0.plan(for: role) : nil }
   }
 
-  var agentsAtOnce: Int { upgrade?.agents.concurrency ?? 10 }
+  /// The number of agents that restart at once without an `upgrade` section.
+  static let agentsAtOnceByDefault = 10
+
+  var agentsAtOnce: Int { upgrade?.agents.concurrency ?? Self.agentsAtOnceByDefault }
 
   /// Returns the resources that complete the rollout on a host.
   func rolloutEnd(of host: HostName, _ role: K3sNodeRole) -> [ResourceAddress] {

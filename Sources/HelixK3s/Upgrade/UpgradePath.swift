@@ -51,13 +51,13 @@ package enum UpgradePath {
 
   /// The origin of the desired version.
   package enum Source: Sendable {
-    /// The inventory, with its intermediate versions.
-    case inventory(through: [Located<K3sVersion>])
+    /// The inventory, with its intermediate versions; nil if cluster.yaml has no `upgrade` section.
+    case inventory(through: [Located<K3sVersion>]?)
     /// A release channel, which has no intermediate versions.
     case channel
 
     var stops: [K3sVersion] {
-      if case .inventory(let through) = self { through.map(\.value) } else { [] }
+      if case .inventory(let through?) = self { through.map(\.value) } else { [] }
     }
   }
 
@@ -99,6 +99,18 @@ extension UpgradePath.Source {
   /// The clause that attributes a version to the channel.
   fileprivate var ending: String {
     if case .channel = self { " (from the release channel)" } else { "" }
+  }
+
+  /// Returns the edit of cluster.yaml that sets the intermediate versions and changes no other behavior.
+  fileprivate func edit(through versions: [K3sVersion]) -> String {
+    let through = "through: [\(versions.map(\.description).joined(separator: ", "))]"
+    guard case .inventory(nil) = self else {
+      return "set \(through) in the upgrade section of cluster.yaml"
+    }
+    // An `upgrade` section has other defaults for the strategy, cordons and concurrency.
+    return "add this line to cluster.yaml, which also keeps the current upgrade settings:"
+      + " upgrade: { \(through), strategy: ssh, plans: { servers: { cordon: false },"
+      + " agents: { cordon: false, concurrency: \(K3sCluster.agentsAtOnceByDefault) } } }"
   }
 }
 
@@ -153,9 +165,9 @@ extension UpgradePath {
       version.major == stop.major
       ? KnownReleases.stops(from: version, to: stop, usesSQLite: usesSQLite) : []
     let releases = stops.map { release in
-      running.flatMap { $0.minor == release.minor && $0 > version ? $0 : nil }?.description
-        ?? release.description
+      running.flatMap { $0.minor == release.minor && $0 > version ? $0 : nil } ?? release
     }
+    let listed = source.stops.filter { $0 > node.version }
     let start =
       version == node.version ? "\(node.node) runs" : "the previous version on the upgrade path is"
     let next = "v\(version.major).\(version.minor + 1)"
@@ -163,8 +175,7 @@ extension UpgradePath {
       switch source {
       case .channel: "upgrade with a \(next) channel first"
       case .inventory where releases.isEmpty: "upgrade to a \(next) version first"
-      case .inventory:
-        "set upgrade: { through: [\(releases.joined(separator: ", "))] } in cluster.yaml"
+      case .inventory: source.edit(through: (listed + releases).sorted())
       }
     return Diagnostic(
       "\(stop)\(source.ending) is more than one minor version ahead of \(version)",
@@ -194,7 +205,7 @@ extension UpgradePath {
         let remedy =
           switch source {
           case .channel: "upgrade through \(releases) first"
-          case .inventory: "set upgrade: { through: [\(releases)] } in cluster.yaml"
+          case .inventory: source.edit(through: Array(path))
           }
         return Diagnostic(
           "\(stop)\(source.ending) includes etcd 3.\(minor) and cannot be installed directly over \(version)",

@@ -40,7 +40,7 @@ package struct UpgradeRound: Sendable {
     }
     let next = UpgradePath.next(
       servers: members.releases(.server), agents: members.releases(.agent), wanted: cluster.version,
-      by: .inventory(through: cluster.upgrade?.through ?? []),
+      by: .inventory(through: cluster.upgrade?.through),
       usesSQLite: members.clusterState.usesSQLite)
     switch next {
     case .arrived: (target, hop, refusal) = (cluster.version.value, nil, nil)

@@ -88,7 +88,10 @@ struct UpgradePathTests {
     arguments: [
       (["v1.28.5+k3s1"], [], [], "v1.30.14+k3s2", "through: [v1.29.15+k3s1]"),
       (["v1.27.5+k3s1"], [], [], "v1.30.14+k3s2", "through: [v1.28.15+k3s1, v1.29.15+k3s1]"),
-      (["v1.28.5+k3s1"], [], ["v1.29.15+k3s1"], "v1.31.14+k3s1", "through: [v1.30.14+k3s2]"),
+      (
+        ["v1.28.5+k3s1"], [], ["v1.29.15+k3s1"], "v1.31.14+k3s1",
+        "through: [v1.29.15+k3s1, v1.30.14+k3s2]"
+      ),
       (["v1.33.1+k3s1"], [], [], "v1.35.4+k3s1", "through: [v1.33.7+k3s3, v1.34.13+k3s1]"),
       // The servers' own release is the one to name.
       (["v1.29.9+k3s1"], ["v1.28.5+k3s1"], [], "v1.30.14+k3s2", "through: [v1.29.9+k3s1]"),
