@@ -225,7 +225,8 @@ package struct ServiceResource: TaskResource {
     return Diagnostic(
       "\(seen.id) is masked", reason: "systemd cannot start a masked unit",
       remedy: seen.isMaskedUntilReboot
-        ? "run on the host: sudo systemctl unmask --runtime \(shellQuoted(seen.id))"
+        ? "unmask it: "
+          + FixCommand.asRoot("systemctl unmask --runtime \(shellQuoted(seen.id))", on: host)
         : "add masked: false to the task, or remove the task", at: .resource(address))
   }
 
@@ -234,7 +235,8 @@ package struct ServiceResource: TaskResource {
       "unit \(unit) does not exist on \(host)",
       reason:
         "no earlier task in this run installs a package or writes a unit file that could provide it",
-      remedy: "correct the name; list the units with: systemctl list-unit-files",
+      remedy: "correct the name; list the units with: "
+        + FixCommand.asRoot("systemctl list-unit-files", on: host),
       at: location.map { .source($0) } ?? .resource(address))
   }
 

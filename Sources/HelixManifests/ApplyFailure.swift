@@ -6,6 +6,8 @@ struct ApplyFailure {
   let object: ClusterObject
   let live: Mapping?
   let message: String
+  /// The server whose API returned the message.
+  let server: HostName
 
   /// Another field manager and the conflicting fields that it owns.
   struct Conflict: Hashable {
@@ -134,14 +136,15 @@ extension ApplyFailure {
 
 extension ApplyFailure {
   private var immutable: Diagnostic {
-    let namespaceFlag = object.manifest.namespace.map { "-n \($0) " } ?? ""
+    let namespaceFlag = object.manifest.namespace.map { "-n \(shellQuoted($0)) " } ?? ""
     let group = object.manifest.group
     let word = object.manifest.kind.lowercased() + (group.isEmpty ? "" : ".\(group)")
     let loss = lossByDeletion.map { ", which \($0)," } ?? ""
     return Diagnostic(
       "cannot change an immutable field of \(object.title)", reason: details,
-      remedy: "rename the object, or delete the existing one\(loss) and run apply again: kubectl"
-        + " \(namespaceFlag)delete \(word) \(object.manifest.name)",
+      remedy: "rename the object, or delete the existing one\(loss) and run apply again: "
+        + FixCommand.kubectl(
+          "\(namespaceFlag)delete \(word) \(shellQuoted(object.manifest.name))", on: server),
       at: .source(object.manifest.location))
   }
 
@@ -187,7 +190,7 @@ extension ApplyFailure {
     Diagnostic(
       "the server-side dry run of \(object.title) failed", reason: details,
       remedy:
-        "check that the API server is ready (k3s kubectl get --raw /readyz), then run plan again",
+        "run plan again when the API server is ready; to check it: helix-infra status",
       at: .resource(object.address))
   }
 

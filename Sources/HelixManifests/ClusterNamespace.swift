@@ -50,7 +50,7 @@ struct ClusterNamespace: Resource {
     case .available(let host):
       switch try facts.read(phase, on: host) {
       case nil: return .change(creation(on: host))
-      case "Terminating": return .deferred(beingDeleted)
+      case "Terminating": return .deferred(beingDeleted(on: host))
       case .some: return .unchanged(reason: "namespace already exists")
       }
     }
@@ -68,13 +68,13 @@ struct ClusterNamespace: Resource {
       steps: [step("create", "create namespace \(name)", on: host, run: script)])
   }
 
-  private var beingDeleted: Diagnostic {
+  private func beingDeleted(on server: HostName) -> Diagnostic {
     Diagnostic(
       "namespace \(name) is being deleted",
       reason: "objects cannot be created in a terminating namespace",
       remedy:
-        "wait for the deletion to finish, or check what blocks it: kubectl get"
-        + " namespace \(name) -o yaml",
+        "wait for the deletion to finish, or check what blocks it: "
+        + FixCommand.kubectl("get namespace \(shellQuoted(name)) -o yaml", on: server),
       at: .resource(address))
   }
 }

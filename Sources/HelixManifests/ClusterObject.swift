@@ -141,7 +141,7 @@ package struct ClusterObject: Resource {
     case .present(let live, let after, let unfinished):
       return comparison(live, after, unfinished, on: host)
     case .refused(let live, let message):
-      let refusal = ApplyFailure(object: self, live: live, message: message)
+      let refusal = ApplyFailure(object: self, live: live, message: message, server: host)
       guard case .refused = refusal.outcome, refusal.conflicts.isEmpty,
         try changesDefinition(&facts, on: host)
       else { return refusal.outcome }

@@ -97,8 +97,8 @@ struct ClusterSecret: Resource {
     let fields = try changes(from: live, &facts)
     guard !fields.isEmpty else { return .unchanged(reason: "already up to date") }
     if let loss = try loss(of: live, &facts) { return .refused(loss) }
-    guard live.type == manifest.type else { return .refused(otherType(live)) }
-    guard !live.isImmutable else { return .refused(immutable) }
+    guard live.type == manifest.type else { return .refused(otherType(live, on: host)) }
+    guard !live.isImmutable else { return .refused(immutable(on: host)) }
     return .change(
       change(.update, fields, reason: "Secret differs from the configuration", on: host))
   }
@@ -188,21 +188,23 @@ extension ClusterSecret {
 // MARK: - Refusals
 
 extension ClusterSecret {
-  private func otherType(_ live: LiveSecret) -> Diagnostic {
+  private func deletionAdvice(on server: HostName) -> String {
+    let arguments =
+      "-n \(shellQuoted(manifest.namespace)) delete secret \(shellQuoted(manifest.name))"
+    return "check who created it, then delete it: \(FixCommand.kubectl(arguments, on: server))"
+  }
+
+  private func otherType(_ live: LiveSecret, on server: HostName) -> Diagnostic {
     Diagnostic(
       "Secret \(manifest.namespace)/\(manifest.name) already exists with type \(live.type)",
       reason: "the type of a Secret is immutable, so it cannot be changed to \(manifest.type)",
-      remedy:
-        "check who created it, then delete it: kubectl -n \(manifest.namespace) delete secret "
-        + manifest.name, at: .resource(address))
+      remedy: deletionAdvice(on: server), at: .resource(address))
   }
 
-  private var immutable: Diagnostic {
+  private func immutable(on server: HostName) -> Diagnostic {
     Diagnostic(
       "Secret \(manifest.namespace)/\(manifest.name) is immutable and differs from the configuration",
-      remedy:
-        "check who created it, then delete it: kubectl -n \(manifest.namespace) delete secret "
-        + manifest.name, at: .resource(address))
+      remedy: deletionAdvice(on: server), at: .resource(address))
   }
 }
 

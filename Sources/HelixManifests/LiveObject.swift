@@ -78,7 +78,7 @@ package enum LiveObject: Sendable, Hashable {
 
   static let incompleteAnswer = Diagnostic(
     "the API server returned an incomplete response",
-    remedy: "check that the API server is ready: k3s kubectl get --raw /readyz")
+    remedy: "check that the API server is ready: helix-infra status")
 }
 
 extension LiveObject {

@@ -41,7 +41,7 @@ struct LiveSecret: Sendable, Hashable {
     guard let type = lines["type"], lines.has("whole") else {
       throw Diagnostic(
         "cannot read the Secret from the API server",
-        remedy: "check that the API server is ready: k3s kubectl get --raw /readyz")
+        remedy: "check that the API server is ready: helix-infra status")
     }
     return LiveSecret(
       type: type, values: pairs(lines.all("value")), identities: Set(lines.all("identity")),

@@ -27,14 +27,14 @@ package enum PodDiagnosis {
         remedy: "raise its memory limit, or free memory on its node"),
       errors(
         ["CrashLoopBackOff", "Back-off restarting", "container terminated:"],
-        cause: "a container keeps exiting", remedy: "read the pod's log with kubectl logs"),
+        cause: "a container keeps exiting", remedy: "read the pod's log"),
       errors(
         ["Unhealthy:"], cause: "a container fails its probe",
-        remedy: "check the probe's port, path and delay, and read the pod's log with kubectl logs"),
+        remedy: "check the probe's port, path and delay, and read the pod's log"),
       errors(
         ["CreateContainerConfigError"],
         cause: "a ConfigMap or Secret that a container needs is missing",
-        remedy: "create the missing object or key that kubectl describe pod reports"),
+        remedy: "create the missing object or key that the pod's events name"),
       errors(
         ["FailedCreatePodSandBox"], cause: "the node cannot create the pod's sandbox",
         remedy: "check the network plugin and the container runtime on that node"),

@@ -42,6 +42,8 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
   package var evidence: Evidence?
   /// Only of interest while playbooks are read, so that it is not stored.
   package var delegation = Delegation.never
+  /// Whether a host responded but rejected the login or sudo, which proves that it is not lost; not stored.
+  package var isAccessDenied = false
 
   private enum CodingKeys: CodingKey { case severity, summary, reason, remedy, place, evidence }
 

@@ -95,7 +95,7 @@ extension HostKeyProblem {
 
   private static func removal(_ name: String, _ known: [KnownHosts.Known]) -> String {
     let files = Set(known.map(\.place.file)).sorted()
-    return files.map { "ssh-keygen -R '\(name)' -f \($0)" }.joined(separator: " && ")
+    return files.map { "ssh-keygen -R '\(name)' -f \(shellQuoted($0))" }.joined(separator: " && ")
   }
 }
 

@@ -1,3 +1,5 @@
+import HelixModel
+
 extension KeyFileProblem {
   /// The same in one line, for lists of what was tried.
   var summary: String {
@@ -35,29 +37,29 @@ extension KeyFileProblem {
       .init(
         summary: "the permissions of the private key \(path) are too open",
         reason: "its mode is \(String(mode, radix: 8)), so other users of this machine can read it",
-        remedy: "chmod 600 \(path)")
+        remedy: "chmod 600 \(shellQuoted(path))")
     case .encrypted(let path, .nobody):
       .init(
         summary: "the private key \(path) requires a passphrase",
         reason: "the key is not in ssh-agent, and prompting for the passphrase requires a terminal"
           + " or SSH_ASKPASS",
-        remedy: "run in a terminal, or add the key to ssh-agent: ssh-add \(path)")
+        remedy: "run in a terminal, or add the key to ssh-agent: ssh-add \(shellQuoted(path))")
     case .encrypted(let path, .declined):
       .init(
         summary: "the private key \(path) requires a passphrase",
         reason: "no passphrase was entered at the prompt",
-        remedy: "enter the passphrase, or add the key to ssh-agent: ssh-add \(path)")
+        remedy: "enter the passphrase, or add the key to ssh-agent: ssh-add \(shellQuoted(path))")
     case .wrongPassphrase(let path, let tries):
       .init(
         summary: "incorrect passphrase for \(path)",
         reason: "\(tries) attempts failed",
-        remedy: "test the passphrase: ssh-keygen -y -f \(path)")
+        remedy: "test the passphrase: ssh-keygen -y -f \(shellQuoted(path))")
     case .cipher(let path, let name):
       .init(
         summary: "cannot decrypt the private key \(path)",
         reason: "it is encrypted with \(name ?? "a cipher that libcrypto does not support")",
-        remedy: "add the key to ssh-agent (ssh-add \(path)), or re-encrypt it: ssh-keygen -p -Z"
-          + " aes256-ctr -f \(path)")
+        remedy: "add the key to ssh-agent, or re-encrypt it: ssh-keygen -p -Z"
+          + " aes256-ctr -f \(shellQuoted(path))")
     case .weak(let path, let bits):
       .init(
         summary: "the private key \(path) is too weak",

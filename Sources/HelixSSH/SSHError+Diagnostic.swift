@@ -5,10 +5,19 @@ extension SSHError {
   /// The message for the user: where it happened, what was tried, why it failed and how to go on.
   func diagnostic(_ settings: SSHSettings, command: String? = nil) -> Diagnostic {
     let message = message(settings)
-    return Diagnostic(
+    var diagnostic = Diagnostic(
       message.summary, reason: message.reason, remedy: message.remedy,
       at: .host(settings.host, address: settings.target),
       evidence: evidence(command))
+    diagnostic.isAccessDenied = isAccessDenied
+    return diagnostic
+  }
+
+  private var isAccessDenied: Bool {
+    switch self {
+    case .escalation, .loginRefused, .noKeys, .passwordExpired: true
+    default: false
+    }
   }
 
   /// The three sentences of a diagnostic.
@@ -252,7 +261,7 @@ extension AlgorithmMismatch {
           ? "the OpenSSH client accepts none of them"
           : "helix-infra supports \(ours.joined(separator: ", "))"),
       remedy: purpose == Algorithms.Purpose.hostKey.rawValue
-        ? "generate an ed25519 host key on the server: ssh-keygen -A, then restart sshd"
+        ? "generate an ed25519 host key as root on the server, then restart sshd: ssh-keygen -A"
         : "enable a supported algorithm in the host's sshd_config, or use a newer libssh2")
   }
 }

@@ -90,7 +90,9 @@ extension HealthChecks {
     }
     let counted =
       "\(etcd.well) of \(etcd.voters) voting members \(etcd.well == 1 ? "is" : "are") healthy"
-    let unreachable = reading.cluster.servers.filter { reading.unreachable[$0.host] != nil }
+    // A server that denies access is running, so it is not a candidate for --lost.
+    let unreachable = reading.cluster.servers
+      .filter { reading.unreachable[$0.host]?.isAccessDenied == false }
       .map(\.nodeName)
     if etcd.spare < 0 {
       // `status` has reported it, with the recovery.

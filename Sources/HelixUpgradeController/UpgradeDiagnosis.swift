@@ -52,8 +52,8 @@ package enum UpgradeDiagnosis {
       TimeoutDiagnosis.KnownError(
         "failed: DeadlineExceeded", cause: "the upgrade Job exceeded its deadline",
         remedy:
-          "find the delay with helix-infra upgrade status, raise deadline in upgrade.plans,"
-          + " then run apply again",
+          "raise deadline in upgrade.plans, then run apply again; to find the delay:"
+          + " helix-infra upgrade status",
         fatal: true),
       TimeoutDiagnosis.KnownError(
         "failed: BackoffLimitExceeded", cause: "the upgrade Job reached its backoff limit",
@@ -85,9 +85,9 @@ package enum UpgradeDiagnosis {
         remedy: "wait for the window to open, or change window in upgrade.plans"),
       TimeoutDiagnosis.KnownError(
         "controller available: none", cause: "system-upgrade-controller is not running",
-        remedy: "check its pods: kubectl -n system-upgrade describe pods"),
+        remedy: "check the controller: helix-infra upgrade status"),
       TimeoutDiagnosis.KnownError(
         "k3s is not running on this host", cause: "k3s stopped and did not restart",
-        remedy: "read the k3s log: journalctl -u k3s"),
+        remedy: "find the cause: helix-infra status"),
     ]
 }

@@ -120,8 +120,9 @@ extension UpgradeLints {
           "the controller deletes the upgrade Jobs of \(node.name) unless the label"
           + " matches the node name",
         remedy:
-          "correct the label: kubectl label node \(node.name) --overwrite"
-          + " \(NodeLabels.hostname)=\(node.name)",
+          "correct the label: "
+          + rollout.kubectl(
+            "label node \(node.name) --overwrite \(NodeLabels.hostname)=\(node.name)"),
         at: .resource(UpgradePlanResource.address(role)))
     }
   }
@@ -144,8 +145,8 @@ extension UpgradeLints {
           ? "it can upgrade them to \(plan.wants) at any time, including several servers at once"
           : "its Jobs and the k3s upgrade Jobs may run on a node at the same time",
         remedy: isUpgrade
-          ? "delete it if helix-infra manages upgrades: kubectl -n \(plan.namespace) delete plan"
-            + " \(plan.name)"
+          ? "delete it if helix-infra manages upgrades: "
+            + rollout.kubectl("-n \(plan.namespace) delete plan \(plan.name)")
           : "set exclusive: true in that UpgradePlan and in upgrade.plans",
         at: .resource(UpgradePlanResource.address(role)),
         severity: isUnsafe ? .error : .warning)
@@ -221,8 +222,8 @@ extension UpgradeLints {
           "both track progress in the node label \(NodeLabels.plan(name)), so nodes would be"
           + " skipped or upgraded repeatedly",
         remedy:
-          "recreate it with a different name, then delete the original: kubectl -n"
-          + " \(plan.namespace) delete plan \(plan.name)",
+          "recreate it with a different name, then delete the original: "
+          + rollout.kubectl("-n \(plan.namespace) delete plan \(plan.name)"),
         at: .resource(UpgradePlanResource.address(role)),
         severity: rollout.pending(role).isEmpty ? .warning : .error)
     }

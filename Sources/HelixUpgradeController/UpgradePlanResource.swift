@@ -101,11 +101,9 @@ struct UpgradePlanResource: Resource {
     let names = full.map(\.name).joined(separator: " ")
     if full.count > 1 { why.summary += "; other agents with the same problem: \(full.count - 1)" }
     let label = NodeLabels.plan(UpgradePlanObject.name(role))
-    why.remedy = [
-      why.remedy,
-      "or exclude the affected nodes from the upgrade: kubectl label node \(names)"
-        + " \(label)=\(NodeLabels.disabled)",
-    ].compactMap(\.self).joined(separator: "; ")
+    let exclusion = rollout.kubectl("label node \(names) \(label)=\(NodeLabels.disabled)")
+    why.remedy =
+      "provide writable disk space, or exclude the affected nodes from the upgrade: \(exclusion)"
     return .deferred(why)
   }
 
@@ -133,7 +131,7 @@ struct UpgradePlanResource: Resource {
       if let block = rollout.blocked(role).first.flatMap(rollout.block) { return .deferred(block) }
       let excluded = rollout.excludedByUser(role)
       return excluded.isEmpty
-        ? .unchanged(reason: unchanged(rollout)) : .deferred(Self.excluded(excluded, role))
+        ? .unchanged(reason: unchanged(rollout)) : .deferred(Self.excluded(excluded, role, rollout))
     }
     return .change(
       ResourceChange(
@@ -205,20 +203,23 @@ extension UpgradePlanResource {
     let excluded = rollout.excludedByUser(.server)
     let block = rollout.blocked(.server).first.flatMap(rollout.block)
     guard !rollout.pending(.agent).isEmpty,
-      var why = excluded.isEmpty ? block : Self.excluded(excluded, .server)
+      var why = excluded.isEmpty ? block : Self.excluded(excluded, .server, rollout)
     else { return nil }
     why.reason =
       "agents must not be newer than the servers, so their upgrade Jobs would wait forever"
     return .deferred(why)
   }
 
-  static func excluded(_ nodes: [UpgradeNode], _ role: K3sNodeRole) -> Diagnostic {
+  static func excluded(
+    _ nodes: [UpgradeNode], _ role: K3sNodeRole, _ rollout: UpgradeRollout
+  ) -> Diagnostic {
     let names = nodes.map(\.name).joined(separator: " ")
     let label = NodeLabels.plan(UpgradePlanObject.name(role))
     return Diagnostic(
       "\(nodes.map(\.name).joined(separator: ", ")): excluded from the upgrade by a label",
       reason: "the label \(label)=\(NodeLabels.disabled) was set outside helix-infra",
-      remedy: "remove the label to allow the upgrade: kubectl label node \(names) \(label)-",
+      remedy: "remove the label to allow the upgrade: "
+        + rollout.kubectl("label node \(names) \(label)-"),
       at: .resource(address(role)))
   }
 }

@@ -10,6 +10,8 @@ struct UpgradeRollout: Sendable {
   let spec: UpgradeSpec
   let release: ControllerRelease?
   let view: UpgradeObjects
+  /// The server that reported `view`.
+  let server: HostName
   let next: UpgradePath.Next
   /// The reasons that nodes cannot be drained now, by node name.
   private let blocks: [String: Diagnostic]
@@ -23,21 +25,26 @@ struct UpgradeRollout: Sendable {
     let evictions =
       spec.drainRespectsBudgets ? try facts.read(DisruptionBudgets.fact, on: host) : nil
     let usesSQLite = try ClusterState.read(api.cluster, &facts).usesSQLite
-    return UpgradeRollout(api.cluster, spec, release, view, evictions, usesSQLite: usesSQLite)
+    return UpgradeRollout(
+      api.cluster, spec, release, view, evictions, from: host, usesSQLite: usesSQLite)
   }
 
   init(
     _ cluster: K3sCluster, _ spec: UpgradeSpec, _ release: ControllerRelease?,
     _ view: UpgradeObjects,
-    _ evictions: DisruptionBudgets? = nil, usesSQLite: Bool
+    _ evictions: DisruptionBudgets? = nil, from server: HostName, usesSQLite: Bool
   ) {
     blocks = Self.blocks(cluster, spec, view, evictions)
     self.cluster = cluster
     self.spec = spec
     self.release = release
     self.view = view
+    self.server = server
     next = Self.next(cluster, spec, view, usesSQLite: usesSQLite)
   }
+
+  /// Returns a kubectl command for a remedy.
+  func kubectl(_ arguments: String) -> String { FixCommand.kubectl(arguments, on: server) }
 
   private static func next(
     _ cluster: K3sCluster, _ spec: UpgradeSpec, _ view: UpgradeObjects, usesSQLite: Bool
@@ -50,7 +57,7 @@ struct UpgradeRollout: Sendable {
     guard let channel = spec.channel else {
       return UpgradePath.next(
         servers: servers, agents: agents, wanted: cluster.version,
-        by: .inventory(through: spec.through), usesSQLite: usesSQLite)
+        by: .inventory(through: cluster.upgrade?.through), usesSQLite: usesSQLite)
     }
     // A channel's version is known only after the controller has polled it.
     guard let release = release(of: channel.value, view).flatMap(K3sVersion.init(imageTag:)),

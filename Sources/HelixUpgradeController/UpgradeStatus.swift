@@ -98,7 +98,7 @@ extension UpgradeStatus {
         let release = ControllerRelease(upgrade.controller.version.value)
         let datastore = observation.value(of: K3sHostState.fact, on: server.host)?.datastore
         let rollout = UpgradeRollout(
-          cluster, upgrade, release, view, usesSQLite: datastore == .sqlite)
+          cluster, upgrade, release, view, from: server.host, usesSQLite: datastore == .sqlite)
         var status = UpgradeStatusBuilder(rollout: rollout, blockers: blockers).status
         let errors = unreachable(cluster.servers, observation)
         status.problems += errors
@@ -121,6 +121,7 @@ extension UpgradeStatus {
   ) -> [Diagnostic] {
     servers.compactMap { server in
       guard let failure = observation.unreachableReason(of: server.host) else { return nil }
+      guard !failure.isAccessDenied else { return failure }
       return Diagnostic(
         "\(server.host) is unreachable", reason: failure.summary,
         remedy: "bring the server back online; its health is unknown until it is reachable",

@@ -10,7 +10,7 @@ package struct UpgradeStatusBuilder {
 
   /// The remedy for a node that helix-infra has cordoned.
   package static let remedyForCordon =
-    "check for an active run with helix-infra unlock; if there is none, run apply again"
+    "unless another run holds the lock, run apply again"
 
   private var view: UpgradeObjects { rollout.view }
   private var byController: Bool { !rollout.cluster.upgradesOverSSH }
@@ -160,7 +160,7 @@ extension UpgradeStatusBuilder {
     return [
       Diagnostic(
         "system-upgrade-controller is not running", reason: "its Deployment has no available pods",
-        remedy: "check its pods: kubectl -n system-upgrade describe pods")
+        remedy: "check its pods: " + rollout.kubectl("-n system-upgrade describe pods"))
     ]
   }
 
@@ -182,13 +182,16 @@ extension UpgradeStatusBuilder {
   private func ended(_ job: UpgradeJob) -> Diagnostic {
     let stalls = "a failed Job blocks UpgradePlan \(job.plan) until the UpgradePlan changes"
     let last = lastFailure(of: job)
-    let advice = "read the Job's logs: kubectl -n system-upgrade logs job/\(job.name)"
+    let advice =
+      UpgradeDiagnosis.knownError(in: last).map { "\($0.remedy); then run apply again" }
+      ?? "fix the error in the Job's logs, then run apply again; to read them: "
+      + rollout.kubectl("-n system-upgrade logs job/\(job.name)")
     return Diagnostic(
       "the upgrade Job on \(job.node) failed\(job.reason.isEmpty ? "" : ": \(job.reason)")",
       reason: [last, stalls].compactMap(\.self).joined(separator: "; "),
       remedy: job.reason == "DeadlineExceeded" && job.failures < Self.failureThreshold
         ? "raise deadline in upgrade.plans if the Job needs more time, then run apply again to retry it"
-        : "\(UpgradeDiagnosis.knownError(in: last)?.remedy ?? advice); then run apply again")
+        : advice)
   }
 
   /// Warnings about failed Jobs of unmanaged UpgradePlans, which do not block the upgrade.
@@ -200,8 +203,9 @@ extension UpgradeStatusBuilder {
         reason:
           "helix-infra does not manage that UpgradePlan, and the upgrade continues without it",
         remedy:
-          "change or delete that UpgradePlan: kubectl -n \(ControllerObjects.namespace) delete"
-          + " plan \(job.plan)", severity: .warning)
+          "change or delete that UpgradePlan: "
+          + rollout.kubectl("-n \(ControllerObjects.namespace) delete plan \(job.plan)"),
+        severity: .warning)
     }
   }
 
@@ -212,7 +216,8 @@ extension UpgradeStatusBuilder {
       "the upgrade Job on \(job.node) keeps failing: \(job.failures) of its pods have failed",
       reason: last ?? "its pods reported no error message",
       remedy: UpgradeDiagnosis.knownError(in: last)?.remedy
-        ?? "read the logs of the last failed pod: kubectl -n system-upgrade logs \(failed) --all-containers"
+        ?? "read the logs of the last failed pod: "
+        + rollout.kubectl("-n system-upgrade logs \(failed) --all-containers")
     )
   }
 
@@ -237,7 +242,7 @@ extension UpgradeStatusBuilder {
     let excluded = K3sNodeRole.allCases.compactMap { role -> Diagnostic? in
       let nodes = rollout.excludedByUser(role)
       guard !nodes.isEmpty else { return nil }
-      var why = UpgradePlanResource.excluded(nodes, role)
+      var why = UpgradePlanResource.excluded(nodes, role, rollout)
       why.severity = .warning
       return why
     }
@@ -261,7 +266,8 @@ extension UpgradeStatusBuilder {
           "\(node.name) was left cordoned by a failed upgrade Job",
           reason: "the controller uncordons a node only after its Job succeeds",
           remedy:
-            "run apply again to retry the upgrade, or uncordon the node: kubectl uncordon \(node.name)"
+            "run apply again to retry the upgrade, or uncordon the node: "
+            + rollout.kubectl("uncordon \(node.name)")
         )
       case "helix-infra":
         return Diagnostic(
@@ -273,7 +279,8 @@ extension UpgradeStatusBuilder {
         return Diagnostic(
           "\(node.name) is cordoned, but no upgrade Job is running on it",
           reason: "a user cordoned it, or a deleted UpgradePlan left it cordoned",
-          remedy: "uncordon the node when it can run pods again: kubectl uncordon \(node.name)",
+          remedy: "uncordon the node when it can run pods again: "
+            + rollout.kubectl("uncordon \(node.name)"),
           severity: .warning)
       default: return nil
       }

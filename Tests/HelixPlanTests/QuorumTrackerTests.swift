@@ -265,7 +265,7 @@ struct QuorumTrackerTests {
     }
     #expect(words.contains("m2, which an upgrade job may restart"))
     // That server is up: bringing it back would mend nothing.
-    #expect(tracker.remedy.hasPrefix("run helix-infra upgrade status"))
+    #expect(tracker.remedy.hasSuffix(": helix-infra upgrade status"))
     #expect(self.tracker(3, self.words(3, down: [2])).remedy.hasPrefix("recover the unhealthy"))
     #expect(tracker.obstacle(to: claim(1)) != nil)
     #expect(isGranted(tracker.decide(claim(2), held: [])))

@@ -67,7 +67,8 @@ func autoscalerProgram() throws(Diagnostics) -> LocalProgram? {
   guard FileManager.default.fileExists(atPath: path) else { return nil }
   guard let data = FileManager.default.contents(atPath: path) else {
     throw Diagnostics(
-      Diagnostic("cannot read \(path)", remedy: "make the file readable: chmod a+r \(path)"))
+      Diagnostic(
+        "cannot read \(path)", remedy: "make the file readable: chmod a+r \(shellQuoted(path))"))
   }
   return LocalProgram(path: path, sha256: sha256(of: Array(data)))
 }

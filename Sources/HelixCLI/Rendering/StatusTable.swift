@@ -81,7 +81,9 @@ extension StatusTable {
   }
 
   private func state(_ node: StatusReport.Node, _ report: StatusReport) -> Cell {
-    if node.unreachable != nil, node.ready != true { return ("unreachable", .red) }
+    if let failure = node.unreachable, node.ready != true {
+      return (failure.isAccessDenied ? "no access" : "unreachable", .red)
+    }
     if let service = node.service, service.state != "active" {
       if node.installed == nil { return ("not installed", .red) }
       return (service.state == "activating" ? "starting" : "stopped", .red)

@@ -49,18 +49,21 @@ enum AWSCommand {
     if mentions("Unable to locate credentials", "could not be found") {
       return Diagnostic(
         "no AWS credentials were found", reason: message,
-        remedy: "run aws configure --profile \(profile), or set AWS_PROFILE to another profile")
+        remedy:
+          "set AWS_PROFILE to another profile, or run: aws configure --profile \(shellQuoted(profile))"
+      )
     }
     // Clock skew is also reported as an expiry (aws/aws-cli#6676).
     if mentions("Signature expired", "Signature not yet current", "RequestTimeTooSkewed") {
       return Diagnostic(
         "the clock of this machine is out of sync with AWS", reason: message,
-        remedy: "synchronize the clock: timedatectl set-ntp true")
+        remedy: "synchronize the clock: sudo timedatectl set-ntp true")
     }
     if mentions("Expired", "expired") {
       return Diagnostic(
         "the credentials of AWS profile \(profile) have expired", reason: message,
-        remedy: "renew the credentials; with SSO, run: aws sso login --profile \(profile)")
+        remedy:
+          "renew the credentials; with SSO, run: aws sso login --profile \(shellQuoted(profile))")
     }
     if mentions("AccessDenied", "not authorized", "UnauthorizedOperation") {
       return Diagnostic(

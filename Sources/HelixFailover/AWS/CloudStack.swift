@@ -163,8 +163,8 @@ struct FormerStacks: Resource {
             + " it still has instances or ECS tasks",
           reason: "they may be serving traffic",
           remedy:
-            "add the target to aws.yaml again, then fail back with helix-infra failover"
-            + " back, or scale its services to 0"))
+            "add the target to aws.yaml again, then fail back from it or scale its services"
+            + " to 0"))
     }
     guard !former.isEmpty else { return .unchanged(reason: "no stacks to delete") }
     return .change(

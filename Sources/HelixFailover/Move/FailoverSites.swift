@@ -139,7 +139,8 @@ final class FailoverSites: ClusterSites {
       throw Diagnostic(
         "k3s saved the final snapshot but did not upload it to S3; nothing was stopped",
         reason: "newest snapshot in S3: \(before?.name ?? "none")",
-        remedy: "check the k3s log on the server: journalctl -u k3s")
+        remedy: "check the upload error: helix-infra status"
+          + (site == ClusterRecord.home ? "" : " -i \(shellQuoted(home.hostsFile(of: site).path))"))
     }
     return newest
   }

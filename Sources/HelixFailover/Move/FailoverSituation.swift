@@ -135,7 +135,8 @@ extension Failover {
       "cannot save a final snapshot: cluster \(cluster) is not responding at the primary site",
       reason: "--planned requires a healthy cluster",
       remedy:
-        "run helix-infra status; if the site is lost, omit --planned to restore the newest snapshot"
+        "if the site is lost, omit --planned to restore the newest snapshot; otherwise, find the"
+        + " cause: helix-infra status"
     )
   }
 
@@ -159,7 +160,7 @@ extension Failover {
     let remedy =
       situation.hasUnreachableServers
       ? "check that \"allow\" in aws.yaml has your network, and apply playbooks/failover.yaml"
-      : "find the cause with helix-infra status -i \(home.hostsFile(of: site).path)"
+      : "find the cause: helix-infra status -i \(shellQuoted(home.hostsFile(of: site).path))"
     return Diagnostic(
       situation.hasUnreachableServers
         ? "the servers of cluster \(cluster) at active site \(site) are running but unreachable over SSH"
@@ -196,6 +197,6 @@ extension Failover {
         "a snapshot can only be restored with the token that the cluster had when it was saved",
       remedy: "check that the secret contains the cluster's token; if it does, save a snapshot:"
         + " helix-infra etcd save"
-        + (site == ClusterRecord.home ? "" : " -i \(home.hostsFile(of: site).path)"))
+        + (site == ClusterRecord.home ? "" : " -i \(shellQuoted(home.hostsFile(of: site).path))"))
   }
 }

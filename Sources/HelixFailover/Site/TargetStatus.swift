@@ -77,7 +77,8 @@ package struct TargetStatus {
       "the newest snapshot for \(target.target.name.value) is \(span(now - newest.saved)) old",
       reason: "aws.yaml allows a maximum age of \(span(limit))",
       remedy:
-        "run helix-infra etcd save, or schedule more frequent snapshots with etcd-snapshot-schedule-cron",
+        "schedule more frequent snapshots with etcd-snapshot-schedule-cron, or save one now:"
+        + " helix-infra etcd save",
       at: location)
   }
 

@@ -41,7 +41,8 @@ package enum EncryptedVariables {
           Diagnostic(
             "\(file) is not valid YAML",
             reason: "details are hidden because the file contains secrets",
-            remedy: "restore it from git, and edit it only with helix-infra secrets edit",
+            remedy: "restore it from git, and edit it only with: helix-infra secrets edit"
+              + " \(shellQuoted(file))",
             at: $0.location ?? top)
         })
     }

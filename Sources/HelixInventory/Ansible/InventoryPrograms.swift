@@ -46,7 +46,7 @@ struct InventoryPrograms {
     return Diagnostic(
       "dynamic inventory script \(path) is not executable",
       reason: "any hosts that it lists would be missing from the inventory",
-      remedy: "run chmod +x \(shellQuoted(path)), or move it out of the inventory directory",
+      remedy: "move it out of the inventory directory, or run: chmod +x \(shellQuoted(path))",
       at: top)
   }
 }

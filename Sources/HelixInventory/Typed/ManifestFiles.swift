@@ -220,9 +220,11 @@ extension ManifestFiles {
         "Secrets are not allowed in manifests",
         isEncrypted
           ? "its values are encrypted with SOPS" : "its values would appear in plans and logs",
-        (isEncrypted
-          ? "" : "run helix-infra secrets encrypt -i \(shellQuoted(kind.location.file)) and ")
-          + "list the file under secrets.bootstrap.secrets in cluster.yaml", kind.location)
+        "list the file under secrets.bootstrap.secrets in cluster.yaml"
+          + (isEncrypted
+            ? ""
+            : ", and encrypt it: helix-infra secrets encrypt -i \(shellQuoted(kind.location.file))"),
+        kind.location)
       return false
     }
     if isEncrypted {

@@ -62,7 +62,7 @@ struct SecretManifests {
     guard top.fields("sops") != nil else {
       refuse(
         "this Secret is not encrypted", "anyone with access to the repository can read its values",
-        remedy: "run helix-infra secrets encrypt -i \(document.location.file)",
+        remedy: "encrypt it: helix-infra secrets encrypt -i \(shellQuoted(document.location.file))",
         at: document.location)
       return nil
     }
@@ -115,7 +115,8 @@ struct SecretManifests {
             "a value of this Secret is not encrypted",
             "\(entry.key) is in plain text, or was added after the file was encrypted",
             remedy:
-              "remove the value, then add it with helix-infra secrets edit \(entry.value.location.file)",
+              "remove the value, then add it with: helix-infra secrets edit "
+              + shellQuoted(entry.value.location.file),
             at: entry.value.location)
           continue
         }

@@ -194,7 +194,8 @@ extension RunningCluster {
     Diagnostic(
       "cannot detect the k3s version",
       reason: "neither the API nor \(K3sPaths.binary) reports the tag of a k3s release",
-      remedy: "run on the host: \(K3sPaths.binary) --version", at: server.place)
+      remedy: "check the binary: "
+        + FixCommand.asRoot("\(K3sPaths.binary) --version", on: server.host.name), at: server.place)
   }
 
   private static func noToken(_ server: RunningNode) -> Diagnostic {
@@ -202,6 +203,7 @@ extension RunningCluster {
       "cannot import the cluster token",
       reason: "server/token is missing or empty; k3s writes it when"
         + " it starts",
-      remedy: "check on the host that k3s runs: systemctl status k3s", at: server.place)
+      remedy: "check that k3s runs: "
+        + FixCommand.asRoot("systemctl status k3s", on: server.host.name), at: server.place)
   }
 }

@@ -90,7 +90,7 @@ struct RunningNode {
       "k3s on \(host.name) runs with other values than its files set for:"
         + " \(keys.joined(separator: ", "))",
       reason: "init imports the files, which take effect when k3s restarts",
-      remedy: "compare them with the annotation k3s.io/node-args: kubectl describe node"
-        + " \(shellQuoted(name))", at: place, severity: .warning)
+      remedy: "compare them with the annotation k3s.io/node-args of node \(name)", at: place,
+      severity: .warning)
   }
 }

@@ -83,7 +83,9 @@ extension NodeSettings {
       "\(key) on \(node.host) is \(installed[key]?.plain ?? "") instead of \(wanted)",
       reason: "other users on the host may be able to read the admin kubeconfig; helix-infra"
         + " corrects the setting the next time it restarts k3s there",
-      remedy: "until then, run on the host: chmod \(wanted) \(K3sPaths.kubeconfig)", at: node.place,
+      remedy: "until then, change the mode: "
+        + FixCommand.asRoot("chmod \(shellQuoted(wanted)) \(K3sPaths.kubeconfig)", on: node.host),
+      at: node.place,
       severity: .warning)
   }
 }

@@ -72,16 +72,18 @@ package struct MachineFacts: Sendable, Hashable {
     }
   }
 
-  /// The problem with the first directory that is read-only or lacks the space that k3s needs.
-  func obstacle(to purpose: Purpose) -> (summary: String, reason: String, remedy: String)? {
+  /// The problem with the first directory that is read-only or lacks space, and a script that shows its cause.
+  func obstacle(
+    to purpose: Purpose
+  ) -> (summary: String, reason: String, advice: String, script: String)? {
     let needed = purpose.needed
     for (space, needed) in [(data, needed.data), (binary, needed.binary)] {
       guard let needed else { continue }
       if space.isReadOnly {
         return (
           "has a read-only file system at \(space.path)", "k3s needs to write to that directory",
-          "find the cause with findmnt -T \(space.path) and journalctl -k, then remount"
-            + " it read-write"
+          "fix the cause, then remount it read-write; to see the mount and the kernel log",
+          "findmnt -T \(shellQuoted(space.path)); journalctl -k -n 50"
         )
       }
       if let free = space.free, free < needed {
@@ -89,8 +91,8 @@ package struct MachineFacts: Sendable, Hashable {
           "has insufficient disk space in \(space.path)",
           "\(purpose.needed.verb) k3s requires"
             + " \(needed >> 10) MiB, but only \(free >> 10) MiB are free",
-          "free or add disk space; to list the largest directories, run as root:"
-            + " du -xh -d 3 \(shellQuoted(space.mountPoint)) | sort -h | tail"
+          "free or add disk space; to list the largest directories",
+          "du -xh -d 3 \(shellQuoted(space.mountPoint)) | sort -h | tail"
         )
       }
     }

@@ -22,9 +22,9 @@ struct FirewallFix {
   func remedy(on host: HostName) -> String {
     let pods = gaps.filter { $0.sender == nil }.map(\.source).uniqued()
     let commands = (groups.flatMap(commands) + pods.map(trust)).joined(separator: "; ")
-    guard case .nftables = manager else { return "run as root on \(host): \(commands)" }
-    return
-      "add these rules to the host's nftables configuration, and run as root on \(host): \(commands)"
+    let command = FixCommand.asRoot(commands, on: host)
+    guard case .nftables = manager else { return "allow the traffic: \(command)" }
+    return "add these rules to the host's nftables configuration, and load them now: \(command)"
   }
 
   private var groups: [Group] {

@@ -121,7 +121,8 @@ extension K3sPreflight {
       "\(all) have the same machine-id",
       reason: "the hosts are clones, so their nodes and leases would conflict",
       remedy:
-        "on all but one of these hosts, run: rm /etc/machine-id; systemd-machine-id-setup; reboot")
+        "on all but one of these hosts, run as root: rm /etc/machine-id; systemd-machine-id-setup; reboot"
+    )
   }
 
   private func skew(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
@@ -205,7 +206,7 @@ struct UndeclaredNodes: Resource {
         "\(list) \(are) in cluster \(cluster.name) but not in the inventory",
         reason: "helix-infra does not compare or change nodes that are not in the inventory",
         remedy:
-          "add the host to the inventory, or remove the node: helix-infra node remove \(names[0])",
+          "add the host to the inventory, or remove the node: helix-infra node remove \(shellQuoted(names[0]))",
         severity: .warning))
   }
 }
@@ -247,7 +248,8 @@ extension K3sNode {
   package func obstacle(to purpose: MachineFacts.Purpose, on machine: MachineFacts) -> Diagnostic? {
     machine.obstacle(to: purpose).map { obstacle in
       Diagnostic(
-        "\(host) \(obstacle.summary)", reason: obstacle.reason, remedy: obstacle.remedy,
+        "\(host) \(obstacle.summary)", reason: obstacle.reason,
+        remedy: "\(obstacle.advice): \(FixCommand.asRoot(obstacle.script, on: host))",
         at: .host(host, address: member.address))
     }
   }

@@ -129,7 +129,8 @@ struct K3sStaleNode: K3sResource {
         "\(data) or the cluster's CA is missing on the host, and rejoining would delete the Node"
         + " of a running host",
       remedy: "if the data is in another directory, set data-dir in cluster.yaml; if it is lost,"
-        + " run systemctl stop \(node.role.service) on the host, then run apply again",
+        + " stop k3s before you run apply again: "
+        + FixCommand.asRoot("systemctl stop \(node.role.service)", on: node.host),
       at: node.place)
   }
 

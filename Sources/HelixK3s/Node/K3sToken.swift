@@ -97,9 +97,10 @@ package struct K3sToken: CorrectableResource {
       }
       var new = error
       new.remedy =
-        "for a new cluster, generate it: (umask 077; mkdir -p secrets; openssl rand -hex 32 >"
+        "to restore a snapshot, use the token of the cluster that saved it; for a new cluster,"
+        + " generate it: (umask 077; mkdir -p secrets; openssl rand -hex 32 >"
         + " \(shellQuoted("secrets/\(name.rawValue)"))), or with SOPS: helix-infra secrets generate"
-        + " \(shellQuoted(name.rawValue)); to restore a snapshot, use the token of the cluster that saved it"
+        + " \(shellQuoted(name.rawValue))"
       throw new
     }
   }

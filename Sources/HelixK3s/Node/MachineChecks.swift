@@ -40,8 +40,8 @@ extension MachineChecks {
     let parameters = "cgroup_memory=1 cgroup_enable=memory"
     // The firmware reads only the first line (docs.k3s.io/installation/requirements, Raspberry Pi).
     let remedy = machine.kernelCommandLineFile.map { file in
-      "apply playbooks/raspberry-pi.yaml first (see docs/guides/raspberry-pi.md), or run as root on \(node.host):"
-        + " sed -i '1s/$/ \(parameters)/' \(file) && reboot"
+      "apply playbooks/raspberry-pi.yaml first (see docs/guides/raspberry-pi.md), or run: "
+        + FixCommand.asRoot("sed -i \"1s/\\$/ \(parameters)/\" \(file) && reboot", on: node.host)
     }
     return node.problem(
       "memory-cgroup", "\(node.host) has no memory cgroup",
@@ -82,8 +82,8 @@ extension MachineChecks {
       return node.problem(
         "noexec", "\(space.path) on \(node.host) is on a file system that is mounted noexec",
         reason: "k3s runs programs from that directory",
-        remedy: "remove noexec from the entry of \(mount) in /etc/fstab, and run as root on"
-          + " \(node.host): mount -o remount,exec \(shellQuoted(mount))",
+        remedy: "remove noexec from the entry of \(mount) in /etc/fstab, and remount it: "
+          + FixCommand.asRoot("mount -o remount,exec \(shellQuoted(mount))", on: node.host),
         fixedBy: Self.mountFiles)
     }
     return nil
@@ -124,8 +124,10 @@ extension MachineChecks {
     return node.problem(
       "default-route", "\(node.host) has no \(family.rawValue) default route", reason: reason,
       remedy: "add a default route to the host's network configuration. On a network without a"
-        + " gateway, this route is enough until the next boot; run as root on \(node.host):"
-        + " ip \(family == .ipv6 ? "-6 " : "")route add default dev \(shellQuoted(device)) metric 50000",
+        + " gateway, this route is enough until the next boot: "
+        + FixCommand.asRoot(
+          "ip \(family == .ipv6 ? "-6 " : "")route add default dev \(shellQuoted(device)) metric 50000",
+          on: node.host),
       fixedBy: ["netplan", "network", "dhcp", "route"])
   }
 

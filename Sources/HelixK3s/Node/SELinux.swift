@@ -26,8 +26,8 @@ struct SELinuxState: Sendable, Hashable {
   func missingPolicy(on node: K3sNode) -> HostProblem? {
     guard isEnforcing, !hasPolicy else { return nil }
     let remedy = policyPackage.map { package in
-      "\(package.needsReboot ? "install the policy, then reboot" : "install the policy");"
-        + " run as root on \(node.host): \(package.installCommand)"
+      "\(package.needsReboot ? "install the policy, then reboot" : "install the policy"): "
+        + FixCommand.asRoot(package.installCommand, on: node.host)
     }
     return node.problem(
       "selinux", "\(node.host) enforces SELinux, but the k3s-selinux policy is not installed",

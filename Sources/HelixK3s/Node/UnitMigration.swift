@@ -52,7 +52,9 @@ struct UnitMigration {
       "cannot migrate \(service) on \(node.host)", reason: reason, remedy: remedy, at: node.place)
   }
 
-  private var reload: String { "then run systemctl daemon-reload on the host" }
+  private var reload: String {
+    "then reload systemd: \(FixCommand.asRoot("systemctl daemon-reload", on: node.host))"
+  }
 
   private var unknownCommand: Diagnostic? {
     if installed.command.role == nil {

@@ -17,6 +17,6 @@ begun=$(date +%s)
 helix_etcd_snapshot 600 save --name "$name" --etcd-snapshot-dir "$directory"
 newest=$(helix_newest_snapshot "$prefix")
 if [ -z "$newest" ] || [ "$(stat -c %Y "$newest")" -lt "$begun" ]; then
-  echo 'k3s did not save a snapshot; see: journalctl -u k3s' >&2
+  echo 'k3s did not save a snapshot; see the k3s journal' >&2
   exit 1
 fi

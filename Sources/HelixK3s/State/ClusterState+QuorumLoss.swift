@@ -6,7 +6,9 @@ extension ClusterState {
   package var quorumLoss: Diagnostic? {
     guard isStopped else { return nil }
     let voters = knownVoters
-    let missing = voters.subtracting(serversWithData.map(\.nodeName)).sorted()
+    // A server that denies access is running, and may well have its data.
+    let denying = cluster.servers.filter { unreachableServers[$0.host]?.isAccessDenied == true }
+    let missing = voters.subtracting((serversWithData + denying).map(\.nodeName)).sorted()
     let remaining = voters.count - missing.count
     guard remaining > 0, remaining <= voters.count / 2 else { return nil }
     let declared = cluster.servers.map(\.host) + cluster.lost.servers

@@ -283,7 +283,8 @@ extension ClusterState {
     Diagnostic(
       "\(node.host) cannot join while the server \(lost) is unreachable",
       reason: "etcd does not add a member while another member is down",
-      remedy: "start \(lost) again or, if it is permanently lost, run apply with --lost \(lost)",
+      remedy: "start \(lost) again; "
+        + LostServers.removal(of: cluster.lost.names.union([lost]).sorted()),
       at: node.place)
   }
 
@@ -311,7 +312,8 @@ extension ClusterState {
   package func objection(to role: K3sNodeRole) -> Diagnostic? {
     if let quorumLoss { return quorumLoss }
     guard role == .server, !unreachableServers.isEmpty else { return nil }
-    let hosts = unreachableServers.keys.sorted()
+    let hosts = unreachableServers.filter { !$0.value.isAccessDenied }.keys.sorted()
+    guard !hosts.isEmpty else { return deniedAccess }
     let names = hosts.map(\.rawValue).joined(separator: ", ")
     return Diagnostic(
       "cannot change servers while a server is unreachable: \(names)",
@@ -320,6 +322,17 @@ extension ClusterState {
       remedy: "bring \(names) back online; "
         + LostServers.removal(of: cluster.lost.names.union(hosts.map(\.rawValue)).sorted()),
       at: hosts.first.map { .host($0, address: address(of: $0)) })
+  }
+
+  /// The refusal while servers respond but reject the login or sudo.
+  private var deniedAccess: Diagnostic? {
+    let denied = unreachableServers.filter(\.value.isAccessDenied).sorted { $0.key < $1.key }
+    guard let (host, failure) = denied.first else { return nil }
+    return Diagnostic(
+      "cannot change servers without access to"
+        + " \(denied.map(\.key.rawValue).joined(separator: ", "))",
+      reason: "\(failure.summary); each server may hold the cluster's data or be needed for quorum",
+      remedy: failure.remedy, at: .host(host, address: address(of: host)))
   }
 
   /// Returns the reason not to restart k3s on a node that has a running system-upgrade-controller job.

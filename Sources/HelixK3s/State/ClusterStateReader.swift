@@ -141,9 +141,9 @@ extension ClusterStateReader {
       "cluster \(cluster.name) has failed over to site \(site), and k3s on"
         + " \(server.host) was stopped",
       reason: "starting k3s here would run a second cluster with stale data",
-      remedy: "to manage the active site, use -i inventory/hosts-\(site).yaml; to fail back, run"
-        + " helix-infra failover back \(site); to start from the stale data anyway, delete"
-        + " \(K3sPaths.moved) on all servers", at: server.place)
+      remedy: "to manage the active site, use -i inventory/hosts-\(site).yaml; to start from the"
+        + " stale data anyway, delete \(K3sPaths.moved) on all servers; to fail back, run:"
+        + " helix-infra failover back \(shellQuoted(site))", at: server.place)
   }
 
   /// The servers and URLs that indicate a cluster, by the hash of its CA; a CA on disk counts even without data.
@@ -279,13 +279,20 @@ extension ClusterStateReader {
   }
 
   private func unreachableServer(_ host: HostName, _ failure: Diagnostic) -> Diagnostic {
-    Diagnostic(
+    let place = Diagnostic.Place.host(
+      host, address: cluster.servers.first { $0.host == host }?.address)
+    guard !failure.isAccessDenied else {
+      return Diagnostic(
+        "cannot read the state of the cluster without access to \(host)", reason: failure.summary,
+        remedy: failure.remedy, at: place)
+    }
+    return Diagnostic(
       "cannot create a new cluster while \(host) is unreachable",
       reason:
         "\(failure.summary); \(host) may already hold the cluster, and a second one must"
         + " not be created",
       remedy: "bring \(host) back online, or remove it from the inventory permanently",
-      at: .host(host, address: cluster.servers.first { $0.host == host }?.address))
+      at: place)
   }
 
   private func stillStarting(_ server: K3sCluster.Member) -> Diagnostic {

@@ -17,12 +17,13 @@ extension K3sHostState {
         reason: "k3s would start without its data", remedy: declaration(member), at: member.place)
     }
     guard found?.hasData == true else { return nil }
+    let setting = shellQuoted("data-dir: \(declared.path)")
+    let script = "mkdir -p /etc/rancher/k3s && printf \"\\n%s\\n\" \(setting) >>\(K3sPaths.config)"
     return Diagnostic(
       "\(declared.path) on \(member.host) contains k3s data, but the host does not set data-dir",
       reason: "helix-infra cannot identify this data, and must not install a new node over it",
-      remedy: "to use the data, run on the host: mkdir -p /etc/rancher/k3s &&"
-        + " printf '\\ndata-dir: \(declared.path)\\n' >>\(K3sPaths.config); otherwise move the"
-        + " directories agent and server out of \(declared.path)", at: member.place)
+      remedy: "move the directories agent and server out of \(declared.path); or, to use the data,"
+        + " run: \(FixCommand.asRoot(script, on: member.host))", at: member.place)
   }
 
   private func undeclared(

@@ -17,7 +17,8 @@ extension K3sHostState {
   package func unsupportedLayout(of member: K3sCluster.Member, _ role: K3sNodeRole) -> Diagnostic? {
     if let why = unsupportedUnit(of: member, role) { return why }
     guard let (key, setting) = settings.unsupported(role).first else { return nil }
-    let reload = "systemctl daemon-reload && systemctl restart \(role.service)"
+    let reload = FixCommand.asRoot(
+      "systemctl daemon-reload && systemctl restart \(role.service)", on: member.host)
     let remedy =
       switch key {
       case "config":

@@ -85,8 +85,8 @@ struct QuorumRecovery: Resource {
     Diagnostic(
       "cannot determine whether \(server.host) has newer etcd data than the other servers",
       reason: "its etcd does not report a revision, and recovery must use the newest data",
-      remedy: "run systemctl --no-block start k3s on that host (k3s need not become ready), wait"
-        + " a minute, then run apply again", at: server.place)
+      remedy: "start k3s, which need not become ready, and run apply again a minute later: "
+        + FixCommand.asRoot("systemctl --no-block start k3s", on: server.host), at: server.place)
   }
 }
 

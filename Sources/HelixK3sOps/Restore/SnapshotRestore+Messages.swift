@@ -5,7 +5,8 @@ import HelixModel
 
 extension SnapshotRestore {
   func unreachable(_ host: HostName, _ failure: Diagnostic?) -> Diagnostic {
-    Diagnostic(
+    if let failure, failure.isAccessDenied { return failure }
+    return Diagnostic(
       "cannot restore while \(host) is unreachable",
       reason:
         "\(failure?.summary ?? "the host does not respond"); if k3s is still running"
@@ -19,7 +20,7 @@ extension SnapshotRestore {
       "k3s is not installed on \(host)", reason: "restoring a snapshot requires k3s",
       remedy: isSQLite
         ? "install k3s with SQLite as described in \(SQLiteServer.guide), then run the restore again"
-        : "on new hosts, create an empty cluster with helix-infra apply, then run the restore again",
+        : "on new hosts, create an empty cluster before you restore: helix-infra apply",
       at: .host(host, address: nil))
   }
 
@@ -81,8 +82,8 @@ extension SnapshotRestore {
         + " could use them again",
       remedy: isSQLite
         ? "after the restore, rotate them again with the k3s CLI; see https://docs.k3s.io/cli"
-        : "after the restore, run helix-infra certificate rotate-ca and helix-infra"
-          + " secrets-encrypt rotate-keys", severity: .warning)
+        : "after the restore, rotate them again: helix-infra certificate rotate-ca &&"
+          + " helix-infra secrets-encrypt rotate-keys", severity: .warning)
   }
 
   private var hooksSkipped: Diagnostic {

@@ -33,8 +33,9 @@ extension SnapshotRestore {
         "cannot restore \(name), because \(server.host) uses SQLite as its datastore",
         reason: "only SQLite snapshots, whose names end in \(SQLiteServer.snapshotSuffix), can be"
           + " restored there",
-        remedy: "choose one from helix-infra etcd list; to restore an etcd snapshot, first migrate"
-          + " to etcd as described in \(SQLiteServer.guide)", at: server.member.place)
+        remedy: "to restore an etcd snapshot, first migrate to etcd as described in"
+          + " \(SQLiteServer.guide); or choose another snapshot: helix-infra etcd list",
+        at: server.member.place)
     }
     // k3s uploads only etcd snapshots to S3.
     if source.isRemote { return unknown([]) }
@@ -46,7 +47,7 @@ extension SnapshotRestore {
       reason: hasEtcd
         ? "k3s ignores a SQLite database on a server that has etcd data"
         : "a cluster with SQLite has exactly one server",
-      remedy: "choose an etcd snapshot from helix-infra etcd list, or restore onto a single server"
-        + " with SQLite as described in \(SQLiteServer.guide)", at: source.server.place)
+      remedy: "restore onto a single server with SQLite as described in \(SQLiteServer.guide), or"
+        + " choose an etcd snapshot: helix-infra etcd list", at: source.server.place)
   }
 }

@@ -64,7 +64,7 @@ struct SnapshotSave: Resource {
     Diagnostic(
       "cannot upload a snapshot to S3, because \(server.host) uses SQLite as its datastore",
       reason: "etcd-s3 is set, but k3s uploads only etcd snapshots",
-      remedy: "remove etcd-s3 from cluster.yaml and use helix-infra etcd save --copy backups, or"
-        + " migrate to etcd as described in \(SQLiteServer.guide)", at: server.member.place)
+      remedy: "migrate to etcd as described in \(SQLiteServer.guide), or remove etcd-s3 from"
+        + " cluster.yaml and run: helix-infra etcd save --copy backups", at: server.member.place)
   }
 }

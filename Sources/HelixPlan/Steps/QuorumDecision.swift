@@ -160,8 +160,8 @@ extension ClaimCheck {
 extension QuorumTracker {
   /// What people can do about a job of the cluster's own that may restart a server.
   package static let jobRemedy =
-    "run helix-infra upgrade status to see what blocks the job, or delete its UpgradePlan if it is no"
-    + " longer needed, then run apply again"
+    "wait for the job, or delete its UpgradePlan if it is no longer needed, then run apply again; to"
+    + " see what blocks it: helix-infra upgrade status"
 
   /// What people can do where etcd can spare no vote.
   ///

@@ -212,10 +212,14 @@ extension InstructionRunner {
   }
 
   func failure(_ summary: String, status: Int, _ lastLines: [String]) -> Diagnostic {
-    let meaning = meaning(ofStatus: status) ?? FullDisk.diagnosis(lastLines, on: host)
+    let meaning = meaning(ofStatus: status, on: host) ?? FullDisk.diagnosis(lastLines, on: host)
+    // A script does not know its host's name in the inventory, so it cannot print the command.
+    let advice =
+      lastLines.contains { $0.hasSuffix("see the k3s journal") }
+      ? "check the logs: \(FixCommand.logs(of: host))"
+      : "fix the reported error, then run apply again"
     return Diagnostic(
-      summary, reason: meaning?.reason,
-      remedy: meaning?.remedy ?? "fix the reported error, then run apply again",
+      summary, reason: meaning?.reason, remedy: meaning?.remedy ?? advice,
       evidence: evidence(status: status, lastLines))
   }
 
@@ -264,12 +268,17 @@ private func titleLines(of script: String) -> [String] {
 }
 
 /// What an exit status means, and how to fix it.
-private func meaning(ofStatus status: Int) -> (reason: String, remedy: String?)? {
+private func meaning(ofStatus status: Int, on host: HostName) -> (reason: String, remedy: String?)?
+{
   switch status {
   case 126: ("a command is not executable", nil)
   case 127: ("a command was not found on the host", nil)
   case 137:
-    ("the process was killed (SIGKILL)", "check whether the host ran out of memory: journalctl -k")
+    (
+      "the process was killed (SIGKILL)",
+      "check whether the host ran out of memory: "
+        + FixCommand.asRoot("journalctl -k -n 50", on: host)
+    )
   case 143: ("the process was terminated (SIGTERM)", nil)
   default: nil
   }

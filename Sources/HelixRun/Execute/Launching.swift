@@ -35,8 +35,8 @@ extension InstructionRunner {
     } catch {
       if Task.isCancelled {
         await note(
-          "\"\(launch.title)\" is still running on the host; check it there with:"
-            + " systemctl status \(awaited.unit)"
+          "\"\(launch.title)\" is still running on the host; check it with: "
+            + FixCommand.asRoot("systemctl status \(awaited.unit)", on: host)
         )
       }
       throw error
@@ -155,7 +155,7 @@ extension InstructionRunner {
     throw Diagnostic(
       "timed out after \(step.timeout) s waiting for \"\(scripts.launch.title)\" to finish",
       reason: "it is still running on the host, and the next run will reattach to it",
-      remedy: "check it on the host with: systemctl status \(scripts.unit)")
+      remedy: "check it with: " + FixCommand.asRoot("systemctl status \(scripts.unit)", on: host))
   }
 
   /// Marks a success as seen; otherwise the next run could reuse it and skip the step.
@@ -176,7 +176,8 @@ extension InstructionRunner {
       return Diagnostic(
         "\"\(title)\" was stopped on the host before it finished",
         reason: "the process is no longer running and recorded no exit status",
-        remedy: "check journalctl -u \(scripts.unit) on the host, then run apply again",
+        remedy: "check its journal before you run apply again: "
+          + FixCommand.asRoot("journalctl -u \(scripts.unit)", on: host),
         evidence: evidence(status: nil, state.lines))
     }
     if var failure = scripts.launch.failures?[status] {

@@ -19,7 +19,19 @@ extension LockService {
 
   /// Too few servers answer.
   func unreachable(_ lockState: LockState, lost: [String] = []) -> ClusterLock.AcquireError {
-    let silent = servers.filter { lockState.locks[$0] == nil }
+    let missing = servers.filter { lockState.locks[$0] == nil }
+    let errors = missing.compactMap { lockState.connectionErrors[$0] }
+    let denying = missing.filter { lockState.connectionErrors[$0]?.isAccessDenied == true }
+    let silent = missing.filter { !denying.contains($0) }
+    // With access to these servers, the lock would have its quorum.
+    if !denying.isEmpty, servers.count - silent.count >= majority {
+      let refusal = Diagnostic(
+        "cannot acquire the lock on cluster \(cluster)",
+        reason: "the lock requires a quorum of servers (\(majority) of \(servers.count)), but"
+          + " \(listed(denying)) denied access",
+        remedy: lockState.connectionErrors[denying[0]]?.remedy)
+      return .unreachable([refusal] + errors)
+    }
     let verb = silent.count == 1 ? "is unreachable" : "are unreachable"
     let otherwise =
       silent.count < servers.count
@@ -33,7 +45,7 @@ extension LockService {
           reason: "the lock requires a quorum of servers (\(majority) of \(servers.count)), but"
             + " \(listed(silent)) \(verb)",
           remedy: "make the servers reachable; \(otherwise)")
-      ] + silent.compactMap { lockState.connectionErrors[$0] })
+      ] + errors)
   }
 
   /// Servers that answered failed when the lock was to be taken.
@@ -74,7 +86,7 @@ extension LockService {
       reason: taken.isEmpty
         ? "the servers were unreachable for renewal; \(need), and \(left)"
         : "the lock was removed on \(listed(taken)); \(need), and \(left)",
-      remedy: "check the lock with helix-infra unlock, then run apply again")
+      remedy: "run apply again when no other run holds the lock; to check it: helix-infra status")
   }
 
   private func listed(_ hosts: [HostName]) -> String {

@@ -176,14 +176,14 @@ extension ConfigFileReader {
     if status.st_uid != 0, status.st_uid != getuid() {
       return refusal(
         of: path, "the owner is another user, so OpenSSH also rejects this file",
-        remedy: "chown \(getuid()) \(path)")
+        remedy: "sudo chown \(getuid()) \(shellQuoted(path))")
     }
     let isOpen = status.st_mode & 0o002 != 0
     guard isOpen || status.st_mode & 0o020 != 0 && !isPrivate(status.st_gid, to: status.st_uid)
     else { return nil }
     return refusal(
       of: path, "other users could make ssh run any program, so OpenSSH also rejects this file",
-      remedy: "chmod go-w \(path)")
+      remedy: "chmod go-w \(shellQuoted(path))")
   }
 
   private static func refusal(of path: String, _ reason: String, remedy: String) -> Diagnostic {

@@ -48,8 +48,8 @@ package enum RepositoryCheck {
     Diagnostic(
       "git would commit this age identity",
       reason: "anyone with a clone could decrypt everything that is encrypted for it",
-      remedy: "run git rm --cached \(shellQuoted(path)) and add the file to .gitignore; if it was"
-        + " ever pushed, generate a new identity and rotate the secrets",
+      remedy: "if it was ever pushed, generate a new identity and rotate the secrets; add the file"
+        + " to .gitignore, and untrack it: git rm --cached \(shellQuoted(path))",
       at: SourceLocation(file: path, line: line, column: 1))
   }
 

@@ -120,8 +120,8 @@ extension FolderSecretStore {
   private func tracked(_ path: String) -> Diagnostic {
     Diagnostic(
       "\(path) is tracked by git", reason: "every clone would contain the secret",
-      remedy: "run git rm --cached \(shellQuoted(path)), add the file to .gitignore, and rotate"
-        + " the secret if it was ever pushed")
+      remedy: "rotate the secret if it was ever pushed; add the file to .gitignore, and untrack it:"
+        + " git rm --cached \(shellQuoted(path))")
   }
 
   private func empty(_ path: String) -> Diagnostic {

@@ -68,6 +68,12 @@ extension BecomeProblem {
 
   /// The message for a user who tried the escalation.
   package func diagnostic(_ escalation: PrivilegeEscalation, user: String) -> Diagnostic {
+    var diagnostic = explanation(escalation, user: user)
+    diagnostic.isAccessDenied = true
+    return diagnostic
+  }
+
+  private func explanation(_ escalation: PrivilegeEscalation, user: String) -> Diagnostic {
     let tool = escalation.method.rawValue
     let allowing = Self.allowing(user, with: escalation.method)
     let correcting =
@@ -88,7 +94,7 @@ extension BecomeProblem {
         "\(Self.refusedSummary) \(user)",
         reason: "the password is wrong or the account is locked; helix-infra does not try the"
           + " password again, to avoid locking the account",
-        remedy: "\(correcting); if it is correct, check for a lock on the host:"
+        remedy: "\(correcting); if it is correct, check for a lock as root on the host:"
           + " faillock --user \(shellQuoted(user))")
     case .passwordWithheld(let host):
       return Diagnostic(

@@ -67,9 +67,9 @@ struct FirewallTests {
       scenario.cluster.holdsEndpoint = name != "ufw"
       return try scenario.plan()
     }
-    let remedy = try plan("default").preflightRemedy + "\n"
-    #expect(
-      remedy.hasSuffix("run as root on master-1: \(try recorded("\(name)-fix"))"), "\(remedy)")
+    let remedy = try plan("default").preflightRemedy
+    let script = shellQuoted(String(try recorded("\(name)-fix").dropLast()))
+    #expect(remedy.hasSuffix(": helix-infra exec --become master-1 -- \(script)"), "\(remedy)")
     #expect(try plan("fixed").preflight == [])
   }
 

@@ -22,7 +22,7 @@ struct PreflightTests {
       (
         "free-data 0\nmount-data /var",
         "worker-1 has insufficient disk space in /var/lib/rancher/k3s",
-        "du -xh -d 3 /var | sort -h | tail"
+        "'du -xh -d 3 /var | sort -h | tail'"
       ),
     ])
   func policy(lines: String, summary: String, command: String) throws {
@@ -32,7 +32,7 @@ struct PreflightTests {
       try scenario.setMachine(of: "worker-1", adding: lines, "interface eth0 {address}/24")
       let plan = try scenario.plan()
       #expect(plan.preflight == ["\(status): \(summary)"])
-      #expect(plan.preflightRemedy.hasSuffix(command))
+      #expect(plan.preflightRemedy.hasSuffix(": helix-infra exec --become worker-1 -- \(command)"))
       if profile == "agent" {
         #expect(
           plan.changedAddresses == before.changedAddresses && plan.refusals == before.refusals)
@@ -64,7 +64,7 @@ struct PreflightTests {
     #expect(plan.preflight == ["\(status): master-1 has no memory cgroup"])
     #expect(plan.refusals.isEmpty == (status == "deferred"))
     #expect(plan.preflightRemedy.contains("playbooks/raspberry-pi.yaml"))
-    #expect(plan.preflightRemedy.hasSuffix("/boot/firmware/cmdline.txt && reboot"))
+    #expect(plan.preflightRemedy.hasSuffix("/boot/firmware/cmdline.txt && reboot'"))
     #expect(!plan.pending.contains { $0.address.kind == "k3s-service" })
   }
 

@@ -235,9 +235,10 @@ struct RecordingTests {
       manifest: ManifestObject(
         apiVersion: "apps/v1", kind: "Deployment", namespace: "default", name: "podinfo",
         body: Mapping(), location: cluster.here))
-    return ApplyFailure(object: object, live: nil, message: recording.text).conflicts.map {
-      "\($0.manager) manages \($0.fields.joined(separator: ", "))"
-    }.joined(separator: "; ")
+    return ApplyFailure(object: object, live: nil, message: recording.text, server: "master-1")
+      .conflicts.map {
+        "\($0.manager) manages \($0.fields.joined(separator: ", "))"
+      }.joined(separator: "; ")
   }
 
   @Test(

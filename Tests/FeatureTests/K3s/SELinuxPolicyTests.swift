@@ -50,7 +50,7 @@ struct SELinuxPolicyTests {
       refusals.map(\.summary) == [
         "master-1 enforces SELinux, but the k3s-selinux policy is not installed"
       ])
-    #expect(refusals.first?.remedy?.hasSuffix("&& dnf install -y k3s-selinux") == true)
+    #expect(refusals.first?.remedy?.hasSuffix("&& dnf install -y k3s-selinux'") == true)
   }
 
   @Test("a running node gets a warning")

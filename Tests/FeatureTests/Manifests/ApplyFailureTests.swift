@@ -24,7 +24,8 @@ struct ApplyFailureTests {
       api: ClusterAPI(cluster: cluster), manifest: try WaitCase.manifest(type))
     let live = try JSONReader.read(
       #"{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenDeleted":"Delete"}}}"#)
-    let failure = ApplyFailure(object: object, live: live.mapping, message: "field is immutable")
+    let failure = ApplyFailure(
+      object: object, live: live.mapping, message: "field is immutable", server: "master-1")
     guard case .refused(let why) = failure.outcome else { throw Diagnostic("not refused") }
     #expect(why.remedy?.hasSuffix("delete \(resource) web") == true)
     #expect(why.remedy?.contains("data") == losesData)

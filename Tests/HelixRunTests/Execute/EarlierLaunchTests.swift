@@ -115,7 +115,9 @@ struct EarlierLaunchTests {
     let error = await #expect(throws: Diagnostic.self) {
       try await run.perform(launch(), timeout: 1)
     }
-    #expect(error?.remedy == "check it on the host with: systemctl status helix-step-\(name)")
+    #expect(
+      error?.remedy
+        == "check it with: helix-infra exec --become web-1 -- systemctl status helix-step-\(name)")
     #expect(machine.text(of: "state/events") == Self.started)
     try machine.put("0\n", in: "state/exit-status")
     #expect(await eventually { machine.text(of: "state/steps/\(name)/status") != nil })

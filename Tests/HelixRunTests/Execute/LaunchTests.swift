@@ -264,8 +264,9 @@ struct LaunchTests {
     await #expect(throws: (any Error).self) { try await performing.value }
     #expect(
       run.log.notes.last?.hasPrefix(
-        "\"drain worker-1\" is still running on the host; check it there with: systemctl status "
-          + "helix-step-web-1-test-only-") == true, "\(run.log.notes)")
+        "\"drain worker-1\" is still running on the host; check it with: helix-infra exec"
+          + " --become web-1 -- systemctl status helix-step-web-1-test-only-") == true,
+      "\(run.log.notes)")
     try scratch.write("", to: "go")
     #expect(await eventually { (try? scratch.text(of: "done")) == "" })
   }

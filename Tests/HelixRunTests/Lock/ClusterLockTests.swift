@@ -246,6 +246,15 @@ struct ClusterLockTests {
     #expect(servers.holders() == [nil, nil, nil])
   }
 
+  @Test("a server whose sudo refuses the password is not reported as unreachable or lost")
+  func deniedAccess() async throws {
+    let servers = try Servers(1)
+    servers.machines[0].deniesAccess = true
+    let refused = await refusal { _ = try await servers.lock(runIdentity("first")).acquire() }
+    #expect(refused?.diagnostic?.reason?.hasSuffix("but master-1 denied access") == true)
+    #expect(refused?.diagnostic?.remedy?.hasPrefix("correct ansible_become_password") == true)
+  }
+
   @Test("slow servers are not waited for, and are added later")
   func slow() async throws {
     let servers = try Servers(3)

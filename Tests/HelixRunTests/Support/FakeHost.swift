@@ -1,6 +1,7 @@
 import Glibc
 import HelixModel
 import HelixPlan
+import HelixSystem
 import Synchronization
 
 @testable import HelixRun
@@ -10,7 +11,8 @@ import Synchronization
 final class FakeHost: Shell {
   let host: HostName
   let folder: String
-  private let state = Mutex((isCut: false, isMute: false, busy: 0, requests: [Command]()))
+  private let state = Mutex(
+    (isCut: false, isMute: false, deniesAccess: false, busy: 0, requests: [Command]()))
 
   /// A machine that has been up for 1000 seconds.
   init(_ host: HostName, in scratch: borrowing ScratchFolder) throws {
@@ -48,6 +50,12 @@ final class FakeHost: Shell {
     set { state.withLock { $0.isCut = newValue } }
   }
 
+  /// Whether sudo refuses the password.
+  var deniesAccess: Bool {
+    get { state.withLock { $0.deniesAccess } }
+    set { state.withLock { $0.deniesAccess = newValue } }
+  }
+
   /// Whether it never answers.
   var isMute: Bool {
     get { state.withLock { $0.isMute } }
@@ -62,6 +70,10 @@ final class FakeHost: Shell {
     defer { state.withLock { $0.busy -= 1 } }
     if isMute { try await Task.sleep(for: .seconds(3600)) }
     if isCut { throw Diagnostic("cannot connect to \(host)") }
+    if deniesAccess {
+      let sudo = PrivilegeEscalation(method: .sudo, user: "root", password: nil)
+      throw BecomeProblem.passwordRefused.diagnostic(sudo, user: "ops")
+    }
     var here = command
     here.line = moved(command.line)
     if case .text(let text) = command.input {

@@ -1,0 +1,101 @@
+import ArgumentParser
+import Foundation
+import HelixModel
+import Testing
+
+@testable import HelixCLI
+@testable import HelixInventory
+
+@Suite("commands that messages suggest")
+struct FixCommandTests {
+  private static let subcommands = HelixInfra.configuration.subcommands.map { $0._commandName }
+
+  /// Returns the commands that a message offers for pasting: everything from ": helix-infra" to the end of the line.
+  private static func commands(in message: String) -> [String] {
+    message.components(separatedBy: "\n").flatMap { line -> [String] in
+      guard let start = line.range(of: ": helix-infra ") else { return [] }
+      return line[start.upperBound...].components(separatedBy: " && helix-infra ")
+    }
+    // "helix-infra" can also be the subject of a sentence.
+    .filter { command in subcommands.contains { "\(command) ".hasPrefix("\($0) ") } }
+  }
+
+  private static func parse(_ command: String) throws -> any ParsableCommand {
+    guard let words = ShellWords.split(command) else { throw Diagnostic("unbalanced quotes") }
+    return try HelixInfra.parseAsRoot(words)
+  }
+
+  @Test("each command parses, ends its message, and has the privileges that it needs")
+  func sources() {
+    let all = StringLiterals.all.flatMap { literal in
+      Self.commands(in: literal.text).map { (file: literal.file, command: $0) }
+    }
+    #expect(all.count > 50)
+    for (file, command) in all {
+      let own = command.components(separatedBy: " -- ")[0]
+      #expect(!own.contains(/[,;()]|\.$/), "\(file): prose follows the command: \(command)")
+      do {
+        // A value that is appended to a word holds optional arguments; any other may be a number.
+        let filled = command.replacing(/([a-z])VALUE$/) { $0.output.1 }.replacing(
+          "VALUE", with: "1")
+        guard let exec = try Self.parse(filled) as? ExecCommand else { continue }
+        let needsRoot = exec.command.joined().contains(/journalctl|systemctl|k3s/)
+        #expect(exec.become || !needsRoot, "\(file): --become is missing: \(command)")
+      } catch {
+        #expect(
+          HelixInfra.exitCode(for: error).isSuccess,
+          "\(file): \(command): \(HelixInfra.message(for: error))")
+      }
+    }
+  }
+
+  @Test("no message suggests a command for a node without naming the node")
+  func bareCommands() {
+    let bare =
+      /(: |run |with |check )(sudo )?(journalctl|systemctl|k3s kubectl|kubectl) (?!--context)/
+    let found = StringLiterals.all.filter {
+      $0.text.contains("ctl ") && $0.text.contains(bare)
+    }
+    #expect(found.map { "\($0.file): \($0.text)" } == [])
+  }
+
+  @Test(
+    "a script reaches the host unchanged, as root",
+    arguments: ["systemctl stop k3s", "du -xh '/a b' | sort -h; echo \"$HOME\""])
+  func asRoot(script: String) throws {
+    let command = try #require(
+      Self.commands(in: "fix: " + FixCommand.asRoot(script, on: "a")).first)
+    let exec = try #require(try Self.parse(command) as? ExecCommand)
+    #expect(exec.become && exec.pattern == "a" && exec.command.joined(separator: " ") == script)
+  }
+
+  @Test("the command for a node's journal parses")
+  func logs() throws {
+    _ = try Self.parse(try #require(Self.commands(in: "fix: " + FixCommand.logs(of: "a")).first))
+  }
+
+  @Test(
+    "commands in fix lines get the inventory of the run",
+    arguments: [
+      ("status -i b", "apply --lost m", "apply --inventory b --lost m"),
+      ("plan --inventory=b", "etcd list", "etcd list --inventory b"),
+      ("plan --inventory 'b c'", "exec m -- ls -i", "exec --inventory 'b c' m -- ls -i"),
+      ("apply -i b", "secrets encrypt -i f", "secrets encrypt --inventory b -i f"),
+      ("apply -i b", "history", "history"),
+      ("apply -i b", "status -i c", "status -i c"),
+      ("status -i b/hosts-aws.yaml", "failover back aws", "failover back aws"),
+      ("secrets encrypt -i f", "status", "status"),
+      ("exec m -- ls -i f", "status", "status"),
+    ])
+  func inventory(run: String, suggested: String, expected: String) throws {
+    let inventory = InventoryInFixes(arguments: try #require(ShellWords.split(run)))
+    let problem = Diagnostic("a: helix-infra status", remedy: "run: helix-infra \(suggested)")
+    for style in [Style.plain, .coloured] {
+      let rendered = DiagnosticText(style: style).render(problem)
+      let text = inventory?.adding(to: rendered) ?? rendered
+      #expect(Self.commands(in: text).last == expected)
+      #expect(text.contains("a: helix-infra status\n"))
+    }
+    _ = try Self.parse(expected)
+  }
+}
