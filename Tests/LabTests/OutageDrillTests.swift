@@ -1,0 +1,156 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  /// Each drill causes an outage, and pastes the command of the reported `fix:` line into a shell.
+  @Suite("outage drills", .long)
+  struct OutageDrillTests {
+    private let lab: Lab
+    private let workingCopy: WorkingCopy
+
+    init() throws {
+      lab = try Lab.take()
+      workingCopy = try WorkingCopy(lab)
+    }
+
+    @Test("the suggested commands recover from a dead server and from lost quorum")
+    func deadServers() throws {
+      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.newCluster()
+      try deadServer()
+      try lostQuorum()
+    }
+
+    @Test("the suggested commands explain a crash loop and a full disk, and open a firewall")
+    func brokenHosts() throws {
+      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.newCluster()
+      try crashLoop()
+      try fullDisk()
+      try firewall()
+    }
+
+    // MARK: - Drills
+
+    private func deadServer() throws {
+      try workingCopy.powerOff("master-3")
+      let command = try fix(for: "no etcd member can restart", reportedBy: "status")
+      try #require(command == "helix-infra apply --lost master-3")
+      try paste(command, answering: "master-3")
+      try workingCopy.inventory(servers: 2, agents: 1)
+      try requireHealthy()
+    }
+
+    /// Two members are left, so one more failure breaks quorum.
+    private func lostQuorum() throws {
+      try prepare("master-1", "k3s kubectl create configmap kept")
+      try lab.lab("kill", "master-2")
+      let command = try fix(for: "error: etcd has lost quorum", reportedBy: "status")
+      try #require(command == "helix-infra apply --lost master-2")
+      // The first run restores quorum, and the second applies the remaining changes.
+      try paste(command, answering: "master-2", expecting: 3)
+      try paste(command, answering: "master-2")
+      try workingCopy.inventory(servers: 1, agents: 1)
+      try requireHealthy()
+      try prepare("master-1", "k3s kubectl get configmap kept")
+    }
+
+    private func crashLoop() throws {
+      let directory = "/etc/rancher/k3s/config.yaml.d"
+      let restart = "systemctl --no-block restart k3s-agent"
+      try prepare(
+        "worker-1",
+        """
+        mkdir -p \(directory)
+        echo 'kubelet-arg: [max-pods=many]' >\(directory)/drill.yaml
+        \(restart)
+        """)
+      let log = try paste(try fix(for: "crash loop on worker-1", reportedBy: "status"))
+      #expect(log.contains(/level=fatal[^\r\n]*max-pods/), "\(log)")
+      try prepare("worker-1", "rm \(directory)/drill.yaml; \(restart)")
+      try requireHealthy()
+    }
+
+    /// A local volume fills a small file system; k3s's own directories are mounted into it, because they are large.
+    private func fullDisk() throws {
+      let volume = "/var/lib/rancher/k3s/storage/pvc-drill"
+      try prepare(
+        "worker-1",
+        """
+        mkdir /mnt/k3s
+        mount --bind /var/lib/rancher/k3s /mnt/k3s
+        mount -t tmpfs -o size=4m tmpfs /var/lib/rancher
+        mkdir -p \(volume)
+        cd /mnt/k3s
+        for name in agent data; do
+          [ -d $name ] || continue
+          mkdir /var/lib/rancher/k3s/$name
+          mount --bind $name /var/lib/rancher/k3s/$name
+        done
+        ! head -c 5M /dev/zero >\(volume)/log
+        """)
+      defer { _ = try? lab.inside("worker-1", "umount -l /var/lib/rancher /mnt/k3s") }
+      let sizes = try paste(try fix(for: "low disk space on worker-1", reportedBy: "status"))
+      #expect(sizes.contains(volume), "\(sizes)")
+    }
+
+    private func firewall() throws {
+      // The rules belong to the node's network namespace, which outlasts a reinstallation.
+      defer { _ = try? lab.inside("master-1", "ufw disable") }
+      try prepare("master-1", "apt-get install --yes ufw; ufw allow 22/tcp; ufw --force enable")
+      // The firewall lets established connections continue.
+      try prepare("worker-1", "systemctl --no-block restart k3s-agent")
+      let probe = "curl -sk --noproxy '*' -m 3 https://10.77.0.11:6443/ping"
+      try #require(try lab.inside("worker-1", probe).status != 0)
+      try paste(try fix(for: "ufw on master-1", reportedBy: "plan"))
+      try prepare("worker-1", probe)
+      try requireHealthy()
+    }
+
+    // MARK: - Following a fix
+
+    /// Waits until a command reports a problem, and returns the command that ends its `fix:` line.
+    private func fix(for problem: String, reportedBy subcommand: String) throws -> String {
+      var output = ""
+      var command: String?
+      _ = try waited {
+        output = try workingCopy.helix(subcommand).all
+        let fix = output.components(separatedBy: "\n")
+          .drop { !$0.contains(problem) || !$0.contains(/(error|warning):/) }
+          .first { $0.hasPrefix("fix: ") }
+        command = fix?.firstMatch(of: /: (helix-infra .*)/).map { String($0.output.1) }
+        return command != nil
+      }
+      return try #require(command, "no command for \"\(problem)\" in:\n\(output)")
+    }
+
+    /// Runs a command line in a terminal, answers its approval prompt if it has one, and returns the screen.
+    @discardableResult
+    private func paste(_ command: String, answering answer: String = "", expecting status: Int = 0)
+      throws -> String
+    {
+      let directory = URL(fileURLWithPath: helixInfra).deletingLastPathComponent().path
+      let shell = ["sh", "-c", "PATH=$0:$PATH; export NO_COLOR=1; \(command)", directory]
+      let ran = try workingCopy.reach(
+        "python3", ExpectScript.arguments(typing: "\(answer)\n", at: "is accepted: ", into: shell))
+      try #require(ran.output.hasSuffix(" \(status)\n"), "\(command)\n\(ran.all)")
+      return ran.output
+    }
+
+    private func requireHealthy() throws {
+      var output = ""
+      let isHealthy = try waited {
+        let status = try workingCopy.helix("status")
+        output = status.all
+        return status.status == 0
+      }
+      try #require(isHealthy, "\(output)")
+    }
+
+    private func prepare(_ host: String, _ script: String) throws {
+      let ran = try lab.inside(host, "set -e\n\(script)")
+      try #require(ran.status == 0, "\(script)\n\(ran.all)")
+    }
+  }
+}
