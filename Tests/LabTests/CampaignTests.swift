@@ -1,0 +1,23 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  @Suite("fault campaign", .long, .injectsFault)
+  struct CampaignTests {
+    @Test("a cluster converges after a fault, without a lost write or an unsafe stop")
+    func oneRound() throws {
+      // The campaign creates its own lab; this one is held only to limit the load on the machine.
+      let idle = try Lab.take()
+      try idle.install([])
+      let directory = FileManager.default.temporaryDirectory
+        .appending(path: "helix-campaign-\(UUID().uuidString)")
+      let ran = try withExtendedLifetime(idle) {
+        try run(
+          repository.appending(path: "Tests/Lab/campaign/run").path, [helixInfra, directory.path])
+      }
+      try #require(ran.status == 0 && ran.output.hasSuffix("1 of 1 rounds passed\n"), "\(ran.all)")
+      try FileManager.default.removeItem(at: directory)
+    }
+  }
+}
