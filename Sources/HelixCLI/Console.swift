@@ -32,6 +32,12 @@ struct Console: Sendable {
     if let code = write(data, to: STDOUT_FILENO), code != EPIPE { loss.note(code) }
   }
 
+  /// Whether results can no longer be written, because the reader of a pipe has exited or a write has failed.
+  var isOutputClosed: Bool {
+    var output = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
+    return loss.failure != nil || poll(&output, 1, 0) > 0
+  }
+
   func note(_ text: String, after control: String = "") {
     _ = write(Data((control + displayed(text)).utf8), to: STDERR_FILENO)
   }

@@ -48,7 +48,7 @@ package final class StopSignals {
 }
 
 /// Runs `work` and cancels it on a stop request; the caller must handle a result that arrives despite that.
-func unlessStopped<Value: Sendable>(
+package func unlessStopped<Value: Sendable>(
   _ stop: StopRequest, _ work: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {
   let working = Task { try await work() }

@@ -43,7 +43,8 @@ package struct HelixInfra: AsyncParsableCommand {
       CommandGroup(
         name: "Host",
         subcommands: [
-          InventoryCommand.self, FactsCommand.self, ExecCommand.self, ConnectionsCommand.self,
+          InventoryCommand.self, FactsCommand.self, LogsCommand.self, ExecCommand.self,
+          ConnectionsCommand.self,
         ]),
       CommandGroup(name: "Secrets", subcommands: [SecretsCommand.self]),
       CommandGroup(

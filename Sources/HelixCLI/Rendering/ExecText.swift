@@ -27,6 +27,16 @@ struct ExecText {
     return words.map { prefix(host, errors) + $0 + "\n" }.joined()
   }
 
+  /// Prefixes and escapes lines for standard output.
+  func output(lines: [String], of host: HostName) -> String {
+    lines.map { prefix(host, output) + printable($0) + "\n" }.joined()
+  }
+
+  /// Prefixes a message about a host for standard error.
+  func note(_ message: String, of host: HostName) -> String {
+    prefix(host, errors) + message + "\n"
+  }
+
   func summary(_ tally: ExecTally, seconds: Double) -> String {
     let counts = [
       (tally.done, "done"), (tally.failed, "failed"), (tally.unreachable, "unreachable"),

@@ -76,7 +76,8 @@ extension ParallelExec {
     case stopRequested
   }
 
-  private func answer(of host: HostName, to command: Command) async -> Answer? {
+  /// Runs a command on one host; returns nil if the task was cancelled.
+  package func answer(of host: HostName, to command: Command) async -> Answer? {
     let start = clock.now
     let outcome: Outcome
     do {

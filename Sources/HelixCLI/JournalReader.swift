@@ -1,0 +1,145 @@
+import HelixModel
+import HelixRun
+import HelixStatus
+
+/// Reads the k3s journals of several hosts page by page, and reports their entries in the order of time.
+///
+/// Following polls with a cursor instead of running `journalctl --follow`. So no process stays on a host, a slow
+/// reader needs no buffer, and a host that reboots resumes where it stopped.
+struct JournalReader {
+  enum Event {
+    case entries([(host: HostName, entry: JournalEntry)])
+    /// The first page of a host has no entries.
+    case empty(HostName, isInstalled: Bool)
+    /// Reported once, until the host has recovered.
+    case failed(ParallelExec.Answer)
+    case recovered(HostName)
+  }
+
+  /// The time between two polls.
+  private static let interval = Duration.seconds(1)
+  /// The number of intervals between attempts to read a host that has failed.
+  private static let retryIntervals = 5
+
+  private let hosts: [HostName]
+  private let first: JournalQuery
+  private let clock: any RunClock
+  private let read: @Sendable (HostName, JournalQuery) async -> ParallelExec.Answer?
+  private let isOutputClosed: () -> Bool
+  private let report: (Event) throws -> Void
+
+  private var merge: JournalMerge
+  /// The next query of each host that has returned a page.
+  private var queries: [HostName: JournalQuery] = [:]
+  private var failures: [HostName: ParallelExec.Answer] = [:]
+
+  /// `read` runs a query on a host, and returns nil if it was cancelled.
+  init(
+    hosts: [HostName], query: JournalQuery, clock: any RunClock = SystemClock(),
+    read: @escaping @Sendable (HostName, JournalQuery) async -> ParallelExec.Answer?,
+    isOutputClosed: @escaping () -> Bool, report: @escaping (Event) throws -> Void
+  ) {
+    self.hosts = hosts
+    self.first = query
+    self.clock = clock
+    self.read = read
+    self.isOutputClosed = isOutputClosed
+    self.report = report
+    merge = JournalMerge(hosts: hosts)
+  }
+
+  /// The exit status that `exec` has for the current failures.
+  var status: Int32 {
+    var tally = ExecTally(hosts: failures.count)
+    for answer in failures.values { tally.count(answer) }
+    return tally.status
+  }
+
+  /// Reports the entries that exist now; it holds at most one page per host.
+  mutating func readExisting() async throws {
+    var incomplete = Set(hosts)
+    while !incomplete.isEmpty, !isOutputClosed() {
+      for answer in await readPages(of: incomplete.filter { merge.isEmpty($0) }) {
+        if try take(answer)?.hasMore != true { incomplete.remove(answer.host) }
+      }
+      try Task.checkCancellation()
+      try flush(incomplete: incomplete)
+    }
+  }
+
+  /// Reports new entries until the task is cancelled or the output is closed.
+  ///
+  /// A host that has never returned a page is not retried, because repeated failed logins can lock an account.
+  mutating func follow() async throws {
+    guard !queries.isEmpty else { return }
+    try await withThrowingTaskGroup(of: Wake.self) { [clock, read] group in
+      defer { group.cancelAll() }
+      var reading: Set<HostName> = []
+      group.addTask { try await Wake.tick(1, on: clock) }
+      while !isOutputClosed(), let wake = try await group.next() {
+        switch wake {
+        case .answered(nil): throw CancellationError()
+        case .answered(let answer?):
+          reading.remove(answer.host)
+          try take(answer)
+          if reading.isEmpty { try flush() }
+        case .ticked(let count):
+          // A slow host delays the others by at most one interval.
+          try flush()
+          let retries = count.isMultiple(of: Self.retryIntervals)
+          for (host, query) in queries where retries || failures[host] == nil {
+            guard reading.insert(host).inserted else { continue }
+            group.addTask { .answered(await read(host, query)) }
+          }
+          group.addTask { try await Wake.tick(count + 1, on: clock) }
+        }
+      }
+    }
+  }
+
+  private enum Wake: Sendable {
+    case answered(ParallelExec.Answer?)
+    case ticked(Int)
+
+    static func tick(_ count: Int, on clock: any RunClock) async throws -> Wake {
+      try await clock.sleep(for: JournalReader.interval)
+      return .ticked(count)
+    }
+  }
+
+  private func readPages(of wanted: Set<HostName>) async -> [ParallelExec.Answer] {
+    await withTaskGroup(of: ParallelExec.Answer?.self) { [read] group in
+      for host in wanted {
+        let query = queries[host] ?? first
+        group.addTask { await read(host, query) }
+      }
+      var answers: [HostName: ParallelExec.Answer] = [:]
+      for await case let answer? in group { answers[answer.host] = answer }
+      return hosts.compactMap { answers[$0] }
+    }
+  }
+
+  /// Queues the entries of an answer; returns nil if the host has failed.
+  @discardableResult
+  private mutating func take(_ answer: ParallelExec.Answer) throws -> JournalPage? {
+    let host = answer.host
+    guard case .ended(let output) = answer.outcome, output.status == 0 else {
+      if failures.updateValue(answer, forKey: host) == nil { try report(.failed(answer)) }
+      return nil
+    }
+    if failures.removeValue(forKey: host) != nil { try report(.recovered(host)) }
+    let query = queries[host] ?? first
+    let page = JournalPage(output.output, of: query)
+    if queries[host] == nil, page.entries.isEmpty {
+      try report(.empty(host, isInstalled: page.isInstalled))
+    }
+    queries[host] = query.continued(after: page)
+    merge.append(page.entries, of: host)
+    return page
+  }
+
+  private mutating func flush(incomplete: Set<HostName> = []) throws {
+    let entries = merge.removeOldest(incomplete: incomplete)
+    if !entries.isEmpty { try report(.entries(entries)) }
+  }
+}

@@ -1,0 +1,160 @@
+import Foundation
+import HelixModel
+import HelixRun
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import HelixCLI
+@testable import HelixStatus
+
+@Suite("logs")
+struct LogsTests {
+  /// The output of journal-page.sh on Debian 13 (systemd 257), for a service that fails to start.
+  private func recording() throws -> String {
+    try String(
+      contentsOf: repository.appending(path: "Tests/HelixCLITests/Fixtures/logs/failed-start.txt"),
+      encoding: .utf8)
+  }
+
+  @Test("prints every line with its host, time and source, and escapes control characters")
+  func rendering() throws {
+    let lines = JournalPage(try recording()).entries.flatMap { $0.lines() }
+    let text = ExecText(hosts: ["a", "bb"]).output(lines: lines, of: "a")
+    #expect(
+      text == #"""
+        a  | 2026-12-27T11:00:15.737Z systemd[1]: Started k3s.service.
+        a  | 2026-12-27T11:00:15.928Z k3s[335]: clear \u{1b}[2J \#u{FFFD} end
+        a  | 2026-12-27T11:00:16.518Z k3s[338]: first
+        a  | 2026-12-27T11:00:16.518Z k3s[338]: second
+        a  | 2026-12-27T11:00:16.903Z k3s[335]: level=fatal msg="the cause"
+        a  | 2026-12-27T11:00:17.113Z systemd[1]: k3s.service: Main process exited, code=exited, status=1/FAILURE
+        a  | 2026-12-27T11:00:17.114Z systemd[1]: k3s.service: Failed with result 'exit-code'.
+
+        """#, "\(text)")
+  }
+
+  @Test("redacts a message before it is split into lines")
+  func redaction() throws {
+    let entry = JournalPage(try recording()).entries[2]
+    let lines = entry.lines { $0 == "first\nsecond" ? "hidden" : $0 }
+    #expect(lines == ["2026-12-27T11:00:16.518Z k3s[338]: hidden"])
+  }
+
+  @Test("skips an entry that the output limit has cut")
+  func cutEntry() throws {
+    #expect(JournalPage(String(try recording().dropLast(20))).entries.count == 5)
+  }
+
+  @Test(
+    "converts durations and printed timestamps for journalctl, and keeps other text",
+    arguments: [
+      ("10m", "-600s"), ("1d2h", "-93600s"), ("2 hours ago", "2 hours ago"),
+      ("2026-12-27T11:00:15.737Z", "2026-12-27 11:00:15.737"), ("'; $(id) `id`", "'; $(id) `id`"),
+    ])
+  func since(given: String, expected: String) throws {
+    let inputs = JournalQuery(since: given).script.split(separator: "\n").prefix(2)
+    let ran = try run(script: inputs.joined(separator: "\n") + "\nprintf %s \"$since\"")
+    #expect(ran.output == expected, "\(ran.all)")
+  }
+
+  @Test("after -n 0, continues at the time of the host")
+  func nothingOld() {
+    let next = JournalQuery(lines: 0).continued(after: JournalPage("now 1798369219\n"))
+    #expect(next == JournalQuery(since: "@1798369219"))
+  }
+
+  @Test("merges the pages of several hosts by time, and prints no entry twice")
+  func merging() async throws {
+    let hosts = ScriptedJournals([
+      "a": [page([1, 2], "more"), page([2, 3, 7], "more"), page([7, 8])],
+      "b": [page([4, 6, 5, 9])],
+    ])
+    let result = try await hosts.read()
+    #expect(result.events == ["a 1", "a 2", "a 3", "b 4", "b 6", "b 5", "a 7", "a 8", "b 9"])
+    #expect(hosts.cursors.withLock { $0["a"] } == [nil, "c2", "c7"])
+    #expect(result.status == 0)
+  }
+
+  @Test("reports unreachable, empty and uninstalled hosts, and shows the others")
+  func problems() async throws {
+    let result = try await ScriptedJournals([
+      "a": [unreachable], "b": [page([])], "c": [page([], "absent")], "d": [page([1])],
+    ]).read()
+    #expect(result.events == ["a failed", "b empty true", "c empty false", "d 1"])
+    #expect(result.status == 255)
+    #expect(
+      try await ScriptedJournals(["a": [.ended(CommandOutput(status: 1))]]).read().status == 1)
+  }
+
+  @Test("follows a host across an outage, and does not retry one that never answered")
+  func following() async throws {
+    let hosts = ScriptedJournals([
+      "a": [page([1]), page([1, 2]), unreachable, unreachable, page([2, 3])], "b": [unreachable],
+    ])
+    let result = try await hosts.read(followingUntil: "a 3")
+    #expect(result.events == ["b failed", "a 1", "a 2", "a failed", "a recovered", "a 3"])
+    #expect(hosts.cursors.withLock { $0["a"] } == [nil, "c1", "c2", "c2", "c2"])
+    #expect(hosts.cursors.withLock { $0["b"] } == [nil])
+  }
+
+  @Test("a host that hangs does not stop the others from being followed")
+  func hangingHost() async throws {
+    let hosts = ScriptedJournals(["a": [page([1])], "b": [page([2]), page([2]), page([2, 3])]])
+    #expect(try await hosts.read(followingUntil: "b 3").events == ["a 1", "b 2", "b 3"])
+  }
+
+  private let unreachable = ParallelExec.Outcome.unreachable(Diagnostic("cannot connect"))
+
+  private func page(_ times: [Int], _ last: String = "") -> ParallelExec.Outcome {
+    let entries = times.map { #"{"__CURSOR":"c\#($0)","__REALTIME_TIMESTAMP":"\#($0)"}"# }
+    return .ended(
+      CommandOutput(status: 0, output: (["now 0"] + entries + [last]).joined(separator: "\n")))
+  }
+}
+
+/// Hosts that return the given outcomes in order, and then hang.
+private final class ScriptedJournals: Sendable {
+  /// The cursor of each query that was answered.
+  let cursors = Mutex<[HostName: [String?]]>([:])
+  private let outcomes: [HostName: [ParallelExec.Outcome]]
+
+  init(_ outcomes: [HostName: [ParallelExec.Outcome]]) { self.outcomes = outcomes }
+
+  /// Runs a reader, whose output is closed after the event `last`.
+  func read(followingUntil last: String? = nil) async throws -> (events: [String], status: Int32) {
+    var events: [String] = []
+    var reader = JournalReader(
+      hosts: outcomes.keys.sorted { $0.rawValue < $1.rawValue }, query: JournalQuery(),
+      clock: FastClock(), read: { await self.answer($0, $1) },
+      isOutputClosed: { last.map { events.contains($0) } ?? false },
+      report: { event in
+        switch event {
+        case .entries(let entries): events += entries.map { "\($0.host) \($0.entry.time)" }
+        case .empty(let host, let isInstalled): events.append("\(host) empty \(isInstalled)")
+        case .failed(let answer): events.append("\(answer.host) failed")
+        case .recovered(let host): events.append("\(host) recovered")
+        }
+      })
+    try await reader.readExisting()
+    if last != nil { try await reader.follow() }
+    return (events, reader.status)
+  }
+
+  private func answer(_ host: HostName, _ query: JournalQuery) async -> ParallelExec.Answer? {
+    let count = cursors.withLock { $0[host]?.count ?? 0 }
+    guard let outcome = outcomes[host]?.dropFirst(count).first else {
+      try? await Task.sleep(for: .seconds(60))
+      return nil
+    }
+    cursors.withLock { $0[host, default: []].append(query.cursor) }
+    return ParallelExec.Answer(host: host, outcome: outcome, seconds: 0)
+  }
+}
+
+private struct FastClock: RunClock {
+  let now = Duration.zero
+  let wallTime: Int64 = 0
+
+  func sleep(for duration: Duration) async throws { try await Task.sleep(for: duration / 1000) }
+}

@@ -1,0 +1,122 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  /// Two bare hosts, on which a script in place of k3s writes to the real journal.
+  @Suite("logs", .long)
+  struct LogsTests {
+    private let lab: Lab
+    private let workingCopy: WorkingCopy
+
+    /// The first start crashes; the second one logs 300 lines and then whatever is appended to /run/say.
+    private static let service = #"""
+      cat >/usr/local/bin/k3s <<'END'
+      #!/bin/sh
+      if [ -e /run/say ]; then seq 300; exec tail -f /run/say; fi
+      touch /run/say
+      echo 'level=fatal msg="the cause"'; sleep 0.2; exit 1
+      END
+      chmod +x /usr/local/bin/k3s
+      printf '[Service]\nExecStart=/usr/local/bin/k3s %s\nRestart=always\n' "$role" \
+        >"/etc/systemd/system/$unit.service"
+      systemctl daemon-reload && systemctl start "$unit" &&
+        timeout 60 sh -c "until journalctl -u $unit -o cat | grep -qx 300; do sleep 0.2; done"
+      """#
+
+    init() throws {
+      lab = try Lab.take()
+      workingCopy = try WorkingCopy(lab)
+      try workingCopy.inventory(servers: 1, agents: 1)
+      try lab.install(["master-1", "worker-1"])
+    }
+
+    @Test("shows, merges and follows the journals of a server and an agent")
+    func logs() throws {
+      let bare = try workingCopy.helix("logs", "master-1")
+      #expect(bare.status == 0 && bare.errors.contains("| k3s is not installed"), "\(bare.all)")
+      try inside("master-1", "unit=k3s role=server\n\(Self.service)")
+      try inside("worker-1", "unit=k3s-node role=agent\n\(Self.service)")
+      try inside("worker-1", "ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime")
+
+      try showsTheCrash()
+      try mergesAndRedacts()
+      try rejectsInvalidSince()
+      for options in [[], ["--keep-connections", "10s"]] { try follows(options) }
+      try exitsWhenThePipeCloses()
+
+      try lab.lab("kill", "worker-1")
+      let partial = try workingCopy.helix("logs", "k3s_cluster", "-n", "1")
+      #expect(partial.status == 255 && partial.errors.contains("worker-1"), "\(partial.all)")
+      #expect(partial.output.hasPrefix("master-1 | "), "\(partial.all)")
+    }
+
+    private func showsTheCrash() throws {
+      for (host, unit) in [("master-1", "k3s"), ("worker-1", "k3s-node")] {
+        let ran = try workingCopy.helix("logs", host)
+        #expect(ran.status == 0 && ran.output.contains(#"msg="the cause""#), "\(ran.all)")
+        #expect(ran.output.contains("systemd[1]: \(unit).service: Failed with"), "\(ran.all)")
+      }
+    }
+
+    private func mergesAndRedacts() throws {
+      let since = ISO8601DateFormatter().string(from: Date() - 1)
+      try say("one", on: "worker-1")
+      try say("two \(Lab.token)", on: "master-1")
+      try say("three", on: "worker-1")
+      try say("four", on: "master-1")
+      let ran = try workingCopy.helix("logs", "k3s_cluster", "--since", since, "-n", "2")
+      let words = ran.output.matches(of: /\]: (\w+)/).map { String($0.1) }
+      #expect(words == ["one", "two", "three", "four"], "\(ran.all)")
+      #expect(!ran.all.contains(Lab.token), "\(ran.all)")
+      // In the time zone of the host, this would be eight hours ago.
+      let later = ISO8601DateFormatter().string(from: Date() + 3600)
+      let none = try workingCopy.helix("logs", "worker-1", "--since", later)
+      #expect(none.output.isEmpty && none.errors.contains("| no entries"), "\(none.all)")
+    }
+
+    private func rejectsInvalidSince() throws {
+      let ran = try workingCopy.helix("logs", "k3s_cluster", "--since", "$(echo today)")
+      #expect(ran.status == 64 && ran.errors.ranges(of: "error:").count == 1, "\(ran.all)")
+    }
+
+    private func follows(_ options: [String]) throws {
+      let file = workingCopy.folder.appendingPathComponent("followed-\(options.count)")
+      let running = try workingCopy.begin(
+        "/bin/sh",
+        ["-c", #"exec "$@" >"$0""#, file.path, helixInfra, "logs", "k3s_cluster", "-f", "-n", "1"]
+          + options)
+      let output = { (try? String(contentsOf: file, encoding: .utf8)) ?? "" }
+      #expect(waited { output().contains("worker-1 | ") }, "\(output())")
+      let word = "new-\(options.count)"
+      for host in ["master-1", "worker-1"] { try say(word, on: host) }
+      #expect(waited { output().ranges(of: word).count == 2 }, "\(output())")
+      running.signal(SIGINT)
+      let ran = running.finish()
+      #expect(ran.status == 130, "\(ran.all)")
+      #expect(try waited { try lab.inside("master-1", "pgrep -x journalctl").status == 1 })
+    }
+
+    private func exitsWhenThePipeCloses() throws {
+      let ran = try workingCopy.reach(
+        "/bin/bash",
+        ["-o", "pipefail", "-c", #"timeout 60 "$0" logs master-1 -f | head -n 1"#, helixInfra])
+      #expect(ran.status == 0 && ran.output.hasPrefix("master-1 | "), "\(ran.all)")
+    }
+
+    /// Makes the service log a line, and waits until the journal has it.
+    private func say(_ line: String, on host: String) throws {
+      try inside(
+        host,
+        """
+        echo '\(line)' >>/run/say
+        timeout 60 sh -c "until journalctl -t k3s -o cat | grep -qxF '\(line)'; do sleep 0.1; done"
+        """)
+    }
+
+    private func inside(_ host: String, _ script: String) throws {
+      let ran = try lab.inside(host, script)
+      try #require(ran.status == 0, "\(ran.all)")
+    }
+  }
+}
