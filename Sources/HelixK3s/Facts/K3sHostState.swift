@@ -12,6 +12,8 @@ package struct K3sHostState: Sendable, Hashable {
     /// The systemd state, such as `active`, `activating`, `inactive` or `failed`.
     package var activity: String
     package var isEnabled: Bool
+    /// Set if k3s keeps exiting; the unit may then be active, activating or failed.
+    package var crashLoop: CrashLoop?
 
     package var isActive: Bool { activity == "active" }
     package var isStarting: Bool { activity == "activating" || activity == "reloading" }
@@ -89,7 +91,7 @@ extension K3sHostState {
   private static func command(listingUpgrades: Bool) -> String {
     renderScript(
       PackageResources.host_state_fact_sh, ["helix_lists_upgrades": listingUpgrades],
-      using: [.etcdStatus, .etcdPeers, .upgradeJobs, .caHash, .tokenKey, .serviceFiles])
+      using: [.etcdStatus, .etcdPeers, .upgradeJobs, .caHash, .tokenKey, .serviceFiles, .crashLoop])
   }
 
   @Sendable
@@ -101,7 +103,8 @@ extension K3sHostState {
       guard parts.count >= 2, let role = K3sNodeRole(service: parts[0]) else { continue }
       units[role] = Unit(
         name: lines["name-of-\(parts[0])"] ?? parts[0], activity: parts[1],
-        isEnabled: parts.count > 2 && parts[2].hasPrefix("enabled"))
+        isEnabled: parts.count > 2 && parts[2].hasPrefix("enabled"),
+        crashLoop: lines["crash-loop-of-\(parts[0])"].map(CrashLoop.init(fatalLine:)))
     }
     guard !units.isEmpty else {
       throw Diagnostic(
@@ -136,23 +139,26 @@ extension K3sHostState {
 
   private var summary: String {
     var parts: [String] = []
+    // What changes with each restart in a crash loop would make a saved plan stale.
+    let isSteady = units.values.allSatisfy { $0.crashLoop == nil }
     for role in [K3sNodeRole.server, .agent] {
       guard let unit = units[role], unit.isEnabled || unit.activity != "inactive" else { continue }
-      parts.append("\(unit.name) \(unit.activity)\(unit.isEnabled ? "" : " not enabled")")
+      let activity = unit.crashLoop == nil ? unit.activity : "in a crash loop"
+      parts.append("\(unit.name) \(activity)\(unit.isEnabled ? "" : " not enabled")")
     }
     if let datastore { parts.append("\(datastore.rawValue) data") }
     if let serverCA { parts.append("server CA \(short(serverCA))") }
     if let agentCA, serverCA == nil { parts.append("agent CA \(short(agentCA))") }
-    if let etcdIsHealthy { parts.append(etcdIsHealthy ? "etcd healthy" : "etcd unhealthy") }
-    if etcdIsLearner { parts.append("learner") }
-    if !apiIsReady { parts.append("API not ready") }
-    parts += upgrading.map { "upgrade job running on \($0)" }
+    if isSteady, let etcdIsHealthy { parts.append(etcdIsHealthy ? "etcd healthy" : "etcd unhealthy") }
+    if isSteady, etcdIsLearner { parts.append("learner") }
+    if isSteady, !apiIsReady { parts.append("API not ready") }
+    if isSteady { parts += upgrading.map { "upgrade job running on \($0)" } }
     if passwordIsRejected { parts.append("node password rejected") }
     if let tokenPassword { parts.append("token \(short(tokenPassword))") }
     if hasUnverifiedFiles { parts.append("health check pending") }
     if let rolledBack { parts.append("rolled back \(rolledBack.digest)") }
     if let movedTo { parts.append("failed over to \(movedTo)") }
-    parts += newerFiles.map { "\($0) changed since k3s started" }
+    if isSteady { parts += newerFiles.map { "\($0) changed since k3s started" } }
     return parts.isEmpty ? "no k3s" : parts.joined(separator: ", ")
   }
 }

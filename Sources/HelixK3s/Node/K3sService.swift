@@ -153,8 +153,17 @@ package struct K3sService: K3sResource {
       reason:
         "an interrupted run installed a different version, and k3s is still running the old one",
       remedy:
-        "start the servers, then run apply again; or restart \(context.state.unit(node.role).name) manually",
+        "start the servers, then run helix-infra apply; or restart k3s manually: "
+        + FixCommand.asRoot(
+          "systemctl restart --no-block \(context.state.unit(node.role).name)", on: node.host),
       at: node.place)
+  }
+
+  private func crashLoopWarning(_ context: NodeContext) -> Diagnostic? {
+    let crashLoop = context.state.unit(node.role).crashLoop
+    var warning = crashLoop?.diagnostic(on: node.member, node.role, in: node.cluster)
+    warning?.severity = .warning
+    return warning
   }
 
   private func irreversibleUpgradeWarning(_ context: NodeContext) -> Diagnostic? {
@@ -163,7 +172,7 @@ package struct K3sService: K3sResource {
       "\(release.to) on \(node.host) cannot be rolled back automatically to \(release.from)",
       reason: "etcd converts its data once this last server runs the new etcd version",
       remedy:
-        "to roll back, restore the snapshot that this run saves before the upgrade: helix-infra etcd restore",
+        "to roll back, restore the snapshot that this run saves before the upgrade; to find it, run: helix-infra etcd list",
       severity: .warning)
   }
 
@@ -174,7 +183,7 @@ package struct K3sService: K3sResource {
     var change = ResourceChange(
       need.action, fields: [need.field] + removals, reason: need.reason,
       disruption: need.isRestart ? context.clusterState.restartDescription(node) : nil,
-      warnings: irreversibleUpgradeWarning(context).map { [$0] } ?? [],
+      warnings: [crashLoopWarning(context), irreversibleUpgradeWarning(context)].compactMap(\.self),
       steps: steps.all)
     if need.isRestart {
       steps.watch = node.cluster.rollout.watch

@@ -68,6 +68,7 @@ struct RestartDecision {
     case .join(let point): "joins the cluster through \(point.server)"
     case .member:
       "the node is a cluster member, but \(unit.name) is \(unit.activity)"
+        + (unit.crashLoop == nil ? "" : " after a crash loop")
         + (context.clusterState.runningServers.isEmpty
           ? "; no server is responding, so existing members are only started" : "")
     }
@@ -77,6 +78,7 @@ struct RestartDecision {
   private static func pendingCondition(
     _ unit: K3sHostState.Unit, _ node: K3sNode, _ context: NodeContext
   ) -> String? {
+    if unit.crashLoop != nil { return "\(unit.name) is in a crash loop" }
     if unit.isStarting { return "\(unit.name) is still starting" }
     if !unit.isEnabled {
       return "\(unit.name) is not enabled, so it would not start after a reboot"

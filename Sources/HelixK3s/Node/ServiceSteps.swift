@@ -44,9 +44,14 @@ package struct ServiceSteps {
   /// The instructions that start k3s and wait until it runs, or on a server until it is healthy.
   private var start: [Instruction] {
     if need.isRestart { return [restart.instruction] }
-    // The start does not block, because a k3s that cannot join would block forever. A joining agent is checked from a
-    // server instead, which reports more reliably whether its node is registered and ready.
-    let waits = role == .server || context.state.hasUnverifiedFiles ? gate.onNode : [gate.runs]
+    // The start does not block, because a k3s that cannot join would block forever. An agent may exit after it has
+    // become active, which only a wait on its own host can diagnose; but it must not wait for servers that start later.
+    let startsBeforeServers =
+      role == .agent && need.kind == .resume && context.clusterState.runningServers.isEmpty
+    var waits = startsBeforeServers && !context.state.hasUnverifiedFiles ? [gate.runs] : gate.onNode
+    if context.state.unit(role).crashLoop != nil {
+      waits.append(CrashLoop.recovery(of: unitName, on: node.host))
+    }
     let unit = "\(unitName).service"
     let removals = files.filter(\.isRemoval).map { "rm -f \(shellQuoted($0.path))\n" }.joined()
     var instructions =

@@ -7,35 +7,38 @@ package enum JoinDiagnosis {
   static let name = "k3s-join"
 
   package static let diagnosis = TimeoutDiagnosis(
-    name: name,
-    script: renderScript(
-      PackageResources.k3s_exits_sh, ["helix_exiting": exiting], using: [.k3sJournal]),
-    knownErrors: knownErrors + [
-      TimeoutDiagnosis.KnownError(exiting, cause: "k3s keeps exiting", remedy: logsRemedy)
-    ])
+    name: name, script: script, knownErrors: knownErrors + crashLoop(CrashLoop.marker, fatal: false),
+    urgentPrefix: CrashLoop.marker)
 
   /// A k3s in a crash loop recovers if it only waits for another server, but not after a restart in
   /// which only its files changed.
   package static let afterRestart = TimeoutDiagnosis(
-    name: "k3s-upgraded",
-    script: "\(ScriptLibrary.k3sJournal)\nhelix_report_crash_loop\nhelix_k3s_journal",
-    knownErrors: knownErrors + [
-      TimeoutDiagnosis.KnownError(
-        crashLoop, cause: "k3s is in a crash loop on this node", remedy: logsRemedy, fatal: true)
-    ])
+    name: "k3s-upgraded", script: script,
+    knownErrors: knownErrors
+      + [CrashLoop.marker, formerMarker].flatMap { crashLoop($0, fatal: true) },
+    urgentPrefix: CrashLoop.marker)
 
-  private static let logsRemedy = "check the logs: journalctl -u k3s -u k3s-agent"
-  private static let exiting = "helix-infra: k3s exited with"
+  private static let script = "\(ScriptLibrary.k3sJournal)\nhelix_k3s_evidence"
 
-  fileprivate static let crashLoop = "helix-infra: k3s has ended again and again"
+  /// The marker in plans that older versions saved, and in their records of a rollback on hosts.
+  private static let formerMarker = "helix-infra: k3s has ended again and again"
+
+  private static let host = TimeoutDiagnosis.KnownError.host
+
+  private static func crashLoop(_ marker: String, fatal: Bool) -> [TimeoutDiagnosis.KnownError] {
+    known(
+      marker, cause: "k3s is in a crash loop",
+      remedy: "check the logs: \(FixCommand.logs(of: host)) -n 200", fatal: fatal)
+  }
 
   // Specific patterns precede general ones, because a line with a specific cause often quotes a general one too. A
   // pattern is fatal only if k3s exits or retries indefinitely, and logs that text only about its own node.
-  private static let knownErrors: [TimeoutDiagnosis.KnownError] = Array(
-    [identity, data, agreement, kubelet, machine, network].joined().joined())
+  static let knownErrors: [TimeoutDiagnosis.KnownError] = Array(
+    [identity, data, agreement, kubelet, rejectedFlags, machine, network, componentExits].joined()
+      .joined())
 
   /// Returns one known error per pattern, all with the same cause.
-  private static func known(
+  static func known(
     _ patterns: String..., cause: String, remedy: String, fatal: Bool = false
   ) -> [TimeoutDiagnosis.KnownError] {
     patterns.map { TimeoutDiagnosis.KnownError($0, cause: cause, remedy: remedy, fatal: fatal) }
@@ -47,7 +50,7 @@ package enum JoinDiagnosis {
       "token CA hash does not match the Cluster CA certificate hash",
       cause: "the token and the server belong to different clusters",
       remedy:
-        "check which cluster responds at the join address; if this cluster was rebuilt, run plan again",
+        "check which cluster responds at the join address; if this cluster was rebuilt, run helix-infra plan",
       fatal: true),
     known(
       "bootstrap data already found and encrypted with different token",
@@ -61,17 +64,17 @@ package enum JoinDiagnosis {
       "Node password rejected",
       cause: "a node with this name is registered with a different node password",
       remedy:
-        "if no other machine uses the name, run apply again to remove the old node and its password",
+        "if no other machine uses the name, run helix-infra apply to remove the old node and its password",
       fatal: true),
     known(
       "duplicate node name found", cause: "another etcd member has this node's name",
       remedy:
-        "give the host a unique name; if the host was reinstalled, run apply again to remove its old node",
+        "give the host a unique name; if the host was reinstalled, run helix-infra apply to remove its old node",
       fatal: true),
     known(
       "401 Unauthorized", "not authorized", cause: "the server rejected the token",
       remedy:
-        "check that k3s.token matches the cluster's token, then run apply again; if the servers"
+        "check that k3s.token matches the cluster's token, then run helix-infra apply; if the servers"
         + " set agent-token, agents need that token instead"
     ),
   ]
@@ -84,7 +87,7 @@ package enum JoinDiagnosis {
 
   /// The fix for a server with unusable data: it rejoins, and the other servers' data is not touched.
   private static let rejoinRemedy =
-    "stop k3s on this server, move server/db/etcd in \(dataDirectory) aside and run apply again"
+    "stop k3s on this server, move server/db/etcd in \(dataDirectory) aside and run helix-infra apply"
     + " (only if the other servers have quorum; otherwise this is the cluster's only data)"
 
   // k3s pkg/cluster/bootstrap.go, pkg/etcd/etcd.go, pkg/daemons/executor; etcd api and server/storage/wal.
@@ -103,7 +106,7 @@ package enum JoinDiagnosis {
       remedy:
         "restore the address shown after \"Found\" in the log; the data is intact, so do not"
         + " uninstall k3s. If that address is unavailable and this is the only server, run"
-        + " k3s server --cluster-reset, which keeps the data. Never run it while other"
+        + " k3s server --cluster-reset as root on \(host) while k3s is stopped, which keeps the data. Never run it while other"
         + " servers are running: it splits this server from them",
       fatal: true),
     // Up to v1.32 a restart is enough, and systemd performs it (k3s issue 13498).
@@ -142,7 +145,7 @@ package enum JoinDiagnosis {
       "too many learner members in cluster",
       cause: "another server is joining at the same time",
       remedy:
-        "wait until that server is a voting member, or delete its node if it is permanently lost; then run apply again"
+        "wait until that server is a voting member, or delete its node if it is permanently lost; then run helix-infra apply"
     ),
     known(
       "flag provided but not defined",
@@ -154,12 +157,7 @@ package enum JoinDiagnosis {
       remedy: "correct the key in k3s.config, k3s.server-config or \(K3sPaths.configDirectory)"),
   ]
 
-  private static let wrongArgument =
-    "correct kube-apiserver-arg, kube-controller-manager-arg, kube-scheduler-arg or"
-    + " kube-proxy-arg; the log names the component and the argument"
-
-  // What the kubelet logs before k3s exits with it (kubernetes cmd/kubelet/app/server.go), and what k3s logs for any
-  // component that exits (pkg/daemons/executor/embed.go).
+  // What the kubelet logs before k3s exits with it (kubernetes cmd/kubelet/app/server.go).
   private static let kubelet: [[TimeoutDiagnosis.KnownError]] = [
     known(
       "arse kubelet flag", cause: "the kubelet rejected a flag in kubelet-arg",
@@ -167,12 +165,6 @@ package enum JoinDiagnosis {
     known(
       "failed to validate kubelet", cause: "the kubelet rejected a value in kubelet-arg",
       remedy: "correct kubelet-arg; the log shows the validation error", fatal: true),
-    known(
-      " exited: unknown flag", cause: "a k3s component was given an unknown flag",
-      remedy: wrongArgument, fatal: true),
-    known(
-      " exited: invalid argument", cause: "a k3s component was given an invalid flag value",
-      remedy: wrongArgument, fatal: true),
     known(
       "kubelet is configured to not run on a host using cgroup v1",
       cause: "the host uses cgroup v1, which Kubernetes 1.35 and later reject by default",
@@ -195,10 +187,11 @@ package enum JoinDiagnosis {
       remedy: "synchronize the clock, or restart k3s on the server to renew its certificates"),
     known(
       "no space left on device", cause: "the disk is full",
-      remedy: "free up space in /var/lib, then run apply again"),
+      remedy: "free up space; to find the full file system, run: "
+        + FixCommand.asRoot("df -h", on: host)),
     known(
       "address already in use", cause: "another process is using a port that k3s requires",
-      remedy: "find the process with ss -ltnp and stop it"),
+      remedy: "stop that process; to find it, run: \(FixCommand.asRoot("ss -ltnp", on: host))"),
     known(
       "failed to find memory cgroup", cause: "the kernel has no memory cgroup",
       remedy: "add cgroup_memory=1 cgroup_enable=memory to the kernel command line and reboot",
@@ -215,7 +208,7 @@ package enum JoinDiagnosis {
       remedy: "disable swap, or remove fail-swap-on from kubelet-arg", fatal: true),
     known(
       "\(K3sPaths.binary): Exec format error", cause: "the binary is for another architecture",
-      remedy: "run apply again to replace the binary", fatal: true),
+      remedy: "run helix-infra apply to replace the binary", fatal: true),
     known(
       #"exec: \"k3s-"#, cause: "the binaries that k3s extracts at startup are missing",
       remedy:
@@ -223,6 +216,10 @@ package enum JoinDiagnosis {
         + " and start k3s, which extracts them again",
       fatal: true),
   ]
+
+  private static let quorumRemedy =
+    "start the other servers; if most are permanently lost, recover with the --lost command"
+    + " that helix-infra status prints (writes that this server has not received are lost)"
 
   private static let noDefaultRoute = "the host has no default route"
   private static let defaultRouteRemedy =
@@ -236,13 +233,16 @@ package enum JoinDiagnosis {
       remedy: defaultRouteRemedy, fatal: true),
     // k3s pkg/util/net.go, which waits for a minute.
     known("Waiting for default network route", cause: noDefaultRoute, remedy: defaultRouteRemedy),
-    // A member without a leader requests votes from the others with MsgPreVote.
+    known("etcdserver: no leader", cause: "etcd has lost quorum", remedy: quorumRemedy),
+    // A member without a leader requests votes from the others, which also happens during a normal join.
     known(
-      "etcdserver: no leader", "sent MsgPreVote request to", cause: "etcd has lost quorum",
-      remedy:
-        "start the other servers; if most are permanently lost, run helix-infra apply with"
-        + " --lost HOST for each of them (writes that this server has not received are lost)"
-    ),
+      "sent MsgPreVote request to", cause: "etcd on this server has not found a leader yet",
+      remedy: "if this lasts, check that the other servers are running and that 2380/tcp is open"),
+    // The controllers exit when they cannot renew their leases (kubernetes cmd/kube-controller-manager/app).
+    known(
+      "leaderelection lost", "leader election lost",
+      cause: "k3s lost a leader election, because its datastore is slow or etcd has lost quorum",
+      remedy: "check disk latency, and that the other servers are running"),
     known(
       "prober detected unhealthy status", cause: "another etcd member is unreachable",
       remedy: "check that k3s is running on the server named in the log, and that 2380/tcp is open"),
@@ -273,7 +273,7 @@ package enum JoinDiagnosis {
       "CA cert validation failed",
       cause: "the server's certificate does not include the join address",
       remedy:
-        "add the address shown in the log to tls-san in k3s.server-config, then run apply again"),
+        "add the address shown in the log to tls-san in k3s.server-config, then run helix-infra apply"),
     known(
       "cni plugin not initialized", cause: "no network plugin is installed",
       remedy: "install a CNI plugin, or remove flannel-backend: none from k3s.server-config"),
@@ -281,8 +281,11 @@ package enum JoinDiagnosis {
 }
 
 extension ScriptLibrary {
-  /// Defines `helix_k3s_journal` and `helix_report_crash_loop`.
+  /// Defines `helix_k3s_evidence` and `helix_keep_waiting`.
   static let k3sJournal = ScriptLibrary(
     "k3s-journal.sh", PackageResources.k3s_journal_sh,
-    ["helix_crash_loop": JoinDiagnosis.crashLoop], using: [.k3sUnits])
+    [
+      "helix_loop_marker": CrashLoop.marker,
+      "helix_note_prefix": Command.notePrefix,
+    ], using: [.k3sUnits, .crashLoop])
 }

@@ -157,7 +157,7 @@ struct RolledBackChange: Sendable, Hashable {
     return Diagnostic(
       "this k3s change was previously rolled back on \(node.host)",
       reason: known?.cause ?? "\(node.host) failed its health check with this change",
-      remedy: (known.map { "\($0.remedy); " } ?? "")
+      remedy: (known.map { "\($0.remedy(on: node.host)); " } ?? "")
         + "to retry the same change, run apply without --auto-approve, or apply a saved plan",
       at: node.place, severity: .warning)
   }

@@ -9,13 +9,14 @@ helix_lists_upgrades=${helix_lists_upgrades?}
 . ca-hash.sh
 . token-key.sh
 . service-files.sh
+. crash-loop.sh
 
 helix_start='' helix_serves=''
 helix_services=$(helix_k3s_services)
 helix_server=$(helix_k3s_service server "$helix_services") helix_agent=$(helix_k3s_service agent "$helix_services")
 printf '%s\n' "$helix_services" | awk 'NF && $1 < 2 && seen[$2]++ { print "second-service", $2, $3 }'
 # The empty line that printf adds ends the properties of the last unit.
-helix_units=$(systemctl show -p Id -p ActiveState -p UnitFileState -p MainPID -p InvocationID \
+helix_units=$(systemctl show -p Id -p ActiveState -p UnitFileState -p MainPID -p InvocationID -p NRestarts \
   ${helix_server:+"$helix_server.service"} ${helix_agent:+"$helix_agent.service"} 2>/dev/null; printf '\n\nend')
 # Each role is reported under the default name of its unit.
 for helix_default in k3s k3s-agent; do
@@ -23,7 +24,7 @@ for helix_default in k3s k3s-agent; do
   [ -n "$helix_unit" ] || continue
   [ "$helix_unit" = "$helix_default" ] || printf 'name-of-%s %s\n' "$helix_default" "$helix_unit"
   helix_settings "$helix_unit" | sed "s/^setting $helix_unit/setting $helix_default/"
-  helix_activity='' helix_enabled='' helix_pid='' helix_run='' helix_id=''
+  helix_activity='' helix_enabled='' helix_pid='' helix_run='' helix_id='' helix_restarts=0
   # systemctl prints the properties in its own order, with a blank line between units.
   while IFS= read -r helix_line; do
     case $helix_line in
@@ -32,9 +33,10 @@ for helix_default in k3s k3s-agent; do
     UnitFileState=*) helix_enabled=${helix_line#*=} ;;
     MainPID=*) helix_pid=${helix_line#*=} ;;
     InvocationID=*) helix_run=${helix_line#*=} ;;
+    NRestarts=*) helix_restarts=${helix_line#*=} ;;
     '')
       [ "$helix_id" != "$helix_unit.service" ] || break
-      helix_activity='' helix_enabled='' helix_pid='' helix_run='' helix_id='' ;;
+      helix_activity='' helix_enabled='' helix_pid='' helix_run='' helix_id='' helix_restarts=0 ;;
     esac
   done <<END
 $helix_units
@@ -47,6 +49,9 @@ END
       grep -q 'Node password rejected' && echo password-rejected ;;
   esac
   printf 'unit %s %s %s\n' "$helix_default" "${helix_activity:-unknown}" "$helix_enabled"
+  if [ "$helix_restarts" != 0 ] && helix_fatal=$(helix_crash_loop "$helix_unit"); then
+    printf 'crash-loop-of-%s %s\n' "$helix_default" "$helix_fatal"
+  fi
   [ "$helix_activity" = active ] || continue
   helix_service_files "$helix_unit.service"
   [ "$helix_default" != k3s ] || helix_serves=yes

@@ -1,19 +1,12 @@
 # Shell functions that print the evidence for `JoinDiagnosis`.
 
-# The line that represents a crash loop among the known errors.
-helix_crash_loop=${helix_crash_loop?}
+# The start of the line that reports a crash loop.
+helix_loop_marker=${helix_loop_marker?}
+# The start of a line that the runner shows at once, with the cause and the fix of its known error.
+helix_note_prefix=${helix_note_prefix?}
 
 . k3s-units.sh
-
-# `helix_report_crash_loop` prints that line if k3s keeps exiting. A service that is active by now has recovered.
-#
-# Call it before `helix_k3s_journal`, so that a later line that names a cause takes precedence.
-helix_report_crash_loop() {
-  for helix_unit in $(helix_k3s_units); do
-    helix_exits=$(systemctl show -p NRestarts "$helix_unit.service" | cut -d= -f2)
-    [ "${helix_exits:-0}" -lt 4 ] || systemctl is-active --quiet "$helix_unit.service" || echo "$helix_crash_loop"
-  done
-}
+. crash-loop.sh
 
 # `helix_k3s_journal` prints the last log lines of the current invocation of k3s, newest last.
 #
@@ -35,4 +28,47 @@ helix_k3s_journal() {
       { lines = lines $0 "\n" }
       END { printf "%s", lines }' | tail -n 80
   done
+}
+
+# `helix_k3s_evidence` prints those lines, and then the fatal line of a crash loop, which takes precedence over them.
+helix_k3s_evidence() (
+  helix_k3s_journal
+  for unit in $(helix_k3s_units); do
+    if line=$(helix_crash_loop "$unit"); then printf '%s: %s\n' "$helix_loop_marker" "$line"; fi
+  done
+)
+
+# Call this before each series of calls to `helix_keep_waiting`.
+helix_reset_diagnosis() { helix_cause='' helix_sightings=0 helix_reported=''; }
+
+# `helix_keep_waiting KNOWN FATAL SECONDS` prints each lasting cause once, and fails if waiting longer cannot help.
+#
+# KNOWN has the patterns of the known errors in order of precedence, one on each line, and FATAL those from which k3s
+# does not recover. SECONDS have passed since the restart. Call it about every two seconds.
+helix_keep_waiting() {
+  helix_line=$(helix_k3s_evidence | grep -F -e "$1" | tail -n 1)
+  helix_pattern=$(printf '%s\n' "$1" | while IFS= read -r helix_known; do
+    case $helix_line in *"$helix_known"*) printf '%s' "$helix_known"; break ;; esac
+  done)
+  [ "$helix_pattern" = "$helix_cause" ] || helix_sightings=0
+  helix_cause=$helix_pattern helix_sightings=$((helix_sightings + 1))
+  [ -n "$helix_cause" ] || return 0
+  case $helix_line in "$helix_loop_marker: "*) helix_loops=true ;; *) helix_loops=false ;; esac
+
+  # Many known errors also occur for a moment during a normal start.
+  if $helix_loops || { [ "$helix_sightings" -ge 5 ] && [ "$3" -ge 20 ]; }; then
+    case $helix_reported in *"|$helix_loops $helix_cause|"*) ;; *)
+      helix_reported="$helix_reported|$helix_loops $helix_cause|"
+      printf '%slog: %s\n' "$helix_note_prefix" "$helix_line" ;;
+    esac
+  fi
+
+  printf '%s\n' "$helix_cause" | grep -qxF -e "$2" || return 0
+  case $helix_cause in
+  # A crash loop with an unknown cause gets a few more attempts.
+  "$helix_loop_marker") [ "$helix_sightings" -lt 8 ] ;;
+  # A component may exit once for a transient reason.
+  *' exited:') ! $helix_loops ;;
+  *) [ "$helix_sightings" -lt 2 ] ;;
+  esac
 }

@@ -99,18 +99,6 @@ is_healthy() {
   lease_is_renewed >/dev/null 2>&1
 }
 
-k3s_log() (
-  helix_report_crash_loop
-  helix_k3s_journal
-)
-
-# Succeeds if the last known error in the log is a fatal one, twice in a row.
-has_fatal_error() {
-  error=$(k3s_log | grep -F -e "$known_errors" | tail -n 1)
-  if printf '%s\n' "$error" | grep -qF -e "$fatal_errors"; then hits=$((hits + 1)); else hits=0; fi
-  [ "$hits" -ge 2 ]
-}
-
 # ---- Restart, rollback and commit.
 
 uptime() { read -r up _ </proc/uptime; echo "${up%%.*}"; }
@@ -196,13 +184,14 @@ restart() {
   rm -f /run/systemd/system/k3s.service.d/helix-leaves.conf
   systemctl daemon-reload && systemctl enable --quiet "$unit" || return 1
   systemctl reset-failed "$unit" 2>/dev/null || :
-  begun=$(uptime) since='' hits=0
+  begun=$(uptime) since=''
+  helix_reset_diagnosis
   before_start || return 1
   systemctl --no-block restart "$unit" || return 1
   until is_healthy "$1"; do
     [ "$missing" = "$reported" ] || echo "waiting until $missing"
     reported=$missing
-    ! has_fatal_error || return 1
+    helix_keep_waiting "$known_errors" "$fatal_errors" "$(($(uptime) - begun))" || return 1
     [ "$(($(uptime) - begun))" -lt "$2" ] || return 1
     sleep 2
   done
@@ -292,7 +281,7 @@ then
 fi
 
 # 4. The node is unhealthy. Exit if a rollback is impossible or harmful.
-last_lines=$(k3s_log | tail -n 15)
+last_lines=$(helix_k3s_evidence | tail -n 15)
 if ! grep -q . "$rollback_log"; then
   rm -f "$rollback_log"
   printf '%s\n' "$last_lines"

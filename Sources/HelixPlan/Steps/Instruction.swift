@@ -314,6 +314,17 @@ package struct TimeoutDiagnosis: Hashable, Sendable {
       self.remedy = remedy
       isFatal = fatal
     }
+
+    /// The placeholder in a remedy for the host on which the line was found.
+    package static let host = HostName("HELIX_DIAGNOSED_HOST")
+
+    /// Returns the remedy with the name of the host in its commands.
+    package func remedy(on host: HostName) -> String {
+      remedy.replacing(Self.host.rawValue, with: shellQuoted(host.rawValue))
+    }
+
+    /// Whether the remedy ends with a command to paste, which nothing may follow.
+    package var endsWithCommand: Bool { remedy.contains(": helix-infra ") }
   }
 
   package var name: String
@@ -321,8 +332,13 @@ package struct TimeoutDiagnosis: Hashable, Sendable {
   package var script: String
   /// Looked for in order; the first that matches the newest matching line wins.
   package var knownErrors: [KnownError]
+  /// The start of a line that is reported at once, because it never occurs during a normal start.
+  package var urgentPrefix: String?
 
-  package init(name: String, script: String, knownErrors: [KnownError]) {
+  package init(
+    name: String, script: String, knownErrors: [KnownError], urgentPrefix: String? = nil
+  ) {
+    self.urgentPrefix = urgentPrefix
     self.name = name
     self.script = script
     self.knownErrors = knownErrors

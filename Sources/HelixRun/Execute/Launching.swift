@@ -120,7 +120,7 @@ extension InstructionRunner {
   private func follow(
     _ state: LaunchState, _ scripts: LaunchScripts, _ reported: inout ReportedOutput
   ) async throws -> LaunchState? {
-    if state.phase == .finished { await reportOutput(of: state, after: &reported) }
+    if state.phase == .finished { await reportOutput(of: state, scripts.launch, after: &reported) }
     switch state.phase {
     case .begun, .starting, .running: return try await watch(scripts, &reported)
     case .rebooted:
@@ -140,7 +140,9 @@ extension InstructionRunner {
   ) async throws -> LaunchState {
     var polls = 0
     while remaining > .zero {
-      let wait = Self.waits[min(polls, Self.waits.count - 1)]
+      // A script with a diagnosis may report a cause at any time.
+      let longest = scripts.launch.diagnosis == nil ? Self.waits.count - 1 : 1
+      let wait = Self.waits[min(polls, longest)]
       let command = Command.script(
         ShellScript(scripts.attach(waiting: wait), .stopsOnFailure), .query, become: become,
         timeout: .seconds(wait + 30))
@@ -150,7 +152,7 @@ extension InstructionRunner {
       }
       guard state.phase == .running || state.phase == .starting else { return state }
       polls += 1
-      await reportOutput(of: state, after: &reported)
+      await reportOutput(of: state, scripts.launch, after: &reported)
     }
     throw Diagnostic(
       "timed out after \(step.timeout) s waiting for \"\(scripts.launch.title)\" to finish",
@@ -170,6 +172,11 @@ extension InstructionRunner {
         + " acknowledged")
   }
 
+  /// Returns the known error of the newest line that has one.
+  func knownError(in lines: [String], of launch: BackgroundScript) -> TimeoutDiagnosis.KnownError? {
+    launch.diagnosis.flatMap { context.diagnoses[$0] }?.newestSign(in: lines)?.sign
+  }
+
   private func launchFailure(_ state: LaunchState, _ scripts: LaunchScripts) -> Diagnostic {
     let title = scripts.launch.title
     guard state.phase == .finished, let status = state.status else {
@@ -181,10 +188,11 @@ extension InstructionRunner {
         evidence: evidence(status: nil, state.lines))
     }
     if var failure = scripts.launch.failures?[status] {
-      let diagnosis = scripts.launch.diagnosis.flatMap { context.diagnoses[$0] }
-      if let sign = diagnosis.flatMap({ $0.newestSign(in: state.lines) })?.sign {
+      // A note may name a cause that has passed.
+      if let sign = knownError(in: state.lines.filter { !$0.isNote }, of: scripts.launch) {
         failure.reason = [sign.cause, failure.reason].compactMap(\.self).joined(separator: "; ")
-        failure.remedy = sign.remedy + ", then run apply again"
+        let isComplete = sign.remedy.contains("helix-infra ")
+        failure.remedy = sign.remedy(on: host) + (isComplete ? "" : "; then run: helix-infra apply")
       }
       failure.evidence = evidence(status: status, state.lines)
       return failure

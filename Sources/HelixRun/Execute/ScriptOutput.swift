@@ -27,7 +27,9 @@ extension InstructionRunner {
   /// Reports what a background script has printed since the last poll.
   ///
   /// That is every line of a hook. For other scripts it is their notes, and their last line while they run.
-  func reportOutput(of state: LaunchState, after reported: inout ReportedOutput) async {
+  func reportOutput(
+    of state: LaunchState, _ launch: BackgroundScript, after reported: inout ReportedOutput
+  ) async {
     let count = reported.newLines(in: state.lines).count
     guard count > 0 else { return }
     let lines = Array(await redactor().redacted(lines: state.lines).lastLines.suffix(count))
@@ -38,6 +40,7 @@ extension InstructionRunner {
     }
     for line in lines where line.isNote {
       await note(String(line.dropFirst(Command.notePrefix.count)))
+      if let error = knownError(in: [line], of: launch) { await reportPossibleCause(error) }
     }
     if state.phase == .running, let last = lines.last, !last.isNote { await note(last) }
   }

@@ -30,6 +30,7 @@ extension InstructionRunner {
           end = min(max(end, context.clock.now + patience), deadline)
         }
         if watch.conditionNotMet() { await diagnose(wait, &watch) }
+        if let finding = watch.takeUrgentFinding() { await report(finding) }
         if watch.isHopeless { break }
       } catch {
         try Task.checkCancellation()
@@ -59,7 +60,11 @@ extension InstructionRunner {
   private func report(_ finding: TimeoutDiagnosis.Finding) async {
     let line = await redactor().redacted(lines: [finding.line]).lastLines.last ?? ""
     await note("log: \(line)")
-    await note("possible cause: \(finding.sign.cause); fix: \(finding.sign.remedy)")
+    await reportPossibleCause(finding.sign)
+  }
+
+  func reportPossibleCause(_ error: TimeoutDiagnosis.KnownError) async {
+    await note("possible cause: \(error.cause); fix: \(error.remedy(on: host))")
   }
 
   private func ask(_ script: String, until end: Duration) async throws -> CommandOutput {
@@ -103,7 +108,7 @@ extension InstructionRunner {
       watch.evidence.isEmpty ? plainLines(last.output + last.errors) : watch.evidence
     return Diagnostic(
       summary, reason: watch.finding?.sign.cause,
-      remedy: watch.finding?.sign.remedy
+      remedy: watch.finding?.sign.remedy(on: host)
         ?? "check the host's load and logs, then run apply again",
       evidence: evidence(status: last.status, lines))
   }
@@ -125,6 +130,7 @@ struct WaitPolicy {
   /// Whether the last two diagnoses found the same cause.
   private var isLasting = false
   private var reportedCauses: Set<String> = []
+  private var urgentCauses: Set<String> = []
 
   init(interval: Duration) { self.interval = max(interval, .milliseconds(1)) }
 
@@ -157,6 +163,15 @@ struct WaitPolicy {
     finding = found
   }
 
+  /// Returns an urgent finding, once for each cause.
+  mutating func takeUrgentFinding() -> TimeoutDiagnosis.Finding? {
+    guard let finding, finding.isUrgent, urgentCauses.insert(finding.sign.cause).inserted else {
+      return nil
+    }
+    reportedCauses.insert(finding.sign.cause)
+    return finding
+  }
+
   /// Returns the finding of the last two diagnoses, once for each cause.
   mutating func takeLastingFinding() -> TimeoutDiagnosis.Finding? {
     guard isLasting, let finding, reportedCauses.insert(finding.sign.cause).inserted else {
@@ -171,12 +186,13 @@ extension TimeoutDiagnosis {
   struct Finding: Hashable {
     let sign: KnownError
     let line: String
+    let isUrgent: Bool
   }
 
   func newestSign(in lines: [String]) -> Finding? {
     for line in lines.reversed() {
       if let sign = knownErrors.first(where: { line.contains($0.pattern) }) {
-        return Finding(sign: sign, line: line)
+        return Finding(sign: sign, line: line, isUrgent: urgentPrefix.map(line.hasPrefix) ?? false)
       }
     }
     return nil

@@ -4,7 +4,6 @@ import HelixPlan
 import Testing
 
 @testable import HelixK3s
-@testable import HelixRun
 
 @Suite("preflight checks of a machine")
 struct PreflightTests {
@@ -107,51 +106,5 @@ struct PreflightTests {
     #expect(machine.familiesWithoutDefaultRoute == (hasRoute ? [.ipv6] : [.ipv4, .ipv6]))
     #expect(machine.data.isNoexec && machine.data.mountPoint == "/var" && !machine.binary.isNoexec)
     #expect(machine.kernelCommandLineFile?.hasSuffix("/boot/firmware/cmdline.txt") == true)
-  }
-
-  @Test(
-    "a k3s that keeps exiting is reported with its last fatal line",
-    arguments: [
-      (
-        2, "flannel exited: failed to get default interface: Unable to find default route",
-        "the host has no default route", true
-      ),
-      (2, "something new", "k3s keeps exiting", false),
-      // A server exits every few seconds for as long as it waits for another one.
-      (500, "something new", "k3s keeps exiting", false),
-    ])
-  func exits(count: Int, message: String, cause: String, isFatal: Bool) throws {
-    let host = try ShellHost()
-    let fatal = "level=fatal msg=\"\(message)\""
-    try host.program(
-      "systemctl",
-      """
-      case "$*" in
-      *NRestarts*k3s.service) echo =\(count) ;;
-      *LoadState*k3s.service) echo =loaded ;;
-      *InvocationID*) echo =0123 ;;
-      is-active*) exit 3 ;;
-      esac
-      """)
-    try host.program(
-      "journalctl",
-      """
-      case "$*" in *INVOCATION*) ;; *) cat <<'END'
-      level=fatal msg="invalid token format"
-      k3s.service: Main process exited, code=exited, status=1/FAILURE
-      Starting k3s.service - Lightweight Kubernetes...
-      \(fatal)
-      k3s.service: Main process exited, code=exited, status=1/FAILURE
-      Starting k3s.service - Lightweight Kubernetes...
-      END
-      esac
-      echo 'level=info msg="Starting k3s"'
-      """)
-    var watch = WaitPolicy(interval: .seconds(1))
-    watch.diagnosed(
-      try host.run(.run(script: JoinDiagnosis.diagnosis.script)).output, by: JoinDiagnosis.diagnosis
-    )
-    #expect(watch.finding?.sign.cause == cause && watch.finding?.sign.isFatal == isFatal)
-    #expect(watch.finding?.line.hasSuffix(fatal) == true && watch.evidence.last == fatal)
   }
 }

@@ -241,25 +241,6 @@ struct RecordingTests {
       }.joined(separator: "; ")
   }
 
-  @Test(
-    "a server that ended often while others were away, and runs by now, is not put back",
-    arguments: [
-      (true, "no fault"),
-      (false, "k3s is in a crash loop on this node; waiting is in vain"),
-    ])
-  func endings(_ isActive: Bool, _ meaning: String) throws {
-    try host.program(
-      "systemctl",
-      """
-      case "$*" in
-      *NRestarts*) echo =7 ;;
-      is-active*) exit \(isActive ? 0 : 3) ;;
-      esac
-      """)
-    let diagnosis = JoinDiagnosis.afterRestart
-    #expect(found(try host.run(.run(script: diagnosis.script)).output, diagnosis) == meaning)
-  }
-
   @Test("errors that a server sent to others or has recovered from are ignored")
   func past() throws {
     try host.program("systemctl", "case \"$*\" in *LoadState*k3s.service) echo =loaded ;; esac")
@@ -303,7 +284,7 @@ struct RecordingTests {
     "advice names the setting or command that helps",
     arguments: [
       ("CA cert validation failed", "tls-san"), ("not authorized", "agent-token"),
-      ("etcdserver: no leader", "--lost"),
+      ("etcdserver: no leader", "--lost"), ("sent MsgPreVote request to", "2380/tcp"),
     ])
   func remedies(_ line: String, _ word: String) throws {
     let remedy = try #require(JoinDiagnosis.diagnosis.newestSign(in: [line])).sign.remedy

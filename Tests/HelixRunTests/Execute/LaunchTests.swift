@@ -65,6 +65,24 @@ struct LaunchTests {
     }
   }
 
+  @Test("a known cause in a note is reported, but is not the cause of a later failure")
+  func possibleCause() async throws {
+    let scratch = try ScratchFolder()
+    let diagnosis = TimeoutDiagnosis(
+      name: "joining", script: "",
+      knownErrors: [.init("refused", cause: "the server is down", remedy: "start it")])
+    let run = TestRun(
+      shells: [try FakeHost("web-1", in: scratch)], diagnoses: ["joining": diagnosis],
+      clock: SystemClock())
+    let script = BackgroundScript(
+      "restart", script: "echo '\(Command.notePrefix)log: refused'; exit 7", timeout: 60,
+      failures: [7: Diagnostic("pods were evicted")], diagnosis: "joining")
+    let error = await #expect(throws: Diagnostic.self) { try await run.perform(.launch(script)) }
+    #expect(
+      run.log.notes == ["log: refused", "possible cause: the server is down; fix: start it"])
+    #expect(error?.summary == "pods were evicted" && error?.reason == nil)
+  }
+
   @Test("two runs of the same step start it once, and both get its result")
   func twoAttach() async throws {
     let scratch = try ScratchFolder()

@@ -12,7 +12,8 @@ private let joining = TimeoutDiagnosis(
   knownErrors: [
     .init("token mismatch", cause: "the token is another cluster's", remedy: "fix it", fatal: true),
     .init("connection refused", cause: "the server is not up", remedy: "look at the server"),
-  ])
+    .init("loop", cause: "it loops", remedy: "see \(TimeoutDiagnosis.KnownError.host)"),
+  ], urgentPrefix: "loop: ")
 
 @Suite("waits")
 struct WaitTests {
@@ -195,6 +196,16 @@ struct WaitTests {
         "log: dial: connection refused",
         "possible cause: the server is not up; fix: look at the server",
       ])
+  }
+
+  @Test("an urgent line is reported once, by the first diagnosis, with the host in its fix")
+  func reportsUrgentLine() async throws {
+    let answers = [CommandOutput?](repeating: no, count: 12)
+    let journal = CommandOutput(status: 0, output: "loop: exit\n")
+    let run = try await wait([
+      ("is-ready;", inTurn(answers + [yes])), ("read-journal;", inTurn([journal])),
+    ])
+    #expect(run.log.notes == ["log: loop: exit", "possible cause: it loops; fix: see web-1"])
   }
 
   @Test("a host that never answers again is reported with its last error")

@@ -1,0 +1,37 @@
+import HelixPlan
+
+// When a Kubernetes component returns an error, k3s logs "NAME exited: ERROR" and exits: older versions as a fatal
+// message, and newer ones after "Shutdown request received" (k3s pkg/executor/embed/embed.go).
+extension JoinDiagnosis {
+  /// The cloud controller manager comes first, because its name ends with that of the controller manager.
+  private static let components: [(name: String, key: String)] = [
+    ("apiserver", "kube-apiserver-arg"),
+    ("cloud-controller-manager", "kube-cloud-controller-manager-arg"),
+    ("controller-manager", "kube-controller-manager-arg"), ("scheduler", "kube-scheduler-arg"),
+    ("kube-proxy", "kube-proxy-arg"), ("kubelet", "kubelet-arg"),
+  ]
+
+  /// The errors of a component's flag parser.
+  static let rejectedFlags: [[TimeoutDiagnosis.KnownError]] = components.map { name, key in
+    known(
+      "\(name) exited: unknown flag", "\(name) exited: invalid argument",
+      cause: "\(name) rejected a flag in \(key)", remedy: "correct \(key); the log names the flag",
+      fatal: true)
+  }
+
+  /// All other exits, which are permanent unless the component timed out or k3s was already shutting down.
+  static let componentExits: [[TimeoutDiagnosis.KnownError]] =
+    [
+      // A controller manager may start before its permissions exist (k3s issue 7328).
+      known(
+        " exited: context ", " exited: timed out", " exited: <nil>",
+        " exited: finished without leader elect", " exited: unable to load configmap",
+        cause: "a k3s component exited while the API or the datastore was unavailable",
+        remedy: "check disk latency, and that the servers are running")
+    ]
+    + components.map { name, key in
+      known(
+        "\(name) exited:", cause: "\(name) failed to start",
+        remedy: "check \(key) for the flag or value that the log names", fatal: true)
+    }
+}
