@@ -134,15 +134,14 @@ extension HealthChecks {
       return
         "fix the reported error, then run: flux reconcile helmrelease \(cause.name) \(namespaceFlag) --reset"
     case "HelmChart" where cause.isK3sChart:
-      return
-        "check the installer's logs: kubectl \(namespaceFlag) logs job/helm-install-\(cause.name)"
+      return "check the installer's logs: "
+        + kubectl("\(namespaceFlag) logs job/helm-install-\(cause.name)")
     case "HelmChart":
-      return
-        "check its events: kubectl \(namespaceFlag) describe helmcharts.source.toolkit.fluxcd.io"
-        + " \(cause.name)"
+      return "check its events: "
+        + kubectl("\(namespaceFlag) describe helmcharts.source.toolkit.fluxcd.io \(cause.name)")
     default:
-      return
-        "check its status and events: kubectl \(namespaceFlag) describe \(cause.kind.lowercased()) \(cause.name)"
+      return "check its status and events: "
+        + kubectl("\(namespaceFlag) describe \(cause.kind.lowercased()) \(cause.name)")
     }
   }
 }

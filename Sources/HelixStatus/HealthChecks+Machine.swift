@@ -27,7 +27,7 @@ extension HealthChecks {
         : "\(certificate.file) expires first",
       remedy: isCA
         ? "k3s does not renew its CAs automatically; run: helix-infra certificate rotate-ca"
-        : "restart k3s on the host; at startup it renews certificates that expire within 90 days",
+        : "restart k3s, which renews certificates that expire within 90 days: helix-infra apply",
       severity: certificate.days < 0 ? .error : .warning)
   }
 
@@ -58,7 +58,13 @@ extension HealthChecks {
     return Diagnostic(
       "low disk space on \(node.name): \(disk.free >> 20) MiB are free for k3s",
       reason: "the kubelet evicts pods when its disk is full, and etcd stops",
-      remedy: "free up space for the k3s data, or enlarge its file system", severity: .warning)
+      remedy: diskRemedy(node), severity: .warning)
+  }
+
+  private func diskRemedy(_ node: StatusReport.Node) -> String {
+    let mount = shellQuoted(reading.hosts[host(of: node)]?.vitals?.mountPoint ?? "/")
+    return "free up space for the k3s data, or enlarge its file system; to see what uses it, run: "
+      + FixCommand.asRoot("du -ahx -d 4 \(mount) | sort -h | tail -n 20", on: host(of: node))
   }
 
   private func database(_ node: StatusReport.Node) -> Diagnostic? {
@@ -80,7 +86,7 @@ extension HealthChecks {
       reason: "it was cordoned by \(node.cordonedBy ?? "a user or another tool")",
       remedy: isOurs
         ? UpgradeStatusBuilder.remedyForCordon
-        : "when maintenance is complete, run: k3s kubectl uncordon \(node.name)",
+        : "when maintenance is complete, run: \(kubectl("uncordon \(node.name)"))",
       severity: .warning)
   }
 
@@ -89,7 +95,14 @@ extension HealthChecks {
     return Diagnostic(
       "\(node.name) reports \(node.pressures.joined(separator: ", "))",
       reason: "new pods are not scheduled on the node, and running pods may be evicted",
-      remedy: "check the host's resources: helix-infra facts \(host(of: node))", severity: .warning)
+      remedy: pressureRemedy(node), severity: .warning)
+  }
+
+  private func pressureRemedy(_ node: StatusReport.Node) -> String {
+    // A node outside the inventory has no host that a command could select.
+    guard node.declared else { return "inspect the node: \(kubectl("describe node \(node.name)"))" }
+    return node.pressures == ["DiskPressure"]
+      ? diskRemedy(node) : "check the host's resources: helix-infra facts \(host(of: node))"
   }
 
   private func binary(_ node: StatusReport.Node) -> Diagnostic? {
@@ -105,13 +118,11 @@ extension HealthChecks {
 
   private func restarts(_ node: StatusReport.Node) -> Diagnostic? {
     guard let service = node.service, let restarts = service.restarts,
-      restarts >= Self.manyRestarts
+      restarts >= Self.manyRestarts, !service.isCrashLooping
     else { return nil }
     return Diagnostic(
       "\(service.unit) on \(node.name) exited unexpectedly \(restarts) times",
       reason: "systemd restarted it each time",
-      remedy:
-        "check the logs: helix-infra exec -b \(host(of: node)) -- journalctl -u \(service.unit) -n 200",
-      severity: .warning)
+      remedy: "\(logs(node)) -n 200", severity: .warning)
   }
 }

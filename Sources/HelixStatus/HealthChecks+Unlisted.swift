@@ -7,7 +7,7 @@ extension HealthChecks {
     guard report.status == .running, servers.contains(where: { $0.state?.apiIsReady == true })
     else { return [] }
     let check = { (arguments: String) in
-      "check the API: helix-infra exec \(apiServer) -- k3s kubectl \(arguments)"
+      "check the API: \(kubectl(arguments))"
     }
     guard let messages = reading.clusterMessages else {
       return [

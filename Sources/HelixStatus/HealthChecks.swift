@@ -45,7 +45,7 @@ extension HealthChecks {
             ? "the server has cluster data, but its API is not responding"
             : "the servers have cluster data, but none has a responding API with etcd quorum",
           remedy:
-            "run helix-infra apply to start k3s where it is stopped; if that fails, check the k3s journal"
+            "fix the errors of the servers, if any, and start k3s where it is stopped: helix-infra apply"
         )
     case .unseen where reading.cluster.servers.allSatisfy { reading.unreachable[$0.host] != nil }:
       nil
@@ -198,14 +198,13 @@ extension HealthChecks {
     return Diagnostic(
       "\(count(bad.count, "pod")) in kube-system \(bad.count == 1 ? "is" : "are") not ready",
       reason: bad.prefix(3).map { "\($0.name) \($0.reason)" }.joined(separator: ", "),
-      remedy:
-        "inspect the pod: helix-infra exec \(apiServer) -- k3s kubectl -n kube-system describe pod \(first.name)"
-    )
+      remedy: "inspect the pod: \(kubectl("-n kube-system describe pod \(first.name)"))")
   }
 
-  var apiServer: String {
-    (reading.clusterState?.runningServers ?? reading.cluster.servers).first?.host.rawValue
-      ?? "SERVER"
+  /// Returns the command that runs kubectl on a server, preferably a running one.
+  func kubectl(_ arguments: String) -> String {
+    let servers = (reading.clusterState?.runningServers ?? []) + reading.cluster.servers
+    return servers.first.map { FixCommand.kubectl(arguments, on: $0.host) } ?? "kubectl \(arguments)"
   }
 
   private var plans: [Diagnostic] {
@@ -242,180 +241,10 @@ extension HealthChecks {
   }
 }
 
-// MARK: - Node checks
-
-extension HealthChecks {
-  private func nodeProblems(_ node: StatusReport.Node) -> [Diagnostic] {
-    if let failure = node.unreachable {
-      // An agent that is ready in the cluster is healthy, and only unreachable over SSH. If the cluster itself is not
-      // running, that is the error to report.
-      let isReady = node.ready ?? (report.status != .running)
-      return [node.role == .agent && isReady ? failure.asWarning : failure]
-    }
-    return ([membership(node)] + machine(node)).compactMap(\.self).map { problem in
-      var placed = problem
-      placed.place = problem.place ?? place(node)
-      return placed
-    }
-  }
-
-  /// Returns the first reason that the node is not a working member; any others would be its effects.
-  private func membership(_ node: StatusReport.Node) -> Diagnostic? {
-    guard report.status != .new else { return nil }
-    // The mismatch is reported for the host, and not again for its node.
-    if let mismatch = reading.clusterState?.nameMismatch(node.name) {
-      return node.declared ? mismatch : nil
-    }
-    if let service = node.service, service.state != "active" { return stopped(node, service) }
-    if report.status == .running, node.ready == nil {
-      return Diagnostic(
-        "\(node.name) has not joined the cluster", reason: "the API does not list it as a node",
-        remedy: "run helix-infra plan to see the changes that the host needs")
-    }
-    if let problem = vote(node) ?? api(node) { return problem }
-    guard node.ready == false else { return nil }
-    return Diagnostic(
-      "node \(node.name) is not ready", reason: node.reason,
-      remedy: node.declared
-        ? "check the logs: helix-infra exec -b \(host(of: node)) -- journalctl -u \(node.service?.unit ?? "k3s") -n 50"
-        : "run k3s kubectl describe node \(node.name); delete the node if it is permanently lost")
-  }
-
-  private func stopped(
-    _ node: StatusReport.Node, _ service: StatusReport.Service
-  ) -> Diagnostic {
-    if service.state == "activating" {
-      return Diagnostic(
-        "k3s is starting on \(node.name)",
-        reason:
-          "the service becomes active after the node joins the cluster, which a firewall can prevent",
-        remedy:
-          "wait a minute, or check the logs: helix-infra exec -b \(host(of: node)) -- journalctl -u \(service.unit) -n 50"
-      )
-    }
-    if node.installed == nil {
-      return Diagnostic(
-        "k3s is not installed on \(node.name)",
-        reason: "the inventory lists it as a host of the cluster",
-        remedy: "run helix-infra plan, then helix-infra apply")
-    }
-    return Diagnostic(
-      "k3s is not running on \(node.name)",
-      reason: "systemd reports that \(service.unit) is \(service.state)",
-      remedy:
-        "check the logs: helix-infra exec -b \(host(of: node)) -- journalctl -u \(service.unit) -n 50"
-    )
-  }
-
-  private func vote(_ node: StatusReport.Node) -> Diagnostic? {
-    if let etcd = node.etcd, etcd.part == .learner {
-      return Diagnostic(
-        "\(node.name) is not a voting etcd member yet",
-        reason: "it is a learner until it catches up with the leader",
-        remedy: "wait for it to catch up; if it does not, check the k3s journal on the host")
-    }
-    if let etcd = node.etcd, !etcd.healthy {
-      return Diagnostic(
-        "etcd on \(node.name) is unhealthy",
-        reason: etcd.part == nil
-          ? "etcd does not respond on local port 2381"
-          : "the member cannot complete a read through the etcd leader",
-        remedy:
-          "check that a quorum of servers is running and that they can reach each other on 2379-2380/tcp"
-      )
-    }
-    guard node.role == .server, report.etcd != nil, let live = reading.liveNodes[node.name],
-      live.isVoter != true
-    else { return nil }
-    return Diagnostic(
-      "\(node.name) is not a voting etcd member",
-      reason: "the API does not list the node as a voting member",
-      remedy: "check the logs: helix-infra exec -b \(host(of: node)) -- journalctl -u k3s -n 50")
-  }
-
-  private func api(_ node: StatusReport.Node) -> Diagnostic? {
-    guard node.declared, node.role == .server,
-      let server = reading.cluster.servers.first(where: { $0.nodeName == node.name }),
-      let state = reading.hosts[server.host]?.state, !state.apiIsReady
-    else { return nil }
-    let remedy = "check the logs: helix-infra exec -b \(host(of: node)) -- journalctl -u k3s -n 50"
-    guard state.failingChecks.isEmpty else {
-      return Diagnostic(
-        "the API on \(node.name) is not ready",
-        reason: "failing checks: \(state.failingChecks.joined(separator: ", "))", remedy: remedy)
-    }
-    return Diagnostic(
-      "the API on \(node.name) is not responding",
-      reason: "k3s is running, but /readyz does not return ok", remedy: remedy)
-  }
-
-  private func member(_ node: StatusReport.Node) -> K3sCluster.Member? {
-    reading.cluster.members.first { $0.nodeName == node.name }
-  }
-
-  private func place(_ node: StatusReport.Node) -> Diagnostic.Place? { member(node)?.place }
-
-  /// Returns the name that selects the node's host in a command.
-  func host(of node: StatusReport.Node) -> String {
-    member(node)?.host.rawValue ?? node.name
-  }
-}
-
 extension Diagnostic {
   package var asWarning: Diagnostic {
     var warning = self
     warning.severity = .warning
     return warning
-  }
-}
-
-// MARK: - Interrupted runs
-
-extension HealthChecks {
-  /// Warnings for unfinished work; empty while a run holds the lock, because that run may still finish it.
-  var unfinished: [Diagnostic] {
-    guard report.lock?.state != .live, let clusterState = reading.clusterState else { return [] }
-    return [
-      clusterState.unfinishedRotation ?? agentsWithFormerCA(clusterState),
-      clusterState.unfinishedSecretsKey,
-      pendingAfterHooks, pendingAfterAllHook,
-    ].compactMap { $0?.asWarning }
-  }
-
-  /// Returns a warning for agents that keep using the replaced CA until they restart.
-  private func agentsWithFormerCA(_ clusterState: ClusterState) -> Diagnostic? {
-    let agents = reading.cluster.agents.map(\.host).filter {
-      clusterState.isFormer(reading.hosts[$0]?.state?.agentCA)
-    }
-    guard !agents.isEmpty else { return nil }
-    return Diagnostic(
-      "the old CA is still in use on \(agents.map(\.rawValue).joined(separator: ", "))",
-      reason: "k3s would fail to restart there, because its token contains the hash of the old CA",
-      remedy: "run helix-infra apply to switch to the new CA")
-  }
-
-  private var pendingAfterHooks: Diagnostic? {
-    let nodes = reading.liveNodes.filter { $0.value.pendingHooks != nil }.keys.sorted()
-    guard !nodes.isEmpty else { return nil }
-    return Diagnostic(
-      "rollout.hooks.after has not run yet for \(nodes.joined(separator: ", "))",
-      reason: "a run was interrupted or failed while the node was out of service",
-      remedy: remedy(.node, on: nodes))
-  }
-
-  private var pendingAfterAllHook: Diagnostic? {
-    let nodes = reading.liveNodes.filter(\.value.hasPendingAfterAll).keys.sorted()
-    guard !nodes.isEmpty else { return nil }
-    return Diagnostic(
-      "rollout.hooks.after-all has not run yet",
-      reason: "a run ended before the hook, or a node has not become ready again",
-      remedy: remedy(.all, on: nodes))
-  }
-
-  private func remedy(_ mark: HookMark, on nodes: [String]) -> String {
-    reading.cluster.rollout.hasCommands
-      ? "run apply again with the same playbooks; the hook runs when all nodes are ready"
-      : "cluster.yaml no longer defines the hook; run its commands manually, then run:"
-        + " k3s kubectl annotate node \(nodes.joined(separator: " ")) \(mark.rawValue)-"
   }
 }

@@ -161,7 +161,8 @@ extension StatusFacts {
   ) -> StatusReport.Service? {
     guard let unit = reading.state?.unit(role) else { return nil }
     return StatusReport.Service(
-      unit: unit.name, state: unit.activity, restarts: reading.vitals?.restarts[unit.name])
+      unit: unit.name, state: unit.activity, restarts: reading.vitals?.restarts[unit.name],
+      isCrashLooping: unit.crashLoop != nil)
   }
 
   private func etcdMember(_ reading: HostReading) -> StatusReport.Member? {

@@ -131,6 +131,10 @@ extension StatusReport {
     /// The state that systemd reports, such as `active` or `failed`.
     package var state: String
     package var restarts: Int?
+    /// Not part of the JSON document, which reports a crash loop among its problems.
+    package var isCrashLooping = false
+
+    private enum CodingKeys: String, CodingKey { case unit, state, restarts }
   }
 
   package struct Member: Sendable, Hashable, Encodable {

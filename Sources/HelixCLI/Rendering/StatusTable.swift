@@ -84,6 +84,7 @@ extension StatusTable {
     if let failure = node.unreachable, node.ready != true {
       return (failure.isAccessDenied ? "no access" : "unreachable", .red)
     }
+    if node.service?.isCrashLooping == true { return ("crash loop", .red) }
     if let service = node.service, service.state != "active" {
       if node.installed == nil { return ("not installed", .red) }
       return (service.state == "activating" ? "starting" : "stopped", .red)

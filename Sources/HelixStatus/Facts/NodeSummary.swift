@@ -56,6 +56,7 @@ struct HostVitals: Sendable, Hashable {
   /// The size in bytes of the file system that holds the k3s data, or would hold it.
   var totalBytes: Int?
   var freeBytes: Int?
+  var mountPoint: String?
   /// The number of automatic restarts by systemd since the service was last started explicitly, by its name.
   var restarts: [String: Int]
 
@@ -81,7 +82,8 @@ struct HostVitals: Sendable, Hashable {
     }
     return HostVitals(
       totalBytes: lines.number("total").map { $0 << 10 },
-      freeBytes: lines.number("free").map { $0 << 10 }, restarts: restarts)
+      freeBytes: lines.number("free").map { $0 << 10 }, mountPoint: lines["mount"],
+      restarts: restarts)
   }
 }
 

@@ -1,12 +1,13 @@
-# Prints `total` and `free` KiB of the file system for k3s's data, and `restarts SERVICE COUNT` for each k3s service.
-# The last line is `asked`.
+# Prints `total` and `free` KiB and the `mount` point of the file system for k3s's data, and `restarts SERVICE COUNT`
+# for each k3s service. The last line is `asked`.
 
 . data-dir.sh
 
 helix_directory=/var/lib/rancher
-[ -z "$helix_data_flag" ] || helix_directory=$helix_data
+if [ -n "$helix_data_flag" ] || [ -d "$helix_data" ]; then helix_directory=$helix_data; fi
 [ -d "$helix_directory" ] || helix_directory=/
-timeout 10 df -Pk "$helix_directory" | awk 'NR == 2 { print "total", $2; print "free", $4 }'
+timeout 10 df -Pk "$helix_directory" |
+  awk 'NR == 2 { print "total", $2; print "free", $4; sub(/^[^%]*% +/, ""); print "mount", $0 }'
 
 # awk reads paragraphs, because systemctl prints the properties of a unit in its own order.
 # shellcheck disable=SC2046  # The names contain no blanks.

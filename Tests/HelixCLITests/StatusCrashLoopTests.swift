@@ -1,0 +1,47 @@
+import Foundation
+import HelixModel
+import Testing
+
+@testable import HelixCLI
+@testable import HelixStatus
+
+@Suite("status of nodes in a crash loop")
+struct StatusCrashLoopTests {
+  private let report: StatusReport
+
+  init() throws {
+    let folder = URL(filePath: #filePath).deletingLastPathComponent()
+      .appending(path: "Fixtures/status/crash-loop")
+    report = try StatusCase(folder: folder).report()
+  }
+
+  @Test("a loop is an error with its fatal line, whether the unit is starting or active")
+  func problems() {
+    let loops = report.problems.filter { $0.summary.hasPrefix("k3s is in a crash loop on ") }
+    #expect(loops.map(\.severity) == [.error, .error])
+    #expect(
+      loops.map(\.reason) == [
+        #"apiserver failed to start; last exit: level=fatal msg="apiserver exited: unknown plugin""#,
+        #"last exit: level=fatal msg="something new""#,
+      ])
+    #expect(loops.first?.remedy?.contains("kube-apiserver-arg") == true)
+    #expect(loops.last?.remedy == "check the logs: helix-infra logs worker-1 -n 200")
+  }
+
+  @Test("the table shows the loop, and nothing reports it as a start or as past exits")
+  func text() {
+    let text = StatusText().render(report)
+    let rows = text.split(separator: "\n").filter {
+      $0.hasPrefix("  ") && $0.contains("crash loop")
+    }
+    #expect(rows.count == 2, "\(text)")
+    #expect(!text.contains("starting") && !text.contains("exited unexpectedly"), "\(text)")
+  }
+
+  @Test("the fix for a full disk examines the file system of the k3s data")
+  func fullDisk() throws {
+    let remedy = try #require(report.problems.first { $0.summary.hasPrefix("low disk") }?.remedy)
+    let script = shellQuoted("du -ahx -d 4 '/srv/k3s data' | sort -h | tail -n 20")
+    #expect(remedy.hasSuffix(": helix-infra exec --become worker-1 -- \(script)"))
+  }
+}
