@@ -4,11 +4,14 @@ import json
 import subprocess
 import time
 
-from cluster import ADDRESSES, DATA, LAB
+from cluster import ADDRESSES, DATA, LAB, run
 
 SERVERS = {host: address for host, address in ADDRESSES.items() if host.startswith("master")}
 # A fault that strikes between the quorum check and the stop that it allowed is a race that no program can avoid.
 RACE_SECONDS = 5
+# The peer port accepts a certificate only from the addresses in it (etcd client/pkg/transport/listener_tls.go).
+ISSUE_PEER_CERTIFICATE = """openssl req -x509 -CA ca.pem -CAkey ca.pem -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes
+    -subj /CN=monitor -addext subjectAltName=IP:10.77.0.1 -keyout peer.key -out peer.crt"""
 
 
 class Observers:
@@ -17,13 +20,15 @@ class Observers:
     def __init__(self, cluster):
         self.cluster, directory, lab = cluster, cluster.directory, cluster.lab
         (directory / "admin.yaml").write_text(lab.inside("master-1", "cat /etc/rancher/k3s/k3s.yaml"))
-        (directory / "peer.pem").write_text(lab.inside("master-1", f"cat {DATA}/server/tls/etcd/peer-server-client.*"))
+        (directory / "ca.pem").write_text(lab.inside("master-1", f"cat {DATA}/server/tls/etcd/peer-ca.*"))
+        run(ISSUE_PEER_CERTIFICATE.split(), cwd=directory)
         self.start = time.time()
         self.writer = lab.start(
             [LAB / "programs/writer", "admin.yaml", "1", "writes.json", *SERVERS.values()], cwd=directory)
         with (directory / "etcd.jsonl").open("w") as output:
             self.monitor = lab.start(
-                [LAB / "programs/etcd-monitor", "peer.pem", *SERVERS.values()], cwd=directory, stdout=output)
+                [LAB / "programs/etcd-monitor", "peer.crt", "peer.key", *SERVERS.values()],
+                cwd=directory, stdout=output)
 
     def __enter__(self):
         return self
