@@ -130,7 +130,7 @@ struct JournalReader {
     if failures.removeValue(forKey: host) != nil { try report(.recovered(host)) }
     let query = queries[host] ?? first
     let page = JournalPage(output.output, of: query)
-    if queries[host] == nil, page.entries.isEmpty {
+    if queries[host] == nil, page.entries.isEmpty, first.lines != 0 || !page.isInstalled {
       try report(.empty(host, isInstalled: page.isInstalled))
     }
     queries[host] = query.continued(after: page)

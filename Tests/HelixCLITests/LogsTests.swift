@@ -64,6 +64,12 @@ struct LogsTests {
     #expect(next == JournalQuery(since: "@1798369219"))
   }
 
+  @Test("with -n 0, a host is not reported as empty")
+  func nothingWanted() async throws {
+    let hosts = ScriptedJournals(["a": [page([])], "b": [page([], "absent")]])
+    #expect(try await hosts.read(JournalQuery(lines: 0)).events == ["b empty false"])
+  }
+
   @Test("merges the pages of several hosts by time, and prints no entry twice")
   func merging() async throws {
     let hosts = ScriptedJournals([
@@ -122,10 +128,12 @@ private final class ScriptedJournals: Sendable {
   init(_ outcomes: [HostName: [ParallelExec.Outcome]]) { self.outcomes = outcomes }
 
   /// Runs a reader, whose output is closed after the event `last`.
-  func read(followingUntil last: String? = nil) async throws -> (events: [String], status: Int32) {
+  func read(_ query: JournalQuery = JournalQuery(), followingUntil last: String? = nil) async throws
+    -> (events: [String], status: Int32)
+  {
     var events: [String] = []
     var reader = JournalReader(
-      hosts: outcomes.keys.sorted { $0.rawValue < $1.rawValue }, query: JournalQuery(),
+      hosts: outcomes.keys.sorted { $0.rawValue < $1.rawValue }, query: query,
       clock: FastClock(), read: { await self.answer($0, $1) },
       isOutputClosed: { last.map { events.contains($0) } ?? false },
       report: { event in

@@ -86,15 +86,30 @@ struct SupportBundleTests {
     #expect(root.text(of: "b.tar.gz") == "mine")
   }
 
-  @Test("an unreadable secret prevents the archive, unless the user accepts the risk")
+  @Test("a secret that is absent, or unused and unreadable, is a warning")
   func unreadableSecret() throws {
     try FileManager.default.removeItem(atPath: root.file("secrets/k3s-token"))
-    let refused = try bundle("-o", "b.tar.gz")
-    #expect(refused.status == 4 && refused.errors.contains("k3s-token"), "\(refused.all)")
-    #expect(!root.files(below: ".").contains("b.tar.gz"))
-    let allowed = try bundle("-o", "b.tar.gz", "--allow-unreadable-secrets")
-    #expect(allowed.output.hasSuffix("review it before you share it.\n"), "\(allowed.all)")
-    #expect(try unpack("b.tar.gz")["missing.txt"]?.contains("a secret may not be redacted") == true)
+    try root.write("two\nlines\n", to: "secrets/unused")
+    let ran = try bundle("-o", "b.tar.gz")
+    try #require(ran.status == 0, "\(ran.all)")
+    #expect(ran.output.hasSuffix("review it before you share it.\n"), "\(ran.all)")
+    let missing = try unpack("b.tar.gz")["missing.txt"] ?? ""
+    for text in ["a secret may not be redacted", "k3s-token", "secrets/unused"] {
+      #expect(missing.contains(text), "\(missing)")
+    }
+  }
+
+  @Test("logs runs no key command, which could wait for the user")
+  func logsIsNotInteractive() throws {
+    try root.program("#!/bin/sh\necho asked >\(root.file("asked"))\n", "bin/key")
+    let environment = [
+      "PATH": "/usr/bin:/bin", "HOME": root.path, "SOPS_AGE_KEY_CMD": root.file("bin/key"),
+    ]
+    let directory = URL(fileURLWithPath: root.path)
+    let ran = try run(helixInfra, ["logs", "master-1"], in: directory, environment: environment)
+    #expect(ran.status == 255 && !root.files(below: ".").contains("asked"), "\(ran.all)")
+    _ = try run(helixInfra, ["support-bundle"], in: directory, environment: environment)
+    #expect(root.files(below: ".").contains("asked"))
   }
 
   @Test("tar reads long names and files of any length")
@@ -122,7 +137,8 @@ struct SupportBundleTests {
       canary@10 canary11 canary12 canary13 canary14 canary15 canary16 canary17 canary18 canary19
       """
     let inventory = try Project.inventory(root.file("inventory"), reader: DiskSourceReader())
-    let known = KnownSecrets(inventory, secretsDirectory: root.file("secrets"), environment: [:])
+    let store = SecretsContext(inventory).store(directory: root.file("secrets"))
+    let known = KnownSecrets(inventory, in: store, environment: [:])
     let text = bundle.redactedFiles(known).map(\.text).joined()
     #expect(!text.contains("canary"), "\(text)")
     for kept in [

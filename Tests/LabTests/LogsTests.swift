@@ -43,6 +43,7 @@ extension OnRealMachines {
       try mergesAndRedacts()
       try rejectsInvalidSince()
       for options in [[], ["--keep-connections", "10s"]] { try follows(options) }
+      try inside("master-1", "! journalctl -t sudo --all | grep -q -e --output=json")
       try exitsWhenThePipeCloses()
 
       try lab.lab("kill", "worker-1")

@@ -36,6 +36,8 @@ extension OnRealMachines {
 
     @Test("the archive has no secret, with a healthy cluster and with two dead servers")
     func bundles() throws {
+      // The machines have only just booted.
+      _ = try waited { try workingCopy.helix("status").status == 0 }
       try plantCanaries()
 
       let healthy = try bundle("healthy", lastLine: "Nothing is missing.")

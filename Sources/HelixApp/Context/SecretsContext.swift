@@ -24,23 +24,29 @@ package struct SecretsContext {
     self.init(try InventoryReader.secrets(folder: inventory, reader: DiskSourceReader()))
   }
 
-  package init(_ inventory: Inventory) {
-    self.init(inventory.cluster?.secrets, vaultedValues: inventory.vaultedValues)
+  /// Unless `isInteractive`, it omits the keys that may wait for the user: locked keys, key commands and GnuPG.
+  package init(_ inventory: Inventory, isInteractive: Bool = true) {
+    self.init(
+      inventory.cluster?.secrets, vaultedValues: inventory.vaultedValues,
+      isInteractive: isInteractive)
   }
 
-  init(_ spec: SecretsSpec?, vaultedValues: (any SecretStore)? = nil) {
+  init(_ spec: SecretsSpec?, vaultedValues: (any SecretStore)? = nil, isInteractive: Bool = true) {
     CoreDumps.disable()
     self.spec = spec
     self.vaultedValues = vaultedValues
     environment = ProcessInfo.processInfo.environment
     sources = IdentitySources(
-      environment: environment, home: HomeDirectory.path, configuredFile: spec?.identity?.value,
-      keys: Self.keys, run: Self.run)
+      environment: environment.filter {
+        isInteractive || !IdentitySources.programs.contains($0.key)
+      },
+      home: HomeDirectory.path, configuredFile: spec?.identity?.value,
+      keys: isInteractive ? Self.keys : AgeKeys(ssh: EncryptionKeys()), run: Self.run)
     findings = sources.findings()
     let pgp = GPGProgram(environment: environment)
     opener = SOPSFileDecryptor(
       keyring: Keyring(
-        identities: findings.flatMap(\.identities), pgp: pgp,
+        identities: findings.flatMap(\.identities), pgp: isInteractive ? pgp : nil,
         identitiesOfRecipient: sources.identitiesOfRecipient),
       findings: findings)
     tools = EncryptionTools(

@@ -7,27 +7,23 @@ package import HelixSpec
 
 /// The secrets to remove from text that hosts and the cluster have written, such as logs.
 package struct KnownSecrets {
-  /// The store that the secrets were read from.
-  package let store: CombinedSecretStore
-  /// The errors for secrets that the inventory uses, but that cannot be read on this machine.
+  /// The errors for secrets that the inventory uses or the store has, but that cannot be read on this machine.
   package private(set) var unreadable: [Diagnostic] = []
   private var values: [(name: String, value: SecretValue)] = []
   private var seen: Set<SecretValue> = []
 
   /// Reads all stored secrets, and the plain-text credentials in the inventory and in the environment.
   package init(
-    _ inventory: Inventory, secretsDirectory: String,
+    _ inventory: Inventory, in store: CombinedSecretStore,
     environment: [String: String] = ProcessInfo.processInfo.environment
   ) {
-    store = SecretsContext(inventory).store(directory: secretsDirectory)
-    let used = Self.names(usedBy: inventory)
-    for name in (used + store.names).uniqued() {
+    for name in (Self.names(usedBy: inventory) + store.names).uniqued() {
       do throws(Diagnostic) {
         var parts = LiteralCredentials()
         parts.add(try store.value(of: name))
         add(parts.values, named: name.rawValue)
       } catch {
-        if used.contains(name), !unreadable.contains(error) { unreadable.append(error) }
+        if !unreadable.contains(error) { unreadable.append(error) }
       }
     }
     add(Self.literals(in: inventory), named: "in the inventory")

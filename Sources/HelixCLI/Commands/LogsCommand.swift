@@ -59,8 +59,13 @@ struct LogsCommand: AsyncParsableCommand {
       let selection = try HostSelection.read(pattern, in: try inventory.read())
       console.report(selection.inventory.warnings)
       let connections = try await HostConnections(
-        selection.inventory, only: Set(selection.names), connection.settings())
-      var known = KnownSecrets(selection.inventory, secretsDirectory: secrets.secrets)
+        selection.inventory.hosts.filter { selection.names.contains($0.name) },
+        connection.settings(),
+        secrets: SecretsContext(selection.inventory).store(directory: secrets.secrets))
+      // Reading a log must not wait for a key that only the redaction needs.
+      let store = SecretsContext(selection.inventory, isInteractive: false).store(
+        directory: secrets.secrets)
+      var known = KnownSecrets(selection.inventory, in: store)
       known.add(passwordsOf: connections.shells)
       let printer = LogsPrinter(
         console, hosts: selection.names, since: since, redactor: known.redactor)
@@ -87,10 +92,8 @@ struct LogsCommand: AsyncParsableCommand {
     return try await unlessStopped(stop) { [follow] in
       var reader = JournalReader(
         hosts: hosts, query: first,
-        read: { host, query in
-          await exec.answer(
-            of: host, to: Command(query.script, effect: .query, timeout: .seconds(120)))
-        }, isOutputClosed: { printer.console.isOutputClosed }, report: printer.show)
+        read: { await exec.answer(of: $0, to: $1.command) },
+        isOutputClosed: { printer.console.isOutputClosed }, report: printer.show)
       try await reader.readExisting()
       if follow { try await reader.follow() }
       return reader.status

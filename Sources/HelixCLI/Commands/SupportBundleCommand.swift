@@ -35,9 +35,6 @@ struct SupportBundleCommand: AsyncParsableCommand {
       valueName: "pattern"))
   var limit = "all"
 
-  @Flag(help: "Write the archive even if a secret cannot be read, and so may not be redacted.")
-  var allowUnreadableSecrets = false
-
   @OptionGroup var inventory: InventoryOptions
   @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
   @OptionGroup var secrets: SecretsOptions
@@ -56,12 +53,10 @@ struct SupportBundleCommand: AsyncParsableCommand {
       let name = "support-bundle-\(UTCTime(milliseconds: now).compact)"
       let path = output ?? "\(name).tar.gz"
       try TarArchive.checkDestination(path)
-      var known = KnownSecrets(selection.inventory, secretsDirectory: secrets.secrets)
-      guard known.unreadable.isEmpty || allowUnreadableSecrets else {
-        throw Failure(.refused, known.unreadable + [Self.refusal])
-      }
+      let store = SecretsContext(selection.inventory).store(directory: secrets.secrets)
+      var known = KnownSecrets(selection.inventory, in: store)
 
-      var bundle = try await collect(collector, selection.inventory, &known, console)
+      var bundle = try await collect(collector, selection.inventory, store, &known, console)
       bundle.addLastRun()
       var archive = TarArchive(time: Int(now / 1000))
       for (file, text) in bundle.redactedFiles(known) { archive.add("\(name)/\(file)", text) }
@@ -71,10 +66,9 @@ struct SupportBundleCommand: AsyncParsableCommand {
   }
 
   private func collect(
-    _ collector: SupportCollector, _ inventory: Inventory, _ known: inout KnownSecrets,
-    _ console: Console
+    _ collector: SupportCollector, _ inventory: Inventory, _ store: any SecretStore,
+    _ known: inout KnownSecrets, _ console: Console
   ) async throws -> SupportBundle {
-    let store = known.store
     // With `reaching: []`, a missing login secret makes only its own host unreachable.
     let connections = try await HostConnections(
       inventory.hosts.filter { collector.hosts.contains($0.name) }, connection.settings(),
@@ -93,10 +87,4 @@ struct SupportBundleCommand: AsyncParsableCommand {
       throw error
     }
   }
-
-  private static let refusal = Diagnostic(
-    "no support bundle was written",
-    reason: "a secret that cannot be read on this machine cannot be found and redacted in logs",
-    remedy: "make the secrets readable, or add --allow-unreadable-secrets and review the archive"
-      + " before you share it")
 }

@@ -72,7 +72,8 @@ struct SupportBundle {
       ? "Nothing is missing."
       : "Missing: \(printable(nameRanges(missing.map(\.part), most: 6))); see missing.txt in the archive."
     if !unreadableSecrets.isEmpty {
-      line += " It may contain secrets that could not be read; review it before you share it."
+      line +=
+        " Secrets that this machine cannot read (see missing.txt) may remain in it; review it before you share it."
     }
     return line
   }

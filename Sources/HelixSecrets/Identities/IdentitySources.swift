@@ -32,7 +32,8 @@ package struct IdentitySources: Sendable {
     package var recipient: String?
   }
 
-  private static let programs = ["SOPS_AGE_KEY_CMD", "SOPS_AGE_SSH_PRIVATE_KEY_CMD"]
+  /// The variables that name such programs.
+  package static let programs = ["SOPS_AGE_KEY_CMD", "SOPS_AGE_SSH_PRIVATE_KEY_CMD"]
 
   private let environment: [String: String]
   private let home: String

@@ -1,5 +1,5 @@
 import HelixK3s
-import HelixModel
+package import HelixModel
 
 /// Selects entries of the k3s journal on a host.
 package struct JournalQuery: Hashable, Sendable {
@@ -12,7 +12,8 @@ package struct JournalQuery: Hashable, Sendable {
   /// The exit status of the script if journalctl does not accept `since`.
   package static let invalidSinceStatus = 64
 
-  private var lines: Int?
+  /// The number of entries from the end, or nil for all.
+  package private(set) var lines: Int?
   private var since: String?
   private var search = 0
   /// The last entry of the previous page.
@@ -33,6 +34,11 @@ package struct JournalQuery: Hashable, Sendable {
         "cursor": cursor ?? "", "since": since ?? "", "lines": lines.map { "\($0)" } ?? "",
         "search": search,
       ], using: [.k3sUnits])
+  }
+
+  /// The command that runs `script`, which is its input because sudo logs the arguments of every poll.
+  package var command: Command {
+    Command("sh -s", input: .text(script), effect: .query, timeout: .seconds(120))
   }
 
   /// Returns the query for all entries after a page that this query returned.
