@@ -104,6 +104,8 @@ package struct BackgroundScript: Hashable, Sendable, Codable {
   package var keepsResult: Bool
   /// The exit status of one that has taken its change back, and left the host as it was.
   package static let rolledBackStatus = 81
+  /// The line of output that separates the failure of a change from the failure of its rollback.
+  package static let failedRollbackHeading = "after the rollback:"
   /// What exit statuses of its own mean.
   package var failures: [Int: Diagnostic]?
   /// What finds the cause in its output, by its name in the catalogue.

@@ -187,6 +187,16 @@ extension InstructionRunner {
           + FixCommand.asRoot("journalctl -u \(scripts.unit)", on: host),
         evidence: evidence(status: nil, state.lines))
     }
+    if var failure = scripts.launch.failures?[status],
+      let heading = state.lines.lastIndex(of: BackgroundScript.failedRollbackHeading)
+    {
+      // The cause of the first failure does not explain the second, and correcting it would not repair the host.
+      let diagnosis = scripts.launch.diagnosis.flatMap { context.diagnoses[$0] }
+      let cause = diagnosis?.newestSign(in: Array(state.lines[heading...]))?.sign.cause
+      failure.reason = [cause, failure.reason].compactMap(\.self).joined(separator: "; ")
+      failure.evidence = evidence(status: status, state.lines)
+      return failure
+    }
     if var failure = scripts.launch.failures?[status] {
       // A note may name a cause that has passed.
       if let sign = knownError(in: state.lines.filter { !$0.isNote }, of: scripts.launch) {
