@@ -37,6 +37,8 @@ extension ScriptLibrary {
   static let etcdStatus = ScriptLibrary(
     "etcd-status.sh", PackageResources.etcd_status_sh,
     ["helix_unnamed_member": EtcdStatus.joining], using: [.etcdAPI, .localServer])
+  static let etcdLeadership = ScriptLibrary(
+    "etcd-leadership.sh", PackageResources.etcd_leadership_sh)
   static let etcdPeers = ScriptLibrary("etcd-peers.sh", PackageResources.etcd_peers_sh)
   static let upgradeJobs = ScriptLibrary("upgrade-jobs.sh", PackageResources.upgrade_jobs_sh)
   static let hostSettings = ScriptLibrary(

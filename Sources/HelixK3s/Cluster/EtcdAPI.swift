@@ -24,7 +24,8 @@ package enum EtcdLeadership {
   /// Transfers leadership if this server is the leader; a failed transfer does not prevent the stop.
   package static let handOver =
     "# transfer etcd leadership to another server\n"
-    + renderScript(PackageResources.transfer_etcd_leadership_sh, using: [.etcdMembers])
+    + renderScript(
+      PackageResources.transfer_etcd_leadership_sh, using: [.etcdMembers, .etcdLeadership])
 
   /// After a failed transfer, waits longer than k3s takes to exit on a server that has lost its leases.
   package static let settled = Wait(

@@ -56,7 +56,9 @@ package struct ServiceSteps {
     let removals = files.filter(\.isRemoval).map { "rm -f \(shellQuoted($0.path))\n" }.joined()
     var instructions =
       [.run(script: removals + Self.startScript(unit))] + waits.map(Instruction.wait)
-    if context.state.hasUnverifiedFiles { instructions.append(K3sRestart.commit(on: node)) }
+    if context.state.hasUnverifiedFiles {
+      instructions.append(K3sRestart.resume(on: node, service: unitName))
+    }
     if need.kind != .wait {
       instructions.append(
         .run(titled: "record the files of \(unit)", ServiceFiles.recordScript(unit)))
@@ -68,7 +70,13 @@ package struct ServiceSteps {
     K3sRestart(
       node: node, service: unitName, release: context.release?.to, files: files,
       canRollBack: !context.isPointOfNoReturn(for: node) && !oldTokenIsInvalid, watch: watch,
-      snapshot: sqliteSnapshot)
+      snapshot: sqliteSnapshot, etcdSnapshot: etcdSnapshot)
+  }
+
+  /// A resumed upgrade saves another snapshot, but only the first has the data of the previous version.
+  private var etcdSnapshot: String? {
+    guard role == .server, !usesSQLite, let release = context.release else { return nil }
+    return ClusterSnapshot.name(for: release.to, hasBegun: false)
   }
 
   private var sqliteSnapshot: K3sRestart.SQLiteSnapshot? {

@@ -102,6 +102,7 @@ extension OSUpdate {
       warnings: packages.lists == .unverified ? [mayInstallMore] : [],
       steps: steps(need, kubectlHost, context))
     change.canarySteps = steps(need, kubectlHost, context, watch: node.cluster.rollout.watch)
+    change.canaryFields = RolloutChecks(on: node, isCanary: true).fields
     change.rollout =
       context.clusterState.rolloutDependencies(
         of: node, atOnce: node.role == .agent ? spec.concurrency : nil
@@ -146,10 +147,15 @@ extension OSUpdate {
         undo: [drain.uncordon]),
     ]
     let usesSQLite = context.state.datastore == .sqlite
-    let health = HealthGate(
-      node: node, service: context.state.unit(node.role).name, usesSQLite: usesSQLite)
+    let service = context.state.unit(node.role).name
+    let health = HealthGate(node: node, service: service, usesSQLite: usesSQLite)
     var gate: [Instruction] = health.onNode.map { .wait($0) }
-    if watch > 0 { gate.append(health.canaryWatch(seconds: watch)) }
+    var baseline: [Instruction] = []
+    if watch > 0 {
+      let canary = ChangeVerification(node: node, watch: watch).aroundOSUpdate(service: service)
+      baseline = [canary.before]
+      gate.append(canary.after)
+    }
     var before: [Instruction] = []
     if node.role == .server, !usesSQLite {
       before = [.run(script: EtcdLeadership.handOver)]
@@ -165,12 +171,12 @@ extension OSUpdate {
     if need.updates {
       add(
         "update", "update packages on \(node.host)", on: node.host,
-        before + [.launch(update)] + (need.reboots ? [] : gate))
+        baseline + before + [.launch(update)] + (need.reboots ? [] : gate))
     }
     if need.reboots {
       add(
         "reboot", "reboot \(node.host) and wait until it is healthy", on: node.host,
-        before + [.reboot(Reboot())] + gate)
+        (need.updates ? [] : baseline) + before + [.reboot(Reboot())] + gate)
     }
     if node.role == .agent {
       add(
@@ -223,7 +229,8 @@ extension OSUpdate {
   private func aptFailure(_ trouble: String) -> Diagnostic {
     Diagnostic(
       "apt cannot resolve the package updates on \(node.host)", reason: trouble,
-      remedy: "repair the packages on the host: apt-get -f install", at: place)
+      remedy: "repair the packages: \(FixCommand.asRoot("apt-get -f install -y", on: node.host))",
+      at: place)
   }
 
   /// It names no host, so that a plan shows it once.

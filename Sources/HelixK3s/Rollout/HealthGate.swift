@@ -53,27 +53,9 @@ package struct HealthGate: Sendable {
   }
 }
 
-// MARK: - The canary
-
-extension HealthGate {
-  /// Returns the check that a healthy node stays healthy for some seconds.
-  func canaryWatch(seconds: Int) -> Instruction {
-    let arguments = [
-      node.name, unit, "\(seconds)", role == .agent ? node.dataDirectory.kubeletConfig : "",
-    ]
-    let script = """
-      \(ScriptLibrary.watchCanary)
-      helix_watch_canary \(arguments.map(shellQuoted).joined(separator: " "))
-      """
-    return .launch(BackgroundScript("watch \(node.name)", script: script, timeout: seconds + 60))
-  }
-}
-
 extension ScriptLibrary {
   /// Defines the health checks of a node.
   static let nodeHealth = ScriptLibrary("node-health.sh", PackageResources.node_health_sh)
-  /// Defines `helix_watch_canary`.
-  static let watchCanary = ScriptLibrary("watch-canary.sh", PackageResources.watch_canary_sh)
 }
 
 // MARK: - The other nodes

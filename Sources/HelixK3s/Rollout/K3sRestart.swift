@@ -19,6 +19,10 @@ struct K3sRestart {
   let watch: Int
   /// The snapshot to save while k3s is stopped; nil unless a server with SQLite is upgraded.
   var snapshot: SQLiteSnapshot?
+  /// The name of the etcd snapshot from before an upgrade; nil unless a server with etcd is upgraded.
+  var etcdSnapshot: String?
+  /// Whether an interrupted run has already restarted k3s, so that only the verification is left.
+  var resumes = false
 
   struct SQLiteSnapshot {
     let name: String
@@ -30,33 +34,39 @@ struct K3sRestart {
   private static let longest = 600
 
   var instruction: Instruction {
-    .launch(
+    let title =
+      resumes ? "verify the interrupted k3s restart on \(node.host)" : "restart k3s on \(node.host)"
+    return .launch(
       BackgroundScript(
-        "restart k3s on \(node.host)", script: script(commitOnly: false),
-        timeout: timeout, failures: failures,
+        title, script: script, timeout: timeout, failures: failures,
         diagnosis: JoinDiagnosis.afterRestart.name))
   }
 
+  private var verification: ChangeVerification { ChangeVerification(node: node, watch: watch) }
+
+  /// The time for the restart, its verification, and a rollback that waits for quorum and the node's conditions.
+  ///
   /// With SQLite, a rollback may restart k3s twice, and the data is copied up to three times.
   private var timeout: Int {
-    2 * Self.longest + watch + 120
+    3 * Self.longest + verification.timeout + 120
       + (snapshot == nil ? 0 : Self.longest + 3 * SQLiteServer.copyTimeout)
   }
 
-  private var snapshotPrefix: String {
-    snapshot.map { SnapshotList.pathPrefix($0.name, of: node.cluster, on: node.host) } ?? ""
+  private func pathPrefix(ofSnapshot name: String?) -> String {
+    name.map { SnapshotList.pathPrefix($0, of: node.cluster, on: node.host) } ?? ""
   }
 
-  /// Returns the instruction that completes an interrupted restart, for a node that is healthy.
-  static func commit(on node: K3sNode) -> Instruction {
-    let restart = K3sRestart(
-      node: node, service: node.role.service, release: nil, files: [], canRollBack: false, watch: 0)
-    return .run(
-      titled: "finalize the interrupted k3s restart on \(node.host)",
-      restart.script(commitOnly: true))
+  /// Returns the instruction that verifies the change of an interrupted restart, for a node that is ready.
+  ///
+  /// The interrupted run may not have finished its canary, so the node is watched as one.
+  static func resume(on node: K3sNode, service: String) -> Instruction {
+    K3sRestart(
+      node: node, service: service, release: nil, files: [], canRollBack: true,
+      watch: node.cluster.rollout.watch, resumes: true
+    ).instruction
   }
 
-  private func script(commitOnly: Bool) -> String {
+  private var script: String {
     renderScript(
       PackageResources.restart_k3s_sh,
       [
@@ -68,12 +78,14 @@ struct K3sRestart {
         "digest": RolledBackChange.digest(of: files), "can_roll_back": canRollBack,
         "rotation": rotation, "watch": watch, "longest": Self.longest,
         "known_errors": Self.knownErrors, "fatal_errors": Self.fatalErrors,
-        "commit_only": commitOnly, "snapshot_prefix": snapshotPrefix,
+        "resumes": resumes, "snapshot_prefix": pathPrefix(ofSnapshot: snapshot?.name),
+        "etcd_snapshot_prefix": pathPrefix(ofSnapshot: etcdSnapshot),
+        "rollback_heading": BackgroundScript.failedRollbackHeading,
         "restores_data": snapshot?.crossesMinor == true ? "always" : "if-needed",
       ],
       using: [
-        .dataDir, .http, .kubectl, .nodeHealth, .k3sJournal, .watchCanary, .sqliteUpgrade,
-        .selinuxLabel, .k3sLabel, .serviceFiles,
+        .etcdMembers, .etcdQuorum, .kubectl, verification.library, .stagedFiles, .restartService,
+        .sqliteUpgrade, .newestSnapshot,
       ])
   }
 
@@ -94,6 +106,16 @@ struct K3sRestart {
   }
 }
 
+extension ScriptLibrary {
+  fileprivate static let stagedFiles = ScriptLibrary(
+    "staged-files.sh", PackageResources.staged_files_sh, using: [.selinuxLabel, .k3sLabel])
+  fileprivate static let restartService = ScriptLibrary(
+    "restart-service.sh", PackageResources.restart_service_sh,
+    using: [.nodeHealth, .k3sJournal, .serviceFiles])
+  static let etcdQuorum = ScriptLibrary(
+    "etcd-quorum.sh", PackageResources.etcd_quorum_sh, using: [.etcdLeadership])
+}
+
 // MARK: - Failures
 
 extension K3sRestart {
@@ -104,24 +126,31 @@ extension K3sRestart {
     case kept = 83
     case nothingToRollBack = 84
     case notSaved = 85
+    case unverified = 86
   }
 
   private var failures: [Int: Diagnostic] {
-    let again = "check the logs with journalctl -u \(service), then run apply again"
+    let logs = FixCommand.logs(of: node.host)
     var failures = [
       Failure.rolledBack.rawValue: Diagnostic(
         "\(node.host) failed its health check; the change was rolled back",
-        reason: "the node is healthy again with its previous files", remedy: again),
+        reason: "the node is healthy again with its previous files",
+        remedy: "correct the change and run apply again; for the k3s log: \(logs)"),
       Failure.unhealthyAfterRollback.rawValue: Diagnostic(
         "\(node.host) failed its health check and is still unhealthy after the rollback",
-        reason: "the previous files also fail, so the cause is the host, not the change",
-        remedy: again),
+        reason: "the previous files are restored, and the output shows both failures",
+        remedy: recovery),
       Failure.kept.rawValue: Diagnostic(
         "\(node.host) failed its health check; the change was not rolled back",
-        reason: "its etcd member is healthy, and a rollback would take that member offline again",
-        remedy: again),
+        reason: "a rollback stops its etcd member, and etcd could lose quorum without it",
+        remedy: "run apply again once the other servers are healthy, which rolls the change back;"
+          + " to check them: helix-infra status"),
       Failure.nothingToRollBack.rawValue: Diagnostic(
-        "\(node.host) failed its health check after the restart", remedy: again),
+        "\(node.host) failed its health check after the restart", remedy: recovery),
+      Failure.unverified.rawValue: Diagnostic(
+        "cannot verify the change on \(node.host); the change was not rolled back",
+        reason: "k3s is running, but the Kubernetes API stopped responding",
+        remedy: "run apply again once the API responds; to check the servers: helix-infra status"),
     ]
     guard snapshot != nil else { return failures }
     failures[Failure.kept.rawValue] = nil
@@ -130,6 +159,14 @@ extension K3sRestart {
       reason: "a failed upgrade could not be rolled back without the snapshot",
       remedy: "fix the error in the output, then run apply again")
     return failures
+  }
+
+  /// The remedy for a node that stays unhealthy.
+  private var recovery: String {
+    let logs = "find the cause in the k3s log: \(FixCommand.logs(of: node.host))"
+    guard let etcdSnapshot else { return logs }
+    return "if the server cannot be repaired, restore the etcd snapshot \(etcdSnapshot)-…, which"
+      + " discards all later writes (docs/guides/backup-and-restore.md); first \(logs)"
   }
 }
 

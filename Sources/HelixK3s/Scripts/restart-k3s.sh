@@ -1,18 +1,16 @@
-# Restarts k3s with its staged files, checks the health of the node, and rolls back if the check fails.
+# Restarts k3s with its staged files, checks the node and its workloads, and rolls back if the check fails.
 #
 # It runs in the background with `set -eu`, so it also completes if SSH disconnects. It prints what it waits for, and
-# after a failure the last lines of the log of k3s. Its exit statuses are those of `K3sRestart.Failure`:
+# ends a failure with its evidence, because an error shows only the last 20 lines. Its exit statuses are those of
+# `K3sRestart.Failure`:
 #
 #    0  The node is healthy with the new files.
 #   81  The change was rolled back, and the node is healthy again.
 #   82  The change was rolled back, and the node is still unhealthy.
-#   83  The node is unhealthy but keeps the change, because its etcd member is healthy.
+#   83  The node is unhealthy but keeps the change, because etcd's quorum needs its member. The next run rolls back.
 #   84  The node is unhealthy, and there is nothing to roll back.
 #   85  Nothing was changed, because the SQLite datastore could not be saved.
-#
-# A staged file is FILE.next, and the backup of the file that it replaces is FILE.old. The rollback log has one line
-# for each replaced file: `old FILE`, or `none FILE` if it did not exist. The line `back` means that a rollback has
-# started. With this log, the next run resumes after a power loss at any point.
+#   86  The node keeps the change unverified, because the API did not respond. The next run verifies it.
 
 host=${host?}
 node=${node?}
@@ -39,202 +37,140 @@ longest=${longest?}
 # Log messages with a known cause, and those among them from which k3s never recovers; one on each line.
 known_errors=${known_errors?}
 fatal_errors=${fatal_errors?}
-# True if an interrupted run has restarted k3s and the node has been healthy since, so that only `commit` is left.
-commit_only=${commit_only?}
+# True if an interrupted run has restarted k3s and the node is ready, so that only the verification is left.
+resumes=${resumes?}
 # For an upgrade of a server with SQLite: the start of the path of its snapshot, and whether a rollback restores the
 # data `always` or `if-needed`. The prefix is empty for any other restart.
 snapshot_prefix=${snapshot_prefix?}
 restores_data=${restores_data?}
+# For an upgrade of a server with etcd: the start of the path of the snapshot from before it, which may be on another
+# server. Empty for any other restart.
+etcd_snapshot_prefix=${etcd_snapshot_prefix?}
+# The line that precedes the failure of a rollback.
+rollback_heading=${rollback_heading?}
 
-. data-dir.sh
-. http.sh
+. etcd-members.sh
+. etcd-quorum.sh
 . kubectl.sh
-. node-health.sh
-. k3s-journal.sh
-. watch-canary.sh
+. verify-change.sh
+. staged-files.sh
+. restart-service.sh
 . sqlite-upgrade.sh
-. selinux-label.sh
-. k3s-label.sh
-. service-files.sh
+. newest-snapshot.sh
 
 unit=$service.service
-binary=/usr/local/bin/k3s
-rollback_log=/var/lib/helix-infra/k3s-trial
+# The workloads before the change, and the digest of the change, for a run that resumes it.
+baseline=$rollback_log.baseline
+pending_digest=$rollback_log.digest
 # The digest of the last change that was rolled back, and its known error. Later plans ask before they repeat it.
 rolled_back=/var/lib/helix-infra/k3s-taken-back
-# An agent has no admin kubeconfig, but its kubelet may read its own node and lease (kubernetes
-# plugin/pkg/auth/authorizer/node/node_authorizer.go).
-kubeconfig=
-[ "$role" = server ] || kubeconfig=$helix_data/agent/kubelet.kubeconfig
-since='' missing='' reported=''
+# The evidence of the first failure, and whether that is a failure of the workloads.
+failure='' has_failed_workloads=false
 
-# ---- Health checks. `HealthGate.onNode` waits for the same ones, except the lease, in steps that do not roll back.
-
-# The API reports a dead kubelet as ready for 50 s, so the kubelet must have renewed its lease since k3s runs again.
-lease_is_renewed() {
-  renewed=$(NO_PROXY='*' timeout 15 "$binary" kubectl ${kubeconfig:+--kubeconfig "$kubeconfig"} \
-    -n kube-node-lease get lease "$node" -o 'jsonpath={.spec.renewTime}') &&
-    [ "$(date -d "$renewed" +%s)" -ge "$since" ]
-}
-
-# `is_healthy VERSION` runs the checks in the order in which they pass, and sets `missing` to the first that fails.
-is_healthy() {
-  if $has_network; then ready=ready; else ready=registered; fi
-  missing="$service is running on $host"
-  helix_service_is_active "$unit" >/dev/null 2>&1 || return 1
-  since=${since:-$(date +%s)}
-  if [ "$role" = server ]; then
-    missing="the API on $host is ready"
-    helix_api_is_ready >/dev/null 2>&1 || return 1
-    missing="etcd on $host is healthy"
-    helix_datastore_is_healthy >/dev/null 2>&1 || return 1
-    missing="$node is $ready${1:+ at version $1}"
-    ! helix_has_etcd || missing="$missing and is a voting etcd member"
-    helix_server_is_ready "$node" "$has_network" "$1" >/dev/null 2>&1 || return 1
-  else
-    missing="$node is $ready${1:+ at version $1}, according to its own kubelet"
-    helix_agent_is_ready "$node" "$has_network" "$1" "$kubeconfig" >/dev/null 2>&1 || return 1
-  fi
-  missing="the kubelet on $node has renewed its lease"
-  lease_is_renewed >/dev/null 2>&1
-}
-
-# ---- Restart, rollback and commit.
-
-uptime() { read -r up _ </proc/uptime; echo "${up%%.*}"; }
-
-# Sets `limit` to the seconds that a start may take: 90, plus three times the duration of the last start.
-#
-# The last start is no measure for a unit that does not wait for k3s to be ready (systemd.service(5), `Type=`), or when
-# k3s has new archives to import first (k3s pkg/agent/containerd, `PreloadImages`).
-set_limit() {
-  limit=$(systemctl show -p ActiveEnterTimestampMonotonic -p ExecMainStartTimestampMonotonic "$unit" |
-    awk -F= -v longest="$longest" '/^Active/ { end = $2 } /^Exec/ { start = $2 }
-      END { took = (end - start) / 1000000; if (took < 0) took = 0; limit = 90 + 3 * took
-        printf "%d", limit < longest + 0 ? limit : longest }')
-  case $(systemctl show -p Type "$unit") in Type=exec | Type=simple) limit=$longest ;; esac
-  started=$(TZ=UTC systemctl show -p ExecMainStartTimestamp "$unit" | cut -d= -f2)
-  if [ -n "$started" ] &&
-    find "$helix_data/agent/images/" -type f -newerct "$started" 2>/dev/null | grep -q .
-  then
-    limit=$longest
-  fi
-}
-
-# back_up FILE BACKUP
-# shellcheck disable=SC3013  # dash and BusyBox have -ef.
-back_up() { [ "$1" -ef "$2" ] || ln -f "$1" "$2" 2>/dev/null || cp -p "$1" "$2"; }
-
-# `label NEW FILE` sets the SELinux label that NEW needs before it replaces FILE.
-label() {
-  helix_keep_label "$1" "$2" && { [ "$2" != "$binary" ] || helix_label_k3s "$1"; }
-}
-
-# Logs every file that is replaced, then backs it up, and only then moves the staged files into place.
-activate_staged_files() {
-  for file in $files; do
-    [ ! -e "$file.next" ] || label "$file.next" "$file"
-  done
-  # Older versions of helix-infra logged only the k3s version that they had installed.
-  if grep -q '^v' "$rollback_log" 2>/dev/null && [ -x "$binary.prev" ]; then
-    back_up "$binary.prev" "$binary.old"
-    echo old "$binary" >"$rollback_log"
-  fi
-  grep -e '^old ' -e '^none ' "$rollback_log" >"$rollback_log.new" 2>/dev/null || :
-  if $can_roll_back; then
-    for file in $files; do
-      grep -q " $file\$" "$rollback_log.new" && continue
-      if [ -e "$file" ]; then echo "old $file"; else echo "none $file"; fi >>"$rollback_log.new"
-    done
-  fi
-  sync "$rollback_log.new" 2>/dev/null || :
-  mv "$rollback_log.new" "$rollback_log"
-  while read -r had file; do
-    case " $files " in
-    *" $file "*)
-      [ "$had" = none ] || [ -e "$file.old" ] || back_up "$file" "$file.old"
-      case $file in /etc/rancher/*) [ ! -e "$file.old" ] || chmod 600 "$file.old" ;; esac ;;
-    *) rm -f "$file.next" ;;
-    esac
-  done <"$rollback_log"
-  for file in $files; do
-    [ ! -e "$file.next" ] || mv -f "$file.next" "$file"
-  done
-  for file in $removed; do rm -f "$file"; done
-}
-
-# The part of a rotation that runs before every start of k3s.
-before_start() {
-  case $rotation:$role in
-  certificates:*)
-    systemctl stop "$unit"
-    "$binary" certificate rotate ${helix_data_flag:+"$helix_data_flag"} >/dev/null || {
-      systemctl --no-block start "$unit"
-      return 1
-    }
-    touch /run/helix-infra-certificates ;;
-  # Otherwise a server may keep serving a certificate of the old authorities, which all servers share.
-  authorities:server) : >"$helix_data/server/tls/dynamic-cert-regenerate" ;;
-  esac
-  return 0
-}
-
-# `restart VERSION SECONDS` restarts k3s and waits until the node is healthy.
-restart() {
-  rm -f /run/systemd/system/k3s.service.d/helix-leaves.conf
-  systemctl daemon-reload && systemctl enable --quiet "$unit" || return 1
-  systemctl reset-failed "$unit" 2>/dev/null || :
-  begun=$(uptime) since=''
-  helix_reset_diagnosis
-  before_start || return 1
-  systemctl --no-block restart "$unit" || return 1
-  until is_healthy "$1"; do
-    [ "$missing" = "$reported" ] || echo "waiting until $missing"
-    reported=$missing
-    helix_keep_waiting "$known_errors" "$fatal_errors" "$(($(uptime) - begun))" || return 1
-    [ "$(($(uptime) - begun))" -lt "$2" ] || return 1
-    sleep 2
-  done
-  helix_record_service_files "$unit" || :
-}
-
-# Restores the files in the rollback log and restarts k3s, which may then report any version.
-roll_back() {
-  while read -r had file; do
-    case $had in
-    old)
-      # shellcheck disable=SC3013  # dash and BusyBox have -ef.
-      if [ "$file.old" -ef "$file" ]; then rm -f "$file.old"
-      elif [ -e "$file.old" ]; then
-        # A backup that is a copy has lost its label. A failure must not stop the rollback.
-        label "$file.old" "$file" || :
-        mv -f "$file.old" "$file"
-      fi ;;
-    none) rm -f "$file" ;;
-    esac
-  done <"$rollback_log"
-  helix_sqlite_roll_back "$node" restart '' "$limit"
-}
-
-# Keeps the current files, new or restored, and deletes the backups and the log. The previous binary becomes k3s.prev.
+# Keeps the current files, new or restored.
 commit() {
-  while read -r had file; do
-    [ -e "$file.old" ] || continue
-    # shellcheck disable=SC3013  # dash and BusyBox have -ef.
-    [ "$file" != "$binary" ] || [ "$file.old" -ef "$binary.prev" ] || mv -f "$file.old" "$binary.prev"
-    rm -f "$file.old"
-  done <"$rollback_log"
-  rm -f "$rollback_log" "$helix_sqlite_note"
+  commit_files
+  rm -f "$helix_sqlite_note" "$pending_digest"
+  helix_forget_baseline "$baseline"
+}
+
+# `log_failure REASON` prints the end of the log of k3s, and then the reason.
+log_failure() {
+  helix_k3s_evidence | tail -n 15
+  printf '%s\n' "$1"
+}
+
+# Restarts k3s with the new files and verifies the result; sets `failure` if it fails.
+try_change() {
+  # A new version gets the longest wait, since it may have to convert data first.
+  if [ -n "$version" ]; then seconds=$longest; else seconds=$limit; fi
+  if ! $resumes && ! restart "$version" "$seconds"; then
+    failure=$(log_failure "${missing:+failed while waiting until $missing}")
+    return 1
+  fi
+  status=0
+  helix_verify_change "$node" "$unit" "$baseline" "$watch" || status=$?
+  case $status in
+  0) return 0 ;;
+  1 | 2) failure=$helix_failure has_failed_workloads=true ;;
+  3)
+    # An unreachable API is no evidence against the change, unless k3s on this node is the one that has failed.
+    if systemctl is-active --quiet "$unit" &&
+      { [ "$role" = agent ] || ! helix_datastore_is_healthy || helix_api_is_ready 2>/dev/null; }
+    then
+      printf '%s\n' "$helix_failure"
+      exit 86
+    fi
+    failure=$(log_failure "$helix_failure") ;;
+  *) failure=$(log_failure "$helix_failure") ;;
+  esac
+  return 1
+}
+
+# Exits if this server has a vote that etcd's quorum needs. A server that crashes has none to lose.
+require_quorum() {
+  if [ "$role" = server ] && helix_has_etcd && systemctl is-active --quiet "$unit" &&
+    [ "$(systemctl show -p NRestarts "$unit")" = NRestarts=0 ] && helix_etcd_is_healthy &&
+    ! refusal=$(helix_prepare_member_stop)
+  then
+    printf '%s\n' "$failure" "$refusal"
+    exit 83
+  fi
+}
+
+# Restores the previous files and restarts k3s, which may then report any version. Sets `rollback_failure` if it fails.
+#
+# Evicted pods never return, so only the node's conditions count. A restarted kubelet first reports no pressure, and
+# needs time to show whether the pressure has another cause than the change.
+roll_back() {
+  restore_files
+  if ! helix_sqlite_roll_back "$node" restart '' "$limit"; then
+    rollback_failure=$(log_failure "${missing:+failed while waiting until $missing}")
+    return 1
+  fi
+  $has_failed_workloads || return 0
+  helix_await_workloads "$node" "$unit" "$baseline" rollback "$(($(helix_uptime) + helix_pressure_delay))" && return 0
+  rollback_failure=$helix_failure
+  return 1
+}
+
+# Prints the command that restores the etcd snapshot from before an upgrade, if this server has it.
+print_snapshot() {
+  [ -n "$etcd_snapshot_prefix" ] || return 0
+  snapshot=$(helix_newest_snapshot "$etcd_snapshot_prefix")
+  [ -z "$snapshot" ] || echo "to restore the snapshot from before the upgrade: helix-infra etcd restore ${snapshot##*/}"
+}
+
+# `excerpt LINES TEXT` prints the last known error in a text, unless it is among the last lines, and then those lines.
+excerpt() {
+  last=$(printf '%s\n' "$2" | tail -n "$1")
+  error=$(printf '%s\n' "$2" | grep -F -e "$known_errors" | tail -n 1)
+  case $last in *"$error"*) ;; *) printf '%s\n' "$error" ;; esac
+  printf '%s\n' "$last"
+}
+
+# Rolls back, and exits with both failures if the node is still unhealthy.
+roll_back_or_exit() {
+  rollback_failure=
+  if roll_back; then commit; return 0; fi
+  commit
+  [ -z "$failure" ] || { echo 'with the change:'; excerpt 6 "$failure"; }
+  echo "$rollback_heading"
+  excerpt 8 "$rollback_failure"
+  [ -z "$helix_sqlite_outcome" ] || echo "$helix_sqlite_outcome"
+  print_snapshot
+  exit 82
+}
+
+exit_rolled_back() {
+  error=$(printf '%s\n' "$failure" | grep -oF -e "$known_errors" | tail -n 1)
+  printf '%s %s\n' "$digest" "$error" >"$rolled_back"
+  printf '%s\n' "$failure"
+  [ -z "$helix_sqlite_outcome" ] || echo "$helix_sqlite_outcome"
+  exit 81
 }
 
 # ---- Main program.
-
-if $commit_only; then
-  exec 9>>"$rollback_log.lock"
-  flock 9
-  [ ! -e "$rollback_log" ] || commit
-  exit 0
-fi
 
 umask 077
 
@@ -250,61 +186,52 @@ if ! flock -n 9; then
   [ -z "$now" ] || [ "$now" = "$before" ] || exit 81
   waited=true
 fi
-if $waited && [ -z "$files" ] && [ ! -e "$rollback_log" ] && is_healthy "$version"; then exit 0; fi
+if ! $resumes && $waited && [ -z "$files" ] && [ ! -e "$rollback_log" ] && is_healthy "$version"; then exit 0; fi
+
+# 2. Keep the baseline of an interrupted change for an hour. After that, a difference may have any cause.
+saved=$(helix_baseline_time "$baseline" 2>/dev/null || :)
+if [ ! -s "$rollback_log" ] || [ "$(($(date +%s) - ${saved:-0}))" -gt 3600 ]; then helix_forget_baseline "$baseline"; fi
+[ -n "$files" ] || [ ! -s "$rollback_log" ] || digest=$(cat "$pending_digest" 2>/dev/null || echo "$digest")
+if $resumes; then
+  [ -e "$rollback_log" ] || exit 0
+  if has_newer_files || { [ ! -e "$baseline" ] && ! grep -qx back "$rollback_log"; }; then commit; exit 0; fi
+fi
 
 set_limit
 
-# 2. Finish a rollback that was interrupted, for example by a reboot. Continue only if new files are staged.
+# 3. Finish a rollback that was interrupted or had to wait for quorum. Continue only if new files are staged.
 if grep -qx back "$rollback_log" 2>/dev/null; then
-  status=0 has_staged_files=false
-  roll_back || status=82
-  commit
-  [ -z "$helix_sqlite_outcome" ] || echo "$helix_sqlite_outcome"
-  [ "$status" = 0 ] || exit "$status"
+  failure='the node failed its health check in an earlier run'
+  require_quorum
+  roll_back_or_exit
+  has_staged_files=false
   for file in $files; do [ ! -e "$file.next" ] || has_staged_files=true; done
-  if ! $has_staged_files; then
-    printf '%s\n' "$digest" >"$rolled_back"
-    exit 81
-  fi
+  $has_staged_files || exit_rolled_back
+  [ -z "$helix_sqlite_outcome" ] || echo "$helix_sqlite_outcome"
 fi
 
-# 3. Restart with the new files. A new version gets the longest wait, since it may have to convert data first.
-helix_sqlite_before_upgrade "$snapshot_prefix" "$restores_data" "$binary" || exit 85
-activate_staged_files
-if [ -n "$version" ]; then seconds=$longest; else seconds=$limit; fi
-if restart "$version" "$seconds" &&
-  { [ "$watch" -le 0 ] || helix_watch_canary "$node" "$unit" "$watch" "$kubeconfig"; }
-then
+# 4. Record the baseline, unless this run only continues an interrupted change, and try the change.
+if ! $resumes; then
+  { [ -z "$files" ] && [ -e "$baseline" ]; } || helix_before_change "$node" "$baseline"
+  helix_sqlite_before_upgrade "$snapshot_prefix" "$restores_data" "$binary" || exit 85
+  echo "$digest" >"$pending_digest"
+  activate_staged_files
+fi
+if try_change; then
   commit
   rm -f "$rolled_back"
   exit 0
 fi
 
-# 4. The node is unhealthy. Exit if a rollback is impossible or harmful.
-last_lines=$(helix_k3s_evidence | tail -n 15)
+# 5. Roll back, if there is something to restore.
 if ! grep -q . "$rollback_log"; then
-  rm -f "$rollback_log"
-  printf '%s\n' "$last_lines"
+  commit
+  printf '%s\n' "$failure"
+  print_snapshot
   exit 84
 fi
-# A server that still votes and does not crash would cost etcd its vote once more.
-if [ "$role" = server ] && helix_has_etcd && systemctl is-active --quiet "$unit" &&
-  [ "$(systemctl show -p NRestarts "$unit")" = NRestarts=0 ] && helix_etcd_is_healthy
-then
-  printf '%s\n' "$last_lines"
-  exit 83
-fi
-
-# 5. Roll back.
 echo back >>"$rollback_log"
+require_quorum
 echo 'health check failed: rolling back to the previous files'
-status=82
-if roll_back; then
-  status=81
-  error=$(printf '%s\n' "$last_lines" | grep -oF -e "$known_errors" | tail -n 1)
-  printf '%s %s\n' "$digest" "$error" >"$rolled_back"
-fi
-commit
-printf '%s\n' "$last_lines"
-[ -z "$helix_sqlite_outcome" ] || echo "$helix_sqlite_outcome"
-exit "$status"
+roll_back_or_exit
+exit_rolled_back

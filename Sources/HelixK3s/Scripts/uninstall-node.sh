@@ -69,7 +69,7 @@ fi
 
 # The next owner of the machine must not learn the cluster's tokens.
 state=/var/lib/helix-infra
-rm -f "$state/k3s-trial" "$state/k3s-trial.lock" "$state/k3s-taken-back" /usr/local/bin/k3s.next \
+rm -f "$state/k3s-trial" "$state"/k3s-trial.* "$state/k3s-taken-back" /usr/local/bin/k3s.next \
   "$state/k3s-tokens" "$state/k3s-tokens.key" "$state/k3s-authorities" "$state/k3s-service-files"
 
 # Remove the check for the active site; see `SiteCheckFiles`.

@@ -287,7 +287,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "an unhealthy server keeps the change only while its etcd member is healthy",
+    "an unhealthy server keeps the change while it votes and the quorum is unknown",
     arguments: [
       "ready=False voter=True version=v1.30.8+k3s1", "ready=True voter=False version=v1.30.8+k3s1",
       "ready=True voter=True version=v1.29.15+k3s1",
@@ -340,11 +340,12 @@ struct K3sRestartTests {
     #expect((request != nil) == (role == .server))
   }
 
-  @Test("an interrupted restart of a healthy node is committed without another restart")
+  @Test("an interrupted restart without a baseline is committed without another restart")
   func commit() throws {
     try host.write("older\n", to: "\(Self.config).old")
     try host.write("old \(host.path(Self.config))\n", to: Self.trial)
-    for _ in 1...2 { #expect(try run(K3sRestart.commit(on: node())).status == 0) }
+    let resume = K3sRestart.resume(on: try node(), service: "k3s-agent")
+    for _ in 1...2 { #expect(try run(resume).status == 0) }
     #expect(
       try files.keys.filter { !$0.hasSuffix(".lock") }.sorted() == [Self.config, Self.binary])
     #expect(try host.read(Self.config) == "old\n")
@@ -358,7 +359,8 @@ struct K3sRestartTests {
 
   @Test("the watch of a canary fails when k3s exits")
   func canary() throws {
-    let watch = HealthGate(node: try node()).canaryWatch(seconds: 2)
+    let watch = ChangeVerification(node: try node(), watch: 2).aroundOSUpdate(service: "k3s-agent")
+      .after
     #expect(try run(watch).status == 0)
     try host.write("bad\n", to: Self.config)
     let ran = try run(watch)

@@ -65,6 +65,24 @@ struct RealEtcdTests {
     #expect(ran.output == "moved\nno mark\n", "\(ran.all)")
   }
 
+  @Test("a server may stop for a rollback only while the other members are a majority")
+  func quorumForRollback() throws {
+    let ran = try three(
+      """
+      \(asking(ScriptLibrary.etcdMembers.description))
+      \(asking(ScriptLibrary.etcdQuorum.description))
+      helix_quorum_allows_stop && echo allowed
+      case $first in 4:*) follower=2 ;; *) follower=1 ;; esac
+      kill -9 "$(echo "$pids" | cut -d ' ' -f "$follower")"
+      until_so hears 1
+      helix_quorum_allows_stop
+      """)
+    #expect(
+      ran.output
+        == "allowed\netcd has 3 voting members; 1 of the others are connected, and a restart needs 2\n",
+      "\(ran.all)")
+  }
+
   @Test(
     "a member leaves that is dead, and none that answers; alarms, keys and defragmenting are understood"
   )

@@ -1,0 +1,41 @@
+# Decides on a server whether its etcd member may stop. It requires etcd-members.sh.
+
+. etcd-leadership.sh
+
+# `helix_quorum_allows_stop` applies the rule of `QuorumTracker`, and prints the reason if it fails: the other voting
+# members that are connected must be a majority of all. One or two servers can never spare a member, so there all
+# others must be connected.
+#
+# etcd reports a peer as inactive within seconds after its stream breaks (etcd server/etcdserver/api/rafthttp,
+# `peerStatus`). The health endpoints of other members listen only on their loopback interfaces.
+# shellcheck disable=SC2154  # helix_members sets members and own.
+helix_quorum_allows_stop() (
+  if ! helix_members || ! metrics=$(helix_http 127.0.0.1 2381 /metrics); then
+    echo 'cannot read the state of the other etcd members'
+    exit 1
+  fi
+  voters=0 connected=0
+  for member in $(printf '%s\n' "$members" | sed '/ true$/d; s/ .*//'); do
+    voters=$((voters + 1))
+    if [ "$member" != "$own" ] &&
+      printf '%s\n' "$metrics" | grep -q "^etcd_network_active_peers{.*Remote=\"$(printf %x "$member")\".*} [1-9]"
+    then connected=$((connected + 1)); fi
+  done
+  if [ "$voters" -le 2 ]; then needed=$((voters - 1)); else needed=$((voters / 2 + 1)); fi
+  [ "$connected" -lt "$needed" ] || exit 0
+  echo "etcd has $voters voting members; $connected of the others are connected, and a restart needs $needed"
+  exit 1
+)
+
+# `helix_prepare_member_stop` waits about a minute until quorum allows a stop, and transfers the leadership. It prints
+# the reason and fails if the member must keep running.
+helix_prepare_member_stop() (
+  attempts=0
+  until helix_quorum_allows_stop >/dev/null; do
+    attempts=$((attempts + 1))
+    [ "$attempts" -lt 12 ] || break
+    sleep 5
+  done
+  # A transfer can take seconds, so the last check follows it.
+  helix_quorum_allows_stop && helix_transfer_leadership && helix_quorum_allows_stop
+)

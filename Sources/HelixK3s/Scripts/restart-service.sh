@@ -1,0 +1,91 @@
+# The part of restart-k3s.sh that restarts k3s and waits until the node is ready. It uses the inputs and libraries of
+# that script.
+#
+# `HealthGate.onNode` waits for the same checks, except the lease, in steps that do not roll back.
+# shellcheck disable=SC2034,SC2154
+
+. node-health.sh
+. k3s-journal.sh
+. service-files.sh
+
+# An agent has no admin kubeconfig, but its kubelet may read its own node and lease (kubernetes
+# plugin/pkg/auth/authorizer/node/node_authorizer.go).
+kubeconfig=
+[ "$role" = server ] || kubeconfig=$helix_data/agent/kubelet.kubeconfig
+since='' missing='' reported=''
+
+# `is_healthy VERSION` runs the checks in the order in which they pass, and sets `missing` to the first that fails.
+is_healthy() {
+  if $has_network; then ready=ready; else ready=registered; fi
+  missing="$service is running on $host"
+  helix_service_is_active "$unit" >/dev/null 2>&1 || return 1
+  since=${since:-$(date +%s)}
+  if [ "$role" = server ]; then
+    missing="the API on $host is ready"
+    helix_api_is_ready >/dev/null 2>&1 || return 1
+    missing="etcd on $host is healthy"
+    helix_datastore_is_healthy >/dev/null 2>&1 || return 1
+    missing="$node is $ready${1:+ at version $1}"
+    ! helix_has_etcd || missing="$missing and is a voting etcd member"
+    helix_server_is_ready "$node" "$has_network" "$1" >/dev/null 2>&1 || return 1
+  else
+    missing="$node is $ready${1:+ at version $1}, according to its own kubelet"
+    helix_agent_is_ready "$node" "$has_network" "$1" "$kubeconfig" >/dev/null 2>&1 || return 1
+  fi
+  missing="the kubelet on $node has renewed its lease"
+  # The API reports a dead kubelet as ready for 50 s.
+  helix_lease_is_renewed "$node" "$since" "$kubeconfig" >/dev/null 2>&1
+}
+
+# Sets `limit` to the seconds that a start may take: 90, plus three times the duration of the last start.
+#
+# The last start is no measure for a unit that does not wait for k3s to be ready (systemd.service(5), `Type=`), or when
+# k3s has new archives to import first (k3s pkg/agent/containerd, `PreloadImages`).
+set_limit() {
+  limit=$(systemctl show -p ActiveEnterTimestampMonotonic -p ExecMainStartTimestampMonotonic "$unit" |
+    awk -F= -v longest="$longest" '/^Active/ { end = $2 } /^Exec/ { start = $2 }
+      END { took = (end - start) / 1000000; if (took < 0) took = 0; limit = 90 + 3 * took
+        printf "%d", limit < longest + 0 ? limit : longest }')
+  case $(systemctl show -p Type "$unit") in Type=exec | Type=simple) limit=$longest ;; esac
+  started=$(TZ=UTC systemctl show -p ExecMainStartTimestamp "$unit" | cut -d= -f2)
+  if [ -n "$started" ] &&
+    find "$helix_data/agent/images/" -type f -newerct "$started" 2>/dev/null | grep -q .
+  then
+    limit=$longest
+  fi
+}
+
+# The part of a rotation that runs before every start of k3s.
+before_start() {
+  case $rotation:$role in
+  certificates:*)
+    systemctl stop "$unit"
+    "$binary" certificate rotate ${helix_data_flag:+"$helix_data_flag"} >/dev/null || {
+      systemctl --no-block start "$unit"
+      return 1
+    }
+    touch /run/helix-infra-certificates ;;
+  # Otherwise a server may keep serving a certificate of the old authorities, which all servers share.
+  authorities:server) : >"$helix_data/server/tls/dynamic-cert-regenerate" ;;
+  esac
+  return 0
+}
+
+# `restart VERSION SECONDS` restarts k3s and waits until the node is healthy.
+restart() {
+  rm -f /run/systemd/system/k3s.service.d/helix-leaves.conf
+  systemctl daemon-reload && systemctl enable --quiet "$unit" || return 1
+  systemctl reset-failed "$unit" 2>/dev/null || :
+  begun=$(helix_uptime) since=''
+  helix_reset_diagnosis
+  before_start || return 1
+  systemctl --no-block restart "$unit" || return 1
+  until is_healthy "$1"; do
+    [ "$missing" = "$reported" ] || echo "waiting until $missing"
+    reported=$missing
+    helix_keep_waiting "$known_errors" "$fatal_errors" "$(($(helix_uptime) - begun))" || return 1
+    [ "$(($(helix_uptime) - begun))" -lt "$2" ] || return 1
+    sleep 2
+  done
+  helix_record_service_files "$unit" || :
+}

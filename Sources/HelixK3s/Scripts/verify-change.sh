@@ -1,0 +1,77 @@
+# Verifies a change on a node that has passed the checks of node-health.sh. It requires data-dir.sh and kubectl.sh.
+#
+# The functions take a BASELINE, the path of the file of workloads.sh. That of rollout-checks.sh is BASELINE.checks.
+
+. workloads.sh
+. rollout-checks.sh
+
+# `helix_before_change NODE BASELINE` records the workloads and the user's checks that pass.
+helix_before_change() {
+  [ -e "$2.checks" ] || helix_checks_before "$2.checks" || return 1
+  helix_save_baseline "$1" "$2"
+}
+
+# helix_forget_baseline BASELINE
+helix_forget_baseline() { rm -f "$1" "$1.checks"; }
+
+# `helix_verify_change NODE UNIT BASELINE SECONDS` watches a canary for that time, or any other node for 0 seconds, and
+# then waits for its workloads. On failure it sets `helix_failure` and returns:
+#
+#     1, 2  The workloads or the user's checks failed.
+#     3     The API is unreachable.
+#     4     k3s failed, so its log may have the cause.
+helix_verify_change() {
+  helix_earliest=$(($(helix_uptime) + helix_pressure_delay))
+  if [ "$4" -gt 0 ]; then
+    helix_watch_canary "$@" || return
+  elif ! grep -qE '^(ready|active)[|]' "$3" 2>/dev/null; then
+    # No pod can be evicted, and the canary has shown that the change itself causes no pressure.
+    helix_earliest=0
+  fi
+  helix_await_workloads "$1" "$2" "$3" all "$helix_earliest"
+}
+
+# `helix_watch_canary NODE UNIT BASELINE SECONDS` succeeds if k3s does not exit, no pod is evicted, the user's checks
+# pass, and the kubelet still renews its lease at the end.
+helix_watch_canary() {
+  echo "watching canary $1 for $4 s"
+  helix_restarts=$(systemctl show -p NRestarts "$2")
+  helix_end=$(($(helix_uptime) + $4))
+  while :; do
+    sleep 2
+    if [ "$(systemctl show -p NRestarts "$2")" != "$helix_restarts" ] || ! systemctl is-active --quiet "$2"; then
+      helix_failure='k3s exited on the canary'
+      return 4
+    fi
+    helix_failure=$(helix_compare_workloads "$1" "$2" "$3" all) || [ $? != 1 ] || return 1
+    helix_failure=$(helix_checks_poll "$3.checks") || return 1
+    [ "$(helix_uptime)" -lt "$helix_end" ] || break
+  done
+  helix_await_lease "$1"
+}
+
+# `helix_await_lease NODE` waits for a recent renewal of the lease. Time in which the API is unreachable does not count
+# against the kubelet.
+# shellcheck disable=SC2034,SC2154  # Callers read helix_failure, and data-dir.sh sets helix_data.
+helix_await_lease() {
+  helix_recently=$(($(date +%s) - 40)) helix_end=$(($(helix_uptime) + 20))
+  helix_deadline=$((helix_end + helix_pod_timeout))
+  until helix_lease_is_renewed "$1" "$helix_recently" "$helix_data/agent/kubelet.kubeconfig" 2>/dev/null; do
+    [ -n "$helix_renewed" ] || helix_end=$(($(helix_uptime) + 20))
+    if [ "$(helix_uptime)" -ge "$helix_end" ]; then
+      helix_failure='the kubelet on the canary stopped renewing its lease'
+      return 4
+    elif [ "$(helix_uptime)" -ge "$helix_deadline" ]; then
+      helix_failure="cannot read the lease of $1 from the API"
+      return 3
+    fi
+    sleep 2
+  done
+}
+
+# `helix_lease_is_renewed NODE TIME [KUBECONFIG]` succeeds if the kubelet has renewed its lease since a time, in seconds
+# since 1970. A kubelet may read its own lease (kubernetes plugin/pkg/auth/authorizer/node/node_authorizer.go).
+helix_lease_is_renewed() {
+  helix_renewed=$(helix_kubectl_within 15 ${3:+--kubeconfig "$3"} -n kube-node-lease get lease "$1" \
+    -o 'jsonpath={.spec.renewTime}') && [ "$(date -d "$helix_renewed" +%s)" -ge "$2" ]
+}

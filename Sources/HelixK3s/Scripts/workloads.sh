@@ -1,0 +1,107 @@
+# Compares the conditions and pods of a node with a baseline from before a change; see docs/decisions/0020.
+#
+# It requires data-dir.sh and kubectl.sh, and reads with the kubelet's credentials, which servers have too. Those may
+# list only the pods with the node's `spec.nodeName`, and no events (kubernetes
+# plugin/pkg/auth/authorizer/node/node_authorizer.go).
+# shellcheck disable=SC2034  # Callers read helix_failure and helix_pressure_delay.
+
+# The awk programs that write a baseline and compare with it.
+helix_baseline_program=${helix_baseline_program?}
+helix_comparison_program=${helix_comparison_program?}
+
+# The seconds that a started kubelet may need to report pressure. It evaluates its thresholds and updates its node
+# every 10 s each, and the first evaluation often has no statistics yet (kubernetes pkg/kubelet/eviction,
+# `synchronize`).
+helix_pressure_delay=30
+# The seconds for pods to become ready again. A new kubelet may restart their containers, and the longest back-off of
+# a container is five minutes.
+helix_pod_timeout=330
+
+helix_uptime() { read -r helix_up _ </proc/uptime; echo "${helix_up%%.*}"; }
+
+# `helix_read_workloads NODE` prints these lines, and fails unless the API responds and has a status from the kubelet:
+#
+#     condition|TYPE|STATUS
+#     pod|UID|NAMESPACE/NAME|PHASE|READY|DELETION TIME|TIMES AT WHICH CONTAINERS LAST EXITED|REASON|MESSAGE
+# shellcheck disable=SC2154  # data-dir.sh sets helix_data.
+helix_read_workloads() (
+  get() { helix_kubectl_within 15 --kubeconfig "$helix_data/agent/kubelet.kubeconfig" get "$@" 2>/dev/null; }
+  conditions=$(get node "$1" -o jsonpath='{range .status.conditions[*]}condition|{.type}|{.status}{"\n"}{end}') &&
+    printf '%s\n' "$conditions" | grep -qxE 'condition[|]Ready[|](True|False)' || exit 1
+  pod='pod|{.metadata.uid}|{.metadata.namespace}/{.metadata.name}|{.status.phase}'
+  pod=$pod'|{.status.conditions[?(@.type=="Ready")].status}|{.metadata.deletionTimestamp}'
+  pod=$pod'|{.status.containerStatuses[*].lastState.terminated.finishedAt}'
+  pod=$pod' {.status.initContainerStatuses[*].lastState.terminated.finishedAt}|{.status.reason}|{.status.message}{"\n"}'
+  pods=$(get pods --all-namespaces --field-selector "spec.nodeName=$1" -o jsonpath="{range .items[*]}$pod{end}") ||
+    exit 1
+  printf '%s\n' "$conditions" "$pods"
+)
+
+# `helix_save_baseline NODE FILE` records the workloads. A FILE that exists is from before an earlier change that was
+# never verified, and what that change broke does not become part of the baseline.
+#
+# If the node cannot be read, there is no new baseline: a change that repairs a node must not need one.
+helix_save_baseline() (
+  now=$(date +%s) attempts=0
+  until current=$(helix_read_workloads "$1"); do
+    attempts=$((attempts + 1))
+    if [ "$attempts" -ge 3 ]; then
+      echo "cannot read the pods of $1 before the change, so they are not checked afterwards" >&2
+      [ -e "$2" ] || exit 0
+      current=
+      break
+    fi
+    sleep 2
+  done
+  # The kubelet regards a container as crash-looping until it has run for ten minutes.
+  { cat "$2" 2>/dev/null || :; printf '%s\n' "$current"; } |
+    LC_ALL=C awk -v now="$now" -v recently="$(date -u -d "@$((now - 600))" +%Y-%m-%dT%H:%M:%SZ)" \
+      "$helix_baseline_program" >"$2.new" || exit 1
+  sync "$2.new" 2>/dev/null || :
+  mv -f "$2.new" "$2"
+)
+
+# `helix_baseline_time FILE` prints when a baseline was saved, in seconds since 1970.
+helix_baseline_time() { sed -n 's/^saved|//p' "$1"; }
+
+# `helix_compare_workloads NODE UNIT FILE SCOPE` prints what is worse than in the baseline. SCOPE is `all` or
+# `rollback`, which ignores pods. It returns:
+#
+#     0  Nothing is worse, or there is no baseline.
+#     1  The node is under new pressure, or its kubelet has evicted a pod.
+#     2  Something is worse but may recover.
+#     3  The node cannot be read.
+#
+# A DaemonSet or StatefulSet deletes an evicted pod at once, so the kubelet's log is read too. Older kubelets log a
+# rejection only if its cause is pressure.
+helix_compare_workloads() (
+  [ -e "$3" ] || exit 0
+  current=$(helix_read_workloads "$1") || { echo "cannot read the node $1 and its pods from the API"; exit 3; }
+  {
+    cat "$3"
+    printf '%s\n' "$current"
+    journalctl -u "$2" --since "@$(helix_baseline_time "$3")" -o cat --no-pager 2>/dev/null |
+      grep -E '] "(Eviction manager: pod is evicted successfully|Failed to admit pod to node|Pod admission denied)"' |
+      sed 's/^/log|/'
+  } | LC_ALL=C awk -v node="$1" -v scope="$4" "$helix_comparison_program"
+)
+
+# `helix_await_workloads NODE UNIT FILE SCOPE EARLIEST` waits until the comparison passes, at an uptime of EARLIEST or
+# later. Otherwise it sets `helix_failure` and returns the last status of the comparison.
+helix_await_workloads() {
+  [ -e "$3" ] || return 0
+  helix_deadline=$(($(helix_uptime) + helix_pod_timeout)) helix_is_reported=false
+  while :; do
+    helix_polled=$(helix_uptime) helix_status=0
+    helix_failure=$(helix_compare_workloads "$@") || helix_status=$?
+    case $helix_status in
+    0) [ "$helix_polled" -lt "$5" ] || return 0 ;;
+    1) return 1 ;;
+    *)
+      [ "$helix_polled" -lt "$helix_deadline" ] || return "$helix_status"
+      $helix_is_reported || echo "waiting until the workloads on $1 have recovered"
+      helix_is_reported=true ;;
+    esac
+    sleep 2
+  done
+}

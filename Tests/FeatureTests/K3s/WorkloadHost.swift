@@ -1,0 +1,149 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+@testable import HelixK3s
+
+/// A host whose API reports a sequence of states after each restart of k3s, with a clock that only `sleep` advances.
+///
+/// The lines of conditions, pods and logs were recorded from Kubernetes 1.29.4, with shortened UIDs.
+struct WorkloadHost {
+  static let config = "etc/rancher/k3s/config.yaml"
+  static let baseline = "var/lib/helix-infra/k3s-trial.baseline"
+
+  static let healthy = """
+    condition|MemoryPressure|False
+    condition|DiskPressure|False
+    condition|PIDPressure|False
+    condition|Ready|True
+
+    """
+  static let pressure = healthy.replacing("DiskPressure|False", with: "DiskPressure|True")
+  static let web = "pod|9417afae|default/web|Running|True|| ||\n"
+  static let unreadyWeb = "pod|9417afae|default/web|Running|False|| ||\n"
+  static let evictedWeb =
+    "pod|9417afae|default/web|Failed|False|| |Evicted|Pod was rejected: The node had condition: [DiskPressure]. \n"
+  static let evictionLog =
+    #"I1227 11:10:19.276546    2995 eviction_manager.go:616] "Eviction manager: pod is evicted successfully" pod="default/web""#
+
+  let shell: ShellHost
+  var node: K3sNode
+
+  init(_ role: K3sNodeRole = .agent, before: String = healthy + web) throws {
+    shell = try ShellHost()
+    let inventory = try K3sCaseCluster("server master-1 server\nagent worker-1 agent")
+    let cluster = try K3sCluster(
+      try #require(inventory.inventory.cluster), inventory: inventory.inventory, managed: [])
+    node = cluster.node(cluster.members(role)[0], role, at: inventory.here)
+    for (path, text) in [
+      Self.config: "old\n", "var/lib/rancher/k3s/agent/kubelet.kubeconfig": "kubeconfig",
+      "uptime": "1000.00 0\n", "restarts": "0 1000\n", "journal": "",
+    ] {
+      try shell.write(text, to: path)
+    }
+    try report(before, afterRestart: 0)
+    // One call takes at least five seconds, so that long waits need few processes.
+    try shell.program(
+      "sleep",
+      #"read -r now _ <"$ROOT/uptime"; echo "$((${now%.*} + $1 + 5)).00 0" >"$ROOT/uptime""#)
+    try shell.program("journalctl", #"cat "$ROOT/journal""#)
+    try shell.program(
+      "systemctl",
+      """
+      case "$*" in
+      *NRestarts*) echo NRestarts=0 ;;
+      '--no-block restart '*)
+        read -r count _ <"$ROOT/restarts"; read -r now _ <"$ROOT/uptime"
+        echo "$((count + 1)) ${now%.*}" >"$ROOT/restarts" ;;
+      esac
+      """)
+    try shell.program("k3s", kubectl)
+  }
+
+  /// Refuses what the Node authorizer refuses.
+  private var kubectl: String {
+    """
+    read -r count started <"$ROOT/restarts"; read -r now _ <"$ROOT/uptime"
+    for file in "$ROOT/api/$count"-*; do
+      [ "$((1${file##*-} - 10000))" -gt "$((${now%.*} - started))" ] || state=$file
+    done
+    [ -s "$state" ] || exit 1
+    case "$*" in
+    *'get lease \(node.name) '*) date -u +%FT%TZ ;;
+    *'get --raw /readyz') ;;
+    *'get node \(node.name) -o jsonpath=ready='*) echo "$(sed -n 's/^condition|Ready|/ready=/p' "$state") voter=True" ;;
+    *'kubelet.kubeconfig get node \(node.name) '*) grep ^condition "$state" ;;
+    *'kubelet.kubeconfig get pods --all-namespaces --field-selector spec.nodeName=\(node.name) '*) sed '/^pod/!d' "$state" ;;
+    *) exit 1 ;;
+    esac
+    """
+  }
+
+  /// Sets what the API reports from some seconds after the nth restart; an empty state means that it is unreachable.
+  func report(_ state: String, afterRestart restart: Int = 1, from seconds: Int = 0) throws {
+    try shell.write(state, to: "api/\(restart)-\(String(10000 + seconds).dropFirst())")
+  }
+
+  /// Gives the server an etcd member among `voters`, of which `connected` others are active peers.
+  func runEtcd(voters: Int, connected: Int, leads: Bool = false) throws {
+    try shell.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/wal")
+    let members = (1...voters).map { #"{"ID":"1\#($0)","name":"master-\#($0)-3a5f17c2"}"# }
+    try shell.write(
+      #"{"header":{"member_id":"11"},"members":[\#(members.joined(separator: ","))]}"#,
+      to: "members")
+    let peers = (1...voters).dropFirst().map { number in
+      let (id, isActive) = (String(10 + number, radix: 16), number - 1 <= connected)
+      return #"etcd_network_active_peers{Local="b",Remote="\#(id)"} \#(isActive ? 1 : 0)"# + "\n"
+    }
+    try shell.write(peers.joined() + "etcd_server_is_leader \(leads ? 1 : 0)\n", to: "metrics")
+    try shell.program(
+      "curl",
+      """
+      case "$*" in
+      *:2381/health) echo '{"health":"true"}' ;;
+      *:2381/metrics) cat "$ROOT/metrics" ;;
+      */member/list) cat "$ROOT/members" ;;
+      */transfer-leadership) sed -i 's/is_leader 1/is_leader 0/' "$ROOT/metrics" ;;
+      *) exit 22 ;;
+      esac
+      """)
+  }
+
+  /// Stages a config, and returns the restart that activates it.
+  func restart(to text: String = "new\n", watch: Int = 0) throws -> K3sRestart {
+    try shell.write(text, to: "\(Self.config).next")
+    return K3sRestart(
+      node: node, service: node.role.service, release: nil,
+      files: [StagedFile(path: K3sPaths.config, fingerprint: text)], canRollBack: true, watch: watch
+    )
+  }
+
+  func run(_ instruction: Instruction) throws -> ProcessResult {
+    let script = try #require(instruction.script)
+    return try shell.apply([
+      .run(script: script.replacing("/proc/uptime", with: shell.path("uptime")))
+    ])
+  }
+
+  func change(to text: String = "new\n", watch: Int = 0) throws -> ProcessResult {
+    try run(restart(to: text, watch: watch).instruction)
+  }
+
+  /// Runs a change until k3s has restarted, and then kills the script, as a power loss would.
+  func interruptChange() throws {
+    let sleep = try shell.read("bin/sleep")
+    try shell.program("sleep", #"kill -9 "$PPID""#)
+    try report("")
+    _ = try change()
+    try shell.program("sleep", sleep)
+  }
+
+  func resume() throws -> ProcessResult {
+    try run(K3sRestart.resume(on: node, service: node.role.service))
+  }
+
+  var activeConfig: String { get throws { try shell.read(Self.config) } }
+}

@@ -1,0 +1,149 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// Changes that leave a node ready but harm its pods, and trouble that no change has caused.
+extension OnRealMachines {
+  @Suite("rollouts that are judged by workloads")
+  struct WorkloadRollbackTests {
+    private let lab: Lab
+    private let workingCopy: WorkingCopy
+
+    /// No disk in use has this much free space.
+    private static let eviction = "eviction-hard=nodefs.available<99.9%"
+
+    init() throws {
+      lab = try Lab.take()
+      workingCopy = try WorkingCopy(lab)
+    }
+
+    @Test("an agent is rolled back when its pods are evicted")
+    func agent() throws {
+      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.newCluster()
+      try deploy("web", on: "worker-1")
+      try workingCopy.set(
+        "kubelet-arg: [\"\(Self.eviction)\"]", of: "agent", in: try workingCopy.clusterText())
+      try expectRollback(of: "worker-1", quoting: /DiskPressure|ephemeral-storage/)
+    }
+
+    @Test("a server is rolled back when its pods are evicted, and when a check fails", .long)
+    func server() throws {
+      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.newCluster()
+      try deploy("web", on: "master-1")
+      let cluster = try workingCopy.clusterText()
+      let writer = try APIWriter(workingCopy)
+      try workingCopy.editClusterFile {
+        $0 = cluster.replacing("threshold=50\n", with: "threshold=50\n      - \(Self.eviction)\n")
+      }
+      try expectRollback(of: "master-1", quoting: /DiskPressure|ephemeral-storage/)
+      try workingCopy.editClusterFile {
+        $0 = cluster.replacing("threshold=55", with: "threshold=56")
+          .replacing(
+            "watch: 5s", with: "watch: 5s, checks: [grep -q =55 /etc/rancher/k3s/config.yaml]")
+      }
+      try expectRollback(of: "master-1", quoting: /failed three times in a row/)
+      try writer.expectNothingLost()
+    }
+
+    @Test(
+      "a slow pod, a crash loop, a rolling Deployment and a failing check cause no rollback", .long)
+    func harmless() throws {
+      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.newCluster()
+      try deploy("rolling", on: "worker-1")
+      try deploy(
+        "slow", on: "worker-1",
+        container:
+          "readinessProbe: { exec: { command: [test, '!', -e, /tmp/busy] }, periodSeconds: 2, timeoutSeconds: 10 }"
+      )
+      try deploy("crashing", on: "worker-1", container: "command: [sh, -c, 'sleep 10; exit 1']")
+      let exits = "get pods -l app=crashing -o jsonpath='{..lastState.terminated.exitCode}'"
+      try #require(try waited { try kubectl(exits).contains("1") })
+      let cluster = try workingCopy.clusterText()
+        .replacing("watch: 5s", with: "watch: 5s, checks: [exit 7]")
+      try workingCopy.set("kubelet-arg: [max-pods=80]", of: "agent", in: cluster)
+      let running = try workingCopy.begin("apply", "--auto-approve")
+      let isActivated = try waited {
+        try lab.inside("worker-1", "grep -q max-pods /etc/rancher/k3s/config.yaml").status == 0
+      }
+      // The slow pod stays unready for longer than the watch and the wait for pressure.
+      _ = try lab.inside(
+        "worker-1",
+        """
+        for pid in $(grep -alz '^HOSTNAME=slow-' /proc/[0-9]*/environ | cut -d / -f 3); do
+          touch "/proc/$pid/root/tmp/busy" || continue
+          systemd-run --on-active=75 --timer-property=AccuracySec=1s rm -f "/proc/$pid/root/tmp/busy"
+        done
+        """)
+      try kubectl("set image deployment/rolling main=lab/web:2")
+      let applied = running.finish()
+      #expect(isActivated && applied.status == 0, "\(applied.all)")
+      #expect(applied.all.contains("failed before the change and is ignored"), "\(applied.all)")
+      let slow = try kubectl("get pods -l app=slow --no-headers")
+      #expect(slow.contains("1/1"), "apply did not wait for \(slow)")
+    }
+
+    @Test("a cluster without a network plugin is not rolled back", .long)
+    func withoutNetwork() throws {
+      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.set("flannel-backend: none", of: "server", in: try workingCopy.clusterText())
+      try workingCopy.formCluster()
+      try deploy("pending", on: "worker-1", waits: false)
+      try workingCopy.set(
+        "kubelet-arg: [max-pods=80]", of: "agent", in: try workingCopy.clusterText())
+      try workingCopy.apply()
+      try workingCopy.expectNothingToDo()
+    }
+
+    /// Applies, and requires that only one node restarts and that it ends with its previous config and no pressure.
+    private func expectRollback(of node: String, quoting evidence: Regex<Substring>) throws {
+      let starts = "systemctl show -p ActiveEnterTimestampMonotonic k3s k3s-agent"
+      let config = "cat /etc/rancher/k3s/config.yaml"
+      let before = (starts: try workingCopy.onEach(starts), configs: try workingCopy.onEach(config))
+      let applied = try workingCopy.helix("apply", "--auto-approve")
+      let summary = "\(node) failed its health check; the change was rolled back"
+      #expect(applied.status != 0 && applied.all.contains(summary), "\(applied.all)")
+      #expect(applied.all.contains(evidence), "\(applied.all)")
+      let restarted = try workingCopy.onEach(starts).filter { before.starts[$0.key] != $0.value }
+      #expect(Array(restarted.keys) == [node], "\(applied.all)")
+      #expect(try workingCopy.onEach(config) == before.configs, "\(applied.all)")
+      let nodes = try workingCopy.nodes()
+      #expect(!nodes.contains { $0.contains("Pressure=True") }, "\(nodes)")
+      try workingCopy.expectAllNodesReady()
+    }
+
+    private func deploy(
+      _ name: String, on node: String, container: String = "", waits: Bool = true
+    ) throws {
+      try kubectl(
+        """
+        apply -f - <<'END'
+        apiVersion: apps/v1
+        kind: Deployment
+        metadata: { name: \(name) }
+        spec:
+          selector: { matchLabels: { app: \(name) } }
+          template:
+            metadata: { labels: { app: \(name) } }
+            spec:
+              nodeSelector: { kubernetes.io/hostname: \(node) }
+              tolerations: [{ key: node.kubernetes.io/not-ready, operator: Exists }]
+              containers:
+                - name: main
+                  image: lab/web:1
+                  \(container)
+        END
+        """)
+      if waits { try kubectl("rollout status deployment/\(name) --timeout=5m") }
+    }
+
+    @discardableResult
+    private func kubectl(_ arguments: String) throws -> String {
+      let ran = try lab.inside("master-1", "k3s kubectl \(arguments)")
+      try #require(ran.status == 0, "\(ran.all)")
+      return ran.output
+    }
+  }
+}
