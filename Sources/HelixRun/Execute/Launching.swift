@@ -187,22 +187,18 @@ extension InstructionRunner {
           + FixCommand.asRoot("journalctl -u \(scripts.unit)", on: host),
         evidence: evidence(status: nil, state.lines))
     }
-    if var failure = scripts.launch.failures?[status],
-      let heading = state.lines.lastIndex(of: BackgroundScript.failedRollbackHeading)
-    {
-      // The cause of the first failure does not explain the second, and correcting it would not repair the host.
-      let diagnosis = scripts.launch.diagnosis.flatMap { context.diagnoses[$0] }
-      let cause = diagnosis?.newestSign(in: Array(state.lines[heading...]))?.sign.cause
-      failure.reason = [cause, failure.reason].compactMap(\.self).joined(separator: "; ")
-      failure.evidence = evidence(status: status, state.lines)
-      return failure
-    }
     if var failure = scripts.launch.failures?[status] {
+      // After a failed rollback, the first failure does not explain the second, and the remedy is a recovery.
+      let heading = state.lines.lastIndex(of: BackgroundScript.failedRollbackHeading)
       // A note may name a cause that has passed.
-      if let sign = knownError(in: state.lines.filter { !$0.isNote }, of: scripts.launch) {
+      let lines = state.lines.dropFirst(heading ?? 0).filter { !$0.isNote }
+      if let sign = knownError(in: Array(lines), of: scripts.launch) {
         failure.reason = [sign.cause, failure.reason].compactMap(\.self).joined(separator: "; ")
-        let isComplete = sign.remedy.contains("helix-infra ")
-        failure.remedy = sign.remedy(on: host) + (isComplete ? "" : "; then run: helix-infra apply")
+        if heading == nil {
+          let isComplete = sign.remedy.contains("helix-infra ")
+          failure.remedy =
+            sign.remedy(on: host) + (isComplete ? "" : "; then run: helix-infra apply")
+        }
       }
       failure.evidence = evidence(status: status, state.lines)
       return failure
