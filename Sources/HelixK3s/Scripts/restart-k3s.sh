@@ -163,7 +163,7 @@ roll_back_or_exit() {
 }
 
 exit_rolled_back() {
-  error=$(printf '%s\n' "$failure" | grep -oF -e "$known_errors" | tail -n 1)
+  error=$(printf '%s\n' "$failure" | grep -v '^> ' | grep -oF -e "$known_errors" | tail -n 1)
   printf '%s %s\n' "$digest" "$error" >"$rolled_back"
   printf '%s\n' "$failure"
   [ -z "$helix_sqlite_outcome" ] || echo "$helix_sqlite_outcome"

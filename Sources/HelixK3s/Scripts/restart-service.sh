@@ -2,7 +2,7 @@
 # that script.
 #
 # `HealthGate.onNode` waits for the same checks, except the lease, in steps that do not roll back.
-# shellcheck disable=SC2034,SC2154
+# shellcheck disable=SC2031,SC2034,SC2154
 
 . node-health.sh
 . k3s-journal.sh

@@ -44,7 +44,11 @@ helix_watch_canary() {
       return 4
     fi
     helix_failure=$(helix_compare_workloads "$1" "$2" "$3" all) || [ $? != 1 ] || return 1
-    helix_failure=$(helix_checks_poll "$3.checks") || return 1
+    if ! helix_failure=$(helix_checks_poll "$3.checks"); then
+      # `BackgroundScript.quotePrefix` keeps the output of a check from being diagnosed as an error of k3s.
+      helix_failure=$(printf '%s\n' "$helix_failure" | sed '2,$s/^/> /')
+      return 1
+    fi
     [ "$(helix_uptime)" -lt "$helix_end" ] || break
   done
   helix_await_lease "$1"

@@ -106,6 +106,8 @@ package struct BackgroundScript: Hashable, Sendable, Codable {
   package static let rolledBackStatus = 81
   /// The line of output that separates the failure of a change from the failure of its rollback.
   package static let failedRollbackHeading = "after the rollback:"
+  /// The start of a line that quotes a user's command, in which the diagnosis looks for no cause.
+  package static let quotePrefix = "> "
   /// What exit statuses of its own mean.
   package var failures: [Int: Diagnostic]?
   /// What finds the cause in its output, by its name in the catalogue.

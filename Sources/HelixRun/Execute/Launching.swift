@@ -191,7 +191,9 @@ extension InstructionRunner {
       // After a failed rollback, the first failure does not explain the second, and the remedy is a recovery.
       let heading = state.lines.lastIndex(of: BackgroundScript.failedRollbackHeading)
       // A note may name a cause that has passed.
-      let lines = state.lines.dropFirst(heading ?? 0).filter { !$0.isNote }
+      let lines = state.lines.dropFirst(heading ?? 0).filter {
+        !$0.isNote && !$0.hasPrefix(BackgroundScript.quotePrefix)
+      }
       if let sign = knownError(in: Array(lines), of: scripts.launch) {
         failure.reason = [sign.cause, failure.reason].compactMap(\.self).joined(separator: "; ")
         if heading == nil {

@@ -118,11 +118,15 @@ struct WorkloadCheckTests {
   @Test("rolls back the canary when a check that passed before fails", arguments: ["old", "never"])
   func checks(passingConfig: String) throws {
     var host = try WorkloadHost()
-    host.node.cluster.rollout.checks = [HookCommand("grep -q \(passingConfig) \(K3sPaths.config)")]
+    host.node.cluster.rollout.checks = [
+      HookCommand("echo connection refused; grep -q \(passingConfig) \(K3sPaths.config)")
+    ]
     for restart in 1...2 { try host.report(healthy + web, afterRestart: restart) }
     let ran = try host.change(watch: 10)
     #expect(ran.status == (passingConfig == "old" ? 81 : 0), "\(ran.all)")
-    #expect(ran.output.contains("three times in a row") == (passingConfig == "old"), "\(ran.all)")
+    #expect(
+      ran.output.contains("in a row: exit status 1\n> connection refused")
+        == (passingConfig == "old"), "\(ran.all)")
   }
 
   @Test("stops an OS update whose canary has new pressure")

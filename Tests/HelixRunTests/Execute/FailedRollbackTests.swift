@@ -9,7 +9,10 @@ import Testing
 struct FailedRollbackTests {
   @Test(
     "explains only the second failure, and keeps its own remedy",
-    arguments: [("invalid downgrade", "restored"), ("port in use", "a port is taken; restored")])
+    arguments: [
+      ("invalid downgrade", "restored"), ("port in use", "a port is taken; restored"),
+      ("> port in use", "restored"),
+    ])
   func cause(secondFailure: String, reason: String) async throws {
     let scratch = try ScratchFolder()
     var run = TestRun(shells: [try FakeHost("web-1", in: scratch)], clock: SystemClock())
