@@ -16,7 +16,7 @@ package struct CrashLoop: Sendable, Hashable {
     on member: K3sCluster.Member, _ role: K3sNodeRole, in cluster: K3sCluster
   ) -> Diagnostic {
     let known = JoinDiagnosis.knownErrors.first { fatalLine.contains($0.pattern) }
-    let logs = "check the logs: \(FixCommand.logs(of: member.host)) -n 200"
+    let logs = "check the logs: \(FixCommand.logs(of: member.host))"
     let advice = known?.remedy(on: member.host)
     return Diagnostic(
       "\(Self.marker) on \(member.host)",

@@ -149,7 +149,9 @@ extension K3sHostState {
     if let datastore { parts.append("\(datastore.rawValue) data") }
     if let serverCA { parts.append("server CA \(short(serverCA))") }
     if let agentCA, serverCA == nil { parts.append("agent CA \(short(agentCA))") }
-    if isSteady, let etcdIsHealthy { parts.append(etcdIsHealthy ? "etcd healthy" : "etcd unhealthy") }
+    if isSteady, let etcdIsHealthy {
+      parts.append(etcdIsHealthy ? "etcd healthy" : "etcd unhealthy")
+    }
     if isSteady, etcdIsLearner { parts.append("learner") }
     if isSteady, !apiIsReady { parts.append("API not ready") }
     if isSteady { parts += upgrading.map { "upgrade job running on \($0)" } }

@@ -7,7 +7,8 @@ package enum JoinDiagnosis {
   static let name = "k3s-join"
 
   package static let diagnosis = TimeoutDiagnosis(
-    name: name, script: script, knownErrors: knownErrors + crashLoop(CrashLoop.marker, fatal: false),
+    name: name, script: script,
+    knownErrors: knownErrors + crashLoop(CrashLoop.marker, fatal: false),
     urgentPrefix: CrashLoop.marker)
 
   /// A k3s in a crash loop recovers if it only waits for another server, but not after a restart in
@@ -28,7 +29,7 @@ package enum JoinDiagnosis {
   private static func crashLoop(_ marker: String, fatal: Bool) -> [TimeoutDiagnosis.KnownError] {
     known(
       marker, cause: "k3s is in a crash loop",
-      remedy: "check the logs: \(FixCommand.logs(of: host)) -n 200", fatal: fatal)
+      remedy: "check the logs: \(FixCommand.logs(of: host))", fatal: fatal)
   }
 
   // Specific patterns precede general ones, because a line with a specific cause often quotes a general one too. A
@@ -273,7 +274,8 @@ package enum JoinDiagnosis {
       "CA cert validation failed",
       cause: "the server's certificate does not include the join address",
       remedy:
-        "add the address shown in the log to tls-san in k3s.server-config, then run helix-infra apply"),
+        "add the address shown in the log to tls-san in k3s.server-config, then run helix-infra apply"
+    ),
     known(
       "cni plugin not initialized", cause: "no network plugin is installed",
       remedy: "install a CNI plugin, or remove flannel-backend: none from k3s.server-config"),

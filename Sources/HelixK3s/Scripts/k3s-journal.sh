@@ -64,11 +64,18 @@ helix_keep_waiting() {
   fi
 
   printf '%s\n' "$helix_cause" | grep -qxF -e "$2" || return 0
+  # A healthy k3s may exit for a transient reason, and again while it recovers. Exits are counted instead of seconds,
+  # because the start that follows them may be slow.
   case $helix_cause in
-  # A crash loop with an unknown cause gets a few more attempts.
-  "$helix_loop_marker") [ "$helix_sightings" -lt 8 ] ;;
-  # A component may exit once for a transient reason.
-  *' exited:') ! $helix_loops ;;
-  *) [ "$helix_sightings" -lt 2 ] ;;
+  "$helix_loop_marker") helix_allowed=3 ;;
+  *' exited:') helix_allowed=2 ;;
+  *) [ "$helix_sightings" -lt 2 ]; return ;;
   esac
+  ! $helix_loops || [ "$(helix_k3s_restarts)" -le "$helix_allowed" ]
 }
+
+# Prints how often systemd has restarted k3s since the last explicit start.
+helix_k3s_restarts() (
+  for unit in $(helix_k3s_units); do systemctl show -p NRestarts "$unit.service"; done |
+    awk -F = '$2 > most { most = $2 } END { print most + 0 }'
+)

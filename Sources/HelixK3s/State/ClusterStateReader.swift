@@ -296,7 +296,13 @@ extension ClusterStateReader {
   }
 
   private func stillStarting(_ server: K3sCluster.Member) -> Diagnostic {
-    Diagnostic(
+    if let crashLoop = states[server.host]?.unit(.server).crashLoop {
+      var refusal = crashLoop.diagnostic(on: server, .server, in: cluster)
+      refusal.summary += ", which has no cluster data yet"
+      refusal.remedy = refusal.remedy.map { "stop k3s on \(server.host) before you apply; \($0)" }
+      return refusal
+    }
+    return Diagnostic(
       "k3s has just started on \(server.host) and has no cluster data yet",
       reason: "initialising a cluster on another server now could create two clusters",
       remedy: "retry in a minute, or stop k3s on \(server.host)", at: server.place)

@@ -160,13 +160,17 @@ struct CrashLoopTests {
   }
 
   @Test(
-    "a restart reports the loop once, and stops waiting unless k3s may need another server",
+    "a restart reports the loop once, and stops waiting only after more exits than a slow start has",
     arguments: [
-      (admission, 0), ("level=fatal something new", 7),
-      ("level=fatal etcdserver: no leader", 12),
+      (admission, 2, 12), (admission, 3, 0),
+      ("level=fatal something new", 3, 12), ("level=fatal something new", 4, 0),
+      ("level=fatal scheduler exited: unknown flag: --x", 2, 1),
+      ("level=fatal etcdserver: no leader", 9, 12),
+      ("level=fatal ETCD join failed: etcdserver: too many learner members in cluster", 9, 12),
+      ("F1222 00:28:30.1 1 controllermanager.go:234] leaderelection lost", 9, 12),
     ])
-  func restart(line: String, checks: Int) throws {
-    try setUp(Self.twoExits, state: "start", now: 13, output: line)
+  func restart(line: String, restarts: Int, checks: Int) throws {
+    try setUp(Self.twoExits, state: "start", now: 13, restarts: restarts, output: line)
     let known = JoinDiagnosis.afterRestart.knownErrors
     let patterns = [known, known.filter(\.isFatal)].map {
       shellQuoted($0.map(\.pattern).joined(separator: "\n"))
@@ -221,10 +225,30 @@ struct CrashLoopTests {
     let result = try planWithLoopingAgent()
     let warning = result.warnings.first { $0.summary == "k3s is in a crash loop on worker-1" }
     #expect(warning?.reason == "kubelet failed to start; last exit: kubelet exited: oops")
-    #expect(warning?.remedy?.hasSuffix(": helix-infra logs worker-1 -n 200") == true)
+    #expect(warning?.remedy?.hasSuffix(": helix-infra logs worker-1") == true)
     #expect(result.changes.contains { $0.reason == "k3s-agent is in a crash loop" })
     #expect(
       diagnosedWaits(of: result).last == "k3s-agent on worker-1 has recovered from its crash loop")
+  }
+
+  @Test("a server that crashes before it has any data is not reported as just started")
+  func withoutData() throws {
+    let cluster = try K3sCaseCluster("server master-1 fresh\nserver master-2 fresh")
+    let state = """
+      unit k3s activating enabled
+      crash-loop-of-k3s level=fatal failed to find memory cgroup
+      unit k3s-agent inactive
+      """
+    let result = try plan(
+      cluster,
+      cluster.observation { $0 == "master-2" && $1.rawValue == "k3s-state" ? state : nil })
+    let reasons = result.changes.compactMap { change -> String? in
+      guard case .refused(let why) = change.status else { return nil }
+      return "\(why.summary): \(why.reason ?? "")"
+    }
+    #expect(
+      reasons.contains { $0.contains("crash loop on master-2") && $0.contains("memory cgroup") },
+      "\(reasons)")
   }
 
   @Test("the line is omitted if it may quote a secret that the host cannot recognize")
