@@ -123,6 +123,6 @@ extension HealthChecks {
     return Diagnostic(
       "\(service.unit) on \(node.name) exited unexpectedly \(restarts) times",
       reason: "systemd restarted it each time",
-      remedy: "\(logs(node)) -n 200", severity: .warning)
+      remedy: logs(node), severity: .warning)
   }
 }

@@ -111,6 +111,13 @@ extension HealthChecks {
         remedy: "recover the unhealthy members before you change any other server"
           + (unreachable.isEmpty ? "" : "; \(LostServers.removal(of: unreachable))"))
     }
+    if etcd.well < etcd.voters, !unreachable.isEmpty {
+      return Diagnostic(
+        "etcd is degraded: \(counted)",
+        reason: "an unreachable server still counts toward quorum, and blocks changes to servers",
+        remedy: "start the servers that are down; \(LostServers.removal(of: unreachable))",
+        severity: .warning)
+    }
     guard etcd.voters == 2, reading.cluster.servers.count == 2 else { return nil }
     return Diagnostic(
       "an etcd cluster with two members cannot tolerate a failure",
@@ -204,7 +211,8 @@ extension HealthChecks {
   /// Returns the command that runs kubectl on a server, preferably a running one.
   func kubectl(_ arguments: String) -> String {
     let servers = (reading.clusterState?.runningServers ?? []) + reading.cluster.servers
-    return servers.first.map { FixCommand.kubectl(arguments, on: $0.host) } ?? "kubectl \(arguments)"
+    return servers.first.map { FixCommand.kubectl(arguments, on: $0.host) }
+      ?? "kubectl \(arguments)"
   }
 
   private var plans: [Diagnostic] {

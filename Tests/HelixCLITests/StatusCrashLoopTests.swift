@@ -25,7 +25,7 @@ struct StatusCrashLoopTests {
         #"last exit: level=fatal msg="something new""#,
       ])
     #expect(loops.first?.remedy?.contains("kube-apiserver-arg") == true)
-    #expect(loops.last?.remedy == "check the logs: helix-infra logs worker-1 -n 200")
+    #expect(loops.last?.remedy == "check the logs: helix-infra logs worker-1")
   }
 
   @Test("the table shows the loop, and nothing reports it as a start or as past exits")
@@ -36,6 +36,15 @@ struct StatusCrashLoopTests {
     }
     #expect(rows.count == 2, "\(text)")
     #expect(!text.contains("starting") && !text.contains("exited unexpectedly"), "\(text)")
+  }
+
+  @Test("one dead server of five has a fix that removes it")
+  func deadServerOfFive() throws {
+    let folder = URL(filePath: #filePath).deletingLastPathComponent()
+      .appending(path: "Fixtures/status/one-of-five-down")
+    let remedies = try StatusCase(folder: folder).report().problems.compactMap(\.remedy)
+    #expect(
+      remedies.contains { $0.hasSuffix(": helix-infra apply --lost master-2") }, "\(remedies)")
   }
 
   @Test("the fix for a full disk examines the file system of the k3s data")

@@ -114,13 +114,16 @@ extension OnRealMachines {
     private func fix(for problem: String, reportedBy subcommand: String) throws -> String {
       var output = ""
       var command: String?
+      // `waited` counts only its pauses, so it would run a command hundreds of times.
+      var attempts = 60
       _ = try waited {
+        attempts -= 1
         output = try workingCopy.helix(subcommand).all
         let fix = output.components(separatedBy: "\n")
           .drop { !$0.contains(problem) || !$0.contains(/(error|warning):/) }
           .first { $0.hasPrefix("fix: ") }
         command = fix?.firstMatch(of: /: (helix-infra .*)/).map { String($0.output.1) }
-        return command != nil
+        return command != nil || attempts == 0
       }
       return try #require(command, "no command for \"\(problem)\" in:\n\(output)")
     }
