@@ -46,12 +46,6 @@ package struct ClusterObject: Resource {
 
   package var address: ResourceAddress { Self.address(of: manifest) }
   package var location: SourceLocation? { manifest.location }
-
-  /// The manifest of an object that belongs to a component that helix-infra installs.
-  package func generatedContent(_ facts: inout FactReader) -> GeneratedContent? {
-    bundle == nil ? nil : GeneratedContent(json)
-  }
-
   package var dependencies: [Dependency] {
     Dependency.on(after) + Dependency.on(api.waits, .selected)
   }

@@ -41,8 +41,6 @@ package protocol Resource: Sendable {
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal?
   /// Whether its change only accompanies another one, and so is not drift.
   func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool
-  /// Its desired content, if a new version of helix-infra can change that.
-  func generatedContent(_ facts: inout FactReader) -> GeneratedContent?
 }
 
 extension Resource {
@@ -60,7 +58,6 @@ extension Resource {
     _ outcome: ComparisonOutcome, _ facts: inout FactReader
   ) throws(Diagnostic) -> Goal? { nil }
   package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { false }
-  package func generatedContent(_ facts: inout FactReader) -> GeneratedContent? { nil }
 }
 
 /// A fact to ask of a host.

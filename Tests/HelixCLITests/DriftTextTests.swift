@@ -49,15 +49,6 @@ struct DriftTextTests {
     plan.notes.consequences = [hook.address]
     #expect(DriftText(plan: plan).lines == ["worker-1/k3s-config  differs  (changed in the files)"])
     plan.changes = [hook]
-    #expect(DriftText(plan: plan).lines.count == 1)
-  }
-
-  @Test("drift and plan label a change that comes from helix-infra")
-  func newerVersion() throws {
-    var unit = change("worker-1", "k3s-unit")
-    unit.changedInHelixInfra = true
-    let plan = try plan([unit])
-    #expect(DriftText(plan: plan).lines == ["worker-1/k3s-unit  differs  (changed in helix-infra)"])
-    #expect(PlanText().render(plan, hostCount: 1).contains("differs  (changed in helix-infra)"))
+    #expect(DriftText(plan: plan).lines == ["worker-1/before  differs"])
   }
 }

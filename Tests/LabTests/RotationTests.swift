@@ -82,7 +82,7 @@ extension OnRealMachines {
       try workingCopy.powerOn("master-2")
       let resumed = try workingCopy.helix("certificate", "rotate-ca", "--auto-approve")
       #expect(resumed.status == 0, "\(resumed.all)")
-      #expect(resumed.errors.hasSuffix("The CA was rotated.\n"), "\(resumed.all)")
+      #expect(resumed.errors.hasSuffix("an earlier run started is complete.\n"), "\(resumed.all)")
       let identities = try Set(Self.servers.map { try workingCopy.identity(on: $0) })
       #expect(identities.count == 1 && !identities.contains(first), "\(identities)")
       try workingCopy.expectAllNodesReady()

@@ -43,7 +43,7 @@ extension OnRealMachines {
       #expect(plain.status == 4 && plain.all.contains("helix-infra token rotate"), "\(plain.all)")
       let resumed = try workingCopy.helix("token", "rotate", "--auto-approve")
       #expect(resumed.status == 0, "\(resumed.all)")
-      #expect(resumed.errors.hasSuffix("an earlier run started is complete.\n"), "\(resumed.all)")
+      #expect(resumed.errors.hasSuffix("already had before this run.\n"), "\(resumed.all)")
       watch.end()
       #expect(watch.looks > 3 && watch.seen.isEmpty, "\(watch.seen)")
       try workingCopy.expectAllNodesReady()

@@ -137,8 +137,8 @@ struct DriftCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "drift", abstract: "Detect drift between the hosts and the configuration files.",
     discussion: """
-      Lists each resource that differs, and whether it changed in the files, on the host or in \
-      helix-infra. Run plan to see the differences in full, with the restarts and hooks that they \
+      Lists each resource that differs, and whether it changed in the files or on the host, if that \
+      is known. Run plan to see the differences in full, with the restarts and hooks that they \
       cause. Does not change any host. Exits with 0 if there is no drift, and with 2 if there is or \
       if a host could not be checked.
 

@@ -53,7 +53,7 @@ extension ChangeText {
       details = Self.explanation(why)
     case .planned:
       mark = Self.mark(change.action)
-      let origin = Self.origin(of: change).map { "  (\($0))" } ?? ""
+      let origin = change.origin.map { "  (\(Self.description(of: $0)))" } ?? ""
       reason = printable(change.reason) + origin
       details = Self.fields(change.fields, of: change.action)
     }
@@ -79,12 +79,10 @@ extension ChangeText {
     }
   }
 
-  /// Returns where the resource changed since the last apply; nil if that is unknown.
-  static func origin(of change: Change) -> String? {
-    switch change.origin {
+  static func description(of origin: Change.Origin) -> String {
+    switch origin {
     case .files: "changed in the files"
     case .host: "changed on the host"
-    case nil: change.changedInHelixInfra == true ? "changed in helix-infra" : nil
     }
   }
 

@@ -14,13 +14,13 @@ struct DriftText {
     // A plan with changes must never look like one without drift.
     let shown = causes.isEmpty && uncompared.isEmpty && unreachable.isEmpty ? all : causes
     return shown.map { change in
-      let label =
+      let label: String? =
         switch change.status {
-        case .planned: ChangeText.origin(of: change) ?? "source of the change unknown"
+        case .planned: change.origin.map(ChangeText.description)
         case .deferred: "deferred"
         case .refused: "refused"
         }
-      return "\(change.address)  \(printable(change.reason))  (\(label))"
+      return "\(change.address)  \(printable(change.reason))" + (label.map { "  (\($0))" } ?? "")
     }
   }
 

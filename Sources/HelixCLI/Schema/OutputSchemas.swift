@@ -46,9 +46,6 @@ enum OutputSchemas {
           host: on the host (drift). Absent if unknown
           """
         ),
-        "changedInHelixInfra?": .bool(
-          "true if the desired content changed with the version of helix-infra; origin is then absent"
-        ),
         "standing": .one([
           .constant("planned"),
           .openObject(["heldBack": .reference("diagnostic", "why the change is deferred")]),

@@ -53,12 +53,6 @@ package struct K3sUnit: CorrectableResource {
     }
   }
 
-  package func generatedContent(_ facts: inout FactReader) -> GeneratedContent? {
-    let files = setupOfNewHost.files
-    return GeneratedContent(
-      files.map(\.content.shown).joined(), fixedFields: Set(files.map(\.path)))
-  }
-
   private static let keptReason = "an equivalent unit from another tool is installed"
 
   /// Returns whether the unit file is missing, is ours and outdated, or starts the other role.

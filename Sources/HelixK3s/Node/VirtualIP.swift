@@ -65,16 +65,6 @@ struct VirtualIP: Resource {
     return .change(change)
   }
 
-  func generatedContent(_ facts: inout FactReader) -> GeneratedContent? {
-    var holders: [HostName: VirtualIPState] = [:]
-    for server in cluster.servers { holders[server.host] = try? facts.read(fact, on: server.host) }
-    // The files list the addresses that all servers report.
-    guard let own = holders[member.host], holders.count == cluster.servers.count else { return nil }
-    var content = GeneratedContent(checkText(holders) + text(own, holders))
-    content.replacesEarlierVersion = own.isActive && own.hasEarlierCheck
-    return content
-  }
-
   private func reason(_ own: VirtualIPState) -> String {
     guard own.isActive else { return "keepalived is not running" }
     return own.hasEarlierCheck

@@ -14,8 +14,10 @@ extension TokenRotation {
         notStarted: .init("The token was not rotated.") { $0 == Self.rotateStep })
     }
     if try cluster.hasNodesWithFormerToken(&facts) {
+      // An edited token file looks like an interrupted rotation, so this claims no rotation.
       return Goal(
-        reached: "The token rotation that an earlier run started is complete.",
+        reached: "All nodes now use the token in the secret \(cluster.token.rawValue), which the"
+          + " cluster already had before this run.",
         incomplete: incomplete)
     }
     let next =
@@ -57,19 +59,22 @@ extension CertificateRotation {
 
 extension AuthorityRotation {
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
-    let (rotated, incomplete) = ("The CA was rotated.", "The CA rotation is incomplete.")
+    let incomplete = "The CA rotation is incomplete."
     let clusterState = try ClusterState.read(cluster, &facts)
     let isResumed =
       !clusterState.serversWithFormerCA.isEmpty
       || !clusterState.agentsWithFormerCA(facts.observation).isEmpty
-    if isResumed { return Goal(reached: rotated, incomplete: incomplete) }
+    if isResumed {
+      return Goal(
+        reached: "The CA rotation that an earlier run started is complete.", incomplete: incomplete)
+    }
     if case .unchanged = outcome {
       return Goal(
         reached: "The CA was not rotated again: it was rotated within the last hour.",
         incomplete: incomplete)
     }
     return Goal(
-      reached: rotated, incomplete: incomplete,
+      reached: "The CA was rotated.", incomplete: incomplete,
       notStarted: .init("The CA was not rotated.") { $0 == Self.storeStep })
   }
 }

@@ -80,8 +80,6 @@ package struct Change: Hashable, Sendable, Codable {
   package var steps: [StepID]
   /// What has moved since the last apply; nil when nobody remembers.
   package var origin: Origin?
-  /// True if another version of helix-infra changed the desired content; earlier versions reject a new `Origin`.
-  package var changedInHelixInfra: Bool?
 
   /// Whether it is to be made, deferred or refused.
   package var isDifference: Bool { action != .none || status != .planned }
@@ -92,7 +90,6 @@ package struct Change: Hashable, Sendable, Codable {
 
   private enum CodingKeys: String, CodingKey {
     case address, action, fields, reason, disruption, bundle, relied, steps, origin
-    case changedInHelixInfra
     case status = "standing"
   }
 

@@ -23,6 +23,6 @@ extension RunSummary {
   package var pendingHooksMessage: String? {
     guard !pendingHooks.isEmpty else { return nil }
     return "Hooks NOT completed: \(pendingHooks.map(\.description).joined(separator: ", "))."
-      + " The next apply runs them once the nodes are back in service."
+      + " The next run completes them once the nodes are back in service."
   }
 }

@@ -1,16 +1,24 @@
+import Glibc
 package import HelixModel
 package import HelixPlan
 
 /// What runs have applied, as the hosts remember it: it tells whether a difference came from the files or
 /// from the host.
 ///
-/// A host remembers the digest of all files of the last run after which nothing was left to do, and of each
-/// field that a run has changed. For content that helix-infra generates, it also has the digest of the last apply.
+/// A host records the digest of all files and the build of helix-infra of the last run that left nothing to do,
+/// and the digest of each field that a run has changed.
 package struct AppliedState: Sendable {
   private static let path = "\(HostPaths.state)/applied"
   static let sources = "sources"
   /// Present after a command that made the host differ from the files on purpose, until a run has repaired it.
   static let unsettled = "unsettled"
+  static let buildKey = "build"
+
+  /// Identifies this build by the size of its executable, because different builds can have the same version.
+  let build: String = {
+    var status = stat()
+    return stat("/proc/self/exe", &status) == 0 ? "\(status.st_size)" : "unknown"
+  }()
 
   /// Digests by what they are of.
   private(set) var known: [HostName: [String: String]] = [:]
@@ -39,22 +47,15 @@ package struct AppliedState: Sendable {
     change.address.host ?? change.steps.first.flatMap { steps[$0]?.host }
   }
 
-  static func key(of field: FieldChange, in change: Change) -> String {
-    "\(change.address)\t\(oneLine(field.name))"
-  }
-
-  static func generatedKey(of address: ResourceAddress) -> String { "generated\t\(address)" }
-
-  static func written(by change: Change, _ steps: [StepID: Step]) -> String {
-    change.steps.flatMap { steps[$0]?.instructions ?? [] }.compactMap { $0.content?.shown }.joined()
-  }
-
   /// Returns the digests of the desired fields; a field with a diff has that of all content that the change writes.
   static func fields(of change: Change, _ steps: [StepID: Step]) -> [String: String] {
-    let written = Self.written(by: change, steps)
+    let written = change.steps.flatMap { steps[$0]?.instructions ?? [] }
+      .compactMap { $0.content?.shown }.joined()
+    // Without written content, every diff would have the same digest.
     return Dictionary(
-      change.fields.map { field in
-        (key(of: field, in: change), shortDigest(field.diff == nil ? field.after ?? "" : written))
+      change.fields.filter { $0.diff == nil || !written.isEmpty }.map { field in
+        let value = field.diff == nil ? field.after ?? "" : written
+        return ("\(change.address)\t\(oneLine(field.name))", shortDigest(value))
       }, uniquingKeysWith: { first, _ in first })
   }
 }
@@ -103,22 +104,16 @@ extension AppliedState {
     var records = known
     for change in plan.changes
     where change.status == .planned && change.steps.allSatisfy(done.contains) {
-      if let host = Self.host(of: change, steps) {
-        if !change.steps.isEmpty {
-          records[host, default: [:]].merge(Self.fields(of: change, steps)) { _, new in new }
-        }
-        if change.address.kind == type { records[host]?[Self.unsettled] = nil }
+      guard let host = Self.host(of: change, steps) else { continue }
+      if !change.steps.isEmpty {
+        records[host, default: [:]].merge(Self.fields(of: change, steps)) { _, new in new }
       }
-      guard let content = plan.notes.generated[change.address] else { continue }
-      let digest = shortDigest(content.text)
-      // Any server may apply the next change of an object in the cluster.
-      for host in change.address.host.map({ [$0] }) ?? Array(known.keys) {
-        records[host]?[Self.generatedKey(of: change.address)] = digest
-      }
+      if change.address.kind == type { records[host]?[Self.unsettled] = nil }
     }
     guard let sources else { return records }
     for host in known.keys {
       records[host]?[Self.sources] = sources
+      records[host]?[Self.buildKey] = build
       records[host]?[Self.unsettled] = nil
     }
     return records

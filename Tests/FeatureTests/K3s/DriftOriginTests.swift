@@ -10,7 +10,6 @@ import Testing
 struct DriftOriginTests {
   private typealias Records = [HostName: [String: String]]
   private static let host: HostName = "master-1"
-  private static let unit = ResourceAddress(host: host, kind: K3sUnit.kind)
 
   private func fixture(_ name: String) throws -> Plan {
     let fixture = try K3sCase(folder: K3sCase.fixtures.appending(path: "k3s/\(name)"))
@@ -35,11 +34,10 @@ struct DriftOriginTests {
     #expect(drift(try fixture("restart-forgotten")).contains { $0.hasSuffix("/k3s-service") })
   }
 
-  @Test("the plan notes an unreachable host, and the files that helix-infra generates")
+  @Test("the plan notes an unreachable host")
   func notes() throws {
     let notes = try fixture("server-unreachable").notes
     #expect(Array(notes.unreachable.keys) == ["master-2"])
-    #expect(notes.generated[Self.unit]?.fixedFields.contains(K3sPaths.killScript) == true)
   }
 
   // MARK: - Records
@@ -54,10 +52,8 @@ struct DriftOriginTests {
   }
 
   /// Returns a plan that writes a file, which it shows by its digest or as a diff.
-  private func writing(
-    _ text: String, over current: String, asDiff: Bool, kind: String = K3sUnit.kind
-  ) throws -> Plan {
-    let address = ResourceAddress(host: Self.host, kind: kind)
+  private func writing(_ text: String, over current: String, asDiff: Bool) throws -> Plan {
+    let address = ResourceAddress(host: Self.host, kind: "file")
     let step = Step(
       StepID(address, "write"), title: "write", on: Self.host,
       [.write(FileWrite(path: "/file", content: TemplateText(text)))])
@@ -65,14 +61,10 @@ struct DriftOriginTests {
       asDiff
       ? FieldChange("/file", diff: unifiedDiff(from: current, to: text))
       : FieldChange("/file", before: current, after: text)
-    var plan = Plan(
+    return Plan(
       changes: [
         Change(address: address, action: .update, fields: [field], reason: "", steps: [step.id])
       ], graph: try StepGraph([step]))
-    if kind == K3sUnit.kind {
-      plan.notes.generated[address] = GeneratedContent(text, fixedFields: ["/file"])
-    }
-    return plan
   }
 
   private func applying(_ plan: Plan, to records: Records = [:], sources: String?) -> Records {
@@ -84,48 +76,38 @@ struct DriftOriginTests {
   private func origin(_ plan: Plan, _ records: Records, sources: String) -> String {
     var plan = plan
     state(records).attribute(&plan, sources: sources, except: [])
-    let change = plan.changes[0]
-    return change.origin?.rawValue
-      ?? (change.changedInHelixInfra == true ? "helix-infra" : "unknown")
+    return plan.changes[0].origin?.rawValue ?? "unknown"
   }
 
   @Test(
-    "new generated content comes from helix-infra, and an edit of it from the host",
-    arguments: [true, false], [true, false])
-  func newerVersion(asDiff: Bool, isReleasedState: Bool) throws {
+    "after an apply by another build, the host is blamed only for a change of what was applied",
+    arguments: [true, false], ["1234", nil] as [String?])
+  func newerVersion(asDiff: Bool, recordedBuild: String?) throws {
     var records = applying(try writing("one", over: "", asDiff: asDiff), sources: "files")
-    if isReleasedState { records[Self.host]?[AppliedState.generatedKey(of: Self.unit)] = nil }
+    records[Self.host]?[AppliedState.buildKey] = recordedBuild
+    let newer = try writing("two", over: "one", asDiff: asDiff)
+    #expect(origin(newer, records, sources: "files") == "unknown")
+    #expect(origin(newer, records, sources: "edited files") == "files")
     for sources in ["files", "edited files"] {
-      let newer = try writing("two", over: "one", asDiff: asDiff)
-      #expect(origin(newer, records, sources: sources) == "helix-infra")
       let edited = try writing("one", over: "edited", asDiff: asDiff)
       #expect(origin(edited, records, sources: sources) == "host")
     }
   }
 
-  @Test("without a record of generated content, the host is not blamed")
+  @Test("a resource without a record is blamed on the host only after an apply by this build")
   func noRecord() throws {
-    let newer = try writing("two", over: "one", asDiff: false)
-    #expect(origin(newer, [Self.host: ["sources": "files"]], sources: "files") == "unknown")
-  }
-
-  @Test("content that a resource recognizes as that of an earlier version needs no record")
-  func recognized() throws {
-    var newer = try writing("two", over: "one", asDiff: true)
-    newer.notes.generated[Self.unit]?.replacesEarlierVersion = true
-    #expect(origin(newer, [Self.host: ["sources": "files"]], sources: "files") == "helix-infra")
-  }
-
-  @Test("an apply without changes records the generated content")
-  func recordsUnchanged() throws {
-    let records = applying(try fixture("nothing-to-do"), sources: "files")
-    #expect(records[Self.host]?[AppliedState.generatedKey(of: Self.unit)] != nil)
+    let added = try writing("one", over: "", asDiff: true)
+    let earlier: Records = [Self.host: ["sources": "files"]]
+    #expect(origin(added, earlier, sources: "files") == "unknown")
+    let records = applying(try fixture("nothing-to-do"), to: earlier, sources: "files")
+    #expect(records[Self.host]?[AppliedState.buildKey].flatMap { Int($0) } != nil)
+    #expect(origin(added, records, sources: "files") == "host")
   }
 
   @Test("after a restore, an edit is attributed again once a run has repaired the host")
   func afterRestore() throws {
-    let created = try writing("one", over: "", asDiff: true, kind: "file")
-    let edited = try writing("one", over: "edited", asDiff: true, kind: "file")
+    let created = try writing("one", over: "", asDiff: true)
+    let edited = try writing("one", over: "edited", asDiff: true)
     let restored = state(applying(created, sources: "files")).unsettledRecords
     #expect(origin(edited, restored, sources: "files") == "unknown")
     // A rotation, or an apply of one playbook, does not record the digest of all files.

@@ -72,6 +72,13 @@ struct RunGoalTests {
     #expect(stopped.hasSuffix(" is incomplete."), "\(stopped)")
   }
 
+  @Test("a run that only completes a CA rotation does not report a new one")
+  func resumedCA() throws {
+    #expect(
+      sentences(try planned("rotate-ca-cut-short"))
+        == "The CA rotation that an earlier run started is complete.")
+  }
+
   @Test("token rotate fails without a new value, except after a recent or interrupted rotation")
   func sameToken() throws {
     let same = try planned("nothing-to-do", adding: "rotate token")
@@ -85,7 +92,7 @@ struct RunGoalTests {
 
     let resumed = try planned("token-change-interrupted", adding: "rotate token")
     #expect(resumed.notes.goals.map(\.isFailure) == [false])
-    #expect(sentences(resumed) == "The token rotation that an earlier run started is complete.")
+    #expect(sentences(resumed).hasSuffix("which the cluster already had before this run."))
   }
 
   @Test(

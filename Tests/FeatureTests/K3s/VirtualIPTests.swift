@@ -90,10 +90,7 @@ struct VirtualIPTests {
     let changes = updated.changes.filter { $0.address.kind == VirtualIP.kind }
     #expect(changes.map(\.action) == [.update, .update, .update])
     #expect(changes.allSatisfy { $0.reason.contains("new health check") && $0.fields.count == 2 })
-    #expect(
-      changes.allSatisfy { updated.notes.generated[$0.address]?.replacesEarlierVersion == true })
     let current = try plan(running(), profile: "server")
-    #expect(current.notes.generated.values.allSatisfy { !$0.replacesEarlierVersion })
     let added = Set(updated.graph.steps.map(\.id)).subtracting(current.graph.steps.map(\.id))
     #expect(added.map(\.name) == ["keepalived", "keepalived", "keepalived"])
   }

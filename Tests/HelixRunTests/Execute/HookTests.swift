@@ -104,7 +104,7 @@ struct PendingHooksTests {
     #expect(
       summary.pendingHooksMessage == """
         Hooks NOT completed: after (web-1), after-all. \
-        The next apply runs them once the nodes are back in service.
+        The next run completes them once the nodes are back in service.
         """)
   }
 
