@@ -182,8 +182,9 @@ package struct Project {
 
   /// Every secret in inventory and playbooks, whether or not a plan writes it.
   var confidential: [SecretName] {
-    (inventory.cluster?.k3s.secrets ?? []) + inventory.variableSecrets
-      + tasks.flatMap { $0.arguments.entries.flatMap(\.value.value.secrets) }
+    // Variables and tasks may use a secret in an encoded form.
+    let arguments = tasks.flatMap { $0.arguments.entries.flatMap(\.value.value.secrets) }
+    return (KnownSecrets.names(usedBy: inventory) + inventory.variableSecrets + arguments).uniqued()
   }
 
   /// Checks connection settings before any host is contacted.

@@ -50,7 +50,7 @@ package struct KnownSecrets {
 
   package var redactor: TextRedactor { TextRedactor(values: values) }
 
-  private static func names(usedBy inventory: Inventory) -> [SecretName] {
+  static func names(usedBy inventory: Inventory) -> [SecretName] {
     var names = (inventory.cluster?.k3s.secrets ?? []) + inventory.variableSecrets
     if let token = inventory.linode?.token { names.append(token.value) }
     for manifest in inventory.cluster?.secrets?.bootstrap?.manifests ?? [] {

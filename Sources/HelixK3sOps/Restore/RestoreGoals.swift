@@ -35,7 +35,10 @@ extension NodeRemoval {
   /// The goal of all removals of lost nodes, which the last one reports.
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
     guard isLost, name == allRemoved.last else { return nil }
-    let removals = allRemoved.map { ResourceAddress(host: HostName($0), kind: address.kind) }
+    let hosts = allRemoved.map { name in
+      cluster.members.first { $0.nodeName == name }?.host ?? HostName(name)
+    }
+    let removals = hosts.map { ResourceAddress(host: $0, kind: address.kind) }
       .filter { facts.changing($0) != nil }
     guard !removals.isEmpty else { return nil }
     let names = removals.map(\.scope.name).joined(separator: ", ")

@@ -1,0 +1,22 @@
+import Foundation
+import HelixModel
+import HelixSpec
+import TestSupport
+import Testing
+
+@testable import HelixApp
+@testable import HelixCLI
+
+@Suite("the secrets that a run redacts")
+struct RunRedactionTests {
+  @Test("they include those that the playbook does not use, which a hook may print")
+  func unusedSecret() throws {
+    let project = try Project.load(
+      PlanRequest(
+        inventory: "\(repository.path)/inventory",
+        playbooks: ["\(repository.path)/playbooks/prepare.yaml"]),
+      catalogue: .all, vault: .configured())
+    let token = try #require(project.inventory.linode?.token)
+    #expect(project.confidential.contains(token.value))
+  }
+}
