@@ -3,7 +3,7 @@ import HelixModel
 package import HelixPlan
 package import HelixRun
 import HelixSSH
-package import HelixSpec
+import HelixSpec
 
 /// One run that takes the lock, plans, asks for approval and applies.
 package struct ApplyRun: Sendable {
