@@ -49,11 +49,15 @@ extension OnRealMachines {
       let before = try holder()
       let leader = try #require(Self.servers.first { $0 != before })
       for server in [before, leader] { try lead(server) }
+      let process = "systemctl show -p MainPID k3s"
+      let pid = try lab.inside(before, process).output
       try withoutEtcd([leader]) {
         let others = Self.servers.filter { $0 != leader }
         try #require(try waited { try others.contains(where: leads) && others.allSatisfy(isReady) })
       }
-      #expect(try holders() == [before], "\(logs())")
+      // k3s exits if a long election makes its controllers lose their leases, and the address then has to move.
+      let hasExited = try lab.inside(before, process).output != pid
+      #expect(try holders() == [before] || hasExited, "\(logs())")
     }
 
     private func staysWithoutQuorum() throws {

@@ -104,6 +104,9 @@ struct VirtualIPTests {
       ("slow", "500", "down", true), ("401", "401", "401", true),
       // A leader election ends between the requests.
       ("slow 200", "200", "200", true),
+      // An overloaded k3s gives way only to a ready one.
+      ("hung", "hung", "500", true), ("hung", "200", "500", false),
+      ("no-certificate", "no-certificate", "no-certificate", true), ("down", "down", "down", false),
     ])
   func check(own: String, second: String, third: String, passes: Bool) throws {
     var answers: [HostName: String] = [:]
@@ -113,7 +116,7 @@ struct VirtualIPTests {
     let script = try #require(try files("k3s-api", plan(answers))["master-1"])
     let host = try ShellHost()
     try host.program("sleep", ":")
-    // curl(1): 7 is a refused connection, 22 an HTTP error with --fail, and 28 a timeout.
+    // curl(1): 7 is a refused connection, 22 an HTTP error with --fail, 28 a timeout, and 58 a bad certificate.
     try host.program(
       "curl",
       """
@@ -126,6 +129,7 @@ struct VirtualIPTests {
       state=${states%% *}
       [ "$(grep -c '127.0.0.1:6443/readyz' "$ROOT/calls")" -lt 2 ] || state=${states##* }
       [ "$state" != down ] || exit 7
+      case "$state $*" in hung*) exit 28 ;; no-certificate*--cert*) exit 58 ;; esac
       case "$*" in *server/tls/client-admin.crt*client-admin.key*/readyz) ;; *) state=401 ;; esac
       case "$state $*" in slow*) exit 28 ;; [45]*--fail*) exit 22 ;; esac
       """)
