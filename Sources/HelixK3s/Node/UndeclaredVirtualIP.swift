@@ -27,7 +27,7 @@ struct UndeclaredVirtualIP: Resource {
     let own = try facts.read(fact(host, .server), on: host)
     guard let value = own.address else { return .unchanged(reason: "keepalived is not configured") }
     guard own.isEnabled else { return removal(of: value, reason: "keepalived is disabled") }
-    var found = endpointUse(of: value, own)
+    var found = endpointUse(of: value, facts.observation)
     if found == nil { found = try nodeUse(of: value, &facts) }
     guard let use = found else {
       return removal(of: value, reason: "neither the endpoint nor any node uses \(value)")
@@ -75,18 +75,24 @@ extension UndeclaredVirtualIP {
     (reason, "if nothing needs the address, \(disabling)")
   }
 
-  private func endpointUse(of value: String, _ own: VirtualIPUse) -> Use? {
+  /// Considers all servers, because a name may resolve differently on each.
+  private func endpointUse(of value: String, _ observation: Observation) -> Use? {
     guard let endpoint = cluster.endpoint else { return nil }
-    if endpoint == value || own.isEndpoint == true {
+    let results: [(host: HostName, isEndpoint: Bool?)] = cluster.servers.compactMap { server in
+      let use = observation.value(of: fact(server.host, .server), on: server.host)
+      return use?.address == value ? (server.host, use?.isEndpoint) : nil
+    }
+    if endpoint == value || results.contains(where: { $0.isEndpoint == true }) {
       return (
         "the endpoint \(endpoint) uses the address",
         "to keep it, set endpoint: { address: \(yamlScalar(value)) }; to hand it to kube-vip or a load"
           + " balancer, \(disabling)"
       )
     }
-    return own.isEndpoint == nil && !isIPAddress(endpoint)
-      ? unknown("the endpoint \(endpoint) does not resolve on \(host), and may use the address")
-      : nil
+    guard !isIPAddress(endpoint), let server = results.first(where: { $0.isEndpoint == nil })?.host
+    else { return nil }
+    return unknown(
+      "the endpoint \(endpoint) does not resolve on \(server), and may use the address")
   }
 
   private func nodeUse(of value: String, _ facts: inout FactReader) throws(Diagnostic) -> Use? {

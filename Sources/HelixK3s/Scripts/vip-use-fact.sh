@@ -12,8 +12,13 @@ helix_directory=${helix_directory?}
 helix_resolve() { timeout 5 getent ahosts "$1" 2>/dev/null | awk '{ print $1 }'; }
 
 helix_config=/etc/keepalived/keepalived.conf
-if grep -qs '^# Written by helix-infra' "$helix_config"; then
-  helix_address=$(awk 'found { print $1; exit } $1 == "virtual_ipaddress" { found = 1 }' "$helix_config")
+# A file to which the user has added addresses or instances is theirs.
+helix_only_address() {
+  awk '$1 == "}" { inside = 0 } inside && NF { lines++; address = $1 } $1 ~ /^virtual_ipaddress/ { inside = 1 }
+    $1 ~ /^(vrrp_instance|virtual_server|include)$/ { blocks++ }
+    END { if (lines != 1 || blocks != 1 || address ~ "/") exit 1; print address }' "$helix_config"
+}
+if grep -qs '^# Written by helix-infra' "$helix_config" && helix_address=$(helix_only_address); then
   echo "address $helix_address"
   if systemctl is-active --quiet keepalived || systemctl is-enabled --quiet keepalived 2>/dev/null; then
     echo enabled

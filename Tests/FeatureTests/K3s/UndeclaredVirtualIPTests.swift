@@ -55,6 +55,30 @@ struct UndeclaredVirtualIPTests {
     expectKept(try plan(line, servers: Self.running + answer), because: reason)
   }
 
+  @Test("is kept on all servers if the endpoint resolves to it on one")
+  func resolvedOnOneServer() throws {
+    let cluster = try K3sCaseCluster(
+      "server master-1 server\nserver master-2 server\nendpoint k3s.example.org")
+    let observation = try cluster.observation { host, fact in
+      guard fact == "k3s-address-use", host.rawValue.hasPrefix("master") else { return nil }
+      return Self.running + (host == "master-1" ? "endpoint other\n" : "endpoint same\n")
+    }
+    expectKept(
+      try FeatureTests.plan(cluster, observation), because: "the endpoint k3s.example.org uses")
+  }
+
+  @Test(
+    "a configuration that the user has extended is not reported",
+    arguments: ["\(address)/24 dev eth0", "\(address) dev eth0\n    192.0.2.101 dev eth0"])
+  func extended(addresses: String) throws {
+    let host = try RelocatedHost()
+    try host.install(
+      "# Written by helix-infra: …\nvrrp_instance k3s {\n  virtual_ipaddress {\n    \(addresses)\n  }\n}\n",
+      at: "/etc/keepalived/keepalived.conf")
+    let fact = VirtualIPUse.fact(endpoint: nil, .standard)
+    #expect(try host.run(fact.request.command).output.isEmpty)
+  }
+
   @Test("is kept while an agent may use it", arguments: [address, "old.example.org"])
   func agent(name: String) throws {
     let config = "mode 600 root\n|server: https://\(name):6443\nend\n"
