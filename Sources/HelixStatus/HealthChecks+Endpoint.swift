@@ -14,7 +14,7 @@ extension HealthChecks {
       "API requests through the cluster endpoint \(address) fail",
       reason: "the endpoint accepts connections but does not serve an authenticated read, although"
         + " the API is ready on \(shortList(ready.map(\.rawValue)))",
-      remedy:
-        "make the virtual IP or the load balancer use only ready servers, and pass TLS through")
+      remedy: "make a load balancer use only ready servers; if the servers hold the virtual IP,"
+        + " update its health check: helix-infra apply")
   }
 }

@@ -58,13 +58,8 @@ extension StatusFacts {
     guard case .running = clusterState.status else {
       return StatusReport.Endpoint(address: address, answers: nil)
     }
-    guard clusterState.endpointServes else {
-      return StatusReport.Endpoint(address: address, answers: false)
-    }
-    // One server is enough, because some load balancers do not route a client to itself.
-    let requests = hosts.values.compactMap(\.endpoint).filter { $0 != .notSent }
-    return StatusReport.Endpoint(
-      address: address, answers: requests.isEmpty ? nil : requests.contains(.served))
+    let fails = EndpointRequest.showOutage(hosts.values.compactMap(\.endpoint))
+    return StatusReport.Endpoint(address: address, answers: clusterState.endpointServes && !fails)
   }
 
   private var plans: [UpgradePlanState] {

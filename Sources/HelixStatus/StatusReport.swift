@@ -90,7 +90,7 @@ extension StatusReport {
   /// The registration address.
   package struct Endpoint: Sendable, Hashable, Encodable {
     package var address: String
-    /// Whether the API serves a read from its datastore at the address; nil if it could not be checked.
+    /// Whether the API responds to a request at the address; nil if it could not be checked.
     package var answers: Bool?
   }
 

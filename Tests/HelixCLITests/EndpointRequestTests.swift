@@ -14,11 +14,26 @@ struct EndpointRequestTests {
     #expect(report.endpoint?.answers == false && !report.isHealthy)
   }
 
-  // curl(1): 22 is an HTTP error with --fail, and 28 a timeout.
-  @Test("is served only if an authenticated read succeeds", arguments: [0, 22, 28])
-  func request(status: Int) throws {
+  @Test("a load balancer that terminates TLS, or does not route a server to itself, is no outage")
+  func outage() {
+    #expect(EndpointRequest.showOutage([.failed, .notSent]))
+    let harmless: [[EndpointRequest]] = [
+      [.rejected, .failed], [.failed, .served], [.notSent], [],
+    ]
+    #expect(!harmless.contains(where: EndpointRequest.showOutage))
+  }
+
+  // curl(1): 28 is a timeout, and 58 a problem with the client certificate.
+  @Test(
+    "is served only if an authenticated read succeeds",
+    arguments: [
+      (0, "200", .served), (0, "401", .rejected), (0, "503", .failed), (28, "000", .failed),
+      (58, "000", .notSent),
+    ] as [(Int, String, EndpointRequest)])
+  func request(status: Int, code: String, expected: EndpointRequest) throws {
     let root = try ScratchFolder()
-    try root.program("#!/bin/sh\necho \"$*\" >\(root.file("calls"))\nexit \(status)\n", "bin/curl")
+    try root.program(
+      "#!/bin/sh\necho \"$*\" >\(root.file("calls"))\nprintf \(code)\nexit \(status)\n", "bin/curl")
     let fact = EndpointRequest.fact(url: "https://192.0.2.10:6443", tls: root.path)
     func result() throws -> EndpointRequest {
       let output = try run(script: "PATH=\(root.path)/bin:$PATH\n\(fact.request.command)").output
@@ -26,9 +41,9 @@ struct EndpointRequestTests {
     }
     #expect(try result() == .notSent)
     try root.write("certificate", to: "client-admin.crt")
-    #expect(try result() == (status == 0 ? .served : .failed))
+    #expect(try result() == expected)
     let call = root.text(of: "calls")
-    for part in ["--fail", "--noproxy *", "client-admin.key", ":6443/api/v1/namespaces/"] {
+    for part in ["%{http_code}", "--noproxy *", "client-admin.key", ":6443/api/v1/namespaces/"] {
       #expect(call.contains(part), "\(call)")
     }
   }

@@ -16,8 +16,7 @@ extension OutputSchemas {
     "datastore?": .word(
       ["etcd", "sqlite"], "the cluster's datastore; absent if no reachable server has data"),
     "endpoint?": .object([
-      "address": .string(),
-      "answers?": .bool("whether the API serves an authenticated read at this address"),
+      "address": .string(), "answers?": .bool("whether the API is reachable at this address"),
     ]),
     "nodes": .list(of: .reference("node")), "upgradePlans": .list(of: .reference("upgradePlan")),
     "snapshot?": .object(

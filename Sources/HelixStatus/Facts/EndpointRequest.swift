@@ -6,8 +6,17 @@ import HelixPlan
 /// The result of an authenticated read that a server sends through the cluster's endpoint.
 enum EndpointRequest: Sendable, Hashable {
   case served, failed
-  /// The server has no admin certificate.
+  /// The endpoint did not accept the certificate, as with a load balancer that terminates TLS.
+  case rejected
+  /// The server has no usable admin certificate.
   case notSent
+
+  /// Returns whether the results show that the endpoint serves no requests.
+  ///
+  /// One response is enough to rule that out, because some load balancers do not route a client to itself.
+  static func showOutage(_ results: [EndpointRequest]) -> Bool {
+    results.contains(.failed) && !results.contains(.served) && !results.contains(.rejected)
+  }
 
   /// Returns nil if the cluster has no endpoint.
   static func fact(of cluster: K3sCluster, on server: HostName) -> Fact<EndpointRequest>? {
@@ -22,7 +31,8 @@ enum EndpointRequest: Sendable, Hashable {
         using: [.kubectl]),
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)
-        return lines.has("served") ? .served : lines.has("failed") ? .failed : .notSent
+        if lines.has("served") { return .served }
+        return lines.has("rejected") ? .rejected : lines.has("failed") ? .failed : .notSent
       },
       summary: { "\($0)" })
   }
