@@ -111,7 +111,9 @@ extension ClusterState {
     if isStopped(server.host) || votes.learners.contains(server.nodeName) { return .doesNotVote }
     guard votes.unwell.contains(server.nodeName) else {
       let state = states[server.host]
-      if hasUnfinishedRollout(server) || state?.newerFiles.isEmpty == false {
+      if hasUnfinishedRollout(server) || state?.newerFiles.isEmpty == false
+        || state?.hasUnverifiedFiles == true
+      {
         return .begun
       }
       return state?.votes.isLeader == true ? .leads : .fine
