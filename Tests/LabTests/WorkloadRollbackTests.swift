@@ -24,7 +24,7 @@ extension OnRealMachines {
       try deploy("web", on: "worker-1")
       try workingCopy.set(
         "kubelet-arg: [\"\(Self.eviction)\"]", of: "agent", in: try workingCopy.clusterText())
-      try expectRollback(of: "worker-1", quoting: /DiskPressure|ephemeral-storage/)
+      try expectRollback(of: "worker-1", quoting: /DiskPressure|kubelet evicted/)
     }
 
     @Test("a server is rolled back when its pods are evicted, and when a check fails", .long)
@@ -37,7 +37,7 @@ extension OnRealMachines {
       try workingCopy.editClusterFile {
         $0 = cluster.replacing("threshold=50\n", with: "threshold=50\n      - \(Self.eviction)\n")
       }
-      try expectRollback(of: "master-1", quoting: /DiskPressure|ephemeral-storage/)
+      try expectRollback(of: "master-1", quoting: /DiskPressure|kubelet evicted/)
       try workingCopy.editClusterFile {
         $0 = cluster.replacing("threshold=55", with: "threshold=56")
           .replacing(

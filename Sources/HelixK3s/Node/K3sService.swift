@@ -188,7 +188,7 @@ package struct K3sService: K3sResource {
     if need.isRestart {
       steps.watch = node.cluster.rollout.watch
       change.canarySteps = steps.all
-      change.canaryFields = RolloutChecks(on: node, isCanary: true).fields
+      change.canaryFields = RolloutChecks(on: node, watch: node.cluster.rollout.watch).fields
       change.confirmationReason = context.state.rolledBack?.confirmationReason(for: files, on: node)
     }
     // A stopped agent waits for no other node.

@@ -102,7 +102,7 @@ extension OSUpdate {
       warnings: packages.lists == .unverified ? [mayInstallMore] : [],
       steps: steps(need, kubectlHost, context))
     change.canarySteps = steps(need, kubectlHost, context, watch: node.cluster.rollout.watch)
-    change.canaryFields = RolloutChecks(on: node, isCanary: true).fields
+    change.canaryFields = RolloutChecks(on: node, watch: node.cluster.rollout.watch).fields
     change.rollout =
       context.clusterState.rolloutDependencies(
         of: node, atOnce: node.role == .agent ? spec.concurrency : nil

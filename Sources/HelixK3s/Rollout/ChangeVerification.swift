@@ -17,7 +17,7 @@ struct ChangeVerification {
       "helix_comparison_program": renderScript(PackageResources.workload_comparison_awk),
     ])
 
-  private var checks: RolloutChecks { RolloutChecks(on: node, isCanary: watch > 0) }
+  private var checks: RolloutChecks { RolloutChecks(on: node, watch: watch) }
 
   /// Defines `helix_before_change` and `helix_verify_change`.
   var library: ScriptLibrary {
@@ -26,8 +26,8 @@ struct ChangeVerification {
       using: [Self.workloads, checks.library])
   }
 
-  /// The most seconds that both functions take, with the waits for the lease and for the pods.
-  var timeout: Int { watch + checks.timeout + 900 }
+  /// The most seconds that both functions take, with the waits for the lease and the pods (twice with checks).
+  var timeout: Int { watch + 900 + (checks.isEmpty ? 0 : checks.timeout + 400) }
 
   /// Returns the instructions that run before and after the OS update of a canary.
   func aroundOSUpdate(service: String) -> (before: Instruction, after: Instruction) {

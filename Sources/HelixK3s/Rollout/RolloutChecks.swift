@@ -33,9 +33,9 @@ struct RolloutChecks: Sendable {
 }
 
 extension RolloutChecks {
-  /// Selects the checks of a node; only a canary has any.
-  init(on node: K3sNode, isCanary: Bool) {
+  /// Selects the checks of a node; they run only while a canary is watched.
+  init(on node: K3sNode, watch: Int) {
     let commands = node.cluster.rollout.checks.filter { $0.isFor(node.host) }
-    self.init(nodeName: node.name, commands: isCanary ? commands : [])
+    self.init(nodeName: node.name, commands: watch > 0 ? commands : [])
   }
 }

@@ -27,15 +27,13 @@ helix_quorum_allows_stop() (
   exit 1
 )
 
-# `helix_prepare_member_stop` waits about a minute until quorum allows a stop, and transfers the leadership. It prints
-# the reason and fails if the member must keep running.
-helix_prepare_member_stop() (
-  attempts=0
-  until helix_quorum_allows_stop >/dev/null; do
-    attempts=$((attempts + 1))
-    [ "$attempts" -lt 12 ] || break
-    sleep 5
-  done
-  # A transfer can take seconds, so the last check follows it.
-  helix_quorum_allows_stop && helix_transfer_leadership && helix_quorum_allows_stop
-)
+# `helix_prepare_member_stop` transfers the leadership if quorum allows a stop, or prints the reason and fails.
+#
+# A transfer can take seconds, so the last check follows it.
+helix_prepare_member_stop() { helix_quorum_allows_stop && helix_transfer_leadership && helix_quorum_allows_stop; }
+
+# `helix_etcd_cluster_version` prints the version of etcd's data, such as 3.5, and fails if etcd does not respond.
+helix_etcd_cluster_version() {
+  helix_http 127.0.0.1 2381 /metrics 2>/dev/null |
+    sed -n 's/^etcd_cluster_version{cluster_version="\(.*\)"} 1$/\1/p' | grep .
+}

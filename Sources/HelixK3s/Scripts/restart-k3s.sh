@@ -8,7 +8,7 @@
 #   81  The change was rolled back, and the node is healthy again.
 #   82  The change was rolled back, and the node is still unhealthy.
 #   83  The node is unhealthy but keeps the change, because etcd's quorum needs its member. The next run rolls back.
-#   84  The node is unhealthy, and there is nothing to roll back.
+#   84  The node is unhealthy, and there is nothing to roll back, or etcd has converted its data.
 #   85  Nothing was changed, because the SQLite datastore could not be saved.
 #   86  The node keeps the change unverified, because the API did not respond. The next run verifies it.
 
@@ -62,6 +62,8 @@ unit=$service.service
 # The workloads before the change, and the digest of the change, for a run that resumes it.
 baseline=$rollback_log.baseline
 pending_digest=$rollback_log.digest
+# The cluster version of etcd before an upgrade.
+etcd_version=$rollback_log.etcd
 # The digest of the last change that was rolled back, and its known error. Later plans ask before they repeat it.
 rolled_back=/var/lib/helix-infra/k3s-taken-back
 # The evidence of the first failure, and whether that is a failure of the workloads.
@@ -70,7 +72,7 @@ failure='' has_failed_workloads=false
 # Keeps the current files, new or restored.
 commit() {
   commit_files
-  rm -f "$helix_sqlite_note" "$pending_digest"
+  rm -f "$helix_sqlite_note" "$pending_digest" "$etcd_version"
   helix_forget_baseline "$baseline"
 }
 
@@ -107,15 +109,37 @@ try_change() {
   return 1
 }
 
-# Exits if this server has a vote that etcd's quorum needs. A server that crashes has none to lose.
+# Succeeds if this server's etcd member votes. A server in a crash loop has no vote to lose. A member that responds but
+# is unhealthy may only be in an election, which takes up to ten seconds (k3s pkg/etcd/etcd.go, `ElectionTimeout`).
+has_vote() {
+  [ "$role" = server ] && helix_has_etcd && ! helix_crash_loop "$service" >/dev/null || return 1
+  for _ in 1 2 3; do
+    if helix_etcd_is_healthy 2>/dev/null; then return 0; fi
+    helix_http 127.0.0.1 2381 /metrics >/dev/null 2>&1 || return 1
+    sleep 5
+  done
+  helix_etcd_is_healthy 2>/dev/null
+}
+
+# Waits a minute until etcd can spare this server's vote, and exits if it cannot.
 require_quorum() {
-  if [ "$role" = server ] && helix_has_etcd && systemctl is-active --quiet "$unit" &&
-    [ "$(systemctl show -p NRestarts "$unit")" = NRestarts=0 ] && helix_etcd_is_healthy &&
-    ! refusal=$(helix_prepare_member_stop)
-  then
-    printf '%s\n' "$failure" "$refusal"
-    exit 83
-  fi
+  attempts=0
+  while has_vote && ! refusal=$(helix_prepare_member_stop); do
+    attempts=$((attempts + 1))
+    if [ "$attempts" -ge 12 ]; then
+      printf '%s\n' "$failure" "$refusal"
+      exit 83
+    fi
+    sleep 5
+  done
+}
+
+# Succeeds if etcd has converted its data since the upgrade began, so that the previous binary cannot open it. The plan
+# foresees this for the last server, but other servers may have been upgraded before a resumed rollback.
+has_converted_data() {
+  [ -s "$etcd_version" ] || return 1
+  current=$(helix_etcd_cluster_version) && [ "$current" != "$(cat "$etcd_version")" ] || return 1
+  failure=$(printf '%s\n' "$failure" "the previous version cannot run, because etcd has converted its data to $current")
 }
 
 # Restores the previous files and restarts k3s, which may then report any version. Sets `rollback_failure` if it fails.
@@ -170,6 +194,14 @@ exit_rolled_back() {
   exit 81
 }
 
+# A restore discards writes, so it is not suggested for a server that works.
+exit_without_rollback() {
+  commit
+  printf '%s\n' "$failure"
+  $has_failed_workloads || print_snapshot
+  exit 84
+}
+
 # ---- Main program.
 
 umask 077
@@ -193,21 +225,31 @@ saved=$(helix_baseline_time "$baseline" 2>/dev/null || :)
 if [ ! -s "$rollback_log" ] || [ "$(($(date +%s) - ${saved:-0}))" -gt 3600 ]; then helix_forget_baseline "$baseline"; fi
 [ -n "$files" ] || [ ! -s "$rollback_log" ] || digest=$(cat "$pending_digest" 2>/dev/null || echo "$digest")
 if $resumes; then
-  [ -e "$rollback_log" ] || exit 0
+  # The earlier script has finished since the plan. If it had succeeded, it would have deleted the record of a rollback.
+  if [ ! -e "$rollback_log" ]; then
+    [ ! -s "$rolled_back" ] || exit 81
+    exit 0
+  fi
   if has_newer_files || { [ ! -e "$baseline" ] && ! grep -qx back "$rollback_log"; }; then commit; exit 0; fi
 fi
 
+[ -s "$rollback_log" ] || rm -f "$etcd_version"
 set_limit
 
 # 3. Finish a rollback that was interrupted or had to wait for quorum. Continue only if new files are staged.
 if grep -qx back "$rollback_log" 2>/dev/null; then
   failure='the node failed its health check in an earlier run'
-  require_quorum
-  roll_back_or_exit
   has_staged_files=false
   for file in $files; do [ ! -e "$file.next" ] || has_staged_files=true; done
-  $has_staged_files || exit_rolled_back
-  [ -z "$helix_sqlite_outcome" ] || echo "$helix_sqlite_outcome"
+  if has_converted_data; then
+    $has_staged_files || exit_without_rollback
+    commit
+  else
+    require_quorum
+    roll_back_or_exit
+    $has_staged_files || exit_rolled_back
+    [ -z "$helix_sqlite_outcome" ] || echo "$helix_sqlite_outcome"
+  fi
 fi
 
 # 4. Record the baseline, unless this run only continues an interrupted change, and try the change.
@@ -215,6 +257,9 @@ if ! $resumes; then
   { [ -z "$files" ] && [ -e "$baseline" ]; } || helix_before_change "$node" "$baseline"
   helix_sqlite_before_upgrade "$snapshot_prefix" "$restores_data" "$binary" || exit 85
   echo "$digest" >"$pending_digest"
+  if [ -n "$etcd_snapshot_prefix" ] && [ ! -s "$etcd_version" ] && helix_has_etcd; then
+    helix_etcd_cluster_version >"$etcd_version" || :
+  fi
   activate_staged_files
 fi
 if try_change; then
@@ -224,12 +269,7 @@ if try_change; then
 fi
 
 # 5. Roll back, if there is something to restore.
-if ! grep -q . "$rollback_log"; then
-  commit
-  printf '%s\n' "$failure"
-  print_snapshot
-  exit 84
-fi
+if ! grep -q . "$rollback_log" || has_converted_data; then exit_without_rollback; fi
 echo back >>"$rollback_log"
 require_quorum
 echo 'health check failed: rolling back to the previous files'

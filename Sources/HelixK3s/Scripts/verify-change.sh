@@ -36,6 +36,9 @@ helix_verify_change() {
 helix_watch_canary() {
   echo "watching canary $1 for $4 s"
   helix_restarts=$(systemctl show -p NRestarts "$2")
+  # A new kubelet reports pods as not ready until their probes pass, and their Services have no endpoints meanwhile
+  # (kubernetes pkg/kubelet/prober/worker.go). The user's checks would fail for that reason alone.
+  [ ! -e "$3.checks" ] || helix_await_workloads "$1" "$2" "$3" all "$helix_earliest" || return
   helix_end=$(($(helix_uptime) + $4))
   while :; do
     sleep 2

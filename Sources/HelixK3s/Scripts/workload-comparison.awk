@@ -19,6 +19,9 @@ function logged(key) {
 # and a preemption by the scheduler delete the pod and set no reason.
 function note_eviction(name, reason, message) {
   if (reason == "" || reason ~ /^(DeadlineExceeded|Terminated|NodeShutdown|NodeLost)$/) return
+  # Any restart rejects a pod whose node has lost a label since it was scheduled, or whose device plugin has not
+  # registered again yet (kubernetes pkg/kubelet/lifecycle/predicate.go and pkg/kubelet/cm/devicemanager/manager.go).
+  if (reason == "NodeAffinity" || (reason == "UnexpectedAdmissionError" && message ~ /device/)) return
   # A node that was under pressure was already evicting pods.
   if ((reason == "Evicted" && had_pressure) || (name in evicted)) return
   evicted[name] = 1

@@ -71,6 +71,14 @@ struct WorkloadCheckTests {
     "a node shutdown": [
       healthy + web, healthy + "pod|9417afae|default/web|Failed|False|| |Terminated|\n",
     ],
+    "a pod whose node has lost a label": [
+      healthy + web, healthy + "pod|9417afae|default/web|Failed|False|| |NodeAffinity|\n",
+    ],
+    "a device plugin that has not registered yet": [
+      healthy + web,
+      healthy + "pod|9417afae|default/web|Failed|False|| |UnexpectedAdmissionError|"
+        + "Allocate failed due to no healthy devices present\n",
+    ],
     "an earlier eviction": [healthy + evictedWeb, healthy + evictedWeb],
     "earlier pressure, with its evictions": [pressure + web, pressure + evictedWeb],
     "an API that was unreachable": ["", pressure + evictedWeb],
@@ -129,6 +137,21 @@ struct WorkloadCheckTests {
         == (passingConfig == "old"), "\(ran.all)")
   }
 
+  @Test("runs the checks only once the pods are ready again")
+  func checksAwaitPods() throws {
+    var host = try WorkloadHost()
+    host.node.cluster.rollout.checks = [
+      HookCommand(
+        "\(K3sPaths.binary) kubectl --kubeconfig kubelet.kubeconfig get pods --all-namespaces"
+          + " --field-selector spec.nodeName=worker-1 -o jsonpath | grep -q 'Running|True'")
+    ]
+    try host.report(healthy + web)
+    try host.report(healthy + unreadyWeb, from: 5)
+    try host.report(healthy + web, from: 90)
+    let ran = try host.change(watch: 10)
+    #expect(ran.status == 0 && !ran.all.contains("is ignored"), "\(ran.all)")
+  }
+
   @Test("stops an OS update whose canary has new pressure")
   func osUpdate() throws {
     let host = try WorkloadHost()
@@ -167,6 +190,39 @@ extension WorkloadCheckTests {
     #expect(try host.activeConfig == (isAllowed ? "old\n" : "new\n"))
   }
 
+  @Test("keeps a needed voter running after a single crash, and during an election")
+  func neededVoter() throws {
+    let host = try serverUnderPressure()
+    try host.runEtcd(voters: 3, connected: 1)
+    let (systemctl, curl) = (try host.shell.read("bin/systemctl"), try host.shell.read("bin/curl"))
+    try host.shell.program("systemctl", systemctl.replacing("NRestarts=0", with: "NRestarts=1"))
+    let afterCrash = try host.change(watch: 5)
+    #expect(afterCrash.status == 83, "\(afterCrash.all)")
+    // Both loopback addresses fail once.
+    try host.shell.program(
+      "curl",
+      curl.replacing(
+        "*:2381/health)",
+        with:
+          #"*:2381/health) echo >>"$ROOT/probes"; [ "$(wc -l <"$ROOT/probes")" -gt 2 ] || exit 22;"#
+      ))
+    let inElection = try host.resume()
+    #expect(inElection.status == 83, "\(inElection.all)")
+  }
+
+  @Test("does not resume the rollback of an upgrade once etcd has converted its data")
+  func convertedData() throws {
+    let host = try serverUnderPressure()
+    try host.runEtcd(voters: 3, connected: 1)
+    var upgrade = try host.restart(watch: 5)
+    upgrade.etcdSnapshot = "before-v1.35.10-k3s1"
+    #expect(try host.run(upgrade.instruction).status == 83)
+    try host.runEtcd(voters: 3, connected: 2, version: "3.6")
+    let ran = try host.resume()
+    #expect(ran.status == 84 && ran.output.contains("converted its data to 3.6"), "\(ran.all)")
+    #expect(try host.activeConfig == "new\n")
+  }
+
   @Test("finishes a refused rollback once quorum allows, after transferring the leadership")
   func deferredRollback() throws {
     let host = try serverUnderPressure()
@@ -197,6 +253,16 @@ extension WorkloadCheckTests {
     #expect(ran.status == 81 && ran.output.contains("DiskPressure"), "\(ran.all)")
     let digest = RolledBackChange.digest(of: try host.restart().files)
     #expect(try host.shell.read("var/lib/helix-infra/k3s-taken-back").hasPrefix(digest))
+  }
+
+  @Test("stops the rollout if the script of an interrupted run has rolled back since the plan")
+  func rolledBackSincePlan() throws {
+    let host = try WorkloadHost()
+    try host.report(pressure + web)
+    try host.report(healthy + web, afterRestart: 2)
+    #expect(try host.change().status == 81)
+    let ran = try host.resume()
+    #expect(ran.status == 81, "\(ran.all)")
   }
 
   @Test("ignores a baseline that is older than an hour")

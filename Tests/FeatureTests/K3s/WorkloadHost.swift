@@ -88,7 +88,7 @@ struct WorkloadHost {
   }
 
   /// Gives the server an etcd member among `voters`, of which `connected` others are active peers.
-  func runEtcd(voters: Int, connected: Int, leads: Bool = false) throws {
+  func runEtcd(voters: Int, connected: Int, leads: Bool = false, version: String = "3.5") throws {
     try shell.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/wal")
     let members = (1...voters).map { #"{"ID":"1\#($0)","name":"master-\#($0)-3a5f17c2"}"# }
     try shell.write(
@@ -98,7 +98,12 @@ struct WorkloadHost {
       let (id, isActive) = (String(10 + number, radix: 16), number - 1 <= connected)
       return #"etcd_network_active_peers{Local="b",Remote="\#(id)"} \#(isActive ? 1 : 0)"# + "\n"
     }
-    try shell.write(peers.joined() + "etcd_server_is_leader \(leads ? 1 : 0)\n", to: "metrics")
+    let state = """
+      etcd_cluster_version{cluster_version="\(version)"} 1
+      etcd_server_is_leader \(leads ? 1 : 0)
+
+      """
+    try shell.write(peers.joined() + state, to: "metrics")
     try shell.program(
       "curl",
       """
