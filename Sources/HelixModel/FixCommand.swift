@@ -13,8 +13,10 @@ package enum FixCommand {
     guard ![.controller, .ansible, .here].contains(host) else {
       return "sudo sh -c \(shellQuoted(script))"
     }
-    // exec joins its arguments with spaces, so plain words need no quotes.
-    let isPlain = script.split(separator: " ").allSatisfy { shellQuoted(String($0)) == $0 }
+    // exec joins its arguments with spaces, so plain words need no quotes. A shell expands no `*` in an assignment.
+    let isPlain = script.split(separator: " ").allSatisfy {
+      shellQuoted(String($0)) == $0 || $0 == "NO_PROXY='*'"
+    }
     return "helix-infra exec --become \(shellQuoted(host.rawValue)) -- "
       + (isPlain ? script : shellQuoted(script))
   }
@@ -22,6 +24,6 @@ package enum FixCommand {
   /// Returns the command that runs kubectl on a server; the user's own kubectl may be missing or use another cluster.
   package static func kubectl(_ arguments: String, on server: HostName) -> String {
     // The secure_path of sudo on RHEL lacks /usr/local/bin.
-    asRoot("/usr/local/bin/k3s kubectl \(arguments)", on: server)
+    asRoot("NO_PROXY='*' /usr/local/bin/k3s kubectl \(arguments)", on: server)
   }
 }

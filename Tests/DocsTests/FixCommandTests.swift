@@ -36,8 +36,8 @@ struct FixCommandTests {
       #expect(!own.contains(/[,;()]|\.$/), "\(file): prose follows the command: \(command)")
       do {
         // A value that is appended to a word holds optional arguments; any other may be a number.
-        let filled = command.replacing(/([a-z])VALUE$/) { $0.output.1 }.replacing(
-          "VALUE", with: "1")
+        let filled = command.replacing("secrets set VALUE VALUE", with: "secrets set VALUE '[0]'")
+          .replacing(/([a-z])VALUE$/) { $0.output.1 }.replacing("VALUE", with: "1")
         guard let exec = try Self.parse(filled) as? ExecCommand else { continue }
         let needsRoot = exec.command.joined().contains(/journalctl|systemctl|k3s/)
         #expect(exec.become || !needsRoot, "\(file): --become is missing: \(command)")

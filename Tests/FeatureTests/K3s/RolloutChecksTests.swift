@@ -105,7 +105,7 @@ struct RolloutChecksTests {
   @Test("without checks, nothing fails")
   func noChecks() throws {
     let result = try run([])
-    #expect(result.status == 0 && result.all.isEmpty, "\(result.all)")
+    #expect(result.status == 0 && result.output.isEmpty && result.errors.isEmpty, "\(result.all)")
   }
 
   // MARK: - Plans
