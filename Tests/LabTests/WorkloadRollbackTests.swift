@@ -106,6 +106,7 @@ extension OnRealMachines {
       let summary = "\(node) failed its health check; the change was rolled back"
       #expect(applied.status != 0 && applied.all.contains(summary), "\(applied.all)")
       #expect(applied.all.contains(evidence), "\(applied.all)")
+      #expect(!applied.all.contains("I/O error"), "\(applied.all)")
       let restarted = try workingCopy.onEach(starts).filter { before.starts[$0.key] != $0.value }
       #expect(Array(restarted.keys) == [node], "\(applied.all)")
       #expect(try workingCopy.onEach(config) == before.configs, "\(applied.all)")

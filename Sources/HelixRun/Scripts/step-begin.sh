@@ -71,8 +71,9 @@ prune_records() {
 
 start_runner() {
   if [ -d /run/systemd/system ] && command -v systemd-run >/dev/null; then
+    # With SIGPIPE ignored, as in a unit by default, the writer in `… | grep -q` would print an error.
     systemd-run --quiet --collect --no-block --unit="helix-step-$key" -p KillMode=control-group \
-      -p RuntimeMaxSec=$((timeout + 60)) /bin/sh "$step/runner" 9>&-
+      -p IgnoreSIGPIPE=no -p RuntimeMaxSec=$((timeout + 60)) /bin/sh "$step/runner" 9>&-
   else
     setsid /bin/sh "$step/runner" >/dev/null 2>&1 9>&- &
   fi
