@@ -9,7 +9,8 @@ from pathlib import Path
 
 LAB = Path(__file__).resolve().parent.parent
 ADDRESSES = {**{f"master-{n}": f"10.77.0.1{n}" for n in range(1, 5)}, "worker-1": "10.77.0.21"}
-VERSION, NEXT_VERSION = "v1.33.4+k3s1", "v1.34.3+k3s1"
+# The first 1.32 that can rotate its CA. The next minor version has the same etcd, so it needs no intermediate upgrade.
+VERSION, NEXT_VERSION = "v1.32.3+k3s1", "v1.33.4+k3s1"
 DATA = "/var/lib/rancher/k3s"
 KUBECONFIG = Path(".helix-infra/kubeconfig")
 
