@@ -98,7 +98,9 @@ extension OnRealMachines {
     private func firewall() throws {
       // The rules belong to the node's network namespace, which outlasts a reinstallation.
       defer { _ = try? lab.inside("master-1", "ufw disable") }
-      try prepare("master-1", "apt-get install --yes ufw; ufw allow 22/tcp; ufw --force enable")
+      // The rules admit the workstation and the load balancer, which share an address, but no node.
+      try prepare(
+        "master-1", "apt-get install --yes ufw; ufw allow from 10.77.0.1; ufw --force enable")
       // The firewall lets established connections continue.
       try prepare("worker-1", "systemctl --no-block restart k3s-agent")
       let probe = "curl -sk --noproxy '*' -m 3 https://10.77.0.11:6443/ping"
