@@ -45,9 +45,10 @@ struct K3sRestart {
   private var verification: ChangeVerification { ChangeVerification(node: node, watch: watch) }
 
   /// The time for an interrupted rollback, the restart, its verification, and a rollback that waits for the node's
-  /// conditions. Both rollbacks may wait for quorum.
+  /// conditions.
   ///
-  /// With SQLite, a rollback may restart k3s twice, and the data is copied up to three times.
+  /// Both rollbacks may wait for quorum. With SQLite, a rollback may restart k3s twice, and the data is copied up to
+  /// three times.
   private var timeout: Int {
     3 * Self.longest + verification.timeout + 720
       + (snapshot == nil ? 0 : Self.longest + 3 * SQLiteServer.copyTimeout)
