@@ -90,7 +90,7 @@ extension K3sPhases {
     }
   }
 
-  /// What remains of a virtual IP that is no longer declared; only a run on all nodes can tell whether it is in use.
+  /// The resources that remove an undeclared virtual IP; only a run on all nodes can verify that it is unused.
   private var undeclaredVirtualIPs: [UndeclaredVirtualIP] {
     guard !cluster.holdsEndpoint, cluster.rotation == nil,
       cluster.members.allSatisfy({ cluster.managed.contains($0.host) })

@@ -10,7 +10,7 @@ package struct Redactor: Sendable {
     let replacement: String
   }
 
-  /// The forms by a hash of their first bytes, so that one pass over a journal finds all of them.
+  /// The encoded secret values, indexed by a hash of their first bytes so that one pass finds all of them.
   private let buckets: [[Form]]
   private let prefixLength: Int
 
