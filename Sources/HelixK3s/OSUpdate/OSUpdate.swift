@@ -150,10 +150,13 @@ extension OSUpdate {
     let service = context.state.unit(node.role).name
     let health = HealthGate(node: node, service: service, usesSQLite: usesSQLite)
     var gate: [Instruction] = health.onNode.map { .wait($0) }
-    var baseline: [Instruction] = []
     if watch > 0 {
       let canary = ChangeVerification(node: node, watch: watch).aroundOSUpdate(service: service)
-      baseline = [canary.before]
+      // It is a step of its own, so that the user's checks do not delay a reboot that the quorum check has allowed.
+      sequence.append(
+        step(
+          "baseline", "record the workloads on \(node.host)", on: node.host,
+          after: sequence.suffix(1).map(\.id), [canary.before]))
       gate.append(canary.after)
     }
     var before: [Instruction] = []
@@ -171,12 +174,12 @@ extension OSUpdate {
     if need.updates {
       add(
         "update", "update packages on \(node.host)", on: node.host,
-        baseline + before + [.launch(update)] + (need.reboots ? [] : gate))
+        before + [.launch(update)] + (need.reboots ? [] : gate))
     }
     if need.reboots {
       add(
         "reboot", "reboot \(node.host) and wait until it is healthy", on: node.host,
-        (need.updates ? [] : baseline) + before + [.reboot(Reboot())] + gate)
+        before + [.reboot(Reboot())] + gate)
     }
     if node.role == .agent {
       add(

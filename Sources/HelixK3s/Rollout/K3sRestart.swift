@@ -47,10 +47,10 @@ struct K3sRestart {
   /// The time for an interrupted rollback, the restart, its verification, and a rollback that waits for the node's
   /// conditions.
   ///
-  /// Both rollbacks may wait for quorum. With SQLite, a rollback may restart k3s twice, and the data is copied up to
+  /// Each of the restarts may wait for quorum. With SQLite, a rollback may restart k3s twice, and the data is copied up to
   /// three times.
   private var timeout: Int {
-    3 * Self.longest + verification.timeout + 720
+    3 * Self.longest + verification.timeout + 840
       + (snapshot == nil ? 0 : Self.longest + 3 * SQLiteServer.copyTimeout)
   }
 
@@ -129,6 +129,7 @@ extension K3sRestart {
     case nothingToRollBack = 84
     case notSaved = 85
     case unverified = 86
+    case notRestarted = 87
   }
 
   private var failures: [Int: Diagnostic] {
@@ -153,6 +154,11 @@ extension K3sRestart {
         "cannot verify the change on \(node.host); the change was not rolled back",
         reason: "k3s is running, but the Kubernetes API stopped responding",
         remedy: "run apply again once the API responds; to check the servers: helix-infra status"),
+      Failure.notRestarted.rawValue: Diagnostic(
+        "k3s on \(node.host) was not restarted, because etcd would lose quorum",
+        reason: "another server has failed since the quorum check",
+        remedy: "run apply again once the other servers are healthy; to check them:"
+          + " helix-infra status"),
     ]
     guard snapshot != nil else { return failures }
     failures[Failure.kept.rawValue] = nil

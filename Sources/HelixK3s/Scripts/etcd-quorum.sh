@@ -4,7 +4,7 @@
 
 # `helix_quorum_allows_stop` applies the rule of `QuorumTracker`, and prints the reason if it fails: the other voting
 # members that are connected must be a majority of all. One or two servers can never spare a member, so there all
-# others must be connected.
+# others must be connected. It returns 2 if it cannot read their state.
 #
 # etcd reports a peer as inactive within seconds after its stream breaks (etcd server/etcdserver/api/rafthttp,
 # `peerStatus`). The health endpoints of other members listen only on their loopback interfaces.
@@ -12,7 +12,7 @@
 helix_quorum_allows_stop() (
   if ! helix_members || ! metrics=$(helix_http 127.0.0.1 2381 /metrics); then
     echo 'cannot read the state of the other etcd members'
-    exit 1
+    exit 2
   fi
   voters=0 connected=0
   for member in $(printf '%s\n' "$members" | sed '/ true$/d; s/ .*//'); do

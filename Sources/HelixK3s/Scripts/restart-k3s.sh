@@ -11,6 +11,7 @@
 #   84  The node is unhealthy, and there is nothing to roll back, or etcd has converted its data.
 #   85  Nothing was changed, because the SQLite datastore could not be saved.
 #   86  The node keeps the change unverified, because the API did not respond. The next run verifies it.
+#   87  Nothing was changed, because another etcd member has failed since the quorum check of the step.
 
 host=${host?}
 node=${node?}
@@ -121,18 +122,21 @@ has_vote() {
   helix_etcd_is_healthy 2>/dev/null
 }
 
-# Waits a minute until etcd can spare this server's vote, and exits if it cannot.
+# `require_quorum CHECK STATUS` waits a minute until etcd can spare this server's vote, and exits if it cannot.
 require_quorum() {
   attempts=0
-  while has_vote && ! refusal=$(helix_prepare_member_stop); do
+  while has_vote && ! refusal=$("$1"); do
     attempts=$((attempts + 1))
     if [ "$attempts" -ge 12 ]; then
-      printf '%s\n' "$failure" "$refusal"
-      exit 83
+      printf '%s\n' ${failure:+"$failure"} "$refusal"
+      exit "$2"
     fi
     sleep 5
   done
 }
+
+# The step's own quorum check has allowed the restart, so only evidence against it counts.
+still_allows_stop() { helix_quorum_allows_stop || [ $? = 2 ]; }
 
 # Succeeds if etcd has converted its data since the upgrade began, so that the previous binary cannot open it. The plan
 # foresees this for the last server, but other servers may have been upgraded before a resumed rollback.
@@ -245,7 +249,7 @@ if grep -qx back "$rollback_log" 2>/dev/null; then
     $has_staged_files || exit_without_rollback
     commit
   else
-    require_quorum
+    require_quorum helix_prepare_member_stop 83
     roll_back_or_exit
     $has_staged_files || exit_rolled_back
     [ -z "$helix_sqlite_outcome" ] || echo "$helix_sqlite_outcome"
@@ -255,6 +259,9 @@ fi
 # 4. Record the baseline, unless this run only continues an interrupted change, and try the change.
 if ! $resumes; then
   { [ -z "$files" ] && [ -e "$baseline" ]; } || helix_before_change "$node" "$baseline"
+  # The baseline is slow if the user's checks are, or if another server has just failed.
+  failure=
+  require_quorum still_allows_stop 87
   helix_sqlite_before_upgrade "$snapshot_prefix" "$restores_data" "$binary" || exit 85
   echo "$digest" >"$pending_digest"
   if [ -n "$etcd_snapshot_prefix" ] && [ ! -s "$etcd_version" ] && helix_has_etcd; then
@@ -271,7 +278,7 @@ fi
 # 5. Roll back, if there is something to restore.
 if ! grep -q . "$rollback_log" || has_converted_data; then exit_without_rollback; fi
 echo back >>"$rollback_log"
-require_quorum
+require_quorum helix_prepare_member_stop 83
 echo 'health check failed: rolling back to the previous files'
 roll_back_or_exit
 exit_rolled_back

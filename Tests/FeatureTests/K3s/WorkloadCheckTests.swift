@@ -190,6 +190,20 @@ extension WorkloadCheckTests {
     #expect(try host.activeConfig == (isAllowed ? "old\n" : "new\n"))
   }
 
+  @Test("does not restart a server if another one fails while the baseline is recorded")
+  func peerFailsBeforeRestart() throws {
+    let host = try WorkloadHost(.server)
+    try host.report(healthy + web)
+    try host.runEtcd(voters: 3, connected: 1, fromRestart: 0)
+    let refused = try host.change()
+    #expect(refused.status == 87 && refused.output.contains("a restart needs 2"), "\(refused.all)")
+    #expect(try host.activeConfig == "old\n")
+    #expect(try !host.shell.calls.contains { $0.contains("block restart") })
+    try host.runEtcd(voters: 3, connected: 2)
+    #expect(try host.change().status == 0)
+    #expect(try host.activeConfig == "new\n")
+  }
+
   @Test("keeps a needed voter running after a single crash, and during an election")
   func neededVoter() throws {
     let host = try serverUnderPressure()

@@ -87,8 +87,11 @@ struct WorkloadHost {
     try shell.write(state, to: "api/\(restart)-\(String(10000 + seconds).dropFirst())")
   }
 
-  /// Gives the server an etcd member among `voters`, of which `connected` others are active peers.
-  func runEtcd(voters: Int, connected: Int, leads: Bool = false, version: String = "3.5") throws {
+  /// Gives the server an etcd member among `voters`. All others are active peers until k3s has restarted
+  /// `fromRestart` times, and then only `connected` of them.
+  func runEtcd(
+    voters: Int, connected: Int, fromRestart: Int = 1, leads: Bool = false, version: String = "3.5"
+  ) throws {
     try shell.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/wal")
     let members = (1...voters).map { #"{"ID":"1\#($0)","name":"master-\#($0)-3a5f17c2"}"# }
     try shell.write(
@@ -109,7 +112,10 @@ struct WorkloadHost {
       """
       case "$*" in
       *:2381/health) echo '{"health":"true"}' ;;
-      *:2381/metrics) cat "$ROOT/metrics" ;;
+      *:2381/metrics)
+        read -r count _ <"$ROOT/restarts"
+        if [ "$count" -ge \(fromRestart) ]; then cat "$ROOT/metrics"
+        else sed '/active_peers/s/0$/1/' "$ROOT/metrics"; fi ;;
       */member/list) cat "$ROOT/members" ;;
       */transfer-leadership) sed -i 's/is_leader 1/is_leader 0/' "$ROOT/metrics" ;;
       *) exit 22 ;;
