@@ -26,19 +26,22 @@ extension OnRealMachines {
     func follows() throws {
       try #require(try waited { try holders().count == 1 }, "\(logs())")
       try workingCopy.expectNothingToDo()
-      try movesWithoutEtcd()
+      try movesWithoutEtcd(isLeader: false)
+      try movesWithoutEtcd(isLeader: true)
       try staysDuringElections()
       try staysWithoutQuorum()
       try statusRequestsTheAPI()
       try isRemoved()
     }
 
-    private func movesWithoutEtcd() throws {
+    private func movesWithoutEtcd(isLeader: Bool) throws {
       let first = try holder()
+      try lead(try #require(Self.servers.first { ($0 == first) == isLeader }))
       try withoutEtcd([first]) {
         let start = ContinuousClock.now
         let hasMoved = try waited { try holders().contains { $0 != first } }
-        print("the virtual IP moved \(ContinuousClock.now - start) after its holder lost etcd")
+        let role = isLeader ? "the leader" : "a follower"
+        print("the virtual IP moved \(ContinuousClock.now - start) after \(role) lost etcd")
         try #require(hasMoved, "\(logs())")
       }
       let second = try holder()
