@@ -87,8 +87,9 @@ struct WorkloadHost {
     try shell.write(state, to: "api/\(restart)-\(String(10000 + seconds).dropFirst())")
   }
 
-  /// Gives the server an etcd member among `voters`. All others are active peers until k3s has restarted
-  /// `fromRestart` times, and then only `connected` of them.
+  /// Gives the server an etcd member among `voters`.
+  ///
+  /// All others are active peers until k3s has restarted `fromRestart` times, and then only `connected` of them.
   func runEtcd(
     voters: Int, connected: Int, fromRestart: Int = 1, leads: Bool = false, version: String = "3.5"
   ) throws {
