@@ -136,6 +136,7 @@ require_quorum() {
 }
 
 # The step's own quorum check has allowed the restart, so only evidence against it counts.
+# shellcheck disable=SC2317  # require_quorum calls it.
 still_allows_stop() { helix_quorum_allows_stop || [ $? = 2 ]; }
 
 # Succeeds if etcd has converted its data since the upgrade began, so that the previous binary cannot open it. The plan
