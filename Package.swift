@@ -78,7 +78,7 @@ let package = Package(
         "HelixK3s", "HelixK3sOps", "HelixLinode", "HelixManifests", "HelixModel", "HelixPlan",
         "HelixRun", "HelixSOPS", "HelixSSH", "HelixSecrets", "HelixSpec", "HelixStatus",
         "HelixSystem", "HelixUpgradeController", argumentParser,
-      ]),
+      ], hasScripts: true),
     module(
       "HelixFailover",
       [

@@ -16,11 +16,17 @@ struct Console: Sendable {
   /// nil for all files in which none is seen.
   private let quoted: Set<String>?
 
+  /// The number of lines of the live view at the end of stderr, which all consoles of the process share.
+  private static let liveLineCount = Mutex(0)
+
   init(_ options: CommonOptions, quotingOnly quoted: Set<String>? = nil) {
     self.quoted = quoted
     output = options.style(for: STDOUT_FILENO)
     errors = options.style(for: STDERR_FILENO)
   }
+
+  /// Creates a console without colours, for code that has no access to the command's options.
+  init() { (output, errors, quoted) = (.plain, .plain, []) }
 
   /// Text for people; `control` moves the cursor or erases before it.
   func answer(_ text: String, after control: String = "") {
@@ -38,8 +44,22 @@ struct Console: Sendable {
     return loss.failure != nil || poll(&output, 1, 0) > 0
   }
 
-  func note(_ text: String, after control: String = "") {
-    _ = write(Data((control + displayed(text)).utf8), to: STDERR_FILENO)
+  /// Writes to stderr, in place of the live view if there is one.
+  func note(_ text: String) { replaceLiveView(with: displayed(text), liveLines: 0) }
+
+  /// Replaces the live view; no line may be wider than the terminal.
+  func draw(_ lines: [String]) {
+    let text = sanitizedKeepingColours(lines.map { $0 + "\n" }.joined())
+    replaceLiveView(with: text, liveLines: lines.count)
+  }
+
+  private func replaceLiveView(with text: String, liveLines: Int) {
+    Self.liveLineCount.withLock { count in
+      // The terminal echoes keys such as Ctrl-C, which moves the cursor.
+      let erase = count > 0 ? "\r\u{1B}[\(count)A\u{1B}[J" : ""
+      _ = write(Data((erase + text).utf8), to: STDERR_FILENO)
+      count = liveLines
+    }
   }
 
   private func displayed(_ text: String) -> String {
@@ -49,7 +69,9 @@ struct Console: Sendable {
   /// Prints diagnostics with their source lines.
   func report(_ diagnostics: [Diagnostic]) {
     let files = SourceLines { path in quotable(path) }
-    note(DiagnosticText(style: errors, source: files.lines).render(diagnostics))
+    let text = displayed(DiagnosticText(style: errors, source: files.lines).render(diagnostics))
+    let width = TerminalSize(of: STDERR_FILENO)?.width
+    replaceLiveView(with: width.map { wrappedMessages(text, width: $0) } ?? text, liveLines: 0)
   }
 
   private func quotable(_ path: String) -> String? {

@@ -5,50 +5,55 @@ import HelixPlan
 import HelixRun
 import HelixSSH
 
-/// Shows the progress of a run on stderr, as a live region on a terminal and as plain lines otherwise.
+/// Shows the progress of a run on stderr, as a live view on a terminal and as plain lines otherwise.
 actor Progress: RunProgress {
   private let console: Console
-  private var text: RunText
+  /// Whether every step gets a line.
+  private let isVerbose: Bool
   private let isLive: Bool
-  private var screen = RunScreen()
-  private var drawnLineCount = 0
+  private var text: RunText
+  /// The hosts whose facts are being read.
+  private var queried: [HostName] = []
+  private var state: RunState?
+  private var isDrawn = false
   private var lastDrawTime = -1.0
   /// The minimum seconds between redraws; a run on many hosts emits thousands of events per second.
   private static let minimumRedrawInterval = 0.1
+  /// The last estimate, which is reused for a second because it walks the whole graph.
+  private var timeLeft = (seconds: 0.0, computedAt: -1.0)
   private var ticker: Task<Void, Never>?
   /// The lines buffered while a prompt is open; nil without a prompt.
   private var bufferedLines: [String]?
   private let start = ContinuousClock.now
 
-  init(_ console: Console) {
+  init(_ console: Console, isVerbose: Bool = false) {
     self.console = console
+    self.isVerbose = isVerbose
     text = RunText(style: console.errors)
     isLive = isatty(STDERR_FILENO) == 1 && ProcessInfo.processInfo.environment["TERM"] != "dumb"
   }
 
-  /// Registers the steps of a run before it starts.
-  func expect(_ graph: StepGraph) { screen.expect(graph) }
+  func expect(_ plan: Plan, parallelism: Int) {
+    if !isVerbose { text.shorten(plan) }
+    if isLive { state = RunState(plan, estimate: RunEstimate(plan, parallelism: parallelism)) }
+  }
 
   func report(_ event: Event) {
-    let line = text.line(event)
-    if isLive { screen.take(event, now: now) }
-    guard bufferedLines == nil else {
-      if let line { bufferedLines?.append(line) }
-      return
+    switch event {
+    case .hostAsked(let event): queried.append(event.host)
+    case .hostAnswered(let event): queried.removeAll { $0 == event.host }
+    case .hostSilent(let event):
+      queried.removeAll { $0 == event.host }
+      console.report([event.diagnostic])
+    default: state?.take(event, now: now)
     }
-    guard isLive else {
-      if let line { console.note(line + "\n") }
-      return
-    }
-    // The live region already shows successful steps, so only other lines are printed permanently.
-    let isDone = if case .stepEnded(let end) = event { end.outcome == .done } else { false }
-    let kept = isDone ? nil : line
-    // The region appears and disappears without rate limiting, because other output may follow.
-    guard
-      kept != nil || screen.isEmpty || drawnLineCount == 0
-        || now - lastDrawTime > Self.minimumRedrawInterval
-    else { return }
-    draw(keeping: kept)
+    let lines = permanentLines(for: event)
+    guard bufferedLines == nil else { return bufferedLines?.append(contentsOf: lines) ?? () }
+    if !lines.isEmpty { console.note(lines.map { $0 + "\n" }.joined()) }
+    guard isLive else { return }
+    // The view appears and disappears without rate limiting, because other output may follow.
+    let isDue = now - lastDrawTime > Self.minimumRedrawInterval
+    if isDue || !lines.isEmpty || isDrawn != isActive { draw() }
     if ticker == nil { ticker = Task { await tick() } }
   }
 
@@ -63,12 +68,37 @@ actor Progress: RunProgress {
     return answer
   }
 
-  /// Clears the live region; call it before writing other output.
+  /// Clears the live view.
   func finish() {
     ticker?.cancel()
     ticker = nil
-    console.note("", after: eraseSequence)
-    drawnLineCount = 0
+    console.draw([])
+    isDrawn = false
+  }
+
+  /// Returns the lines that stay in the output.
+  private func permanentLines(for event: Event) -> [String] {
+    if case .hostSilent = event { return [] }
+    let lines = text.lines(event)
+    guard isLive, !isVerbose else { return lines }
+    // The live view shows what steps are doing, and its last state shows what has succeeded.
+    switch event {
+    case .note(let note): return note.isStatus == true ? [] : lines
+    case .stepEnded(let end): return end.outcome == .done ? [] : lines
+    case .runEnded: return screen?.nodeLines(now: now, most: .max) ?? []
+    default: return lines
+    }
+  }
+
+  private var isRunning: Bool { state.map { [.running, .stopping].contains($0.phase) } ?? false }
+  private var isActive: Bool { isRunning || !queried.isEmpty }
+
+  private var size: TerminalSize { TerminalSize(of: STDERR_FILENO) ?? .standard }
+
+  private var screen: RunScreen? {
+    state.map {
+      RunScreen(state: $0, style: console.errors, width: size.width, height: size.height)
+    }
   }
 
   private var now: Double {
@@ -79,29 +109,23 @@ actor Progress: RunProgress {
   private func tick() async {
     while !Task.isCancelled {
       try? await Task.sleep(for: .seconds(0.5))
-      if !Task.isCancelled, drawnLineCount > 0 { draw(keeping: nil) }
+      if !Task.isCancelled, isDrawn { draw() }
     }
   }
 
-  private func draw(keeping line: String?) {
-    let (width, height) = terminalSize()
-    let lines = screen.lines(width: width, height: min(height - 1, 16), now: now)
-    let text = ([line].compactMap { $0 } + lines).map { $0 + "\n" }.joined()
-    console.note(text, after: eraseSequence)
-    drawnLineCount = lines.count
+  private func draw() {
+    var lines: [String] = []
+    if isRunning, let screen {
+      if now - timeLeft.computedAt >= 1 { timeLeft = (screen.state.secondsLeft(now: now), now) }
+      lines = screen.lines(now: now, secondsLeft: timeLeft.seconds)
+    } else if !queried.isEmpty {
+      let names = printable(nameRanges(queried.map(\.rawValue), most: 4))
+      let line = "querying \(counted(queried.count, "host")): \(names)"
+      lines = [line.columns < size.width ? line : line.fitted(to: size.width - 1)]
+    }
+    console.draw(lines)
+    isDrawn = !lines.isEmpty
     lastDrawTime = now
-  }
-
-  /// The escape sequence that erases the live region.
-  private var eraseSequence: String {
-    drawnLineCount > 0 ? "\u{1B}[\(drawnLineCount)A\u{1B}[J" : ""
-  }
-
-  private func terminalSize() -> (width: Int, height: Int) {
-    var size = winsize()
-    guard ioctl(STDERR_FILENO, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0, size.ws_row > 2
-    else { return (80, 24) }
-    return (Int(size.ws_col), Int(size.ws_row))
   }
 }
 

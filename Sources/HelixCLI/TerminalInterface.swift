@@ -12,11 +12,12 @@ struct TerminalInterface: ApplyInterface {
 
   var eventStream: (any EventSink)? { options.json ? EventLines(console) : nil }
 
-  func makeProgress() -> any RunProgress { Progress(console) }
+  func makeProgress() -> any RunProgress { Progress(console, isVerbose: options.detail.verbose) }
 
   func show(_ plan: Plan, hostCount: Int) {
     let text = options.detail.text(
-      of: plan, hostCount: hostCount, style: options.json ? console.errors : console.output)
+      of: plan, hostCount: hostCount, style: options.json ? console.errors : console.output,
+      parallelism: options.parallelism.parallelism, errors: plan.refusals)
     // With --json, stdout is reserved for events.
     if options.json { console.note(text) } else { console.answer(text) }
   }

@@ -54,7 +54,8 @@ package struct AutoscalerService: Resource {
       (isBinaryOutdated
         ? [
           FieldChange(
-            Self.binary, before: installed.binary.map(short), after: short(program.sha256))
+            Self.binary, before: installed.binary.map(short), after: short(program.sha256)
+          ).generated
         ] : [])
       + writes.map { file in
         FieldChange(

@@ -12,9 +12,11 @@ package struct Plan: Sendable, Codable {
   /// How votes are counted before a step that may cost one; nil when no step does.
   package var quorum: QuorumCheck?
   package var warnings: [Diagnostic]
+  /// The name of the inventory's cluster; nil if it has none, and in the plans of older versions.
+  package var cluster: String?
   package var notes = PlanNotes()
 
-  private enum CodingKeys: CodingKey { case format, changes, graph, quorum, warnings }
+  private enum CodingKeys: CodingKey { case format, changes, graph, quorum, warnings, cluster }
 
   package init(
     changes: [Change], graph: StepGraph, quorum: QuorumCheck? = nil, warnings: [Diagnostic] = []

@@ -13,14 +13,15 @@ struct PlanTextTests {
   private static let fixtures = repository.appending(path: "Tests/HelixCLITests/Fixtures/plans")
 
   /// A new cluster on as many bare hosts, from recorded answers and this repository's own playbooks.
-  private func plan(hosts: Int) throws -> Plan {
+  private func plan(hosts: Int, playbook: String = "site") throws -> Plan {
     let answers = repository.appending(path: "Benchmarks/Recorded/four-bare-hosts.json")
     let inventory = RecordedInventory(
       hosts: hosts,
       recorded: try JSONDecoder().decode(Observation.self, from: Data(contentsOf: answers)),
       playbooks: repository.appending(path: "playbooks").path)
     let project = try Project.load(
-      PlanRequest(inventory: "inventory", playbooks: ["playbooks/site.yaml"]), catalogue: .all,
+      PlanRequest(inventory: "inventory", playbooks: ["playbooks/\(playbook).yaml"]),
+      catalogue: .all,
       reader: inventory)
     return try Planner.plan(
       project.desired, observation: inventory.observation, fingerprints: inventory.fingerprints)
@@ -33,6 +34,38 @@ struct PlanTextTests {
     #expect(lines.count <= 110)
     #expect(lines.filter { $0.count > PlanText.width } == [])
     try expectRecorded(text, at: Self.fixtures.appending(path: "new-\(hosts).txt"))
+  }
+
+  @Test("creating a cluster takes one screen for each role, without hashes", arguments: [7, 200])
+  func screenPerRole(hosts: Int) throws {
+    let text = PlanText().body(try plan(hosts: hosts, playbook: "k3s"))
+    for role in ["master-", "worker-"] {
+      let sections = text.split(separator: "\n\n").filter {
+        $0.prefix { $0 != "\n" }.contains(role)
+      }
+      #expect((3...30).contains(sections.flatMap { $0.split(separator: "\n") }.count), "\(text)")
+    }
+    #expect(!text.contains(/[0-9a-f]{12}/) && !text.contains("\\u{"), "\(text)")
+  }
+
+  @Test("a comment has the nodes in the order of their restarts, and marks that diffs highlight")
+  func rollout() throws {
+    let text = PlanMarkdown().render(try ExampleRollout(nodes: 7).plan, hostCount: 7)
+    #expect(
+      text.contains(
+        """
+        | Node | Changes | Interruption | Order |
+        |---|---|---|---|
+        | master-1 | 2 to update | restarts k3s (canary) | 1 |
+        | master-2, master-3 | 2 to update | restarts k3s | 2, 3 |
+        | worker-1 | 2 to update | restarts k3s (canary) | 4 |
+        | worker-2 … worker-4 | 2 to update | restarts k3s | 5 … 7 |
+
+        """), "\(text)")
+    #expect(text.contains(/\n- +- max-pods=110\n\+ +- max-pods=200\n/), "\(text)")
+    let hostile = PlanMarkdown().render(
+      try ExampleRollout(nodes: 1, suffix: "|<b>\n").plan, hostCount: 1)
+    #expect(hostile.contains(#"| master-1\|\<b\>\\u{a} | 2 to update |"#), "\(hostile)")
   }
 
   @Test("the summary and the comment for a pull request", arguments: [7])
@@ -55,7 +88,7 @@ struct PlanTextTests {
       text == """
         **helix-infra** · No changes. 2 hosts match.
 
-        ```text
+        ```diff
         warning: burst-1 is in no inventory
         ```
 

@@ -117,7 +117,7 @@ struct RenderingTests {
   func graph() throws {
     let graph = try plan().graph
     #expect(
-      GraphText.render(graph, as: .mermaid) == """
+      GraphText(graph, isComplete: true).render(as: .mermaid) == """
         flowchart LR
           s1["master-1/file:/etc/motd<br/>write /etc/motd"]
           s2["master-2/k3s-service<br/>restart k3s"]
@@ -127,13 +127,14 @@ struct RenderingTests {
 
         """)
     #expect(
-      GraphText.render(graph, as: .dot).contains(
+      GraphText(graph, isComplete: true).render(as: .dot).contains(
         "\"master-2/k3s-service#restart\" -> \"master-1/k3s-service#restart\";"))
     let step = Step(
       StepID(ResourceAddress(.cluster, kind: "a"), "b"), title: "say \"<#1>\"", host: nil,
       instructions: [])
     #expect(
-      GraphText.render(try StepGraph([step]), as: .mermaid).contains("say #34;#60;#35;1#62;#34;"))
+      GraphText(try StepGraph([step]), isComplete: true).render(as: .mermaid).contains(
+        "say #34;#60;#35;1#62;#34;"))
   }
 
   @Test("a plan with nothing to do is one line")
@@ -182,6 +183,60 @@ struct RenderingTests {
     let mark = lines[2].dropLast().count
     #expect(lines[2].hasSuffix(" ^") && lines[1].dropFirst(mark).first == "x")
     #expect(lines[1].hasSuffix("é…"))
+  }
+
+  @Test(
+    "a generated file is named, and shown as a diff with -v; a change within one is always shown")
+  func generatedFiles() {
+    let fields = [
+      FieldChange("/etc/unit", diff: unifiedDiff(from: "", to: "[Unit]\n")),
+      FieldChange(
+        "/bin/kill.sh", before: "0a1b", after: "2c3d", diff: unifiedDiff(from: "", to: "kill\n")),
+      FieldChange("/etc/vip", diff: unifiedDiff(from: "a\n", to: "b\n")),
+    ]
+    let change = Change(
+      address: ResourceAddress(host: "a", kind: "k"), action: .update,
+      fields: fields.map(\.generated) + [FieldChange("text", after: "x\ny\n")], reason: "")
+    #expect(
+      ChangeText(change).details.map(\.text) == [
+        "writes unit, kill.sh", "/etc/vip:", "@@ -1 +1 @@", "-a", "+b", "text:", "x", "y",
+      ])
+    #expect(
+      ChangeText(change, generated: .contents).details.map(\.text).prefix(6) == [
+        "/etc/unit:", "@@ -0,0 +1 @@", "+[Unit]", "/bin/kill.sh is replaced with:", "@@ -0,0 +1 @@",
+        "+kill",
+      ])
+  }
+
+  @Test("a summary has one line for each new object of the cluster")
+  func objects() {
+    let changes = ["a", "b"].map {
+      Change(
+        address: ResourceAddress(.cluster, kind: "namespace", name: $0), action: .create,
+        reason: "new")
+    }
+    let text = PlanText(detail: .summary).body(Plan(changes: changes, graph: .empty))
+    #expect(text == "cluster\n  + namespace:a  new\n  + namespace:b  new\n\n")
+  }
+
+  @Test("errors wrap between words, and a command to paste stays on one line")
+  func wrapping() {
+    let text = DiagnosticText().render(
+      Diagnostic(
+        "the host key is unknown, so pass --accept-new-host-keys",
+        remedy: "check the log of the server first: helix-infra logs master-1 --since 10m",
+        evidence: .init(
+          command: "a long command that is quoted as it is", status: nil, lastLines: [])))
+    #expect(
+      wrappedMessages(text, width: 30) == """
+        error: the host key is
+          unknown, so pass
+          --accept-new-host-keys
+          ran: a long command that is quoted as it is
+        fix: check the log of the
+          server first:
+          helix-infra logs master-1 --since 10m
+        """)
   }
 
   @Test("only our own colour codes reach the terminal")

@@ -7,91 +7,124 @@ import Testing
 
 @testable import HelixCLI
 
-@Suite("the live screen depends only on events and time")
+@Suite("the live view of a run")
 struct RunScreenTests {
-  private func id(_ host: String) -> StepID {
-    StepID(ResourceAddress(host: HostName(host), kind: "k"), "s")
-  }
+  private static let fixtures = repository.appending(path: "Tests/HelixCLITests/Fixtures/screens")
 
-  private func started(_ host: String) -> Event {
-    .stepStarted(.init(step: id(host), title: "start k3s", host: HostName(host)))
-  }
-
-  @Test("a host has one line, and shrinks to its name when all its steps are done")
-  func hosts() throws {
-    var screen = RunScreen()
-    let steps = ["a", "b", "b"].enumerated().map { number, host in
-      Step(
-        StepID(ResourceAddress(host: HostName(host), kind: "k"), "s\(number)"),
-        title: "step \(number)",
-        host: HostName(host),
-        instructions: [.wait(Wait("it runs", script: "true", timeout: 60))])
+  private func state(_ rollout: ExampleRollout, _ ending: ExampleRollout.Ending, at time: Double)
+    -> RunState
+  {
+    let estimate = RunEstimate(rollout.plan.graph, parallelism: 10, times: StepTimes())
+    var state = RunState(rollout.plan, estimate: estimate)
+    for event in rollout.events(ending) where event.time <= time {
+      state.take(event.event, now: event.time)
     }
-    screen.expect(try StepGraph(steps))
-    screen.take(.runStarted(.init(changes: [:], steps: 3, parallelism: 2)), now: 0)
-    for step in steps {
-      screen.take(.stepStarted(.init(step: step.id, title: step.title, host: step.host)), now: 0)
+    return state
+  }
+
+  private func lines(_ state: RunState, at time: Double, width: Int, height: Int = 24) -> [String] {
+    let screen = RunScreen(state: state, width: width, height: height)
+    return state.phase == .ended
+      ? screen.nodeLines(now: time, most: .max)
+      : screen.lines(now: time, secondsLeft: state.secondsLeft(now: time))
+  }
+
+  @Test(
+    "matches its recording",
+    arguments: [
+      ("nodes-1", 1, .success, [13, 999]), ("nodes-7", 7, .success, [0, 95, 210, 999]),
+      ("nodes-200", 200, .success, [3, 95, 330, 999]), ("rollback", 7, .rollback, [40, 999]),
+      ("interrupted", 7, .interruption, [90, 999]),
+    ] as [(String, Int, ExampleRollout.Ending, [Double])], [80, 120])
+  func recorded(
+    run: (name: String, nodes: Int, ending: ExampleRollout.Ending, times: [Double]), width: Int
+  ) throws {
+    let rollout = try ExampleRollout(nodes: run.nodes)
+    let screens = run.times.map { time in
+      let lines = lines(state(rollout, run.ending, at: time), at: time, width: width)
+      #expect(lines.count < 24 && lines.allSatisfy { $0.count < width })
+      return "--- \(time == 999 ? "at the end" : "after \(Int(time)) s")\n"
+        + lines.map { $0 + "\n" }.joined()
     }
-    screen.take(
-      .instructionStarted(.init(step: steps[0].id, number: 1, of: 1, words: "wait")), now: 1)
+    try expectRecorded(
+      screens.joined(), at: Self.fixtures.appending(path: "\(run.name)-\(width).txt"))
+  }
+
+  @Test("fits any terminal, also with wide characters and control characters in names")
+  func fits() throws {
+    let state = state(try ExampleRollout(nodes: 30, suffix: "节点\t\n\u{1B}[2J"), .success, at: 210)
+    for (width, height) in [(2, 3), (12, 4), (30, 5), (45, 10), (200, 60)] {
+      let lines = lines(state, at: 210, width: width, height: height)
+      #expect(!lines.isEmpty && lines.count < height)
+      for line in lines {
+        #expect(line.count + line.count { "节点".contains($0) } < width, "\(line)")
+        #expect(!line.contains("\t") && !line.contains("\n") && !line.contains("\u{1B}"))
+      }
+    }
+  }
+
+  @Test("shows uploads, waits with their own limit, and steps that wait for quorum")
+  func details() throws {
+    let id = StepID(ResourceAddress(host: "a", kind: "k"), "s")
+    let step = Step(
+      id, title: "start k3s on a", host: "a",
+      instructions: [.run(script: ":"), .wait(Wait("it runs on a", script: ":", timeout: 60))])
+    let plan = Plan(changes: [], graph: try StepGraph([step]))
+    var state = RunState(
+      plan, estimate: RunEstimate(plan.graph, parallelism: 1, times: StepTimes()))
+    let events: [Event] = [
+      .runStarted(.init(changes: [:], steps: 1, parallelism: 1)),
+      .stepWaiting(.init(step: id, title: "", host: "a", words: "b is down")),
+      .stepStarted(.init(step: id, title: "", host: "a")),
+      .uploading(.init(step: id, file: "k3s", sent: 435, total: 1000)),
+      .instructionStarted(.init(step: id, number: 2, of: 2, words: "")),
+    ]
+    let rows = events.enumerated().map { time, event in
+      state.take(event, now: Double(time))
+      return singleSpaced(lines(state, at: Double(time + 1), width: 80)[0])
+    }
     #expect(
-      screen.lines(width: 80, height: 10, now: 5) == [
-        "  a  step 0  5 s (waiting until it runs, timeout 60 s)", "  b  step 1  5 s, and 1 more",
-        "  0 of 3 steps finished",
+      rows == [
+        "a waiting", "a start k3s: waiting: b is down 1s", "a start k3s 1s/2m",
+        "a start k3s: uploading k3s 43 % 2s/2m", "a start k3s: waiting until it runs 1s/1m",
       ])
-    screen.take(.stepEnded(.init(step: steps[0].id, outcome: .done, seconds: 5)), now: 5)
-    screen.take(
-      .stepEnded(.init(step: steps[1].id, outcome: .failed(Diagnostic("x")), seconds: 5)), now: 5)
+  }
+
+  @Test("is redrawn in place in a real terminal, and leaves only the result")
+  func terminal() throws {
+    let folder = try ScratchFolder()
+    try folder.write("all: { hosts: { unused: } }", to: "inventory/hosts.yaml")
+    try folder.program("#!/bin/sh\nuntil [ -e \(folder.file("go")) ]; do sleep 0.1; done\n", "gate")
+    try folder.write(
+      """
+      - hosts: localhost
+        gather_facts: false
+        tasks:
+          - ansible.builtin.copy: { dest: \(folder.file("one")), content: "1", validate: "\(folder.file("gate")) %s" }
+      """, to: "playbooks/site.yaml")
+    func tmux(_ arguments: String...) throws -> String {
+      let options = ["-u", "-f", "/dev/null", "-S", folder.file("tmux")]
+      return try run("tmux", options + arguments, in: URL(filePath: folder.path)).output
+    }
+    _ = try tmux(
+      "new-session", "-d", "-x", "60", "-y", "20",
+      "\(helixInfra) apply --auto-approve --summary; echo exit $?; read -r _")
+    defer { _ = try? tmux("kill-server") }
+    var screen = ""
+    func shows(_ pattern: some RegexComponent) throws -> Bool {
+      try waited {
+        screen = try tmux("capture-pane", "-p", "-S", "-")
+        return screen.contains(pattern)
+      }
+    }
+    try #require(
+      try shows(/localhost  write .*  ([2-9]|\d\d)s\/2m\n\[[-#]{20}\] \d+%  0\/1 node done/),
+      "\(screen)")
+    #expect(screen.ranges(of: "node done").count == 1, "\(screen)")
+    try folder.write("", to: "go")
+    try #require(try shows(/exit 0/), "\(screen)")
     #expect(
-      screen.lines(width: 80, height: 10, now: 6) == [
-        "  b  step 2  6 s", "  2 of 3 steps finished; done: a; failed: b",
-      ])
-  }
-
-  @Test("running steps are shown with their seconds, finished ones are not")
-  func underway() {
-    var screen = RunScreen()
-    screen.take(.runStarted(.init(changes: [:], steps: 3, parallelism: 2)), now: 0)
-    screen.take(started("a"), now: 1)
-    screen.take(started("b"), now: 2)
-    screen.take(.instructionStarted(.init(step: id("b"), number: 1, of: 2, words: "wait")), now: 3)
-    screen.take(.stepEnded(.init(step: id("a"), outcome: .done, seconds: 3)), now: 4)
-    #expect(
-      screen.lines(width: 80, height: 10, now: 9.9) == [
-        "  b  start k3s  7 s", "  1 of 3 steps finished",
-      ])
-  }
-
-  @Test("an upload shows its progress")
-  func uploading() {
-    var screen = RunScreen()
-    screen.take(started("a"), now: 0)
-    let upload = Event.uploading(.init(step: id("a"), file: "k3s", sent: 435, total: 1000))
-    screen.take(upload, now: 1)
-    #expect(
-      screen.lines(width: 80, height: 10, now: 2) == ["  a  start k3s  2 s (uploading k3s 43 %)"])
-    var text = RunText(style: .plain)
-    #expect(text.line(upload) == nil)
-  }
-
-  @Test("a small terminal gets fewer and shorter lines")
-  func narrow() {
-    var screen = RunScreen()
-    screen.take(.runStarted(.init(changes: [:], steps: 9, parallelism: 9)), now: 0)
-    for host in ["a", "b", "c", "d"] { screen.take(started(host), now: 0) }
-    let lines = screen.lines(width: 12, height: 4, now: 0)
-    #expect(lines == ["  a  start ", "  b  start ", "  and 2 mor", "  0 of 9 st"])
-  }
-
-  @Test("without running steps the live screen is empty")
-  func nothing() {
-    var screen = RunScreen()
-    screen.take(.hostAsked(.init(host: "a", facts: 3)), now: 0)
-    #expect(screen.lines(width: 80, height: 10, now: 0) == ["querying 1 host: a"])
-    #expect(!screen.isEmpty)
-    screen.take(.hostAnswered(.init(host: "a", seconds: 1)), now: 1)
-    #expect(screen.lines(width: 80, height: 10, now: 1).isEmpty)
-    #expect(screen.isEmpty)
+      screen.contains(/to delete\.\nlocalhost  done +\w+s\nApply: 1 step, 1 done/), "\(screen)")
   }
 
   @Test("the live region is gone before the plan is printed, however fast the hosts answer")
@@ -110,7 +143,7 @@ struct RunScreenTests {
       "script", ["-qefc", "TERM=xterm \(helixInfra) plan --color never", "/dev/null"],
       in: URL(fileURLWithPath: folder.path))
     #expect(
-      ran.output.contains("querying 1 host: localhost\r\n\u{1B}[1A\u{1B}[Jlocalhost\r\n"),
+      ran.output.contains("querying 1 host: localhost\r\n\r\u{1B}[1A\u{1B}[Jlocalhost\r\n"),
       "\(ran.all.debugDescription)")
   }
 }

@@ -26,7 +26,42 @@ struct RunTextTests {
       .stepEnded(.init(step: object, outcome: .skipped(blame: object), seconds: 0)),
     ]
     #expect(
-      events.compactMap { text.line($0) } == ["cluster: apply Pod a  failed after 3 s: no room"])
+      events.flatMap { text.lines($0) } == ["cluster: apply Pod a  failed after 3 s: no room"])
+  }
+
+  @Test("by default, hosts share the line of a resource, and each restart has its own")
+  func resources() throws {
+    let rollout = try ExampleRollout(nodes: 5)
+    var (short, verbose) = (RunText(style: .plain), RunText(style: .plain))
+    short.shorten(rollout.plan)
+    let events = rollout.events().map(\.event)
+    let lines = events.flatMap { short.lines($0) }.filter { $0.contains(" done ") }
+    #expect(lines.count == 6)
+    #expect(
+      lines.prefix(2) == [
+        "master-1 … master-3, worker-1, worker-2: k3s-config  done after 1 s",
+        "master-1: restart k3s on master-1 and wait until it is healthy  done after 80 s",
+      ])
+    #expect(events.flatMap { verbose.lines($0) }.count { $0.contains(" done ") } == 10)
+  }
+
+  @Test("a shared line names only the hosts that succeeded, also if the run stops first")
+  func partlyShared() throws {
+    let plan = try ExampleRollout(nodes: 3).plan
+    var text = RunText(style: .plain)
+    text.shorten(plan)
+    let outcomes = [StepOutcome.done, .failed(Diagnostic("no room"))]
+    let events = zip(plan.graph.steps, outcomes).flatMap { step, outcome -> [Event] in
+      [
+        .stepStarted(.init(step: step.id, title: "write", host: step.host)),
+        .stepEnded(.init(step: step.id, outcome: outcome, seconds: 1)),
+      ]
+    }
+    let end = Event.runEnded(.init(verdict: .interrupted, steps: [:], seconds: 1))
+    #expect(
+      (events + [end]).flatMap { text.lines($0) } == [
+        "master-2: write  failed after 1 s: no room", "master-1: k3s-config  done after 1 s",
+      ])
   }
 
   @Test("an interrupted step is named, since its node may still be cordoned")

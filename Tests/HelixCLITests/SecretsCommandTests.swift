@@ -110,6 +110,22 @@ struct SecretsCommandTests {
     #expect(noted.output == "note: \"NEW\" # why\npw: x\n", "\(noted.all)")
   }
 
+  @Test("set creates a missing file, after an error that shows the rule to add")
+  func setInNewFile() throws {
+    let fixture = try SecretsFixture()
+    try #require(try fixture.secrets("keygen", "-o", "age.key").status == 0)
+    let (file, path) = ("secrets/new.sops.yaml", #"["db"]["pass: word"]"#)
+    let refused = try fixture.secrets("set", file, path, input: "x")
+    let rule = try #require(
+      refused.errors.firstMatch(of: /\.sops\.yaml: (creation_rules: .*)/), "\(refused.all)")
+    try fixture.write("\(rule.1)\n", to: ".sops.yaml")
+    let set = try fixture.secrets("set", file, path, input: "007\n#'two'\n")
+    #expect(set.status == 0 && set.errors == "created \(file)\n", "\(set.all)")
+    #expect(try !fixture.text(file).contains("'two'"))
+    #expect(try fixture.secrets("decrypt", "--extract", path, file).output == "007\n#'two'")
+    #expect(try fixture.secrets("set", "secrets/list.yaml", #"["a"][0]"#, input: "x").status == 64)
+  }
+
   @Test("a host is reached at a secret address, which no message shows")
   func secretAddress() throws {
     let fixture = try SecretsFixture()

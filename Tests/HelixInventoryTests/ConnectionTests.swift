@@ -158,7 +158,7 @@ struct ConnectionTests {
   @Test("the endpoint is added to the end of tls-san")
   func certificate() throws {
     let folder = try #require(
-      FixtureFolder.all("odd").first { $0.name == "endpoint-not-in-tls-san" })
+      FixtureFolder.all("good").first { $0.name == "endpoint-not-in-tls-san" })
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
     let names = inventory.cluster?.k3s.serverConfig["tls-san"]?.list?.map(\.text)
     #expect(names == ["k3s.example.org", "10.0.0.10"])

@@ -62,6 +62,15 @@ struct RolloutSectionTests {
     #expect(try read("rollout: { watch: 5s }").cluster?.rollout.watch == 5)
   }
 
+  @Test("watch may be zero, unless there are checks that need it")
+  func noWatch() throws {
+    for zero in ["0s", "0"] {
+      #expect(try read("rollout: { watch: \(zero) }").cluster?.rollout.watch == 0)
+    }
+    #expect(
+      errors("rollout: { watch: 0s, checks: a }").plainText.contains("checks would never run"))
+  }
+
   @Test("setting both rollout and turns is an error")
   func both() {
     #expect(
@@ -102,7 +111,7 @@ struct RolloutSectionTests {
     "a check that could not work is an error at its position",
     arguments: [
       ("checks: [curl, -f]", "3:27"), ("checks: { run: a, hosts: 'all:!s1' }", "3:37"),
-      ("watch: 0s, checks: a", "3:19"), ("checks: { run: a, timeout: 0s }", "3:39"),
+      ("watch: 0s, checks: a", "3:31"), ("checks: { run: a, timeout: 0s }", "3:39"),
       ("checks: { run: a, on: here }", "3:30"),
     ])
   func badChecks(section: String, position: String) {

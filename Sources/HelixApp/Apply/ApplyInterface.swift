@@ -21,8 +21,8 @@ package protocol ApplyInterface: Sendable {
 
 /// Displays the progress of one run.
 package protocol RunProgress: EventSink {
-  /// Receives the steps of the run before it starts.
-  func expect(_ graph: StepGraph) async
+  /// Receives the plan before its first step starts.
+  func expect(_ plan: Plan, parallelism: Int) async
   func ask(_ question: Question) async -> SecretValue?
   /// Clears the display; call it before printing anything else.
   func finish() async

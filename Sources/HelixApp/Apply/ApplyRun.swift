@@ -221,7 +221,7 @@ package struct ApplyRun: Sendable {
     let record = try parent?.record ?? RunRecord()
     var sinks: [any EventSink] = [record]
     sinks.append(ui.eventStream ?? progress)
-    await progress.expect(plan.graph)
+    await progress.expect(plan, parallelism: settings.parallelism)
     let stop = StopRequest()
     signals.forward(to: stop)
     await held?.onLoss { stop.request() }

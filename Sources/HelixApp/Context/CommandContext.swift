@@ -101,6 +101,7 @@ package struct CommandContext {
       project.desired, observation: observation, fingerprints: fingerprints,
       warnings: warnings + project.warnings + RootOnlyTasks(project.tasks).warnings(observation),
       isUnattended: isUnattended)
+    plan.cluster = project.inventory.cluster?.name.value
     var applied = AppliedState(observation)
     guard project.operation == nil, project.request.lost == nil else {
       return (plan, applied)

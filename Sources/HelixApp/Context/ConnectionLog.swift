@@ -7,15 +7,18 @@ struct ConnectionLog: Sendable {
   private let logger: Logger
   /// Hosts whose address is a secret.
   private let hidden: Set<HostName>
+  private let warn: @Sendable (Diagnostic) -> Void
 
-  init(level: LogLevel, hiding hidden: Set<HostName> = []) {
+  init(_ settings: ConnectionSettings, hiding hidden: Set<HostName>) {
+    let level = settings.logLevel
     self.hidden = hidden
+    warn = { if level != .error { settings.warn($0) } }
     var logger = Logger(label: "helix.ssh") { StreamLogHandler.standardError(label: $0) }
     logger.logLevel = Logger.Level(rawValue: level.rawValue) ?? .warning
     self.logger = logger
   }
 
-  /// Logs routine events at level `debug`, and events that the user must know about at level `warning`.
+  /// Logs routine events at level `debug`, and reports those that the user must know about as warnings.
   func take(_ event: SSHEvent) {
     switch event {
     case .connected(let host, let address):
@@ -23,21 +26,21 @@ struct ConnectionLog: Sendable {
         "connected",
         metadata: ["host": "\(host)", "address": hidden.contains(host) ? "secret" : "\(address)"])
     case .acceptedHostKey(let host, let fingerprint, let file):
-      logger.warning(
-        "permanently added a new host key",
-        metadata: ["host": "\(host)", "key": "\(fingerprint)", "file": "\(file)"])
+      warning("added the new host key \(fingerprint) to \(file)", on: host)
     case .openSSHFallback(let host, let reason):
       logger.debug(
         "connecting with the system's ssh", metadata: ["host": "\(host)", "why": "\(reason)"])
     case .notPersistent(let host, let reason):
-      logger.warning(
-        "persistent connections are not supported with libssh2",
-        metadata: ["host": "\(host)", "why": "\(reason)"])
+      warning("persistent connections are not supported with libssh2: \(reason)", on: host)
     case .touchNeeded(let host, let key):
-      logger.warning("touch your security key", metadata: ["host": "\(host)", "key": "\(key)"])
+      warning("touch your security key \(key)", on: host)
     case .requested(let host):
       logger.debug("command sent", metadata: ["host": "\(host)"])
     }
+  }
+
+  private func warning(_ text: String, on host: HostName) {
+    warn(Diagnostic(text, at: .host(host, address: nil), severity: .warning))
   }
 }
 

@@ -1,4 +1,4 @@
-import HelixModel
+package import HelixModel
 import HelixSSH
 import HelixSystem
 
@@ -10,6 +10,8 @@ package struct ConnectionSettings: Sendable {
   package var logLevel = LogLevel.warning
   /// How long connections stay open after the run; zero also closes those of earlier runs.
   package var keepConnections: Duration?
+  /// Shows a warning about a connection, such as a new host key.
+  package var warn: @Sendable (Diagnostic) -> Void = { _ in }
   /// Shared by all copies of the settings, because a command such as a failover connects several times.
   let sudoPasswords = SudoPasswords()
 

@@ -46,7 +46,7 @@ package struct HostConnections {
     }
     let hosts = try await options.addingPasswords(to: known)
     let hidden = hosts.filter { $0.connection.secrets[.address] != nil }.map(\.name)
-    let log = ConnectionLog(level: options.logLevel, hiding: Set(hidden))
+    let log = ConnectionLog(options, hiding: Set(hidden))
     let hostKeys: HostKeyPolicy = options.acceptNewHostKeys ? .acceptNew : .strict
     let keep = options.keepConnections
     remote = SSHShellProvider(

@@ -1,3 +1,4 @@
+import Foundation
 package import HelixModel
 package import HelixSOPS
 import HelixSecrets
@@ -10,10 +11,30 @@ extension SecretsContext {
     let lines = secrets.map { name, value in
       "\(yamlText(name.rawValue)): \(yamlText(String(decoding: value.reveal(), as: UTF8.self)))\n"
     }
+    return try encrypting(yaml: lines.sorted().joined(), as: path, options: options)
+  }
+
+  /// Creates a SOPS file from YAML text, with the recipients of its creation rule.
+  package func create(_ path: String, yaml: String) throws {
+    guard SOPSFormat(path: path) == .yaml else {
+      throw Diagnostic(
+        "\(path) does not exist, and only YAML files can be created",
+        remedy: "use a file name that ends in .sops.yaml")
+    }
+    let sealed = try encrypting(yaml: yaml, as: path, options: options(for: path, recipients: []))
+    let directory = (path as NSString).deletingLastPathComponent
+    if !directory.isEmpty {
+      try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    }
+    try NewFile.write(sealed, to: path, mode: 0o644)
+  }
+
+  private func encrypting(
+    yaml: String, as path: String, options: EncryptionOptions
+  ) throws(SOPSProblem) -> [UInt8] {
     var random = SystemRandomNumberGenerator()
     return try SOPSDocument.encrypt(
-      Array(lines.sorted().joined().utf8), format: .yaml, file: path, options: options,
-      tools: tools, random: &random)
+      Array(yaml.utf8), format: .yaml, file: path, options: options, tools: tools, random: &random)
   }
 
   /// Returns a SOPS file with one more top-level key; nil if the file's settings would not encrypt it.

@@ -174,12 +174,15 @@ extension SecretsContext {
   }
 
   private func noRecipients(_ path: String, _ config: SOPSConfig?) -> Diagnostic {
-    Diagnostic(
+    let own = findings.flatMap(\.recipients).first { $0.hasPrefix("age1") }
+    let rule = "creation_rules: [{ age: \(own ?? "PUBLIC_KEY") }]"
+    return Diagnostic(
       "no recipients are configured for \(path)",
       reason: (config.map { "\($0.file) has no creation_rules" }
         ?? "no .sops.yaml was found in this directory or its parents")
         + ", and no recipient was specified",
-      remedy: "add creation_rules to .sops.yaml, or pass a recipient: --age age1…")
+      remedy: (own == nil ? "create a key with helix-infra secrets keygen, then " : "")
+        + "add this line to .sops.yaml: \(rule)")
   }
 
   private func noRule(_ path: String, _ config: SOPSConfig) -> Diagnostic {

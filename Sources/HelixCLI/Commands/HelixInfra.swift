@@ -1,6 +1,7 @@
 package import ArgumentParser
 import Foundation
 package import HelixApp
+import HelixModel
 import HelixSSH
 import HelixSystem
 
@@ -29,7 +30,7 @@ package struct HelixInfra: AsyncParsableCommand {
         name: "Plan and apply",
         subcommands: [
           InitCommand.self, ValidateCommand.self, PlanCommand.self, ApplyCommand.self,
-          DriftCommand.self, ShowCommand.self, HistoryCommand.self,
+          DriftCommand.self, ShowCommand.self, HistoryCommand.self, ReportCommand.self,
         ]),
       CommandGroup(
         name: "Cluster",
@@ -70,13 +71,33 @@ package struct HelixInfra: AsyncParsableCommand {
       }
     } catch {
       status = exitCode(for: error)
-      let text = HelpSections.movingSharedLast(in: fullMessage(for: error))
+      var text = HelpSections.movingSharedLast(in: fullMessage(for: error))
+      if status == .validationFailure, let typo = misspelledSubcommand {
+        let unexpected = text.prefix { $0 != "\n" }
+        text =
+          "Error: Unknown command '\(typo.given)'. Did you mean '\(typo.nearest)'?"
+          + text.dropFirst(unexpected.count)
+      }
       let stream = status.isSuccess ? FileHandle.standardOutput : FileHandle.standardError
       if !text.isEmpty { try? stream.write(contentsOf: Data("\(text)\n".utf8)) }
     }
     restoreTerminals()
     fflush(nil)
     _exit(status.rawValue)
+  }
+
+  /// The argument in the place of a subcommand that is none, if a subcommand has a similar name.
+  private static var misspelledSubcommand: (given: String, nearest: String)? {
+    var command: any ParsableCommand.Type = Self.self
+    for word in CommandLine.arguments.dropFirst().prefix(while: { !$0.hasPrefix("-") }) {
+      let subcommands = command.configuration.subcommands
+      guard let next = subcommands.first(where: { $0._commandName == word }) else {
+        return nearestName(to: word, among: subcommands.map { $0._commandName }, edits: 2)
+          .map { (printable(word), $0) }
+      }
+      command = next
+    }
+    return nil
   }
 }
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Glibc
 import HelixModel
 import HelixRun
 
@@ -11,11 +12,13 @@ struct HistoryCommand: AsyncParsableCommand {
 
       Examples:
         helix-infra history
+        helix-infra history last
         helix-infra history 20261121T054532Z
       """)
 
   @Argument(
-    help: "Run to show: its start time as listed, or its run record file.", completion: .file())
+    help: "Run to show: last, its start time as listed, or its run record file.",
+    completion: .file())
   var record: String?
 
   @OptionGroup var common: CommonOptions
@@ -31,7 +34,10 @@ struct HistoryCommand: AsyncParsableCommand {
     let rows = try RunHistory.list().map { entry in
       row(entry, try RunHistory.read(entry.path), isRunning: running.contains(entry))
     }
-    console.answer(plainTable(rows))
+    let width = TerminalSize(of: STDOUT_FILENO)?.width ?? .max
+    for line in tableLines(rows) {
+      console.answer(wrapped(line, width: width, indent: 4).joined(separator: "\n    ") + "\n")
+    }
   }
 
   /// When it began, how it ended and after how long, the command, who gave it, and on which hosts.
@@ -61,7 +67,7 @@ struct HistoryCommand: AsyncParsableCommand {
     let reading = try RunHistory.read(entry.path)
     var text = RunText(style: console.output)
     for line in reading.lines {
-      if let shown = text.line(line.event) { console.answer("\(line.time)  \(shown)\n") }
+      for shown in text.lines(line.event) { console.answer("\(line.time)  \(shown)\n") }
     }
     guard !reading.isComplete else { return }
     console.answer(

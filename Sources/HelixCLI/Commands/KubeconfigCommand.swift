@@ -71,7 +71,7 @@ struct KubeconfigCommand: AsyncParsableCommand {
     guard merge else {
       return console.answer(bytes: try await context.readKubeconfig(plan).reveal())
     }
-    await progress.expect(plan.graph)
+    await progress.expect(plan, parallelism: 1)
     try await context.mergeKubeconfig(plan, events: progress)
     await progress.finish()
   }

@@ -79,6 +79,7 @@ struct ProjectOptions: ParsableArguments {
   var inventory: String?
 
   @Option(
+    name: .shortAndLong,
     help: ArgumentHelp(
       "Limit the run to hosts that match this Ansible host pattern.", valueName: "pattern"))
   var limit: String?
@@ -163,7 +164,8 @@ struct PlanOptions: ParsableArguments {
 /// How a plan is shown.
 struct PlanDetailOptions: ParsableArguments {
   @Flag(
-    name: .shortAndLong, help: "Show every host in full, including steps and unchanged resources.")
+    name: .shortAndLong,
+    help: "Show every host in full, with steps, generated files and unchanged resources.")
   var verbose = false
 
   @Flag(
@@ -179,10 +181,20 @@ struct PlanDetailOptions: ParsableArguments {
     }
   }
 
-  func text(of plan: Plan, hostCount: Int, style: Style) -> String {
-    guard !markdown else { return PlanMarkdown().render(plan, hostCount: hostCount) }
-    let detail: PlanText.Detail = verbose ? .steps : summary ? .summary : .changes
-    return PlanText(style: style, detail: detail).render(plan, hostCount: hostCount)
+  /// Renders a plan; `errors` are printed on stderr, so the plan repeats them only for a reader who cannot see that.
+  func text(
+    of plan: Plan, hostCount: Int, style: Style, parallelism: Int = ParallelismOptions.standard,
+    errors: [Diagnostic] = []
+  ) -> String {
+    let estimate = plan.refusals.isEmpty ? RunEstimate(plan, parallelism: parallelism) : nil
+    guard !markdown else {
+      return PlanMarkdown().render(plan, hostCount: hostCount, estimate: estimate)
+    }
+    var text = PlanText(style: style, detail: verbose ? .steps : summary ? .summary : .changes)
+    if outputStreamsAreShared() {
+      text.printedErrors = Set(errors + plan.notes.unreachable.values)
+    }
+    return text.render(plan, hostCount: hostCount, estimate: estimate)
   }
 }
 
@@ -224,6 +236,7 @@ struct ConnectionOptions: ParsableArguments {
     settings.askPass = askPass
     settings.askBecomePass = askBecomePass
     settings.logLevel = logLevel
+    settings.warn = { Console().report([$0]) }
     settings.keepConnections = try persistDuration?.duration
     return settings
   }
@@ -262,7 +275,9 @@ struct ParallelismOptions: ParsableArguments {
     help: ArgumentHelp(
       "Maximum number of steps (for exec, hosts) to run in parallel, from 1 to 1000.",
       valueName: "n"))
-  var parallelism = 10
+  var parallelism = standard
+
+  static let standard = 10
 
   func validate() throws {
     guard (1...1000).contains(parallelism) else {

@@ -170,7 +170,8 @@ struct GraphCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "graph", abstract: "Print the dependency graph of a plan's steps.",
     discussion: """
-      Reads a saved plan, or creates a plan from playbooks. To render DOT output, pipe it to `dot \
+      Reads a saved plan, or creates a plan from playbooks. Steps are grouped by host, and \
+      dependencies that follow from others are omitted. To render DOT output, pipe it to `dot \
       -Tsvg`. GitHub and GitLab render Mermaid output in Markdown.
 
       Examples:
@@ -186,13 +187,16 @@ struct GraphCommand: AsyncParsableCommand {
   @Option(help: "Output format; dot is the Graphviz language.")
   var format: GraphText.Format = .dot
 
+  @Flag(name: .shortAndLong, help: "Show every dependency, and the bookkeeping steps.")
+  var verbose = false
+
   @OptionGroup var options: PlanOptions
 
   func run() async throws {
     try await Console(options.common).reportingErrors { console in
-      let graph = try await Plan.read(plans, options, console).graph
-      console.answer(GraphText.render(graph, as: format))
-      let lines = graph.steps.reduce(0) { $0 + $1.after.count + $1.follows.count }
+      let graph = GraphText(try await Plan.read(plans, options, console).graph, isComplete: verbose)
+      console.answer(graph.render(as: format))
+      let lines = graph.diagram.edgeCount
       if format == .mermaid, lines > GraphText.mostMermaidLines {
         console.report([
           Diagnostic(

@@ -23,6 +23,7 @@ struct StatusCommand: AsyncParsableCommand {
       """)
 
   @Option(
+    name: .shortAndLong,
     help: ArgumentHelp(
       "Show only hosts that match this Ansible host pattern. Servers are always queried.",
       valueName: "pattern"))

@@ -30,6 +30,7 @@ struct SupportBundleCommand: AsyncParsableCommand {
   var output: String?
 
   @Option(
+    name: .shortAndLong,
     help: ArgumentHelp(
       "Collect only from nodes that match this Ansible host pattern, and from all servers.",
       valueName: "pattern"))

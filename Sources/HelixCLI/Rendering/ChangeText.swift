@@ -39,9 +39,11 @@ struct ChangeText {
 }
 
 extension ChangeText {
-  init(_ change: Change) {
-    let address = change.address
-    name = printable(address.name.isEmpty ? address.kind : "\(address.kind):\(address.name)")
+  /// How the files that helix-infra generates are shown where they are new.
+  enum GeneratedFiles { case names, contents }
+
+  init(_ change: Change, generated: GeneratedFiles = .names) {
+    name = printable(change.address.localName)
     switch change.status {
     case .deferred(let why):
       mark = PlanLine("!", .yellow)
@@ -55,7 +57,12 @@ extension ChangeText {
       mark = Self.mark(change.action)
       let origin = change.origin.map { "  (\(Self.description(of: $0)))" } ?? ""
       reason = printable(change.reason) + origin
-      details = Self.fields(change.fields, of: change.action)
+      let named = generated == .names ? change.fields.filter(\.isWholeGeneratedFile) : []
+      details = Self.fields(change.fields.filter { !named.contains($0) }, of: change.action)
+      if !named.isEmpty {
+        let files = named.map { printable($0.name.split(separator: "/").last ?? "") }
+        details.insert(PlanLine("writes \(files.joined(separator: ", "))", role: .field), at: 0)
+      }
     }
   }
 
@@ -100,7 +107,7 @@ extension ChangeText {
     var values: [PlanLine] = []
     let isNew = action == .create
     for field in fields {
-      guard let diff = field.diff else {
+      guard let diff = field.diff ?? field.multilineDiff else {
         let after = printable(field.after ?? "(none)")
         let before = field.before.map(printable) ?? (isNew ? nil : "(none)")
         let text = "\(printable(field.name)): " + (before.map { "\($0) -> " } ?? "") + after
@@ -108,9 +115,10 @@ extension ChangeText {
         continue
       }
       if !contentFields.contains(field.name) {
-        texts.append(PlanLine("\(printable(field.name)):", role: .label))
+        let replaces = field.isWholeGeneratedFile && field.before != nil ? " is replaced with" : ""
+        texts.append(PlanLine("\(printable(field.name))\(replaces):", role: .label))
       }
-      texts += content(diff)
+      texts += isNewText(diff) && field.isGenerated != true ? newText(diff) : difference(diff)
     }
     return values + texts
   }
@@ -118,18 +126,15 @@ extension ChangeText {
   /// What the text of a file or an object is called; the resource's name says which one it is.
   private static let contentFields: Set<String> = ["content", "manifest"]
 
-  /// A difference as it is, and a new text without the marks that every line would have.
-  private static func content(_ diff: String) -> [PlanLine] {
-    let lines = diff.split(separator: "\n", omittingEmptySubsequences: false)
-    // The last line may say that the text has no newline at its end.
-    if lines.count > 1,
-      lines.dropFirst().allSatisfy({ $0.utf8.first == UInt8(ascii: "+") || $0.hasPrefix("\\ ") })
-    {
-      return lines.dropFirst().map { line in
-        PlanLine(printable(line.hasPrefix("+") ? line.dropFirst() : line), role: .content)
-      }
+  /// Returns a new text without the marks that every line would have.
+  private static func newText(_ diff: String) -> [PlanLine] {
+    diff.split(separator: "\n", omittingEmptySubsequences: false).dropFirst().map { line in
+      PlanLine(printable(line.hasPrefix("+") ? line.dropFirst() : line), role: .content)
     }
-    return lines.map { line in
+  }
+
+  private static func difference(_ diff: String) -> [PlanLine] {
+    diff.split(separator: "\n", omittingEmptySubsequences: false).map { line in
       let colour: Style.Colour? =
         switch line.utf8.first {
         case UInt8(ascii: "+"): .green
@@ -139,5 +144,24 @@ extension ChangeText {
         }
       return PlanLine(printable(line), colour, role: .content)
     }
+  }
+}
+
+/// Returns whether a diff only adds lines.
+private func isNewText(_ diff: String) -> Bool {
+  let lines = diff.split(separator: "\n", omittingEmptySubsequences: false)
+  // The last line may say that the text has no newline at its end.
+  return lines.count > 1
+    && lines.dropFirst().allSatisfy { $0.utf8.first == UInt8(ascii: "+") || $0.hasPrefix("\\ ") }
+}
+
+extension FieldChange {
+  /// Whether it is a generated file that is written as a whole, so that no line of it is of special interest.
+  var isWholeGeneratedFile: Bool { isGenerated == true && diff.map(isNewText) != false }
+
+  /// The diff of values that have several lines; nil for other values.
+  fileprivate var multilineDiff: String? {
+    guard [before, after].contains(where: { $0?.contains("\n") == true }) else { return nil }
+    return unifiedDiff(from: before ?? "", to: after ?? "")
   }
 }

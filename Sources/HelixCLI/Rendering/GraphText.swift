@@ -5,54 +5,89 @@ import HelixRun
 /// A step graph in a language that other programs draw.
 ///
 /// A step that must succeed is a line, one that must only have ended a dashed line.
-enum GraphText {
+struct GraphText {
   enum Format: String, ExpressibleByArgument, CaseIterable {
     case dot, mermaid
   }
 
   /// Source: maxEdges in https://mermaid.js.org/config/schema-docs/config.html.
   static let mostMermaidLines = 500
+  /// The fill colour of steps that restart a node.
+  private static let highlight = "#ffe0a3"
 
-  static func render(_ graph: StepGraph, as format: Format) -> String {
+  let diagram: StepDiagram
+  /// Whether it has every step and dependency, instead of an overview that is grouped by host.
+  private let isComplete: Bool
+
+  init(_ graph: StepGraph, isComplete: Bool) {
+    self.isComplete = isComplete
+    diagram = isComplete ? StepDiagram(graph) : StepDiagram(graph).simplified
+  }
+
+  func render(as format: Format) -> String {
     switch format {
-    case .dot: dot(graph)
-    case .mermaid: mermaid(graph)
+    case .dot: dot
+    case .mermaid: mermaid
     }
   }
 
-  private static func dot(_ graph: StepGraph) -> String {
-    var lines = ["digraph plan {", "  rankdir = LR;", "  node [shape = box];"]
-    for step in graph.steps {
-      lines.append("  \(quoted(step.id.description)) [label = \(quoted(label(of: step)))];")
-      for id in step.after {
-        lines.append("  \(quoted(id.description)) -> \(quoted(step.id.description));")
+  /// The indices of each host's steps; empty for the complete graph.
+  private var groups: [(key: String, elements: [Int])] {
+    isComplete ? [] : diagram.nodes.indices.groups { diagram.nodes[$0].step.id.subject }
+  }
+
+  private var dot: String {
+    let name = { (index: Int) in quoted(diagram.nodes[index].step.id.description) }
+    var lines = [
+      "digraph plan {", "  rankdir = \(isComplete ? "LR" : "TB");", "  node [shape = box];",
+    ]
+    for (index, node) in diagram.nodes.enumerated() {
+      let fill =
+        isHighlighted(node.step) ? ", style = filled, fillcolor = \"\(Self.highlight)\"" : ""
+      lines.append("  \(name(index)) [label = \(quoted(label(of: node.step)))\(fill)];")
+      lines += node.edges.map {
+        "  \(name($0.source)) -> \(name(index))\($0.needsSuccess ? "" : " [style = dashed]");"
       }
-      for id in step.follows {
-        lines.append(
-          "  \(quoted(id.description)) -> \(quoted(step.id.description)) [style = dashed];")
-      }
+    }
+    for (number, group) in groups.enumerated() {
+      lines += ["  subgraph cluster_\(number + 1) {", "    label = \(quoted(group.key));"]
+      lines += group.elements.map { "    \(name($0));" } + ["  }"]
     }
     return lines.joined(separator: "\n") + "\n}\n"
   }
 
-  private static func mermaid(_ graph: StepGraph) -> String {
-    var lines = ["flowchart LR"]
-    var names: [StepID: String] = [:]
-    for (number, step) in graph.steps.enumerated() {
-      let name = "s\(number + 1)"
-      names[step.id] = name
-      lines.append("  \(name)[\"\(escapedForMermaid(label(of: step)))\"]")
-      lines += step.after.compactMap { names[$0] }.map { "  \($0) --> \(name)" }
-      lines += step.follows.compactMap { names[$0] }.map { "  \($0) -.-> \(name)" }
+  private var mermaid: String {
+    var lines = ["flowchart \(isComplete ? "LR" : "TB")"]
+    for (index, node) in diagram.nodes.enumerated() {
+      let name = "s\(index + 1)"
+      lines.append("  \(name)[\"\(escapedForMermaid(label(of: node.step)))\"]")
+      lines += node.edges.map { "  s\($0.source + 1) \($0.needsSuccess ? "-->" : "-.->") \(name)" }
+      if isHighlighted(node.step) {
+        lines.append("  style \(name) fill:\(Self.highlight),color:#000")
+      }
+    }
+    for (number, group) in groups.enumerated() {
+      lines.append("  subgraph host\(number + 1)[\"\(escapedForMermaid(group.key))\"]")
+      lines += group.elements.map { "    s\($0 + 1)" } + ["  end"]
     }
     return lines.joined(separator: "\n") + "\n"
   }
 
-  private static func label(of step: Step) -> String {
-    "\(step.id.address)\n\(step.title)" + step.undo.map { "\nif it fails: \($0.summary)" }.joined()
+  private func isHighlighted(_ step: Step) -> Bool {
+    !isComplete && (step.restartsK3s || step.reboots)
   }
 
-  private static func quoted(_ text: String) -> String {
+  private func label(of step: Step) -> String {
+    guard isComplete else {
+      let watch = step.watch.map { ["canary, watched for \($0) s"] } ?? []
+      return (wrapped(omitting(step.id.subject, in: step.title), width: 28, indent: 0) + watch)
+        .joined(separator: "\n")
+    }
+    return "\(step.id.address)\n\(step.title)"
+      + step.undo.map { "\nif it fails: \($0.summary)" }.joined()
+  }
+
+  private func quoted(_ text: String) -> String {
     let escaped = text.map { character in
       switch character {
       case "\"": "\\\""
@@ -65,7 +100,7 @@ enum GraphText {
   }
 
   // Source: https://mermaid.js.org/syntax/flowchart.html#entity-codes-to-escape-characters
-  private static func escapedForMermaid(_ text: String) -> String {
+  private func escapedForMermaid(_ text: String) -> String {
     text.unicodeScalars.map { scalar in
       switch scalar {
       case "\n": "<br/>"

@@ -1,6 +1,6 @@
 import HelixModel
 package import HelixPlan
-import HelixRun
+package import HelixRun
 
 /// A plan as text.
 package struct PlanText {
@@ -22,6 +22,10 @@ package struct PlanText {
 
   let style: Style
   let detail: Detail
+  /// Whether `+` and `-` are in the first column, where Markdown's diff highlighting needs them.
+  var isDiff = false
+  /// The errors that are printed next to the plan, which then only refers to them.
+  var printedErrors: Set<Diagnostic> = []
 
   package init(style: Style = .plain, detail: Detail = .changes) {
     self.style = style
@@ -29,8 +33,9 @@ package struct PlanText {
   }
 
   /// The whole plan, ended by its closing line and a newline.
-  package func render(_ plan: Plan, hostCount: Int) -> String {
-    body(plan) + closingLine(plan, hostCount: hostCount) + "\n"
+  package func render(_ plan: Plan, hostCount: Int, estimate: RunEstimate? = nil) -> String {
+    let time = estimate.flatMap { EstimateText.line($0, of: plan) }.map { $0 + "\n" } ?? ""
+    return body(plan) + time + closingLine(plan, hostCount: hostCount) + "\n"
   }
 
   /// All but the closing line.
@@ -78,7 +83,10 @@ extension PlanText {
     }.joined()
     let isWhole = sections.allSatisfy { section in
       section.scopes.count == 1
-        && section.changes.allSatisfy { $0.change.bundle == nil && !isCut($0) }
+        && section.changes.allSatisfy {
+          $0.change.bundle == nil && !isCut($0)
+            && !$0.change.fields.contains(where: \.isWholeGeneratedFile)
+        }
     }
     return isWhole ? text : text + style.paint(Self.isCutHint, .faint) + "\n\n"
   }
@@ -99,8 +107,17 @@ extension PlanText {
           isShort ? "\(names[0]) and \(names.count - 1) more" : names.joined(separator: ", ")
         return entry(mark, "\(list)  \(changes[0].text.reason)")
       }
-      return titles.joined() + render(details)
+      return titles.joined() + render(reference(to: changes[0].change) ?? details)
     }.joined()
+  }
+
+  /// Returns the line that replaces the explanation of a change, if that is printed as an error.
+  private func reference(to change: Change) -> [PlanLine]? {
+    switch change.status {
+    case .deferred(let why) where printedErrors.contains(why): [PlanLine("see the error above")]
+    case .refused(let why) where printedErrors.contains(why): [PlanLine("see the error below")]
+    default: nil
+    }
   }
 
   private func isDeferred(_ change: SharedChange) -> Bool {
@@ -190,12 +207,12 @@ extension PlanText {
       let planned = section.changes.filter { $0.change.status == .planned }
       let created = planned.filter { $0.change.action == .create }
       if let mark = created.first?.text.mark {
-        // Objects have names that say more than their kind.
-        let names = created.map { section.isOfHosts ? $0.change.address.kind : $0.text.title }
-        let list = names.groups { $0 }.map { name, all in
-          all.count == 1 ? name : "\(all.count) \(name)"
+        let types = created.groups(by: \.change.address.kind).map { type, all in
+          all.count == 1 ? type : "\(all.count) \(type)"
         }
-        lines += entry(mark, list.joined(separator: ", "))
+        // Objects have names that say more than their type.
+        let titles = section.isOfHosts ? [types.joined(separator: ", ")] : created.map(\.text.title)
+        lines += titles.map { entry(mark, $0) }.joined()
       }
       for change in planned where [.replace, .delete].contains(change.change.action) {
         lines += entry(change.text.mark, change.text.title)
@@ -207,26 +224,10 @@ extension PlanText {
 
   /// What users will notice, in the order of the graph; the same on several hosts is one line.
   private func interruptions(_ plan: Plan) -> String {
-    var noticed: [StepID: (host: String, text: String)] = [:]
-    for change in plan.pending {
-      if let disruption = change.disruption, let last = change.steps.last {
-        noticed[last] = (change.address.scope.name, printable(disruption))
-      }
-    }
-    guard !noticed.isEmpty else { return "" }
-    var lines: [(hosts: [String], text: String)] = []
-    for (host, text) in plan.graph.steps.compactMap({ noticed[$0.id] }) {
-      let common = text.replacingName(host, with: "\0")
-      if common != text, lines.last?.text == common {
-        lines[lines.count - 1].hosts.append(host)
-      } else {
-        lines.append(([host], common))
-      }
-    }
-    return heading("interruptions, in this order")
-      + lines.map { line in
-        indented(line.text.replacing("\0", with: nameRanges(line.hosts)), by: 2)
-      }.joined() + "\n"
+    let lines = plan.interruptionLines
+    guard !lines.isEmpty else { return "" }
+    return heading("interruptions, in this order") + lines.map { indented($0, by: 2) }.joined()
+      + "\n"
   }
 }
 
@@ -236,16 +237,14 @@ extension PlanText {
   private func hostByHost(_ plan: Plan) -> String {
     let steps = Dictionary(
       plan.graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
-    let scopes = plan.changes.groups { $0.address.scope }
-    let hosts = scopes.filter { if case .host = $0.key { true } else { false } }
-    let others = scopes.filter { if case .host = $0.key { false } else { true } }
-    return (hosts + others).map { scope, changes in
+    return plan.changesByScope.map { scope, changes in
       var explained: Set<[PlanLine]> = []
       return heading(scope.name)
         + changes.map { change in
-          let text = ChangeText(change)
+          let text = ChangeText(change, generated: .contents)
           let isNew = change.status == .planned || explained.insert(text.details).inserted
-          return entry(text.mark, text.title) + (isNew ? render(text.details) : "")
+          return entry(text.mark, text.title)
+            + (isNew ? render(reference(to: change) ?? text.details) : "")
             + change.steps.compactMap { steps[$0] }.map { render($0, of: change, steps) }.joined()
         }.joined() + "\n"
     }.joined()
@@ -286,12 +285,15 @@ extension PlanText {
   private func heading(_ title: String) -> String { indented(title, by: 0, .bold) }
 
   private func entry(_ mark: PlanLine, _ title: String) -> String {
-    "  \(painted(mark)) " + indented(title, by: 4).dropFirst(4)
+    (isDiff && ["+", "-"].contains(mark.text) ? "\(mark.text)   " : "  \(painted(mark)) ")
+      + indented(title, by: 4).dropFirst(4)
   }
 
   private func render(_ lines: [PlanLine]) -> String {
     lines.map { line in
       switch line.role {
+      case .content where isDiff && [.green, .red].contains(line.colour):
+        "\(line.text.prefix(1))        \(line.text.dropFirst())\n"
       case .content: "        \(painted(line))\n"
       case .command: "      \(painted(line))\n"
       case .plain, .field, .label: indented(line.text, by: 6, line.colour)
@@ -305,18 +307,7 @@ extension PlanText {
 
   /// Text behind blanks, in lines that fit; those after the first begin two columns further on.
   private func indented(_ text: String, by indent: Int, _ colour: Style.Colour? = nil) -> String {
-    var lines: [String] = []
-    var line = ""
-    for word in text.split(separator: " ", omittingEmptySubsequences: false) {
-      let room = Self.width - indent - (lines.isEmpty ? 0 : 2)
-      if !line.isEmpty, line.count + 1 + word.count > room {
-        lines.append(line)
-        line = String(word)
-      } else {
-        line += (line.isEmpty ? "" : " ") + word
-      }
-    }
-    return (lines + [line]).enumerated().map { number, line in
+    wrapped(text, width: Self.width - indent, indent: 2).enumerated().map { number, line in
       String(repeating: " ", count: number == 0 ? indent : indent + 2)
         + painted(PlanLine(line, colour)) + "\n"
     }.joined()

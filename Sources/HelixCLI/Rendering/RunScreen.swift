@@ -2,133 +2,140 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// The live part of the screen: a line for each host that is at work, as a pure function of events and
-/// time.
+/// The live view of a run: one row for each node, then the progress and etcd's quorum.
 struct RunScreen {
-  private struct Underway {
-    var title: String
-    var host: String
-    var detail: String
-    var since: Double
+  private struct Row {
+    var name: String
+    var text: String
+    var time = ""
+    var colour: Style.Colour?
   }
 
-  private var queried: [HostName] = []
-  private var underway: [StepID: Underway] = [:]
-  /// The steps under way, in the order in which they began.
-  private var order: [StepID] = []
-  private var steps: [StepID: Step] = [:]
-  /// How many steps each host has left, in the order of the plan.
-  private var left: [(host: String, steps: Int)] = []
-  private var total = 0
-  private var ended = 0
-  private var failed: Set<String> = []
+  /// With more nodes than this, those that are not being changed share rows.
+  private static let mostNodeRows = 12
+  private static let barWidth = 20
 
-  /// Takes the steps of a run before it begins.
-  mutating func expect(_ graph: StepGraph) {
-    var places: [String: Int] = [:]
-    for step in graph.steps {
-      steps[step.id] = step
-      guard step.host != nil else { continue }
-      let host = Self.subject(of: step.id)
-      if let place = places[host] {
-        left[place].steps += 1
-      } else {
-        places[host] = left.count
-        left.append((host, 1))
-      }
+  let state: RunState
+  var style = Style.plain
+  /// The size of the terminal.
+  let width: Int
+  let height: Int
+
+  /// Returns the lines while the run is active; they leave the last column and line free, so that nothing scrolls.
+  func lines(now: Double, secondsLeft: Double) -> [String] {
+    let footer = ([progress(now, secondsLeft)] + [quorum].compactMap(\.self)).map(cut)
+    return Array((nodeLines(now: now, most: height - 1 - footer.count) + footer).suffix(height - 1))
+  }
+
+  /// Returns the rows of the nodes, in at most so many lines.
+  func nodeLines(now: Double, most: Int) -> [String] {
+    let rows = rows(now, most: max(1, most))
+    let nameWidth = min(rows.map(\.name.columns).max() ?? 0, width / 3)
+    return rows.map { row in
+      let time = row.time.isEmpty ? "" : "  \(row.time)"
+      let room = width - 1 - nameWidth - 2 - time.count
+      guard room > 0 else { return cut("\(row.name)  \(row.text)") }
+      var text = row.text.fitted(to: room)
+      if time.isEmpty { text = String(text.dropLast { $0 == " " }) }
+      return row.name.fitted(to: nameWidth) + "  "
+        + (row.colour.map { style.paint(text, $0) } ?? text) + time
     }
   }
 
-  /// Takes an event in that happened now, in seconds since any fixed moment.
-  mutating func take(_ event: Event, now: Double) {
-    switch event {
-    case .hostAsked(let event): queried.append(event.host)
-    case .hostAnswered(let event): queried.removeAll { $0 == event.host }
-    case .hostSilent(let event): queried.removeAll { $0 == event.host }
-    case .runStarted(let event): total = event.steps
-    case .stepWaiting(let event):
-      let since = underway[event.step]?.since
-      begin(event.step, event.title, event.host, now: since ?? now)
-      underway[event.step]?.detail = "waiting: \(event.words)"
-    case .stepStarted(let event): begin(event.step, event.title, event.host, now: now)
-    case .instructionStarted(let event):
-      let wait = wait(event)
-      underway[event.step]?.detail = wait ?? ""
-    case .uploading(let event):
-      underway[event.step]?.detail = "uploading \(event.file) \(event.percent) %"
-    case .stepEnded(let event): end(event)
-    case .note(let event): underway[event.step]?.detail = event.text
-    case .runStopping, .runEnded: break
+  private func cut(_ line: String) -> String {
+    String(line.fitted(to: width - 1).dropLast { $0 == " " })
+  }
+
+  private func rows(_ now: Double, most: Int) -> [Row] {
+    let all = state.nodes.map { (node: $0, row: row($0, now)) }
+    guard all.count > min(most, Self.mostNodeRows) else { return all.map(\.row) }
+    let failed = all.filter { $0.node.failure != nil }
+    let active = all.filter { $0.node.failure == nil && !$0.node.activities.isEmpty }
+    let idle = all.filter { $0.node.failure == nil && $0.node.activities.isEmpty }
+    let groups = idle.groups(by: \.row.text).map { text, members in
+      guard members.count > 1 else { return members[0].row }
+      return Row(
+        name: counted(members.count, "node"),
+        text: "\(text): \(nameRanges(members.map(\.row.name), most: 4))",
+        colour: members[0].row.colour)
+    }
+    var own = (failed + active).map(\.row)
+    let room = max(1, min(most - groups.count, Self.mostNodeRows))
+    if own.count > room {
+      let rest = own[(room - 1)...].map(\.name)
+      let more = Row(name: "\(rest.count) more", text: nameRanges(rest, most: 4), colour: .faint)
+      own = own.prefix(room - 1) + [more]
+    }
+    return own + groups
+  }
+
+  private func row(_ node: RunState.Node, _ now: Double) -> Row {
+    let name = printable(node.name)
+    if state.phase != .ended, let activity = node.activities.first {
+      // A step that is rolled back after a timeout runs longer than its limit.
+      let seconds = Double(activity.limit ?? 0)
+      let limit = now - activity.since < seconds ? "/\(compactDuration(seconds))" : ""
+      let others = node.activities.count > 1 ? " (+\(node.activities.count - 1) more)" : ""
+      return Row(
+        name: name, text: action(activity) + others,
+        time: compactDuration(now - activity.since) + limit)
+    }
+    let time = compactDuration(node.seconds.rounded())
+    switch node.failure {
+    case let outcome? where outcome.isRolledBack:
+      return Row(name: name, text: "rolled back", time: time, colour: .yellow)
+    case .failed(let why):
+      return Row(name: name, text: "failed: \(printable(why.summary))", time: time, colour: .red)
+    case .some: return Row(name: name, text: "interrupted", time: time, colour: .red)
+    case nil where node.isDone: return Row(name: name, text: "done", time: time, colour: .green)
+    case nil where node.hasDoneSteps && (node.stepsLeft == 0 || state.phase != .running):
+      return Row(name: name, text: "partly done", time: time, colour: .yellow)
+    case nil:
+      let text =
+        node.stepsLeft == 0 ? "skipped" : state.phase == .running ? "waiting" : "not started"
+      return Row(name: name, text: text, colour: .faint)
     }
   }
 
-  /// Whom a step is about: a server drains a worker, and the worker is at work.
-  private static func subject(of step: StepID) -> String { step.address.scope.name }
-
-  private mutating func begin(_ step: StepID, _ title: String, _ host: HostName?, now: Double) {
-    guard host != nil else { return }
-    if underway[step] == nil { order.append(step) }
-    underway[step] = Underway(
-      title: title, host: Self.subject(of: step), detail: "", since: now)
+  private func action(_ activity: RunState.Activity) -> String {
+    let step = activity.step
+    // The detail reports the wait when it begins.
+    let title = step.title.firstRange(of: " and wait until ").map { step.title[..<$0.lowerBound] }
+    let parts = [title.map(String.init) ?? step.title, activity.detail].filter { !$0.isEmpty }
+    return printable(omitting(step.id.subject, in: parts.joined(separator: ": ")))
   }
 
-  /// What an instruction waits for and until when; nil for those that do something.
-  private func wait(_ event: Event.InstructionStarted) -> String? {
-    guard let instruction = steps[event.step]?.instructions.dropFirst(event.number - 1).first,
-      case .wait(let wait) = instruction
-    else { return nil }
-    return "waiting until \(wait.condition), timeout \(wait.timeout) s"
-  }
-
-  private mutating func end(_ event: Event.StepEnded) {
-    ended += 1
-    order.removeAll { $0 == event.step }
-    guard let host = underway.removeValue(forKey: event.step)?.host else { return }
-    if let place = left.firstIndex(where: { $0.host == host }) { left[place].steps -= 1 }
-    if case .failed = event.outcome { failed.insert(host) }
-  }
-
-  /// Whether nothing is under way, and there are no lines to show.
-  var isEmpty: Bool { queried.isEmpty && order.isEmpty }
-
-  /// The lines to show, none wider or more than asked for; empty when nothing is under way.
-  func lines(width: Int, height: Int, now: Double) -> [String] {
-    var lines: [String] = []
-    if !queried.isEmpty {
-      lines.append(
-        "querying \(counted(queried.count, "host")): \(nameRanges(queried.map(\.rawValue), most: 4))"
-      )
+  private func progress(_ now: Double, _ secondsLeft: Double) -> String {
+    // The run is not complete while this line is shown.
+    let percent = min(99, Int(state.fraction(now: now) * 100))
+    let filled = percent * Self.barWidth / 100
+    let bar =
+      String(repeating: "#", count: filled) + String(repeating: "-", count: Self.barWidth - filled)
+    let hosts = state.nodes.filter(\.isHost)
+    var parts =
+      hosts.isEmpty ? [] : ["\(hosts.count(where: \.isDone))/\(counted(hosts.count, "node")) done"]
+    if state.phase == .stopping {
+      parts.append("stopping")
+    } else if secondsLeft > 0 {
+      let basis = state.estimate.basis == .defaults ? " (default)" : ""
+      parts.append("\(EstimateText.duration(secondsLeft)) left\(basis)")
+    } else {
+      parts.append("longer than estimated")
     }
-    let hosts = atWork
-    let room = max(1, height - 2)
-    lines += hosts.prefix(room).map { line($0, now: now) }
-    if hosts.count > room { lines.append("  and \(counted(hosts.count - room, "more host"))") }
-    if total > 0, !hosts.isEmpty { lines.append(totals) }
-    return lines.map { String($0.prefix(max(1, width - 1))) }
+    return "[\(bar)] \(percent)%  \(parts.joined(separator: ", "))"
   }
 
-  /// The steps under way of each host, in the order of the plan, so that lines stay where they are.
-  private var atWork: [[Underway]] {
-    let steps = Dictionary(grouping: order.compactMap { underway[$0] }, by: \.host)
-    let planned = left.map(\.host)
-    let others = steps.keys.filter { !planned.contains($0) }.sorted()
-    return (planned + others).compactMap { steps[$0] }
+  private var quorum: String? {
+    guard let voters = state.voters, voters.total > 0 else { return nil }
+    return "etcd: \(voters.text)"
   }
+}
 
-  private func line(_ steps: [Underway], now: Double) -> String {
-    let step = steps[0]
-    let detail = step.detail.isEmpty ? "" : " (\(printable(step.detail)))"
-    let others = steps.count > 1 ? ", and \(steps.count - 1) more" : ""
-    return "  \(step.host)  \(step.title)  \(Int(max(0, now - step.since))) s\(detail)\(others)"
-  }
-
-  private var totals: String {
-    var parts = ["\(ended) of \(total) steps finished"]
-    let hosts = left.map { (host: $0.host, isDone: $0.steps == 0) }
-    let done = hosts.filter { $0.isDone && !failed.contains($0.host) }.map(\.host)
-    let broken = hosts.map(\.host).filter(failed.contains)
-    if !done.isEmpty { parts.append("done: \(nameRanges(done, most: 4))") }
-    if !broken.isEmpty { parts.append("failed: \(nameRanges(broken, most: 4))") }
-    return "  " + parts.joined(separator: "; ")
+extension Event.Voters {
+  /// `2 of 3 members healthy, 1 being changed; quorum is 2`.
+  var text: String {
+    guard total > 0 else { return "no members yet" }
+    return "\(healthy) of \(counted(total, "member")) healthy"
+      + (changing > 0 ? ", \(changing) being changed" : "") + "; quorum is \(majority)"
   }
 }

@@ -7,31 +7,50 @@ struct RunText {
   let style: Style
   /// What the steps that have begun are called.
   private var titles: [StepID: String] = [:]
+  private var shared = SharedSteps()
+  /// The steps that get a line only if they do not succeed.
+  private var bookkeeping: Set<StepID> = []
 
   init(style: Style) { self.style = style }
 
-  /// The line for an event; nil for those that need none.
-  mutating func line(_ event: Event) -> String? {
+  /// Reports each resource or phase of a plan, instead of each step.
+  mutating func shorten(_ plan: Plan) {
+    shared = SharedSteps(plan)
+    bookkeeping = Set(plan.graph.steps.filter(\.isBookkeeping).map(\.id))
+  }
+
+  /// Returns the lines for an event.
+  mutating func lines(_ event: Event) -> [String] {
     switch event {
     case .hostSilent(let silent):
-      return DiagnosticText(style: style).render(silent.diagnostic)
+      return [DiagnosticText(style: style).render(silent.diagnostic)]
     case .stepStarted(let step):
       // One without a host only marks a place in the order.
       if step.host != nil { titles[step.step] = step.title }
-      return nil
+      return []
     case .note(let note):
-      return "\(note.step.address.scope.name): \(printable(note.text))"
+      return ["\(note.step.address.scope.name): \(printable(note.text))"]
     case .stepEnded(let end):
-      return titles.removeValue(forKey: end.step).flatMap { ended(end, $0) }
+      let own = titles.removeValue(forKey: end.step).flatMap { ended(end, $0) }
+      let isHidden =
+        end.outcome == .done && (shared.contains(end.step) || bookkeeping.contains(end.step))
+      let group = shared.end(end)
+      return [isHidden ? nil : own, group.map(done)].compactMap(\.self)
     case .runStopping(let stopping):
-      return stopping.atOnce
-        ? "stopping now"
-        : "stopping: waiting for \(counted(stopping.running.count, "running step")) to finish;"
-          + " press Ctrl-C again to stop immediately"
-    case .hostAsked, .hostAnswered, .runStarted, .stepWaiting, .instructionStarted, .uploading,
-      .runEnded:
-      return nil
+      return [
+        stopping.atOnce
+          ? "stopping now"
+          : "stopping: waiting for \(counted(stopping.running.count, "running step")) to finish;"
+            + " press Ctrl-C again to stop immediately"
+      ]
+    case .runEnded: return shared.incomplete.map(done)
+    case .hostAsked, .hostAnswered, .runStarted, .stepWaiting, .instructionStarted, .uploading:
+      return []
     }
+  }
+
+  private func done(_ group: SharedSteps.Result) -> String {
+    "\(printable(group.title))  \(style.paint("done", .green)) after \(Int(group.seconds.rounded())) s"
   }
 
   private func ended(_ end: Event.StepEnded, _ title: String) -> String? {

@@ -81,9 +81,8 @@ extension StatusTable {
   }
 
   private func state(_ node: StatusReport.Node, _ report: StatusReport) -> Cell {
-    if let failure = node.unreachable, node.ready != true {
-      return (failure.isAccessDenied ? "no access" : "unreachable", .red)
-    }
+    if node.mayBeDown { return ("unreachable", .red) }
+    if node.unreachable != nil, node.ready != true { return ("no access", .red) }
     if node.service?.isCrashLooping == true { return ("crash loop", .red) }
     if let service = node.service, service.state != "active" {
       if node.installed == nil { return ("not installed", .red) }
@@ -134,7 +133,7 @@ extension StatusTable {
   }
 
   private func pods(_ node: StatusReport.Node) -> Cell {
-    guard let count = node.podsNotReady else { return ("-", nil) }
+    guard let count = node.podsNotReady, !node.mayBeDown else { return ("-", nil) }
     return count == 0 ? ("ready", nil) : ("\(count) not ready", .yellow)
   }
 }
@@ -142,4 +141,7 @@ extension StatusTable {
 extension StatusReport.Node {
   /// Whether it is neither in the inventory nor of a pool.
   fileprivate var isStranger: Bool { !declared && pool == nil }
+
+  /// Whether its host did not respond; the API reports a dead node and its pods as ready for almost a minute.
+  fileprivate var mayBeDown: Bool { unreachable?.isAccessDenied == false }
 }

@@ -24,6 +24,7 @@ enum OutputSchemas {
       "graph": .list(
         of: .reference("step"), "the steps, in dependency order"),
       "quorum?": .reference("quorum"), "warnings": .list(of: .reference("diagnostic")),
+      "cluster?": .string("the name of the inventory's cluster"),
     ]),
   ]).document(
     title: "helix-infra plan, format 2",
@@ -36,6 +37,7 @@ enum OutputSchemas {
           of: .object([
             "name": .string(), "before?": .string(), "after?": .string(),
             "diff?": .string("a unified diff"),
+            "isGenerated?": .bool("the field is a file that helix-infra generates or downloads"),
           ])), "reason": .string(),
         "disruption?": .string("the service interruption that the change causes"),
         "bundle?": .string("the component that this change installs together with other changes"),
@@ -85,6 +87,7 @@ enum OutputSchemas {
           pattern: "^(voter:.+|membership|removal)$"),
         "brings?": .string("the server whose etcd member is healthy after the step succeeds"),
         "timeout": .integer("seconds", from: 1),
+        "watch?": .integer("the seconds for which the step watches a canary", from: 1),
         "question?": .string("the prompt that the step shows during apply"),
         "user?": .object(
           [
@@ -119,14 +122,24 @@ enum OutputSchemas {
         [
           "changes": .mapping(of: .integer()), "steps": .integer(), "parallelism": .integer(),
           "command?": .string(), "user?": .string(), "hosts?": .list(of: .string()),
+          "cluster?": .string("the name of the inventory's cluster"),
         ]),
       when(
         "step-waiting",
         [
           "step": .string(), "title": .string(), "host?": .string(),
-          "words": .string("why the step is waiting"),
+          "words": .string("why the step is waiting"), "voters?": voters,
         ]),
-      when("step-started", ["step": .string(), "title": .string(), "host?": .string()]),
+      when(
+        "step-started",
+        [
+          "step": .string(), "title": .string(), "host?": .string(),
+          "after?": .list(of: .string(), "the steps that had to succeed or finish first"),
+          "spends?": .string("the step's effect on etcd, as in a plan"),
+          "watch?": .integer("the seconds for which the step watches a canary", from: 1),
+          "voters?": voters,
+        ]),
+      when("note", ["isStatus?": .bool("the note only reports what the step is doing now")]),
       when(
         "uploading",
         ["step": .string(), "file": .string(), "sent": .integer(), "total": .integer()]),
@@ -134,7 +147,7 @@ enum OutputSchemas {
         "step-ended",
         [
           "step": .string(), "outcome": outcome, "seconds": .number(),
-          "diagnostic?": .openObject(),
+          "diagnostic?": .openObject(), "voters?": voters,
           "blame?": .string("the failed step that caused this step to be skipped"),
         ]),
       when(
@@ -300,6 +313,13 @@ enum OutputSchemas {
     "severity": .word(["error", "warning", "note"]), "summary": .string(), "reason?": .string(),
     "remedy?": .string(), "place?": .openObject().single, "evidence?": .openObject(),
   ])
+
+  private static let voters = JSONSchema.openObject(
+    [
+      "healthy": .integer("healthy members that no running step can stop", from: 0),
+      "changing": .integer("members that were healthy, and that a running step can stop", from: 0),
+      "total": .integer(from: 0),
+    ], "the voting members of etcd, according to the last quorum check and the steps since then")
 
   /// How a step ended.
   private static let outcome = JSONSchema.word(

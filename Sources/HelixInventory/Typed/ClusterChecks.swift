@@ -180,7 +180,6 @@ struct ClusterChecks {
     }
     guard isAddress(endpoint) else { return }
     checkOwners(of: endpoint, servers: servers, agents: agents)
-    noteCertificate(for: endpoint)
   }
 
   private mutating func isAddress(_ endpoint: Located<String>) -> Bool {
@@ -226,17 +225,6 @@ struct ClusterChecks {
           at: endpoint.location,
           severity: .warning))
     }
-  }
-
-  private mutating func noteCertificate(for endpoint: Located<String>) {
-    let config = k3s.open("server-config")
-    let given = (config["tls-san"] ?? config["tls-san+"]).map { $0.list ?? [$0] } ?? []
-    guard !given.contains(where: { $0.scalarText == endpoint.value }) else { return }
-    warnings.append(
-      Diagnostic(
-        "the endpoint \(endpoint.value) is added to tls-san automatically",
-        reason: "the server certificate must be valid for the address that nodes join through",
-        at: endpoint.location, severity: .note))
   }
 }
 

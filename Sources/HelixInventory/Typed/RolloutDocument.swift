@@ -24,9 +24,10 @@ enum RolloutDocument {
   private static let checkTimeout = 10
 
   private static let watch = Schema.Field.optional(
-    "watch", .duration,
+    "watch", .durationOrZero,
     "How long the canary, the first node to get a change, must stay healthy before"
-      + " the rollout continues.", default: .duration(seconds: RolloutSpec().watch))
+      + " the rollout continues. With `0s`, the canary gets only the health check of every node.",
+    default: .duration(seconds: RolloutSpec().watch))
 
   private static let hooks: [Schema.Field] = [
     .optional(
@@ -146,6 +147,14 @@ enum RolloutDocument {
     }
     let checks = top.fields("rollout").map { nodes($0, "checks") } ?? []
     return problems(hooks, of: "hook", in: hosts) + problems(checks, of: "check", in: hosts)
+      + checks.prefix(1).compactMap { checkWithoutWatch($0, top) }
+  }
+
+  private static func checkWithoutWatch(_ check: YAMLNode, _ top: Fields) -> Diagnostic? {
+    guard top.fields("rollout")?.seconds("watch") == 0 else { return nil }
+    return Diagnostic(
+      "rollout.checks would never run", reason: "checks run during the canary watch, which is 0s",
+      remedy: "set rollout.watch to a longer duration, or remove the checks", at: check.location)
   }
 
   /// Returns the errors of commands; `noun` is what messages call them.

@@ -10,6 +10,8 @@ package indirect enum Schema: Sendable {
   case bool
   /// Seconds, as `300`, `90s`, `5m` or `1h30m`.
   case duration
+  /// A duration that may also be zero.
+  case durationOrZero
   /// `{ secret: NAME }`: the name of a secret, never its value.
   case secret
   case list(of: Schema)
@@ -72,7 +74,7 @@ package indirect enum Schema: Sendable {
       "an integer of at least \(range.lowerBound)"
     case .integer(let range): "an integer from \(range.lowerBound) to \(range.upperBound)"
     case .bool: "true or false"
-    case .duration: "a duration such as 300s or 5m"
+    case .duration, .durationOrZero: "a duration such as 300s or 5m"
     case .secret: "a secret reference such as { secret: NAME }"
     case .list: "a list"
     case .fields, .mapping, .open: "a mapping"
@@ -90,7 +92,7 @@ extension Schema {
     case .integer(let range):
       .integer(from: range.lowerBound, to: range.upperBound == .max ? nil : range.upperBound)
     case .bool: .bool()
-    case .duration: .duration
+    case .duration, .durationOrZero: .duration
     case .secret: .object(["secret": .scalar.described("The name of the secret.")])
     case .list(let inner): .list(of: inner.json)
     case .fields(let fields):

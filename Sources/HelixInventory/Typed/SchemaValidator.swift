@@ -21,7 +21,7 @@ struct SchemaValidator {
       check(node, is: isSecond ? second : first, name: name)
     case .secret: checkSecret(node, name: name)
     case .enumeration(let words): checkWord(node, words, name: name)
-    case .text, .integer, .bool, .duration:
+    case .text, .integer, .bool, .duration, .durationOrZero:
       if !Self.fits(node, schema) { refuse(node, name, schema) }
     }
   }
@@ -33,7 +33,8 @@ struct SchemaValidator {
     case .integer(let range):
       if case .integer(let n) = node.value { range.contains(n) } else { false }
     case .bool: if case .bool = node.value { true } else { false }
-    case .duration: DurationText.seconds(node) != nil
+    case .duration: (DurationText.seconds(node) ?? 0) > 0
+    case .durationOrZero: DurationText.seconds(node) != nil
     case .list: node.list != nil
     case .enumeration: node.scalarText != nil
     case .secret, .fields, .mapping, .open: node.mapping != nil
@@ -144,7 +145,7 @@ extension Schema {
     case .enumeration(let words): words.first ?? "…"
     case .integer(let range): "\(range.lowerBound)"
     case .bool: "true"
-    case .duration: "300s"
+    case .duration, .durationOrZero: "300s"
     case .secret: "{ secret: NAME }"
     case .list(let inner): "[\(inner.example)]"
     case .fields, .mapping, .open: "{ … }"
@@ -171,7 +172,7 @@ enum SecretNameSyntax {
 enum DurationText {
   /// The whole seconds; nil for anything else.
   static func seconds(_ node: YAMLNode) -> Int? {
-    if case .integer(let seconds) = node.value { return seconds > 0 ? seconds : nil }
-    return node.text.flatMap(secondsOfDuration)
+    if case .integer(let seconds) = node.value { return seconds >= 0 ? seconds : nil }
+    return node.text.flatMap(DurationSyntax.standard.seconds)
   }
 }

@@ -55,7 +55,8 @@ struct K3sConfig: CorrectableResource {
           try comparison.agree(has, wanted)
         } ?? false
       let mayReinitialize = agrees && comparison.mayReinitialize(has, wanted)
-      let fields = self.fields(installed, wanted, differs: !agrees || mayReinitialize)
+      var fields = self.fields(installed, wanted, differs: !agrees || mayReinitialize)
+      if !agrees, comparison.updatesJoinAddress(has, wanted) { fields.append(Self.joinAddressNote) }
       var postponed: Diagnostic?
       if corrections == .postponed {
         postponed =
@@ -97,6 +98,9 @@ struct K3sConfig: CorrectableResource {
       }
     }
   }
+
+  private static let joinAddressNote = FieldChange(
+    "server", diff: "the old address is of this cluster, so it is updated only with other changes")
 
   private func need(
     _ has: K3sSettings?, _ wanted: K3sSettings, agrees: Bool, _ comparison: K3sConfigComparison
@@ -222,6 +226,14 @@ struct K3sConfigComparison {
       return false
     }
     return has?["cluster-init"]?.texts == ["true"]
+  }
+
+  /// Returns whether an agent's file gets another join address, although its current one would not cause a change.
+  func updatesJoinAddress(_ has: K3sSettings?, _ wanted: K3sSettings) -> Bool {
+    guard node.role == .agent, let current = has?["server"], let new = wanted["server"] else {
+      return false
+    }
+    return current.texts != new.texts && isClusterAddress(current)
   }
 
   /// Returns whether the address belongs to the cluster; a joining node needs one that responds.

@@ -55,7 +55,8 @@ struct K3sImages: ServicePart {
     let fields = installs.map { install in
       FieldChange(
         install.artifact.file, before: installed.sums[install.artifact.file].map(short),
-        after: short(install.sha256))
+        after: short(install.sha256)
+      ).generated
     }
     return ResourceChange(
       fields.allSatisfy { $0.before == nil } ? .create : .update, fields: fields,

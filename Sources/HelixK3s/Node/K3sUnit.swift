@@ -159,7 +159,7 @@ extension K3sUnit {
     let path = K3sPaths.unit(node.role)
     let text = NodeScripts.unit(node.role)
     return Piece(
-      field: FieldChange(path, diff: unifiedDiff(from: installed.text ?? "", to: text)),
+      field: FieldChange(path, diff: unifiedDiff(from: installed.text ?? "", to: text)).generated,
       fix: .write(FileWrite(path: path, content: TemplateText(text))))
   }
 
@@ -169,8 +169,9 @@ extension K3sUnit {
     // Another tool's unit may not read this file.
     if installed.isAdopted, installed.environmentMode == nil { return nil }
     let path = K3sPaths.environment(node.role)
+    let field = FieldChange(path, before: installed.environmentMode, after: "600 root")
     return Piece(
-      field: FieldChange(path, before: installed.environmentMode, after: "600 root"),
+      field: field.before == nil ? field.generated : field,
       fix: .run(
         script: "umask 077; [ -e \(path) ] || : >\(path); chown root: \(path) && chmod 600 \(path)")
     )
@@ -189,8 +190,12 @@ extension K3sUnit {
     return scripts.compactMap { path, text in
       let has = installed.scripts[path]
       guard has != "other", has != digest(text) else { return nil }
+      // The facts have only a digest of the installed script.
+      let field = FieldChange(
+        path, before: has.map(short), after: short(digest(text)),
+        diff: unifiedDiff(from: "", to: text))
       return Piece(
-        field: FieldChange(path, before: has.map(short), after: short(digest(text))),
+        field: field.generated,
         fix: .write(FileWrite(path: path, content: TemplateText(text), mode: "0755")))
     }
   }
@@ -199,7 +204,7 @@ extension K3sUnit {
     InstalledUnit.commands.filter { installed.links[$0] == InstalledUnit.Link.none }.map { name in
       let path = "/usr/local/bin/\(name)"
       return Piece(
-        field: FieldChange(path, after: "k3s"),
+        field: FieldChange(path, after: "k3s").generated,
         fix: .run(script: "[ -e \(path) ] || ln -sfn k3s \(path)"))
     }
   }

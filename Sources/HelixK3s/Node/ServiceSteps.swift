@@ -123,7 +123,8 @@ extension ServiceSteps {
     }
     return service.step(
       verb, "\(title) and wait until it is healthy", on: node.host, instructions, spends: cost,
-      brings: node.host)
+      brings: node.host
+    ).watching(for: watch)
   }
 
   private var title: String {
@@ -178,7 +179,8 @@ extension ServiceSteps {
     service.step(
       verb,
       "\(need.isRestart ? "restart" : "start") k3s on \(node.host) and wait until it is running",
-      on: node.host, start)
+      on: node.host, start
+    ).watching(for: watch)
   }
 
   /// The readiness check of an agent, which runs on a server because an agent has no admin kubeconfig.

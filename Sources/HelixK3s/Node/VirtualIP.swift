@@ -54,9 +54,10 @@ struct VirtualIP: Resource {
     let files = [(Self.config, own.config, text), (Self.check, own.check, check)]
     var change = ResourceChange(
       own.isActive ? .update : .create,
-      fields: files.filter { $0.1 != $0.2 }.map {
-        FieldChange($0.0, diff: unifiedDiff(from: $0.1, to: $0.2))
-      },
+      fields: own.missingPackages.map { FieldChange("package \($0)", after: "installed") }
+        + files.filter { $0.1 != $0.2 }.map {
+          FieldChange($0.0, diff: unifiedDiff(from: $0.1, to: $0.2)).generated
+        },
       reason: reason(own), steps: [step(config: text, check: check)])
     // Active peers must list a new server before it sends VRRP advertisements.
     change.dependencies = Dependency.on(
@@ -66,7 +67,7 @@ struct VirtualIP: Resource {
   }
 
   private func reason(_ own: VirtualIPState) -> String {
-    guard own.isActive else { return "keepalived is not running" }
+    guard own.isActive else { return "keepalived is not running for virtual IP \(value)" }
     return own.hasEarlierCheck
       ? "this version of helix-infra has a new health check" : "keepalived configuration differs"
   }
@@ -226,6 +227,7 @@ struct VirtualIPState: Sendable, Hashable {
   var check = ""
   /// Whether keepalived or curl is missing, and no package manager can install it.
   var isUninstallable = false
+  var missingPackages: [String] = []
 
   /// Whether the health check is that of an earlier version, which accepted any response.
   var hasEarlierCheck: Bool {
@@ -251,7 +253,8 @@ struct VirtualIPState: Sendable, Hashable {
           source: lines["source"] ?? "", interface: lines["interface"] ?? "",
           isBehindRouter: lines.has("elsewhere"), holds: lines.has("holds"),
           isAnswered: lines.has("answered"), isActive: lines.has("active"),
-          config: text("config"), check: text("check"), isUninstallable: lines.has("uninstallable"))
+          config: text("config"), check: text("check"), isUninstallable: lines.has("uninstallable"),
+          missingPackages: lines.all("missing"))
       },
       // The current holder is omitted, because it can change at any time and does not affect a plan.
       summary: {

@@ -181,6 +181,7 @@ extension OSUpdate {
         "reboot", "reboot \(node.host) and wait until it is healthy", on: node.host,
         before + [.reboot(Reboot())] + gate)
     }
+    if let last = sequence.popLast() { sequence.append(last.watching(for: watch)) }
     if node.role == .agent {
       add(
         "ready", "check on \(kubectlHost) that \(node.name) is ready", on: kubectlHost,

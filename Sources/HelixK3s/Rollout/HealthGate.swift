@@ -47,9 +47,11 @@ package struct HealthGate: Sendable {
   ) -> Wait {
     let definitions = (libraries + [.nodeHealth]).map(\.description)
     let command = call.map(shellQuoted).joined(separator: " ")
-    return Wait(
+    var wait = Wait(
       condition, script: (definitions + [command]).joined(separator: "\n"), timeout: Self.timeout,
       interval: 2, diagnosis: JoinDiagnosis.name)
+    wait.backsOff = true
+    return wait
   }
 }
 

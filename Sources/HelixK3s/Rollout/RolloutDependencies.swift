@@ -147,7 +147,10 @@ extension ClusterState {
   func restartDescription(_ node: K3sNode) -> String {
     let words = "restarts k3s on \(node.host)"
     guard node.role == .server else { return words }
-    let voters = tracker.votes.voters.count
+    // Servers that precede this one in the rollout have joined by the time it restarts.
+    let joined = servers(before: node).filter { unreachableServers[$0] == nil }
+    let current = tracker.votes.voters
+    let voters = current.isEmpty ? 0 : Set(current + joined.map(cluster.nodeName(of:))).count
     let away = "so the API is unavailable during the restart"
     return switch voters > 0 ? voters : cluster.servers.count {
     case 1:

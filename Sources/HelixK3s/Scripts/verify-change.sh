@@ -25,7 +25,7 @@ helix_verify_change() {
   if [ "$4" -gt 0 ]; then
     helix_watch_canary "$@" || return
   elif ! grep -qE '^(ready|active)[|]' "$3" 2>/dev/null; then
-    # No pod can be evicted, and the canary has shown that the change itself causes no pressure.
+    # No pod can be evicted, and a watched canary has shown that the change itself causes no pressure.
     helix_earliest=0
   fi
   helix_await_workloads "$1" "$2" "$3" all "$helix_earliest"

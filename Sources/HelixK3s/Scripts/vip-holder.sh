@@ -6,6 +6,7 @@
 #   source ADDRESS    the server's own address in that network
 #   interface NAME
 #   active            keepalived runs
+#   missing PACKAGE   for keepalived and curl, if it is not installed
 #   uninstallable     keepalived or curl is missing, and no package manager can install it
 #   config LINE       for each line of keepalived.conf
 #   check LINE        for each line of its health check
@@ -26,7 +27,8 @@ else
   case $helix_row in *' via '*) echo elsewhere ;; esac
   helix_interface=$(printf '%s\n' "$helix_row" | sed -n 's/.* dev \([^ ]*\).*/\1/p')
   helix_source=$(printf '%s\n' "$helix_row" | sed -n 's/.* src \([^ ]*\).*/\1/p')
-  # The connection attempt fills the neighbour table.
+  # The connection attempt fills the neighbour table, a cache that may still have an earlier holder of the address.
+  systemctl is-active --quiet keepalived || ip neighbour flush to "$helix_address" 2>/dev/null || true
   # shellcheck disable=SC2016  # bash expands it.
   timeout 2 bash -c ': >"/dev/tcp/$0/6443"' "$helix_address" 2>/dev/null || true
   ip neighbour show "$helix_address" | grep -q lladdr && echo answered
@@ -34,6 +36,7 @@ fi
 echo "source $helix_source"
 echo "interface $helix_interface"
 systemctl is-active --quiet keepalived && echo active
+for helix_package in keepalived curl; do command -v "$helix_package" >/dev/null || echo "missing $helix_package"; done
 { command -v keepalived && command -v curl || helix_package_manager; } >/dev/null || echo uninstallable
 sed 's/^/config /' /etc/keepalived/keepalived.conf 2>/dev/null
 echo

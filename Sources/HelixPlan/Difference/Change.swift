@@ -14,12 +14,21 @@ package struct FieldChange: Hashable, Sendable, Codable {
   package var after: String?
   /// A unified diff in place of long values.
   package var diff: String?
+  /// True for a file that helix-infra generates or downloads, of which a short plan shows only the name.
+  package var isGenerated: Bool?
 
   package init(_ name: String, before: String? = nil, after: String? = nil, diff: String? = nil) {
     self.name = name
     self.before = before
     self.after = after
     self.diff = diff
+  }
+
+  /// The same field, marked as a generated file.
+  package var generated: FieldChange {
+    var field = self
+    field.isGenerated = true
+    return field
   }
 }
 

@@ -261,6 +261,8 @@ package struct Wait: Hashable, Sendable, Codable {
   package var subject: [String]?
   /// Whether it is asked over a connection of its own each time; nil means no.
   package var isOnNewConnection: Bool?
+  /// True if the first checks follow each other quickly, and back off to `interval`.
+  package var backsOff: Bool?
 
   package init(
     _ condition: String, script: String, timeout: Int, interval: Int = 1,

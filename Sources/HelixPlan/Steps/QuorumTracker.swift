@@ -116,7 +116,7 @@ package struct QuorumTracker: Sendable {
   }
 
   /// Counts what a step changes when it has succeeded.
-  mutating func suppose(_ step: Step) {
+  package mutating func suppose(_ step: Step) {
     if let host = step.brings {
       let node = node(of: host)
       // Who was taken out before its turn does not come back by a restart.
@@ -127,7 +127,7 @@ package struct QuorumTracker: Sendable {
     }
   }
 
-  func node(of host: HostName) -> String {
+  package func node(of host: HostName) -> String {
     seats.first { $0.host == host }?.node ?? host.rawValue.lowercased()
   }
 

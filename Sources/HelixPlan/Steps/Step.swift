@@ -70,6 +70,8 @@ package struct Step: Hashable, Sendable, Codable {
   package var question: String?
   /// The user that runs its `run` and `write` instructions; nil for root.
   package var user: StepUser?
+  /// The seconds for which it watches a canary; nil for other steps.
+  package var watch: Int?
 
   package init(
     _ id: StepID, title: String, host: HostName?, after: [StepID] = [], follows: [StepID] = [],
@@ -86,5 +88,12 @@ package struct Step: Hashable, Sendable, Codable {
     self.spends = spends
     self.brings = brings
     self.timeout = timeout
+  }
+
+  /// Returns the step with the duration of its canary watch; 0 means that it has none.
+  package func watching(for seconds: Int) -> Step {
+    var step = self
+    step.watch = seconds > 0 ? seconds : nil
+    return step
   }
 }

@@ -29,10 +29,10 @@ package struct Executor: Sendable {
           changes: Dictionary(
             plan.counts.map { ($0.key.rawValue, $0.value) }, uniquingKeysWith: +),
           steps: plan.graph.steps.count, parallelism: parallelism, command: context.run.command,
-          user: context.run.who, hosts: plan.changedScopes)))
+          user: context.run.who, hosts: plan.changedScopes, cluster: plan.cluster)))
     var walk = GraphWalk(plan.graph, quorum: plan.quorum)
     let votes = plan.quorum.map { QuorumQuery(context: context, quorum: $0) }
-    var progress = Progress()
+    var progress = Progress(census: VoterCensus(seats: plan.quorum?.seats ?? []))
     let runner = StepRunner(
       context: context, learned: LearnedValues(),
       confidential: confidential.map { "\(secret: $0)" } + plan.graph.confidential,
@@ -79,10 +79,16 @@ extension Executor {
     var alarm: Duration?
     /// When each step began that has not ended.
     var starts: [StepID: Duration] = [:]
+    var census: VoterCensus
 
-    /// How long a step took that ends now; none if it never began.
-    mutating func seconds(of step: Step, until now: Duration) -> Double {
-      starts.removeValue(forKey: step.id).map { (now - $0).seconds } ?? 0
+    /// Returns the event for a step that ends now; one that never began took no time.
+    mutating func end(_ step: Step, _ outcome: StepOutcome, at now: Duration) -> Event {
+      let start = starts.removeValue(forKey: step.id)
+      if start != nil { census.end(step, outcome) }
+      return .stepEnded(
+        .init(
+          step: step.id, outcome: outcome, seconds: start.map { (now - $0).seconds } ?? 0,
+          voters: census.voters))
     }
   }
 
@@ -96,7 +102,7 @@ extension Executor {
     // Whoever asked to stop wants nothing more to begin; what failed is still undone.
     var mayBegin: Bool { !stop.isRequested && !Task.isCancelled }
     let turn = walk.begin(atMost: mayBegin ? parallelism : 0, now: context.clock.now)
-    await reportWaiting(turn.waiting)
+    await reportWaiting(turn.waiting, progress)
     for (step, failure) in turn.undone { undo(step, failure, runner, &group) }
     for step in turn.begun { await begin(step, runner, &progress, &group) }
     if turn.countsVotes, let votes { group.addTask { .counted(await votes.answers()) } }
@@ -105,6 +111,7 @@ extension Executor {
     switch event {
     case .ended(let step, let outcome): await end(step, outcome, &walk, &progress)
     case .counted(let answers):
+      progress.census.take(answers)
       let tally = walk.take(answers, now: context.clock.now, mayBegin: mayBegin)
       // What ended is told first: the step that begins may have waited for it.
       await report(tally, &progress)
@@ -129,8 +136,12 @@ extension Executor {
     _ group: inout TaskGroup<LoopEvent>
   ) async {
     progress.starts[step.id] = context.clock.now
+    progress.census.begin(step)
     await events.report(
-      .stepStarted(.init(step: step.id, title: step.title, host: step.host)))
+      .stepStarted(
+        .init(
+          step: step.id, title: step.title, host: step.host, after: step.after + step.follows,
+          spends: step.spends, watch: step.watch, voters: progress.census.voters)))
     group.addTask { .ended(step, await runner.run(step)) }
   }
 
@@ -155,19 +166,21 @@ extension Executor {
     }
   }
 
-  private func reportWaiting(_ waiting: [(step: Step, reason: String)]) async {
+  private func reportWaiting(_ waiting: [(step: Step, reason: String)], _ progress: Progress) async
+  {
     for (step, reason) in waiting {
       await events.report(
-        .stepWaiting(.init(step: step.id, title: step.title, host: step.host, words: reason)))
+        .stepWaiting(
+          .init(
+            step: step.id, title: step.title, host: step.host, words: reason,
+            voters: progress.census.voters)))
     }
   }
 
   private func report(_ tally: GraphWalk.Tally, _ progress: inout Progress) async {
-    await reportWaiting(tally.waiting)
+    await reportWaiting(tally.waiting, progress)
     for (step, diagnostic) in tally.failed {
-      let seconds = progress.seconds(of: step, until: context.clock.now)
-      await events.report(
-        .stepEnded(.init(step: step.id, outcome: .failed(diagnostic), seconds: seconds)))
+      await events.report(progress.end(step, .failed(diagnostic), at: context.clock.now))
     }
     await report(skipped: tally.skipped)
   }
@@ -183,8 +196,7 @@ extension Executor {
     _ step: Step, _ outcome: StepOutcome, _ walk: inout GraphWalk, _ progress: inout Progress
   ) async {
     if let skipped = walk.end(step.id, outcome) {
-      let seconds = progress.seconds(of: step, until: context.clock.now)
-      await events.report(.stepEnded(.init(step: step.id, outcome: outcome, seconds: seconds)))
+      await events.report(progress.end(step, outcome, at: context.clock.now))
       await report(skipped: skipped)
     } else if walk.stopping == .atOnce {
       await report(walk.leaveUndone(), &progress)

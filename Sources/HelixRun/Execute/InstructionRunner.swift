@@ -67,6 +67,11 @@ struct InstructionRunner: Sendable {
   func note(_ text: String) async {
     await events.report(.note(.init(step: step.id, text: text)))
   }
+
+  /// Reports what the step is doing now.
+  func report(status text: String) async {
+    await events.report(.note(.init(step: step.id, text: text, isStatus: true)))
+  }
 }
 
 extension InstructionRunner {

@@ -22,6 +22,12 @@ package enum StepOutcome: Hashable, Sendable {
     case .notBegun: "not-begun"
     }
   }
+
+  /// Whether the step failed, and its script restored the host to its previous, healthy state.
+  package var isRolledBack: Bool {
+    guard case .failed(let why) = self else { return false }
+    return why.evidence?.status == BackgroundScript.rolledBackStatus
+  }
 }
 
 /// The outcome of a whole run.
@@ -77,13 +83,7 @@ extension RunSummary {
 
   /// The hosts that have taken a change back.
   package var rolledBackHosts: [HostName] {
-    let hosts = ends.compactMap { end -> HostName? in
-      guard case .failed(let why) = end.outcome,
-        why.evidence?.status == BackgroundScript.rolledBackStatus
-      else { return nil }
-      return end.host
-    }
-    return Set(hosts).sorted()
+    Set(ends.filter(\.outcome.isRolledBack).compactMap(\.host)).sorted()
   }
 
   /// What failed, in the order of the plan.

@@ -17,7 +17,7 @@ extension InstructionRunner {
   func wait(_ wait: Wait) async throws {
     let start = context.clock.now
     var end = min(start + .seconds(wait.timeout), deadline)
-    var watch = WaitPolicy(interval: .seconds(wait.interval))
+    var watch = WaitPolicy(interval: .seconds(wait.interval), backsOff: wait.backsOff == true)
     var last = CommandOutput(status: 0)
     var isTold = false
     while true {
@@ -47,7 +47,7 @@ extension InstructionRunner {
         )
       } else if !isTold, context.clock.now - start >= Self.quietStart {
         isTold = true
-        await note("waiting until \(wait.condition) (\(inSeconds(left)) left)")
+        await report(status: "waiting until \(wait.condition) (\(inSeconds(left)) left)")
       }
       // Many known errors also occur for a moment during a normal start.
       if isTold, let finding = watch.takeLastingFinding() { await report(finding) }
@@ -116,12 +116,16 @@ extension InstructionRunner {
 
 /// Decides when a wait checks again, when it runs the diagnosis, and when it gives up.
 struct WaitPolicy {
-  /// How often the condition is asked between two looks for the cause.
-  private static let askingsPerDiagnosis = 5
+  /// The time between two diagnoses, as a multiple of the interval.
+  private static let intervalsPerDiagnosis = 5
+  private static let shortestPause: Duration = .milliseconds(200)
   private static let longestPause: Duration = .seconds(15)
 
   private let interval: Duration
-  private var askings = 0
+  private let backsOff: Bool
+  /// The sum of the pauses after failed checks, and its value at the last diagnosis.
+  private var waited = Duration.zero
+  private var waitedAtDiagnosis = Duration.zero
   private var drops = 0
   private(set) var finding: TimeoutDiagnosis.Finding?
   private(set) var evidence: [String] = []
@@ -132,15 +136,20 @@ struct WaitPolicy {
   private var reportedCauses: Set<String> = []
   private var urgentCauses: Set<String> = []
 
-  init(interval: Duration) { self.interval = max(interval, .milliseconds(1)) }
+  init(interval: Duration, backsOff: Bool) {
+    self.interval = max(interval, .milliseconds(1))
+    self.backsOff = backsOff
+  }
 
   /// Notes that the condition was asked and is not so.
   ///
   /// - Returns: whether it is time to look for the cause.
   mutating func conditionNotMet() -> Bool {
     drops = 0
-    askings += 1
-    return askings.isMultiple(of: Self.askingsPerDiagnosis)
+    waited += pause
+    guard waited - waitedAtDiagnosis >= interval * Self.intervalsPerDiagnosis else { return false }
+    waitedAtDiagnosis = waited
+    return true
   }
 
   /// Notes that the connection was lost while asking.
@@ -151,7 +160,10 @@ struct WaitPolicy {
 
   /// How long to wait before asking again: after lost connections longer each time.
   var pause: Duration {
-    guard drops > 0 else { return interval }
+    guard drops > 0 else {
+      // A wait that backs off ends at most a tenth later than its condition is met.
+      return backsOff ? min(interval, max(Self.shortestPause, waited / 10)) : interval
+    }
     return min(max(interval, .seconds(1)) * (1 << min(drops - 1, 8)), Self.longestPause)
   }
 

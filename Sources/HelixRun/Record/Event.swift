@@ -70,6 +70,19 @@ extension Event {
     package var user: String?
     /// The hosts with changes; the cluster is one.
     package var hosts: [String]?
+    /// The name of the cluster; nil without one, and in older records.
+    package var cluster: String?
+  }
+
+  /// The voting members of etcd, according to the last quorum check and the steps since then.
+  package struct Voters: Hashable, Sendable, Codable {
+    /// The members that are healthy, and that no running step can stop.
+    package var healthy: Int
+    /// The other members that were healthy when a running step began that can stop them.
+    package var changing: Int
+    package var total: Int
+
+    package var majority: Int { total / 2 + 1 }
   }
 
   /// A step could begin but for the votes that it may cost; told again when the reason is another.
@@ -79,12 +92,20 @@ extension Event {
     package var host: HostName?
     /// What it waits for: the arithmetic, or a step that must end first.
     package var words: String
+    package var voters: Voters?
   }
 
   package struct StepStarted: Hashable, Sendable, Codable {
     package var step: StepID
     package var title: String
     package var host: HostName?
+    /// The steps that it depends on or runs after; nil in older records.
+    package var after: [StepID]?
+    package var spends: QuorumCost?
+    /// The seconds for which it watches a canary.
+    package var watch: Int?
+    /// Nil before the first quorum check of a run.
+    package var voters: Voters?
   }
 
   package struct InstructionStarted: Hashable, Sendable, Codable {
@@ -100,6 +121,8 @@ extension Event {
   package struct Note: Hashable, Sendable, Codable {
     package var step: StepID
     package var text: String
+    /// True if it only reports what the step is doing now, so that a later note replaces it.
+    package var isStatus: Bool?
   }
 
   /// A file is on its way to a step's host.
@@ -123,6 +146,7 @@ extension Event {
     package var step: StepID
     package var outcome: StepOutcome
     package var seconds: Double
+    package var voters: Voters?
   }
 
   /// Somebody asked to stop: no step begins any more, these still run.

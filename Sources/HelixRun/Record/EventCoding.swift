@@ -65,13 +65,14 @@ extension Event: Codable {
 }
 
 extension Event.StepEnded: Codable {
-  private enum Key: String, CodingKey { case step, seconds, outcome, diagnostic, blame }
+  private enum Key: String, CodingKey { case step, seconds, outcome, diagnostic, blame, voters }
 
   package func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: Key.self)
     try container.encode(step, forKey: .step)
     try container.encode(seconds, forKey: .seconds)
     try container.encode(outcome.name, forKey: .outcome)
+    try container.encodeIfPresent(voters, forKey: .voters)
     switch outcome {
     case .failed(let diagnostic): try container.encode(diagnostic, forKey: .diagnostic)
     case .skipped(let blame): try container.encode(blame, forKey: .blame)
@@ -83,6 +84,7 @@ extension Event.StepEnded: Codable {
     let container = try decoder.container(keyedBy: Key.self)
     step = try container.decode(StepID.self, forKey: .step)
     seconds = try container.decode(Double.self, forKey: .seconds)
+    voters = try container.decodeIfPresent(Event.Voters.self, forKey: .voters)
     let word = try container.decode(String.self, forKey: .outcome)
     switch word {
     case "done": outcome = .done
@@ -112,6 +114,15 @@ package struct UTCTime: Sendable {
     minute = inDay / 60_000 % 60
     second = inDay / 1000 % 60
     millisecond = inDay % 1000
+  }
+
+  /// Returns the milliseconds since 1970 of a time as `text` writes it; nil for any other text.
+  package static func milliseconds(of text: String) -> Int? {
+    let fields = text.utf8.split { "-T:.Z".utf8.contains($0) }
+    let numbers = fields.compactMap { $0.count <= 4 ? Int(String(Substring($0))) : nil }
+    guard fields.count == 7, numbers.count == 7 else { return nil }
+    let days = CalendarDate(year: numbers[0], month: numbers[1], day: numbers[2]).daysSince1970
+    return (((days * 24 + numbers[3]) * 60 + numbers[4]) * 60 + numbers[5]) * 1000 + numbers[6]
   }
 
   /// `2026-11-21T05:45:32.120Z`.

@@ -39,7 +39,10 @@ package enum RunHistory {
     }
   }
 
-  /// The record that somebody means: its path, the name of its file, or when its run began.
+  /// The name for the newest record.
+  package static let last = "last"
+
+  /// Returns a record by its path, the name of its file, the start time of its run, or `last`.
   ///
   /// - Throws: a `Diagnostic` when there is none, or more than one.
   package static func find(
@@ -47,6 +50,14 @@ package enum RunHistory {
   ) throws(Diagnostic) -> Entry {
     let file = text.split(separator: "/").last.map(String.init) ?? text
     let entries = list(in: folder)
+    if text == last {
+      guard let entry = entries.last else {
+        throw Diagnostic(
+          "there are no runs in \(folder)/runs",
+          remedy: "run this command in the directory in which you ran apply")
+      }
+      return entry
+    }
     let found = entries.filter { [$0.started, $0.name, "\($0.name).jsonl"].contains(text) }
     if found.count > 1 {
       throw Diagnostic(

@@ -5,10 +5,13 @@ seconds=${seconds?}
 . step-record.sh
 
 helix_read_step
-if [ "$state" = starting ]; then
-  sleep 1
+polls=0
+while [ "$state" = starting ] && [ "$polls" -lt 20 ]; do
+  # POSIX does not require sleep to accept fractions.
+  sleep 0.05 2>/dev/null || sleep 1
+  polls=$((polls + 1))
   helix_read_step
-fi
+done
 if [ "$state" = running ]; then
   flock -s -w "$seconds" "$step/alive" true || :
   helix_read_step

@@ -149,7 +149,7 @@ struct CrashLoopTests {
   func wait(line: String, remedy: String, isFatal: Bool) throws {
     try setUp(Self.twoActiveRuns, state: "running", now: 65, output: line)
     let output = try host.run(.run(script: JoinDiagnosis.diagnosis.script)).output
-    var policy = WaitPolicy(interval: .seconds(1))
+    var policy = WaitPolicy(interval: .seconds(1), backsOff: false)
     policy.diagnosed(output, by: JoinDiagnosis.diagnosis)
     let finding = policy.takeUrgentFinding()
     #expect(finding?.line == "k3s is in a crash loop: \(line)")

@@ -26,7 +26,8 @@ private func words(of change: Change) -> String {
     return "  refused \(change.address): \(diagnostic.summary)"
   }
   for field in change.fields {
-    if let diff = field.diff {
+    // A generated script is recorded by its digest.
+    if let diff = field.diff, field.isGenerated != true || field.after == nil {
       lines.append("    \(field.name):")
       // The unit is the same on every host, and the scripts have tests of their own.
       if !field.name.hasPrefix("/etc/systemd") || field.diff?.contains("\n-") == true {

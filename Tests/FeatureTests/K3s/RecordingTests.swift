@@ -122,7 +122,7 @@ struct RecordingTests {
 
   /// What a wait makes of what its diagnosis printed.
   private func found(_ output: String, _ diagnosis: TimeoutDiagnosis) -> String {
-    var watch = WaitPolicy(interval: .seconds(1))
+    var watch = WaitPolicy(interval: .seconds(1), backsOff: false)
     watch.diagnosed(output, by: diagnosis)
     guard let sign = watch.finding?.sign else { return "no fault" }
     return sign.cause + (sign.isFatal ? "; waiting is in vain" : "")

@@ -67,6 +67,15 @@ struct VirtualIPTests {
     return answers
   }
 
+  @Test("the plan shows the packages that it installs")
+  func packages() throws {
+    let changes = try plan(["master-2": "\(Self.unheld)missing keepalived\n"]).changes
+    let installing = changes.filter {
+      $0.fields.contains(FieldChange("package keepalived", after: "installed"))
+    }
+    #expect(installing.map(\.address) == [VirtualIP.address(on: "master-2")])
+  }
+
   @Test("a firewall between two holders is named")
   func twice() throws {
     let plan = try plan(running())

@@ -103,7 +103,7 @@ struct WaitCase {
 
   /// Runs the diagnosis of the first wait that has one.
   func diagnose(_ instructions: [Instruction]) throws -> WaitPolicy {
-    var policy = WaitPolicy(interval: .seconds(1))
+    var policy = WaitPolicy(interval: .seconds(1), backsOff: false)
     for case .wait(let wait) in instructions {
       guard let diagnosis = wait.diagnosis.flatMap({ Catalogue.core.diagnosesByName[$0] }) else {
         continue

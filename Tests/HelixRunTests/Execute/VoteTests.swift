@@ -77,6 +77,27 @@ struct VoteTests {
     #expect(waits(run).contains("m3: \"restart m1\" must finish first"))
   }
 
+  @Test(
+    "events report the members that are healthy, and those that a step can stop",
+    arguments: [(0, 3), (BackgroundScript.rolledBackStatus, 3), (1, 2)])
+  func census(status: Int, healthyAfterwards: Int) async throws {
+    let shells = servers(3, [("do-m1;", { _ in CommandOutput(status: status) })])
+    let run = TestRun(shells: shells, clock: PausingClock())
+    _ = try await apply(run, [restart(1)], quorum(3))
+    let voters = run.log.events.compactMap { event -> Event.Voters? in
+      switch event {
+      case .stepStarted(let step): step.voters
+      case .stepEnded(let step): step.voters
+      default: nil
+      }
+    }
+    #expect(
+      voters == [
+        .init(healthy: 2, changing: 1, total: 3),
+        .init(healthy: healthyAfterwards, changing: 0, total: 3),
+      ])
+  }
+
   @Test("a server whose step ends while votes are counted still counts as away in that count")
   func endedDuringCount() {
     let claim = { (number: Int) in

@@ -61,6 +61,23 @@ struct WaitTests {
     #expect(clock.now == .seconds(4))
   }
 
+  @Test("one that backs off checks often at first, and diagnoses no sooner than others")
+  func backsOff() async throws {
+    var wait = Wait("ready", script: "is-ready;", timeout: 600, interval: 2, diagnosis: "joining")
+    wait.backsOff = true
+    let fatal = inTurn([CommandOutput(status: 0, output: "token mismatch\n")])
+    func run(_ answers: [CommandOutput?]) async throws {
+      let shell = ScriptedShell(
+        "web-1", [("is-ready;", inTurn(answers)), ("read-journal;", fatal)])
+      try await TestRun(shells: [shell], diagnoses: ["joining": joining], clock: clock).perform(
+        .wait(wait))
+    }
+    try await run([no, no, yes])
+    #expect(clock.now == .milliseconds(400))
+    await #expect(throws: Diagnostic.self) { try await run([no]) }
+    #expect((Duration.seconds(18)...Duration.seconds(22)).contains(clock.now))
+  }
+
   @Test("checks and diagnoses change nothing on the host")
   func questions() async throws {
     let shell = ScriptedShell(

@@ -39,7 +39,8 @@ struct GenerateCommand: AsyncParsableCommand {
       if try AtomicFile.exists(path) {
         try add(to: path, context)
       } else {
-        try create(path, context)
+        let value = String(decoding: SecretValue.random().reveal(), as: UTF8.self)
+        try context.create(path, yaml: "\(yamlText(name)): \(yamlText(value))\n")
       }
       console.note("created \(name) in \(path)\n")
     }
@@ -71,21 +72,6 @@ struct GenerateCommand: AsyncParsableCommand {
       throw wouldBePlain(path)
     }
     try file.replace(with: changed)
-  }
-
-  private func create(_ path: String, _ context: SecretsContext) throws {
-    guard SOPSFormat(path: path) == .yaml else {
-      throw Diagnostic(
-        "\(path) does not exist, and only YAML files can be created",
-        remedy: "use a file name that ends in .sops.yaml")
-    }
-    let options = try context.options(for: path, recipients: [])
-    let sealed = try context.encrypting([SecretName(name): .random()], as: path, options: options)
-    let folder = (path as NSString).deletingLastPathComponent
-    if !folder.isEmpty {
-      try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-    }
-    try NewFile.write(sealed, to: path, mode: 0o644)
   }
 
   private func alreadyExists(_ file: String) -> Diagnostic {

@@ -12,7 +12,8 @@ struct SetCommand: AsyncParsableCommand {
     discussion: """
       Reads the value from stdin, because other users of this machine can see command-line \
       arguments. The value is stored as a string, without its trailing newline. Use --json to \
-      store a number, Boolean or null. All other values keep their ciphertext.
+      store a number, Boolean or null. All other values keep their ciphertext. A YAML file that \
+      does not exist is created by its rule in .sops.yaml.
 
       Examples:
         helix-infra secrets set secrets/db.sops.yaml '["db"]["password"]'
@@ -41,6 +42,10 @@ struct SetCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
       let steps = [PathStep](sopsPath: path) ?? []
+      if try !AtomicFile.exists(file), format.inputType ?? .yaml == .yaml {
+        try context.create(file, yaml: newDocument(steps))
+        return console.note("created \(file)\n")
+      }
       let file = try AtomicFile.given(file)
       let document = try context.opener.open(file, format: format.format(of: file.path))
       let value = try value(of: FileHandle.standardInput.readToEnd() ?? Data())
@@ -48,6 +53,26 @@ struct SetCommand: AsyncParsableCommand {
       let changed = try document.setting(steps, to: value, tools: context.tools, random: &random)
       if let changed { try file.replace(with: changed) }
     }
+  }
+
+  /// Returns a YAML document that has only the value from stdin.
+  private func newDocument(_ steps: [PathStep]) throws -> String {
+    let keys = try steps.enumerated().map { depth, step in
+      guard case .key(let key) = step else {
+        throw Failure(
+          .invalidInput,
+          Diagnostic(
+            "file \"\(file)\" does not exist, so it has no list to change",
+            remedy: "correct the path of the file, or use a path of keys only"))
+      }
+      return String(repeating: "  ", count: depth) + yamlText(key) + ":"
+    }
+    let input = try FileHandle.standardInput.readToEnd() ?? Data()
+    var scalar = singleSpaced(String(decoding: input, as: UTF8.self))
+    if case .text(let bytes) = try value(of: input) {
+      scalar = yamlText(String(decoding: bytes, as: UTF8.self))
+    }
+    return keys.joined(separator: "\n") + " \(scalar)\n"
   }
 
   private func value(of input: Data) throws -> SOPSValue {

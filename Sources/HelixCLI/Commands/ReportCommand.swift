@@ -1,0 +1,77 @@
+import ArgumentParser
+import Foundation
+import HelixApp
+import HelixModel
+import HelixRun
+
+/// Writes a saved plan or a run record as an HTML page.
+struct ReportCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "report", abstract: "Write a saved plan or a run as an HTML page.",
+    discussion: """
+      For a plan, the page shows the interruptions in order and the changes of each host. For a \
+      run, it shows a timeline of each node, etcd's voting members and the failures. The page is \
+      one file that needs no network and contains no secrets. Does not connect to any host.
+
+      Examples:
+        helix-infra report
+        helix-infra report next.plan --out plan.html
+      """)
+
+  @Argument(
+    help: "A saved plan, or a run: last, its start time as history lists it, or its record file.",
+    completion: .file())
+  var source = RunHistory.last
+
+  @Option(
+    help: ArgumentHelp("File to write.", valueName: "file"),
+    completion: .file(extensions: ["html"]))
+  var out = "report.html"
+
+  @OptionGroup var common: CommonOptions
+
+  func run() async throws {
+    try await Console(common).reportingErrors { console in
+      let (page, input) = try isSavedPlan ? planPage() : runPage()
+      guard resolved(input) != resolved(out) else {
+        throw Failure(
+          .invalidInput,
+          Diagnostic(
+            "the report would overwrite its source \"\(input)\"",
+            remedy: "specify another file with --out"))
+      }
+      // For its owner alone, like a saved plan: it names hosts and shows their files.
+      try OwnerOnlyFile.write(Data(page.html.utf8), to: out)
+      console.note("wrote \(out)\n")
+    }
+  }
+
+  /// Whether the source is a file other than a run record, whose first line is an event.
+  private var isSavedPlan: Bool {
+    struct Line: Decodable { let event: String }
+    guard !source.hasSuffix(".jsonl"), let data = FileManager.default.contents(atPath: source)
+    else { return false }
+    let first = data.prefix { $0 != UInt8(ascii: "\n") }
+    return (try? JSONDecoder().decode(Line.self, from: first)) == nil
+  }
+
+  private func planPage() throws -> (ReportPage, input: String) {
+    let saved = try SavedPlan.read(path: source)
+    let estimate = RunEstimate(saved.plan, parallelism: ParallelismOptions.standard)
+    return (
+      PlanReport(plan: saved.plan, hostCount: saved.hosts.count, estimate: estimate).page, source
+    )
+  }
+
+  private func runPage() throws -> (ReportPage, input: String) {
+    let entry = try RunHistory.find(source)
+    // This comes first, because a run that ends in between has written its end by the time it is read.
+    let isRunning = RunHistory.running().contains(entry)
+    let timeline = RunTimeline(try RunHistory.read(entry.path).lines)
+    return (RunReport(timeline: timeline, isRunning: isRunning).page, entry.path)
+  }
+
+  private func resolved(_ path: String) -> String {
+    URL(filePath: path).absoluteURL.resolvingSymlinksInPath().path
+  }
+}

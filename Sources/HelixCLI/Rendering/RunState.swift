@@ -1,0 +1,138 @@
+import HelixModel
+import HelixPlan
+import HelixRun
+
+/// The state of a run for the live view, as a pure function of its plan and its events.
+///
+/// Times are seconds since any fixed moment.
+struct RunState {
+  /// A step that is running, or that waits for quorum.
+  struct Activity {
+    let step: Step
+    /// Nil while it waits for quorum.
+    var start: Double?
+    var detail = ""
+    /// The start and the seconds of the time limit that applies now: that of the instruction or of the step.
+    var since: Double
+    var limit: Int?
+  }
+
+  /// A host, the cluster or a provider.
+  struct Node {
+    let name: String
+    let isHost: Bool
+    var stepsLeft = 0
+    var activities: [Activity] = []
+    /// The sum of the durations of its finished steps.
+    var seconds = 0.0
+    /// The first outcome of a step that ran and did not succeed.
+    var failure: StepOutcome?
+    var hasDoneSteps = false
+    var hasSkippedSteps = false
+
+    var isDone: Bool { stepsLeft == 0 && failure == nil && !hasSkippedSteps }
+  }
+
+  enum Phase { case planning, running, stopping, ended }
+
+  private(set) var phase = Phase.planning
+  private(set) var nodes: [Node] = []
+  private(set) var voters: Event.Voters?
+  let estimate: RunEstimate
+  private var steps: [StepID: Step] = [:]
+  private var indices: [String: Int] = [:]
+  private var ended: Set<StepID> = []
+  /// The expected seconds of all steps, and of those that have ended.
+  private var work = (total: 0.0, ended: 0.0)
+
+  init(_ plan: Plan, estimate: RunEstimate) {
+    self.estimate = estimate
+    let working = plan.graph.steps.filter { $0.host != nil }
+    let scopes = Set(working.map(\.id.address.scope))
+    let ordered = plan.changesByScope.map(\.key) + working.map(\.id.address.scope)
+    for scope in ordered.uniqued() where scopes.contains(scope) {
+      indices[scope.name] = nodes.count
+      let isHost = if case .host = scope { true } else { false }
+      nodes.append(Node(name: scope.name, isHost: isHost))
+    }
+    for step in working {
+      steps[step.id] = step
+      work.total += estimate.seconds(of: step.id)
+      if let index = indices[step.id.subject] { nodes[index].stepsLeft += 1 }
+    }
+  }
+
+  mutating func take(_ event: Event, now: Double) {
+    switch event {
+    case .runStarted: phase = .running
+    case .stepWaiting(let event):
+      voters = event.voters ?? voters
+      update(event.step, now) { $0.detail = "waiting: \(event.words)" }
+    case .stepStarted(let event):
+      voters = event.voters ?? voters
+      update(event.step, now) {
+        $0 = Activity(step: $0.step, start: now, since: now, limit: $0.step.timeout)
+      }
+    case .instructionStarted(let event): update(event.step, now) { $0.begin(event.number, now) }
+    case .uploading(let event):
+      update(event.step, now) { $0.detail = "uploading \(event.file) \(event.percent) %" }
+    case .note(let event): update(event.step, now) { $0.detail = event.text }
+    case .stepEnded(let event): end(event)
+    case .runStopping: phase = .stopping
+    case .runEnded: phase = .ended
+    case .hostAsked, .hostAnswered, .hostSilent: break
+    }
+  }
+
+  private mutating func update(_ id: StepID, _ now: Double, _ change: (inout Activity) -> Void) {
+    guard let step = steps[id], let node = indices[id.subject], !ended.contains(id) else { return }
+    let known = nodes[node].activities.firstIndex { $0.step.id == id }
+    if known == nil { nodes[node].activities.append(Activity(step: step, since: now)) }
+    change(&nodes[node].activities[known ?? nodes[node].activities.count - 1])
+  }
+
+  private mutating func end(_ event: Event.StepEnded) {
+    voters = event.voters ?? voters
+    ended.insert(event.step)
+    guard steps[event.step] != nil, let index = indices[event.step.subject] else { return }
+    work.ended += estimate.seconds(of: event.step)
+    nodes[index].activities.removeAll { $0.step.id == event.step }
+    nodes[index].stepsLeft -= 1
+    nodes[index].seconds += event.seconds
+    switch event.outcome {
+    case .done: nodes[index].hasDoneSteps = true
+    case .failed, .interrupted: nodes[index].failure = nodes[index].failure ?? event.outcome
+    case .skipped, .notBegun: nodes[index].hasSkippedSteps = true
+    }
+  }
+
+  private func elapsed(now: Double) -> [StepID: Double] {
+    nodes.flatMap(\.activities).reduce(into: [:]) { elapsed, activity in
+      elapsed[activity.step.id] = activity.start.map { now - $0 }
+    }
+  }
+
+  /// Returns the finished share of the expected work, so that a restart counts for more than a file.
+  func fraction(now: Double) -> Double {
+    let running = elapsed(now: now).map { min($0.value, estimate.seconds(of: $0.key)) }
+    return work.total > 0 ? min(1, running.reduce(work.ended, +) / work.total) : 0
+  }
+
+  func secondsLeft(now: Double) -> Double {
+    estimate.remaining(ended: ended, running: elapsed(now: now))
+  }
+}
+
+extension RunState.Activity {
+  /// Starts the instruction with a number from 1.
+  fileprivate mutating func begin(_ number: Int, _ now: Double) {
+    (detail, since, limit) = ("", start ?? now, step.timeout)
+    switch step.instructions.dropFirst(max(0, number - 1)).first {
+    case .wait(let wait):
+      (detail, since, limit) = ("waiting until \(wait.condition)", now, wait.timeout)
+    case .launch(let launch): (since, limit) = (now, launch.timeout)
+    case .reboot(let reboot): (since, limit) = (now, reboot.timeout)
+    default: break
+    }
+  }
+}

@@ -1,0 +1,76 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+
+extension Step {
+  var restartsK3s: Bool { id.address.kind == K3sService.kind && id.name == "restart" }
+
+  var reboots: Bool { instructions.contains { if case .reboot = $0 { true } else { false } } }
+
+  /// Whether it only marks a place in the order, or tracks which hooks are pending.
+  var isBookkeeping: Bool {
+    host == nil || HookStep.Phase(rawValue: id.address.kind) != nil && HookStep(id) == nil
+  }
+}
+
+extension StepID {
+  /// The node that the step changes, which may not be the host that runs it: a server drains an agent.
+  var subject: String { address.scope.name }
+}
+
+/// Returns a text without "on NODE", for a place that already names the node.
+func omitting(_ node: String, in text: String) -> String {
+  text.replacingName(node, with: "\0").replacing(" on \0", with: "").replacing("\0", with: node)
+}
+
+extension ResourceAddress {
+  /// The resource without its host: `file:/etc/motd`.
+  var localName: String { name.isEmpty ? kind : "\(kind):\(name)" }
+}
+
+extension Plan {
+  /// The disruptions that users will notice, in the order of the graph.
+  var interruptions: [(host: String, text: String)] {
+    var noticed: [StepID: (host: String, text: String)] = [:]
+    for change in pending {
+      if let disruption = change.disruption, let last = change.steps.last {
+        noticed[last] = (change.address.scope.name, printable(disruption))
+      }
+    }
+    return noticed.isEmpty ? [] : graph.steps.compactMap { noticed[$0.id] }
+  }
+
+  /// The interruptions as lines, in which consecutive hosts with the same one are combined.
+  var interruptionLines: [String] {
+    var lines: [(hosts: [String], text: String)] = []
+    for (host, text) in interruptions {
+      let common = text.replacingName(host, with: "\0")
+      if common != text, lines.last?.text == common {
+        lines[lines.count - 1].hosts.append(host)
+      } else {
+        lines.append(([host], common))
+      }
+    }
+    return lines.map { $0.text.replacing("\0", with: nameRanges($0.hosts)) }
+  }
+
+  /// The changes of each host, followed by those of the cluster and the providers.
+  var changesByScope: [(key: ResourceAddress.Scope, elements: [Change])] {
+    let scopes = changes.groups { $0.address.scope }
+    let isHost = { (scope: ResourceAddress.Scope) in if case .host = scope { true } else { false } }
+    return scopes.filter { isHost($0.key) } + scopes.filter { !isHost($0.key) }
+  }
+}
+
+extension [Change] {
+  /// The number of differences of each sort: `3 to create, 1 deferred`.
+  var tally: String {
+    filter(\.isDifference).map { change in
+      switch change.status {
+      case .planned: "to \(change.action.rawValue)"
+      case .deferred: "deferred"
+      case .refused: "refused"
+      }
+    }.groups { $0 }.map { "\($0.elements.count) \($0.key)" }.joined(separator: ", ")
+  }
+}

@@ -1,0 +1,73 @@
+import HelixModel
+
+/// Breaks text at spaces into lines of at most `width` characters; a longer word gets a line of its own.
+///
+/// Lines after the first leave room for `indent` more characters.
+func wrapped(_ text: String, width: Int, indent: Int) -> [String] {
+  var lines: [String] = []
+  var line = ""
+  for word in text.split(separator: " ", omittingEmptySubsequences: false) {
+    if !line.isEmpty, line.count + 1 + word.count > width - (lines.isEmpty ? 0 : indent) {
+      lines.append(line)
+      line = String(word)
+    } else {
+      line += (line.isEmpty ? "" : " ") + word
+    }
+  }
+  return lines + [line]
+}
+
+/// Wraps rendered messages for a terminal.
+///
+/// Indented lines quote a source or a command's output, and stay as they are. So does what may be a command to paste:
+/// the rest of a fix after its first colon, or all of a fix without one.
+func wrappedMessages(_ text: String, width: Int) -> String {
+  text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
+    guard line.count > width, !line.hasPrefix(" ") else { return String(line) }
+    var (prose, command) = (line, [String]())
+    let isFix = ["fix:", Style.coloured.paint("fix:", .bold)].first(where: line.hasPrefix)
+    if let label = isFix, let colon = line.dropFirst(label.count).firstRange(of: ": ") {
+      prose = line[...colon.lowerBound]
+      command = [String(line[colon.upperBound...])]
+    } else if isFix != nil {
+      return String(line)
+    }
+    return (wrapped(String(prose), width: width, indent: 2) + command).joined(separator: "\n  ")
+  }.joined(separator: "\n")
+}
+
+extension String {
+  /// The number of terminal columns that the text takes at most.
+  var columns: Int { unicodeScalars.reduce(0) { $0 + $1.columns } }
+
+  /// Returns the text padded or cut to a number of terminal columns.
+  func fitted(to width: Int) -> String {
+    var text = replacing("\t", with: " ")
+    if text.columns > width {
+      var room = width - 1
+      let kept = text.unicodeScalars.prefix { scalar in
+        room -= scalar.columns
+        return room >= 0
+      }
+      text = String(kept) + (width > 0 ? "…" : "")
+    }
+    return text + String(repeating: " ", count: Swift.max(0, width - text.columns))
+  }
+}
+
+extension Unicode.Scalar {
+  /// East Asian scripts and emoji take two columns; counting a few narrow ones as wide only shortens a line.
+  fileprivate var columns: Int {
+    value >= 0x2E80 || (0x1100...0x115F).contains(value) || properties.isEmojiPresentation ? 2 : 1
+  }
+}
+
+/// Formats a duration for a narrow column: `12s`, `1m05s`, `10m`, `1h30m`.
+func compactDuration(_ seconds: Double) -> String {
+  let whole = Int(min(max(0, seconds), 1e9))
+  guard whole >= 60 else { return "\(whole)s" }
+  let (large, small, units) =
+    whole < 3600
+    ? (whole / 60, whole % 60, ("m", "s")) : (whole / 3600, whole / 60 % 60, ("h", "m"))
+  return "\(large)\(units.0)" + (small == 0 ? "" : String(small).zeroPadded(to: 2) + units.1)
+}

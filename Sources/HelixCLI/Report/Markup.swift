@@ -1,0 +1,51 @@
+import HelixModel
+
+/// HTML in which only string literals are markup; interpolated text is always escaped.
+///
+/// The escaping holds in elements and in quoted attributes.
+struct Markup: ExpressibleByStringInterpolation {
+  let html: String
+
+  init(stringLiteral value: String) { html = value }
+  init(stringInterpolation: StringInterpolation) { html = stringInterpolation.html }
+
+  /// Creates markup from one of the program's own resources.
+  init(resource: [UInt8]) { html = String(decoding: resource, as: UTF8.self) }
+
+  struct StringInterpolation: StringInterpolationProtocol {
+    fileprivate var html = ""
+
+    init(literalCapacity: Int, interpolationCount: Int) {}
+
+    mutating func appendLiteral(_ literal: String) { html += literal }
+
+    mutating func appendInterpolation(_ text: String) {
+      for scalar in printable(text).unicodeScalars {
+        switch scalar {
+        case "&", "<", ">", "\"", "'": html += "&#\(scalar.value);"
+        // The controls of text direction could make a line read differently from what it contains.
+        case _ where scalar.properties.isBidiControl:
+          html += "\\u{\(String(scalar.value, radix: 16))}"
+        default: html.unicodeScalars.append(scalar)
+        }
+      }
+    }
+
+    mutating func appendInterpolation(html markup: Markup) { html += markup.html }
+
+    mutating func appendInterpolation(html parts: [Markup]) {
+      for part in parts { html += part.html }
+    }
+
+    /// Appends a fraction as a CSS percentage.
+    mutating func appendInterpolation(percent fraction: Double) {
+      html += "\((min(max(0, fraction), 1) * 100_000).rounded() / 1000)%"
+    }
+  }
+
+  /// Returns text with several lines as a preformatted block.
+  static func block(_ text: String) -> Markup {
+    let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
+    return "<pre>\(html: lines.map { "<span>\(String($0))</span>" })</pre>"
+  }
+}

@@ -1,0 +1,52 @@
+import HelixModel
+import HelixSecrets
+
+/// A self-contained HTML page; Scripts/report.css and Scripts/report.js are its style and its filter.
+struct ReportPage {
+  let title: String
+  let body: [Markup]
+
+  /// The field that filters each element of class `group` by its `name` and its `item`s.
+  static let filter: Markup = """
+    <p class="filter"><label>Filter <input type="search" id="filter" placeholder="host or text"></label>
+    <output id="matches" for="filter"></output></p>
+
+    """
+
+  var html: String {
+    let page: Markup = """
+      <!doctype html>
+      <html lang="en">
+      <head>
+      <meta charset="utf-8">
+      <meta http-equiv="Content-Security-Policy" content="\(Self.policy)">
+      <meta name="viewport" content="width=device-width, initial-scale=1">
+      <title>\(title)</title>
+      <style>\(html: Markup(resource: PackageResources.report_css))</style>
+      </head>
+      <body>
+      <main>
+      <h1>\(title)</h1>
+      \(html: body)</main>
+      <script>\(html: Markup(resource: PackageResources.report_js))</script>
+      </body>
+      </html>
+
+      """
+    return page.html
+  }
+
+  /// Forbids every request, and every script but the page's own.
+  private static var policy: String {
+    let digits = sha256(of: PackageResources.report_js).map { UInt8(String($0), radix: 16) ?? 0 }
+    let digest = stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
+    return
+      "default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-\(Base64.encode(digest))'"
+  }
+
+  /// Returns a section with a heading; nothing if it has no content.
+  static func section(_ heading: String, id: String, _ content: [Markup]) -> Markup {
+    content.isEmpty
+      ? "" : "<section id=\"\(id)\">\n<h2>\(heading)</h2>\n\(html: content)</section>\n"
+  }
+}

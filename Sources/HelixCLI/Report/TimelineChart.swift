@@ -1,0 +1,141 @@
+import HelixModel
+import HelixPlan
+import HelixRun
+
+/// The timeline of a run: one lane for etcd and one for each node, which expands to a table of the same data.
+struct TimelineChart {
+  private typealias Span = RunTimeline.Span
+
+  private static let mostTicks = 8
+  /// The share of the timeline from which a bar has room for its title.
+  private static let narrowestLabelledBar = 0.06
+
+  private let timeline: RunTimeline
+  private let spans: [Span]
+  /// The seconds that the axis covers.
+  private let length: Double
+
+  init(_ timeline: RunTimeline) {
+    self.timeline = timeline
+    spans = timeline.spans.filter { $0.host != nil }
+    length = max(timeline.seconds, 0.001)
+  }
+
+  var content: [Markup] {
+    guard !spans.isEmpty else { return [] }
+    // The record lists the hosts in the order of the inventory.
+    let lanes = Dictionary(grouping: spans, by: \.step.subject)
+    let names = ((timeline.start?.hosts ?? []) + spans.map(\.step.subject)).uniqued()
+    let nodes = names.compactMap { name in lanes[name].map { lane(name, $0) } }
+    return [legend, ReportPage.filter, axis, quorum] + nodes + [criticalPath]
+  }
+
+  private var legend: Markup {
+    var keys = [("done", "step")]
+    if spans.contains(where: \.isCritical) { keys.append(("done critical", "critical path")) }
+    keys += spans.filter { $0.outcome != .done }.groups(by: \.result).map {
+      ($0.elements[0].resultClass, $0.key)
+    }
+    if !timeline.voters.isEmpty {
+      keys += [
+        ("healthy", "healthy etcd member"), ("changing", "member being changed"),
+        ("majority", "quorum"),
+      ]
+    }
+    let items = keys.map { style, text -> Markup in "<li><i class=\"\(style)\"></i>\(text)</li>" }
+    return "<ul class=\"legend\">\(html: items)</ul>\n"
+  }
+
+  private var axis: Markup {
+    let steps: [Double] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600]
+    let least = length / Double(Self.mostTicks)
+    let step = steps.first { $0 >= least } ?? (least / 3600).rounded(.up) * 3600
+    let ticks = stride(from: 0, to: length * 0.96, by: step).map { time -> Markup in
+      "<span style=\"left:\(percent: time / length)\">\(compactDuration(time))</span>"
+    }
+    return
+      "<div class=\"axis\" aria-hidden=\"true\"><span class=\"track\">\(html: ticks)</span></div>\n"
+  }
+
+  private func position(from start: Double, to end: Double) -> Markup {
+    "left:\(percent: start / length);width:\(percent: (end - start) / length)"
+  }
+
+  private func lane(_ name: String, _ spans: [Span]) -> Markup {
+    let bars = spans.map { span -> Markup in
+      let label = (span.end - span.start) / length >= Self.narrowestLabelledBar ? span.action : ""
+      return """
+        <i class="\(span.resultClass)\(span.isCritical ? " critical" : "")" \
+        style="\(html: position(from: span.start, to: span.end))" \
+        title="\(span.action), \(seconds(span.end - span.start))">\(label)</i>
+        """
+    }
+    return """
+      <details class="group lane">
+      <summary><span class="name" title="\(name)">\(name)</span>\
+      <span class="track" aria-hidden="true">\(html: bars)</span></summary>
+      \(html: table(spans) { $0.action })</details>
+
+      """
+  }
+
+  private func table(_ spans: [Span], title: (Span) -> String) -> Markup {
+    let rows = spans.map { span -> Markup in
+      """
+      <tr class="item"><td>\(seconds(span.start))</td><td>\(seconds(span.end - span.start))</td>\
+      <td>\(title(span))</td><td><span class="\(span.resultClass)">\(span.result)</span>\
+      \(span.isCritical ? ", critical path" : "")</td></tr>
+
+      """
+    }
+    return
+      "<table><tr><th>Start</th><th>Duration</th><th>Step</th><th>Result</th></tr>\n\(html: rows)</table>"
+  }
+
+  private var criticalPath: Markup {
+    let path = spans.filter(\.isCritical)
+    guard !path.isEmpty else {
+      return
+        "<p class=\"faint\">This record has no dependencies, so the critical path is unknown.</p>\n"
+    }
+    return """
+      <details id="critical-path"><summary>Steps on the critical path</summary>
+      \(html: table(path) { "\($0.step.subject): \($0.action)" })</details>
+
+      """
+  }
+
+  private var quorum: Markup {
+    let counts = timeline.voters
+    guard let most = counts.map(\.voters.total).max(), most > 0 else { return "" }
+    let ends = counts.dropFirst().map(\.time) + [timeline.seconds]
+    let columns = zip(counts, ends).filter { $0.0.voters.total > 0 }.map { count, end -> Markup in
+      let (voters, place) = (count.voters, position(from: count.time, to: end))
+      let share = { (members: Int) in Double(members) / Double(most) }
+      return """
+        <i class="healthy" style="\(html: place);height:\(percent: share(voters.healthy))" \
+        title="\(voters.text)"></i>\
+        <i class="changing" style="\(html: place);bottom:\(percent: share(voters.healthy));\
+        height:\(percent: share(voters.changing))" title="\(voters.text)"></i>\
+        <i class="majority" style="\(html: place);bottom:\(percent: share(voters.majority))"></i>
+        """
+    }
+    let rows = counts.map { time, voters -> Markup in
+      "<tr><td>\(seconds(time))</td><td>\(voters.text)</td></tr>\n"
+    }
+    return """
+      <details class="lane" id="voters">
+      <summary><span class="name">etcd, \(counted(most, "member"))</span>\
+      <span class="track" aria-hidden="true">\(html: columns)</span></summary>
+      <p class="faint">Members are counted before each step that can stop one. That member is shown as being changed \
+      until the step ends, although it is down for only a part of that time.</p>
+      <table><tr><th>From</th><th>Voting members</th></tr>
+      \(html: rows)</table></details>
+
+      """
+  }
+
+  private func seconds(_ time: Double) -> String {
+    time < 60 ? "\((time * 10).rounded() / 10)s" : compactDuration(time)
+  }
+}

@@ -1,0 +1,63 @@
+package import HelixPlan
+
+/// The expected duration of a plan: its critical path under the scheduler's limit on parallel steps.
+///
+/// It is computed when a plan is shown, so it is never part of a saved plan.
+package struct RunEstimate: Sendable {
+  /// Where the durations of the steps come from.
+  package enum Basis: Sendable {
+    case defaults, earlierRuns, both
+  }
+
+  package let seconds: Double
+  package let basis: Basis
+  private let graph: StepGraph
+  private let parallelism: Int
+  private let durations: [StepID: Double]
+
+  /// Estimates a plan from the run records in a state directory.
+  package init(_ plan: Plan, parallelism: Int, records directory: String = StateFolder.path) {
+    self.init(plan.graph, parallelism: parallelism, times: StepTimes(for: plan, in: directory))
+  }
+
+  init(_ graph: StepGraph, parallelism: Int, times: StepTimes) {
+    self.graph = graph
+    self.parallelism = parallelism
+    let work = { (step: Step) in times.measured(step) ?? StepTimes.assumed(step) }
+    let total = { (step: Step) in work(step) + Double(step.watch ?? 0) }
+    durations = Dictionary(graph.steps.map { ($0.id, total($0)) }) { first, _ in first }
+    seconds = graph.duration(parallelism, total)
+    let measured = graph.duration(parallelism) { times.measured($0) ?? 0 }
+    // A few short steps without a record do not make the estimate a guess.
+    basis =
+      measured == 0
+      ? .defaults : measured >= 0.9 * graph.duration(parallelism, work) ? .earlierRuns : .both
+  }
+
+  /// Returns the expected seconds of one step.
+  package func seconds(of step: StepID) -> Double { durations[step] ?? 0 }
+
+  /// Returns the seconds until the run ends; `running` has the elapsed seconds of each running step.
+  package func remaining(ended: Set<StepID>, running: [StepID: Double]) -> Double {
+    graph.duration(parallelism) { step in
+      ended.contains(step.id) ? 0 : max(0, seconds(of: step.id) - (running[step.id] ?? 0))
+    }
+  }
+}
+
+extension StepGraph {
+  /// Returns the seconds that the executor's scheduler needs if every step succeeds.
+  fileprivate func duration(_ parallelism: Int, _ seconds: (Step) -> Double) -> Double {
+    var walk = GraphWalk(self)
+    var now = 0.0
+    var running: [(step: StepID, end: Double)] = []
+    while true {
+      running += walk.begin(atMost: parallelism).begun.map { ($0.id, now + seconds($0)) }
+      guard let next = running.indices.min(by: { running[$0].end < running[$1].end }) else {
+        return now
+      }
+      now = running[next].end
+      _ = walk.end(running.remove(at: next).step, .done)
+    }
+  }
+}

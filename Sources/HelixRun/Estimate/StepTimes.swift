@@ -1,0 +1,88 @@
+import HelixModel
+import HelixPlan
+
+/// The expected durations of steps, from a cluster's earlier runs or from defaults.
+struct StepTimes {
+  /// Identifies the steps that do the same work on different hosts.
+  private struct Work: Hashable {
+    let type: String
+    /// The name of the resource; nil for any resource of the type.
+    var name: String?
+    let step: String
+    let affectsQuorum: Bool
+    let isCanary: Bool
+
+    init(_ id: StepID, spends: QuorumCost?, watch: Int?) {
+      (type, name, step) = (id.address.kind, id.address.name, id.name)
+      (affectsQuorum, isCanary) = (spends != nil, watch != nil)
+    }
+
+    init(_ step: Step) { self.init(step.id, spends: step.spends, watch: step.watch) }
+
+    var ofAnyResource: Work {
+      var work = self
+      work.name = nil
+      return work
+    }
+  }
+
+  /// The number of records, newest first, that are searched for durations.
+  private static let mostRecords = 20
+
+  /// The mean seconds in the newest run that did the work, without canary watches.
+  private var means: [Work: Double] = [:]
+
+  init() {}
+
+  /// Reads run records until every step of the plan has a duration; unreadable records are skipped.
+  init(for plan: Plan, in directory: String) {
+    let wanted = Set(plan.graph.steps.lazy.filter { $0.host != nil }.map(Work.init))
+    for entry in RunHistory.list(in: directory).reversed().prefix(Self.mostRecords) {
+      guard wanted.contains(where: { means[$0] == nil }) else { return }
+      guard let reading = try? RunHistory.read(entry.path) else { continue }
+      learn(from: reading.lines.map(\.event), cluster: plan.cluster)
+    }
+  }
+
+  /// Adds the durations of a run's successful steps, unless a run that was added earlier has them.
+  mutating func learn(from events: [Event], cluster: String?) {
+    var isOfCluster = false
+    var running: [StepID: Event.StepStarted] = [:]
+    var samples: [Work: [Double]] = [:]
+    for event in events {
+      switch event {
+      case .runStarted(let run): isOfCluster = run.cluster == cluster
+      // Older records, which have no dependencies, name neither their cluster nor their canaries.
+      case .stepStarted(let start) where isOfCluster && start.after != nil:
+        running[start.step] = start
+      case .stepEnded(let end):
+        guard let start = running.removeValue(forKey: end.step), end.outcome == .done else {
+          continue
+        }
+        let work = Work(start.step, spends: start.spends, watch: start.watch)
+        let seconds = max(0, end.seconds - Double(start.watch ?? 0))
+        for key in [work, work.ofAnyResource] { samples[key, default: []].append(seconds) }
+      default: continue
+      }
+    }
+    means.merge(samples.mapValues { $0.reduce(0, +) / Double($0.count) }) { newer, _ in newer }
+  }
+
+  /// Returns the seconds that earlier runs needed for a step, without its canary watch; nil if none had such a step.
+  func measured(_ step: Step) -> Double? {
+    means[Work(step)] ?? means[Work(step).ofAnyResource]
+  }
+
+  /// Returns the seconds that a step is assumed to need, without its canary watch.
+  static func assumed(_ step: Step) -> Double {
+    step.instructions.reduce(0) { sum, instruction in
+      switch instruction {
+      case .run, .feed, .write, .learn, .fetch: sum + 0.5
+      case .wait: sum + 4
+      case .install, .upload, .download: sum + 15
+      case .launch, .provider: sum + 30
+      case .reboot: sum + 60
+      }
+    }
+  }
+}

@@ -1,0 +1,116 @@
+package import HelixModel
+package import HelixPlan
+
+/// The steps of a run record on one time axis, in seconds since its first event.
+///
+/// The record of a command with several phases, such as a failover, has several runs, which follow each other here.
+package struct RunTimeline: Sendable {
+  /// One execution of a step.
+  package struct Span: Sendable {
+    package let step: StepID
+    package let title: String
+    /// Nil for a step that only marks a place in the order.
+    package let host: HostName?
+    package let start: Double
+    package fileprivate(set) var end: Double
+    /// Nil if the record ends while the step is running.
+    package fileprivate(set) var outcome: StepOutcome?
+    package fileprivate(set) var notes: [(time: Double, text: String)] = []
+    package fileprivate(set) var isCritical = false
+    /// The index of the dependency that ended last.
+    fileprivate var predecessor: Int?
+  }
+
+  package private(set) var spans: [Span] = []
+  /// Every change in the number of voting members; empty for older records and runs without a quorum check.
+  package private(set) var voters: [(time: Double, voters: Event.Voters)] = []
+  /// The steps that did not run because another one failed.
+  package private(set) var skipped: [StepID] = []
+  package private(set) var start: Event.RunStarted?
+  /// Nil if the record has no end, because the run was killed or is still running.
+  package private(set) var end: Event.RunEnded?
+  package private(set) var seconds = 0.0
+  /// The UTC time of the first event.
+  package let startTime: String?
+
+  /// The latest span of each step of the current run.
+  private var indices: [StepID: Int] = [:]
+  /// The titles of the steps that wait for quorum, which can fail without having started.
+  private var waiting: [StepID: Event.StepWaiting] = [:]
+  private var hasDependencies = false
+
+  package init(_ lines: [RunRecord.Line]) {
+    startTime = lines.first?.time
+    var previous: Int?
+    for line in lines {
+      if let time = UTCTime.milliseconds(of: line.time) {
+        // The wall clock may have been set back during the run.
+        seconds += Double(max(0, time - (previous ?? time))) / 1000
+        previous = time
+      }
+      take(line.event)
+    }
+    finishRun()
+  }
+
+  private mutating func take(_ event: Event) {
+    switch event {
+    case .runStarted(let run):
+      finishRun()
+      (start, end) = (start ?? run, nil)
+    case .stepWaiting(let step):
+      waiting[step.step] = step
+      count(step.voters)
+    case .stepStarted(let step):
+      hasDependencies = hasDependencies || step.after != nil
+      let dependencies = (step.after ?? []).compactMap { indices[$0] }
+      add(step.step, step.title, step.host, after: lastToEnd(dependencies))
+      count(step.voters)
+    case .note(let note):
+      if let index = indices[note.step] { spans[index].notes.append((seconds, note.text)) }
+    case .stepEnded(let step):
+      finish(step)
+      count(step.voters)
+    case .runEnded(let run): end = run
+    case .hostAsked, .hostAnswered, .hostSilent, .instructionStarted, .uploading, .runStopping:
+      break
+    }
+  }
+
+  private mutating func add(_ step: StepID, _ title: String, _ host: HostName?, after: Int?) {
+    indices[step] = spans.count
+    spans.append(
+      Span(step: step, title: title, host: host, start: seconds, end: seconds, predecessor: after))
+  }
+
+  private mutating func finish(_ step: Event.StepEnded) {
+    if case .skipped = step.outcome { return skipped.append(step.step) }
+    if indices[step.step] == nil {
+      let known = waiting[step.step]
+      let host = known?.host ?? step.step.address.host ?? .controller
+      add(step.step, known?.title ?? step.step.description, host, after: nil)
+    }
+    guard let index = indices[step.step] else { return }
+    spans[index].end = seconds
+    spans[index].outcome = step.outcome
+  }
+
+  private mutating func count(_ new: Event.Voters?) {
+    if let new, new != voters.last?.voters { voters.append((seconds, new)) }
+  }
+
+  /// Marks the critical path: the step that ended last, and from there each dependency that ended last.
+  private mutating func finishRun() {
+    for index in indices.values where spans[index].outcome == nil { spans[index].end = seconds }
+    var next = hasDependencies ? lastToEnd(indices.values) : nil
+    while let index = next {
+      spans[index].isCritical = true
+      next = spans[index].predecessor
+    }
+    (indices, waiting) = ([:], [:])
+  }
+
+  private func lastToEnd(_ candidates: some Sequence<Int>) -> Int? {
+    candidates.max { (spans[$0].end, $0) < (spans[$1].end, $1) }
+  }
+}
