@@ -95,7 +95,8 @@ struct K3sRestart {
     switch node.cluster.rotation?.subject {
     case .certificates: "certificates"
     case .authorities: "authorities"
-    case .token, .secretsKey, nil: ""
+    case .token, .secretsKey: "secret"
+    case nil: ""
     }
   }
 

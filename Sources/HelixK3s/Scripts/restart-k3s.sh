@@ -29,7 +29,7 @@ digest=${digest?}
 removed=${removed?}
 # False if the old files would not work once k3s has run with the new ones.
 can_roll_back=${can_roll_back?}
-# The rotation that this restart completes: `certificates`, `authorities`, or empty.
+# The rotation that this restart completes: `certificates`, `authorities`, `secret`, or empty.
 rotation=${rotation?}
 # The seconds for which a canary must stay healthy; 0 on other nodes.
 watch=${watch?}
@@ -67,6 +67,8 @@ pending_digest=$rollback_log.digest
 etcd_version=$rollback_log.etcd
 # The digest of the last change that was rolled back, and its known error. Later plans ask before they repeat it.
 rolled_back=/var/lib/helix-infra/k3s-taken-back
+# Exists if the last run of this script has restarted k3s and verified the node.
+verified=/run/helix-infra-k3s-verified
 # The evidence of the first failure, and whether that is a failure of the workloads.
 failure='' has_failed_workloads=false
 
@@ -223,7 +225,9 @@ if ! flock -n 9; then
   [ -z "$now" ] || [ "$now" = "$before" ] || exit 81
   waited=true
 fi
-if ! $resumes && $waited && [ -z "$files" ] && [ ! -e "$rollback_log" ] && is_healthy "$version"; then exit 0; fi
+# The restart of that script may have preceded this stage of a rotation.
+if ! $resumes && $waited && [ -z "$files$rotation" ] && [ -e "$verified" ] && is_healthy "$version"; then exit 0; fi
+rm -f "$verified"
 
 # 2. Keep the baseline of an interrupted change for an hour. After that, a difference may have any cause.
 saved=$(helix_baseline_time "$baseline" 2>/dev/null || :)
@@ -273,6 +277,7 @@ fi
 if try_change; then
   commit
   rm -f "$rolled_back"
+  touch "$verified" 2>/dev/null || :
   exit 0
 fi
 

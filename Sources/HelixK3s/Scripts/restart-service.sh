@@ -1,7 +1,7 @@
 # The part of restart-k3s.sh that restarts k3s and waits until the node is ready. It uses the inputs and libraries of
 # that script.
 #
-# `HealthGate.onNode` waits for the same checks, except the lease, in steps that do not roll back.
+# `HealthGate.onNode` waits for the same checks, except the start of the kubelet, in steps that do not roll back.
 # shellcheck disable=SC2031,SC2034,SC2154
 
 . node-health.sh
@@ -12,14 +12,35 @@
 # plugin/pkg/auth/authorizer/node/node_authorizer.go).
 kubeconfig=
 [ "$role" = server ] || kubeconfig=$helix_data/agent/kubelet.kubeconfig
-since='' missing='' reported=''
+missing='' reported=''
+# The first renewal of the lease that was seen from a process, and the start time of that process.
+first_renewal='' first_renewal_of=''
+
+# Prints when the current process of k3s started, as `Mon 2026-01-05 12:00:00 UTC`; nothing if it never has.
+start_time() { TZ=UTC systemctl show -p ExecMainStartTimestamp "$unit" | cut -d= -f2; }
+
+# Succeeds if the kubelet of the current process has completed its start. The API reports a dead kubelet as ready for 50 s.
+#
+# One renewal of the lease is not enough: it precedes checks that can make the kubelet exit. The kubelet reports Ready
+# only after them (kubernetes pkg/kubelet/kubelet.go, `Run` and `updateRuntimeUp`). It may not report at all if its status
+# is unchanged (kubelet_node_status.go, `lastStatusReportTime`), so a second renewal also counts.
+kubelet_has_started() {
+  started=$(start_time) && [ -n "$started" ] && since=$(date -d "${started#* }" +%s) || return 1
+  # The previous process may have reported in the second in which this one started.
+  since=$((since + 1))
+  helix_lease_is_renewed "$node" "$since" "$kubeconfig" || return 1
+  [ "$first_renewal_of" = "$started" ] || first_renewal=$helix_renewed first_renewal_of=$started
+  [ "$helix_renewed" = "$first_renewal" ] || return 0
+  heartbeat=$(helix_kubectl_within 15 ${kubeconfig:+--kubeconfig "$kubeconfig"} get node "$node" \
+    -o 'jsonpath={range .status.conditions[?(@.type=="Ready")]}{.status} {.lastHeartbeatTime}{end}') &&
+    [ "${heartbeat% *}" = True ] && [ "$(date -d "${heartbeat#* }" +%s)" -ge "$since" ]
+}
 
 # `is_healthy VERSION` runs the checks in the order in which they pass, and sets `missing` to the first that fails.
 is_healthy() {
   if $has_network; then ready=ready; else ready=registered; fi
   missing="$service is running on $host"
   helix_service_is_active "$unit" >/dev/null 2>&1 || return 1
-  since=${since:-$(date +%s)}
   if [ "$role" = server ]; then
     missing="the API on $host is ready"
     helix_api_is_ready >/dev/null 2>&1 || return 1
@@ -33,8 +54,21 @@ is_healthy() {
     helix_agent_is_ready "$node" "$has_network" "$1" "$kubeconfig" >/dev/null 2>&1 || return 1
   fi
   missing="the kubelet on $node has renewed its lease"
-  # The API reports a dead kubelet as ready for 50 s.
-  helix_lease_is_renewed "$node" "$since" "$kubeconfig" >/dev/null 2>&1
+  kubelet_has_started >/dev/null 2>&1
+}
+
+# `becomes_healthy VERSION PAUSE` repeats the checks for about two seconds, and prints what it waits for.
+becomes_healthy() {
+  polls_end=$(($(helix_uptime) + 2))
+  for _ in 1 2 3 4 5 6 7 8 9 10; do
+    if is_healthy "$1"; then return 0; fi
+    [ "$missing" = "$reported" ] || echo "waiting until $missing"
+    reported=$missing
+    # POSIX does not require sleep to accept fractions.
+    sleep "$2" 2>/dev/null || sleep 1
+    [ "$(helix_uptime)" -lt "$polls_end" ] || break
+  done
+  return 1
 }
 
 # Sets `limit` to the seconds that a start may take: 90, plus three times the duration of the last start.
@@ -47,7 +81,7 @@ set_limit() {
       END { took = (end - start) / 1000000; if (took < 0) took = 0; limit = 90 + 3 * took
         printf "%d", limit < longest + 0 ? limit : longest }')
   case $(systemctl show -p Type "$unit") in Type=exec | Type=simple) limit=$longest ;; esac
-  started=$(TZ=UTC systemctl show -p ExecMainStartTimestamp "$unit" | cut -d= -f2)
+  started=$(start_time)
   if [ -n "$started" ] &&
     find "$helix_data/agent/images/" -type f -newerct "$started" 2>/dev/null | grep -q .
   then
@@ -76,16 +110,16 @@ restart() {
   rm -f /run/systemd/system/k3s.service.d/helix-leaves.conf
   systemctl daemon-reload && systemctl enable --quiet "$unit" || return 1
   systemctl reset-failed "$unit" 2>/dev/null || :
-  begun=$(helix_uptime) since=''
+  begun=$(helix_uptime) pause=0.2
   helix_reset_diagnosis
   before_start || return 1
   systemctl --no-block restart "$unit" || return 1
-  until is_healthy "$1"; do
-    [ "$missing" = "$reported" ] || echo "waiting until $missing"
-    reported=$missing
-    helix_keep_waiting "$known_errors" "$fatal_errors" "$(($(helix_uptime) - begun))" || return 1
-    [ "$(($(helix_uptime) - begun))" -lt "$2" ] || return 1
-    sleep 2
+  until becomes_healthy "$1" "$pause"; do
+    elapsed=$(($(helix_uptime) - begun))
+    helix_keep_waiting "$known_errors" "$fatal_errors" "$elapsed" || return 1
+    [ "$elapsed" -lt "$2" ] || return 1
+    # A slow machine needs its processor for k3s.
+    [ "$elapsed" -lt 20 ] || pause=2
   done
   helix_record_service_files "$unit" || :
 }

@@ -15,8 +15,7 @@ struct K3sRestartTests {
   private static let registries = "etc/rancher/k3s/registries.yaml"
   private static let binary = "usr/local/bin/k3s"
   private static let trial = "var/lib/helix-infra/k3s-trial"
-  private static let healthy =
-    "case \"$*\" in *lease*) date -u +%FT%TZ ;; *) echo ready=True ;; esac"
+  private static let healthy = "case \"$*\" in \(StartedKubelet.k3s) *) echo ready=True ;; esac"
   private let host: ShellHost
 
   init() throws {
@@ -29,6 +28,7 @@ struct K3sRestartTests {
       case "$*" in
       *NRestarts*) echo NRestarts=0 ;;
       *LoadState*k3s-agent*) echo LoadState=loaded ;;
+      \(StartedKubelet.systemctl)
       is-active*) [ "$bad" = 0 ] ;;
       esac
       """)
@@ -84,23 +84,33 @@ struct K3sRestartTests {
     }
   }
 
+  enum EarlierRun: CaseIterable {
+    case restarted, absent, failed, precedesNewFiles, precedesRotation
+  }
+
   @Test(
-    "does not restart a healthy node again after waiting for an interrupted run, unless files are staged",
-    arguments: [(true, false, 0), (true, true, 1), (false, false, 1)])
-  func afterEarlierLaunch(hasWaited: Bool, hasFiles: Bool, restarts: Int) throws {
-    try host.program(
-      "systemctl", #"case "$*" in *restart*) echo restart >>"$ROOT/restarts" ;; esac"#)
-    try host.write("", to: "restarts")
-    try host.write("", to: "var/lib/helix-infra/exists")
-    guard case .launch(var launch) = try restart(with: hasFiles ? [Self.config: "new\n"] : [:])
-    else {
+    "skips the restart of a healthy node only if it has waited for an interrupted run that did the same",
+    arguments: EarlierRun.allCases)
+  func afterEarlierLaunch(earlier: EarlierRun) throws {
+    try host.write("", to: "run/exists")
+    try #require(try run(restart(with: [:])).status == 0)
+    if earlier == .failed {
+      try #require(try run(restart(with: [Self.config: "bad\n"], canRollBack: false)).status == 84)
+      try host.write("old\n", to: Self.config)
+    }
+    try host.remove("calls")
+    let node = try node(rotation: earlier == .precedesRotation ? RotateCertificates() : nil)
+    let files = earlier == .precedesNewFiles ? [Self.config: "new\n"] : [:]
+    guard case .launch(var launch) = try restart(node, with: files) else {
       throw Diagnostic("the restart is not a background script")
     }
-    if hasWaited { launch.script = "helix_waited_for_earlier_launch=true\n\(launch.script)" }
+    if earlier != .absent {
+      launch.script = "helix_waited_for_earlier_launch=true\n\(launch.script)"
+    }
     let result = try run(.launch(launch))
     #expect(result.status == 0, "\(result.all)")
-    #expect(
-      try host.run(.run(script: #"grep -c . "$ROOT/restarts" || :"#)).output == "\(restarts)\n")
+    let restarts = try host.calls.count { $0.hasPrefix("--no-block restart") }
+    #expect(restarts == (earlier == .restarted ? 0 : 1))
   }
 
   @Test(
@@ -267,8 +277,8 @@ struct K3sRestartTests {
     #expect(try run(restart(node, with: [:], release: release)).status == 0)
     let checks = try actions.drop { !$0.hasPrefix("--no-block restart") }.dropFirst()
       .prefix { !$0.hasPrefix("show -p InvocationID") }
-    #expect(Array(checks.dropLast()) == expected)
-    #expect(checks.last?.contains("get lease \(node.name)") == true)
+    #expect(Array(checks.prefix { !$0.contains("ExecMainStartTimestamp") }) == expected)
+    #expect(checks.contains { $0.contains("get lease \(node.name)") })
   }
 
   @Test(

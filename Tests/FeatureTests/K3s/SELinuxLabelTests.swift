@@ -79,14 +79,16 @@ struct SELinuxLabelTests {
   /// Upgrades an agent, which is unhealthy if its new configuration is `bad`; returns the exit status.
   private func upgrade(config: String, _ selinux: FakeSELinux) throws -> Int {
     try host.program(
-      "systemctl", #"case "$*" in is-active*) ! grep -q bad "$ROOT/\#(Self.config)" ;; esac"#)
+      "systemctl",
+      #"case "$*" in \#(StartedKubelet.systemctl) is-active*) ! grep -q bad "$ROOT/\#(Self.config)" ;; esac"#
+    )
     try host.program("journalctl", "echo 'failed to parse kubelet flag: unknown flag: --bad'")
     try host.program("sleep", "true")
     // Backups are then copies, which have no label.
     try host.program("ln", #"[ "$1" != -f ] && exec /bin/ln "$@""#)
     for name in ["k3s", "k3s.next"] {
       try host.program(
-        name, #"case "$*" in *lease*) date -u +%FT%TZ ;; *) echo ready=True ;; esac"#)
+        name, #"case "$*" in \#(StartedKubelet.k3s) *) echo ready=True ;; esac"#)
     }
     try host.write("kubeconfig", to: "var/lib/rancher/k3s/agent/kubelet.kubeconfig")
     try host.write("old\n", to: Self.config)

@@ -36,6 +36,7 @@ struct SQLiteHost {
       case "$*" in
       *NRestarts*) echo NRestarts=0 ;;
       *LoadState*k3s.service) echo LoadState=loaded ;;
+      \(StartedKubelet.systemctl)
       is-active*) [ -e "$ROOT/running" ] ;;
       stop*) [ ! -e "$ROOT/running" ] || { sql stop; rm "$ROOT/running"; } ;;
       *' restart '*) systemctl stop; systemctl --no-block start k3s.service ;;
@@ -68,7 +69,7 @@ struct SQLiteHost {
       case "$*" in
       server) sql \(name); \(check) ;;
       --version) echo 'k3s version v1.30.8+k3s1' ;;
-      *lease*) date -u +%FT%TZ ;;
+      \(StartedKubelet.k3s)
       *) echo ready=True voter= version=v1.30.8+k3s1 ;;
       esac
       """)

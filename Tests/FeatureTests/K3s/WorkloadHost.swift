@@ -48,13 +48,14 @@ struct WorkloadHost {
     // One call takes at least five seconds, so that long waits need few processes.
     try shell.program(
       "sleep",
-      #"read -r now _ <"$ROOT/uptime"; echo "$((${now%.*} + $1 + 5)).00 0" >"$ROOT/uptime""#)
+      #"read -r now _ <"$ROOT/uptime"; echo "$((${now%.*} + ${1%.*} + 5)).00 0" >"$ROOT/uptime""#)
     try shell.program("journalctl", #"cat "$ROOT/journal""#)
     try shell.program(
       "systemctl",
       """
       case "$*" in
       *NRestarts*) echo NRestarts=0 ;;
+      \(StartedKubelet.systemctl)
       '--no-block restart '*)
         read -r count _ <"$ROOT/restarts"; read -r now _ <"$ROOT/uptime"
         echo "$((count + 1)) ${now%.*}" >"$ROOT/restarts" ;;
@@ -72,7 +73,7 @@ struct WorkloadHost {
     done
     [ -s "$state" ] || exit 1
     case "$*" in
-    *'get lease \(node.name) '*) date -u +%FT%TZ ;;
+    \(StartedKubelet.k3s)
     *'get --raw /readyz') ;;
     *'get node \(node.name) -o jsonpath=ready='*) echo "$(sed -n 's/^condition|Ready|/ready=/p' "$state") voter=True" ;;
     *'kubelet.kubeconfig get node \(node.name) '*) grep ^condition "$state" ;;

@@ -1,0 +1,47 @@
+import TestSupport
+import Testing
+
+@Suite("the start of the kubelet after a restart, in a shell")
+struct KubeletStartTests {
+  /// Restarts k3s, which starts in second 0, and returns the exit status.
+  ///
+  /// The API reports the renewals of the lease in turn and repeats the last. After a rollback, the kubelet is healthy.
+  private func restart(renewals: [Int], ready: String) throws -> Int32 {
+    let host = try WorkloadHost(before: WorkloadHost.healthy)
+    for restart in 1...2 { try host.report(WorkloadHost.healthy, afterRestart: restart) }
+    let times = renewals.map { "2001-01-01T00:00:0\($0).500000Z\n" }
+    try host.shell.write(times.joined(), to: "renewals")
+    try host.shell.program(
+      "k3s",
+      """
+      if grep -q new "$ROOT/\(WorkloadHost.config)"; then
+        case "$*" in
+        *'get lease '*) head -n 1 "$ROOT/renewals"; sed -i '1{$!d}' "$ROOT/renewals"; exit ;;
+        *lastHeartbeatTime*) echo \(ready); exit ;;
+        esac
+      fi
+      \(try host.shell.read("usr/local/bin/k3s"))
+      """)
+    return try host.change().status
+  }
+
+  @Test(
+    "accepts a renewed lease with a new Ready status, or a second renewal",
+    arguments: [
+      ([1], "True 2001-01-01T00:00:01Z"), ([1, 1, 9], "True 2000-12-31T23:58:00Z"),
+      ([1, 9], "False 2001-01-01T00:00:01Z"),
+    ])
+  func started(renewals: [Int], ready: String) throws {
+    #expect(try restart(renewals: renewals, ready: ready) == 0)
+  }
+
+  @Test(
+    "rolls back if the kubelet exits after its first renewal, or never renews its lease",
+    arguments: [
+      ([1], "True 2000-12-31T23:58:00Z"), ([0, 1], "True 2001-01-01T00:00:00Z"),
+      ([1], "False 2001-01-01T00:00:01Z"), ([0], "True 2001-01-01T00:00:01Z"),
+    ])
+  func exited(renewals: [Int], ready: String) throws {
+    #expect(try restart(renewals: renewals, ready: ready) == 81)
+  }
+}
