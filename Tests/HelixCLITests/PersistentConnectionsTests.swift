@@ -119,6 +119,19 @@ private final class PersistentConnectionsFixture {
   "persistent connections", .timeLimit(.minutes(3)),
   .enabled(if: PersistentConnectionsFixture.isPossible, "sshd is not installed"))
 struct PersistentConnectionsTests {
+  @Test("an accepted host key is reported in one line, with its whole fingerprint")
+  func newHostKey() throws {
+    let fixture = try PersistentConnectionsFixture()
+    defer { try? fixture.end() }
+    _ = try fixture.connect()
+    _ = try fixture.helix("connections", "--close")
+    try FileManager.default.removeItem(at: fixture.folder.appendingPathComponent("known_hosts"))
+    let ran = try fixture.helix("exec", "--accept-new-host-keys", "all", "--", "true")
+    let line = /web-1: warning: added the new host key .*SHA256:\S{43} to \S*known_hosts\n/
+    #expect(ran.status == 0 && ran.errors.ranges(of: line).count == 1, "\(ran.all)")
+    #expect(!ran.errors.contains("helix.ssh"), "\(ran.all)")
+  }
+
   @Test("the fallback to the system's ssh is logged only at level debug")
   func fallback() throws {
     let fixture = try PersistentConnectionsFixture()

@@ -208,6 +208,36 @@ struct RenderingTests {
       ])
   }
 
+  @Test("a note replaces the values of a field, except with -v")
+  func notes() {
+    let change = Change(
+      address: ResourceAddress(host: "a", kind: "k"), action: .update,
+      fields: [
+        FieldChange("sha256", before: "0a1b", after: "2c3d", note: "changes"),
+        FieldChange("server", note: "has no values"),
+      ], reason: "")
+    #expect(ChangeText(change).details.map(\.text) == ["sha256: changes", "server: has no values"])
+    #expect(
+      ChangeText(change, generated: .contents).details.map(\.text) == [
+        "sha256: 0a1b -> 2c3d", "server: has no values",
+      ])
+  }
+
+  @Test("a plan refers to an error that is printed next to it, and does not repeat it")
+  func printedErrors() {
+    let why = Diagnostic("cannot connect", remedy: "check the cable")
+    var change = Change(address: ResourceAddress(host: "a", kind: "k"), action: .none, reason: "")
+    for (status, reference) in [(ChangeStatus.deferred(why), "above"), (.refused(why), "below")] {
+      change.status = status
+      let plan = Plan(changes: [change], graph: .empty)
+      var text = PlanText()
+      #expect(text.body(plan).contains("check the cable"))
+      text.printedErrors = [why]
+      #expect(text.body(plan).contains("see the error \(reference)"))
+      #expect(!text.body(plan).contains("check the cable"))
+    }
+  }
+
   @Test("a summary has one line for each new object of the cluster")
   func objects() {
     let changes = ["a", "b"].map {

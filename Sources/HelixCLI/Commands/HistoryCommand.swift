@@ -54,7 +54,7 @@ struct HistoryCommand: AsyncParsableCommand {
       leftOut: end?.leftOut ?? [], rolledBackHosts: end?.rolledBackHosts ?? [])
     return [
       entry.started, end?.verdict.rawValue ?? (isRunning ? "running" : "aborted"),
-      end.map { "\(Int($0.seconds.rounded())) s" } ?? "", start?.command ?? "", start?.user ?? "",
+      end.map { "\(wholeSeconds($0.seconds)) s" } ?? "", start?.command ?? "", start?.user ?? "",
       [start?.hosts.map { nameRanges($0, most: 4) }, rest].compactMap(\.self)
         .joined(separator: "; "),
     ].map(printable)

@@ -44,6 +44,15 @@ struct InitCommand: AsyncParsableCommand {
     if let problem = NewInventory.problem(ofName: name) { throw Diagnostics(problem) }
     if let conflict = inventory.selection.clusterFileConflict { throw conflict }
     let source = inventory.selection.source
+    if source == InventorySelection.defaultDirectory,
+      try DiskSourceReader().names(in: source) == nil
+    {
+      let problem = Diagnostic(
+        "init needs the servers of a new cluster, or the inventory of a running one",
+        reason: "\(source)/ does not exist",
+        remedy: "list the addresses of new servers after --server, or select an inventory with -i")
+      throw Diagnostics(problem)
+    }
     let vault = try inventory.vault.vault()
     let hosts = try Project.inventory(source, extraVariables: inventory.extraVars, vault: vault)
     guard hosts.cluster == nil else {

@@ -58,7 +58,9 @@ extension ChangeText {
       let origin = change.origin.map { "  (\(Self.description(of: $0)))" } ?? ""
       reason = printable(change.reason) + origin
       let named = generated == .names ? change.fields.filter(\.isWholeGeneratedFile) : []
-      details = Self.fields(change.fields.filter { !named.contains($0) }, of: change.action)
+      details = Self.fields(
+        change.fields.filter { !named.contains($0) }, of: change.action,
+        prefersNotes: generated == .names)
       if !named.isEmpty {
         let files = named.map { printable($0.name.split(separator: "/").last ?? "") }
         details.insert(PlanLine("writes \(files.joined(separator: ", "))", role: .field), at: 0)
@@ -102,11 +104,17 @@ extension ChangeText {
     return texts.compactMap { $0.map { PlanLine(printable($0)) } } + [fix].compactMap(\.self)
   }
 
-  private static func fields(_ fields: [FieldChange], of action: Action) -> [PlanLine] {
+  private static func fields(
+    _ fields: [FieldChange], of action: Action, prefersNotes: Bool
+  ) -> [PlanLine] {
     var texts: [PlanLine] = []
     var values: [PlanLine] = []
     let isNew = action == .create
     for field in fields {
+      if let note = field.note, prefersNotes || field.before == nil && field.after == nil {
+        texts.append(PlanLine(printable("\(field.name): \(note)")))
+        continue
+      }
       guard let diff = field.diff ?? field.multilineDiff else {
         let after = printable(field.after ?? "(none)")
         let before = field.before.map(printable) ?? (isNew ? nil : "(none)")

@@ -50,12 +50,12 @@ struct RunText {
   }
 
   private func done(_ group: SharedSteps.Result) -> String {
-    "\(printable(group.title))  \(style.paint("done", .green)) after \(Int(group.seconds.rounded())) s"
+    "\(printable(group.title))  \(style.paint("done", .green)) after \(wholeSeconds(group.seconds)) s"
   }
 
   private func ended(_ end: Event.StepEnded, _ title: String) -> String? {
     let step = "\(end.step.address.scope.name): \(printable(title))"
-    let seconds = "\(Int(end.seconds.rounded())) s"
+    let seconds = "\(wholeSeconds(end.seconds)) s"
     return switch end.outcome {
     case .done: "\(step)  \(style.paint("done", .green)) after \(seconds)"
     case .failed(let why):
@@ -85,7 +85,7 @@ extension RunText {
     ].compactMap { key, word in summary.counts[key].map { "\($0) \(word)" } }
     lines.append(
       "Apply: \(counted(summary.ends.count, "step")), \(tally.joined(separator: ", "))"
-        + " in \(Int(summary.seconds.rounded())) s. Record: \(record)")
+        + " in \(wholeSeconds(summary.seconds)) s. Record: \(record)")
     return lines.map { $0 + "\n" }.joined()
   }
 

@@ -62,9 +62,12 @@ extension Unicode.Scalar {
   }
 }
 
+/// Rounds a duration; an edited run record may have one that no `Int` can hold.
+func wholeSeconds(_ seconds: Double) -> Int { Int(min(max(0, seconds), 1e9).rounded()) }
+
 /// Formats a duration for a narrow column: `12s`, `1m05s`, `10m`, `1h30m`.
 func compactDuration(_ seconds: Double) -> String {
-  let whole = Int(min(max(0, seconds), 1e9))
+  let whole = wholeSeconds(seconds.rounded(.down))
   guard whole >= 60 else { return "\(whole)s" }
   let (large, small, units) =
     whole < 3600

@@ -38,6 +38,7 @@ enum OutputSchemas {
             "name": .string(), "before?": .string(), "after?": .string(),
             "diff?": .string("a unified diff"),
             "isGenerated?": .bool("the field is a file that helix-infra generates or downloads"),
+            "note?": .string("the difference in words"),
           ])), "reason": .string(),
         "disruption?": .string("the service interruption that the change causes"),
         "bundle?": .string("the component that this change installs together with other changes"),
@@ -128,13 +129,13 @@ enum OutputSchemas {
         "step-waiting",
         [
           "step": .string(), "title": .string(), "host?": .string(),
-          "words": .string("why the step is waiting"), "voters?": voters,
+          "words": .string("why the step is waiting"), "after?": dependencies, "voters?": voters,
         ]),
       when(
         "step-started",
         [
           "step": .string(), "title": .string(), "host?": .string(),
-          "after?": .list(of: .string(), "the steps that had to succeed or finish first"),
+          "after?": dependencies,
           "spends?": .string("the step's effect on etcd, as in a plan"),
           "watch?": .integer("the seconds for which the step watches a canary", from: 1),
           "voters?": voters,
@@ -313,6 +314,9 @@ enum OutputSchemas {
     "severity": .word(["error", "warning", "note"]), "summary": .string(), "reason?": .string(),
     "remedy?": .string(), "place?": .openObject().single, "evidence?": .openObject(),
   ])
+
+  private static let dependencies = JSONSchema.list(
+    of: .string(), "the steps that had to succeed or finish first")
 
   private static let voters = JSONSchema.openObject(
     [

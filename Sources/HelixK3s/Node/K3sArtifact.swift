@@ -65,7 +65,9 @@ struct K3sArtifact: ServicePart {
       fields: [
         isRelease || installed == nil
           ? FieldChange("version", before: before, after: wanted.description)
-          : FieldChange("sha256", before: installed.map { short($0.sha256) }, after: short(sha256))
+          : FieldChange(
+            "sha256", before: installed.map { short($0.sha256) }, after: short(sha256),
+            note: "changes to that of \(wanted)")
       ],
       reason: reason(installed, round),
       steps: [

@@ -100,7 +100,7 @@ struct K3sConfig: CorrectableResource {
   }
 
   private static let joinAddressNote = FieldChange(
-    "server", diff: "the old address is of this cluster, so it is updated only with other changes")
+    "server", note: "the old address is of this cluster, so it is updated only with other changes")
 
   private func need(
     _ has: K3sSettings?, _ wanted: K3sSettings, agrees: Bool, _ comparison: K3sConfigComparison

@@ -117,7 +117,10 @@ package struct K3sToken: CorrectableResource {
     }
     let wantedHash = isNewCA ? "known after apply" : caHash(context)
     if !accepts(installed.caHash, context) || isNewCA && installed.caHash != nil {
-      fields.append(FieldChange("cluster", before: installed.caHash.map(short), after: wantedHash))
+      fields.append(
+        FieldChange(
+          "cluster", before: installed.caHash.map(short), after: wantedHash,
+          note: "the token's CA hash is \(wantedHash == nil ? "removed" : "updated")"))
     }
     if installed.mode != "600 root" {
       fields.append(FieldChange("mode", before: installed.mode, after: "600 root"))

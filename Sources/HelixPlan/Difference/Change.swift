@@ -16,12 +16,18 @@ package struct FieldChange: Hashable, Sendable, Codable {
   package var diff: String?
   /// True for a file that helix-infra generates or downloads, of which a short plan shows only the name.
   package var isGenerated: Bool?
+  /// The difference in words, which a short plan shows in place of values such as hashes.
+  package var note: String?
 
-  package init(_ name: String, before: String? = nil, after: String? = nil, diff: String? = nil) {
+  package init(
+    _ name: String, before: String? = nil, after: String? = nil, diff: String? = nil,
+    note: String? = nil
+  ) {
     self.name = name
     self.before = before
     self.after = after
     self.diff = diff
+    self.note = note
   }
 
   /// The same field, marked as a generated file.

@@ -173,7 +173,7 @@ extension Executor {
         .stepWaiting(
           .init(
             step: step.id, title: step.title, host: step.host, words: reason,
-            voters: progress.census.voters)))
+            after: step.after + step.follows, voters: progress.census.voters)))
     }
   }
 

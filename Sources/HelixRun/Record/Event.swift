@@ -92,6 +92,8 @@ extension Event {
     package var host: HostName?
     /// What it waits for: the arithmetic, or a step that must end first.
     package var words: String
+    /// The steps that it depends on or runs after; nil in older records.
+    package var after: [StepID]?
     package var voters: Voters?
   }
 

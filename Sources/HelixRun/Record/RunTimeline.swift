@@ -35,8 +35,8 @@ package struct RunTimeline: Sendable {
 
   /// The latest span of each step of the current run.
   private var indices: [StepID: Int] = [:]
-  /// The titles of the steps that wait for quorum, which can fail without having started.
-  private var waiting: [StepID: Event.StepWaiting] = [:]
+  /// The first wait of each step for quorum, after which it can fail without having started.
+  private var waiting: [StepID: (since: Double, event: Event.StepWaiting)] = [:]
   private var hasDependencies = false
 
   package init(_ lines: [RunRecord.Line]) {
@@ -59,12 +59,10 @@ package struct RunTimeline: Sendable {
       finishRun()
       (start, end) = (start ?? run, nil)
     case .stepWaiting(let step):
-      waiting[step.step] = step
+      waiting[step.step] = waiting[step.step] ?? (seconds, step)
       count(step.voters)
     case .stepStarted(let step):
-      hasDependencies = hasDependencies || step.after != nil
-      let dependencies = (step.after ?? []).compactMap { indices[$0] }
-      add(step.step, step.title, step.host, after: lastToEnd(dependencies))
+      add(step.step, step.title, step.host, start: seconds, after: step.after)
       count(step.voters)
     case .note(let note):
       if let index = indices[note.step] { spans[index].notes.append((seconds, note.text)) }
@@ -77,18 +75,24 @@ package struct RunTimeline: Sendable {
     }
   }
 
-  private mutating func add(_ step: StepID, _ title: String, _ host: HostName?, after: Int?) {
+  private mutating func add(
+    _ step: StepID, _ title: String, _ host: HostName?, start: Double, after: [StepID]?
+  ) {
+    hasDependencies = hasDependencies || after != nil
+    let last = lastToEnd((after ?? []).compactMap { indices[$0] })
     indices[step] = spans.count
     spans.append(
-      Span(step: step, title: title, host: host, start: seconds, end: seconds, predecessor: after))
+      Span(step: step, title: title, host: host, start: start, end: seconds, predecessor: last))
   }
 
   private mutating func finish(_ step: Event.StepEnded) {
     if case .skipped = step.outcome { return skipped.append(step.step) }
     if indices[step.step] == nil {
       let known = waiting[step.step]
-      let host = known?.host ?? step.step.address.host ?? .controller
-      add(step.step, known?.title ?? step.step.description, host, after: nil)
+      add(
+        step.step, known?.event.title ?? step.step.description,
+        known?.event.host ?? step.step.address.host ?? .controller,
+        start: known?.since ?? seconds, after: known?.event.after)
     }
     guard let index = indices[step.step] else { return }
     spans[index].end = seconds

@@ -33,6 +33,8 @@ private func words(of change: Change) -> String {
       if !field.name.hasPrefix("/etc/systemd") || field.diff?.contains("\n-") == true {
         lines += diff.split(separator: "\n").map { "      \($0)" }
       }
+    } else if let note = field.note, field.before == nil, field.after == nil {
+      lines.append("    \(field.name): \(note)")
     } else {
       lines.append("    \(field.name): \(field.before ?? "nothing") → \(field.after ?? "nothing")")
     }

@@ -192,6 +192,24 @@ struct VirtualIPTests {
     }
   }
 
+  @Test("an earlier holder of the address in the neighbour table does not count as an answer")
+  func staleNeighbour() throws {
+    let host = try ShellHost()
+    try host.program("systemctl", "exit 3")
+    try host.program("timeout", "exit 124")
+    try host.write("\(Self.address) dev eth0 lladdr 02:00:00:00:00:01 STALE\n", to: "neighbours")
+    try host.program(
+      "ip",
+      """
+      case "$*" in
+      *route*) echo '\(Self.address) dev eth0 src 192.0.2.1 uid 0' ;;
+      'neighbour flush to \(Self.address)') : >"$ROOT/neighbours" ;;
+      'neighbour show \(Self.address)') cat "$ROOT/neighbours" ;;
+      esac
+      """)
+    #expect(try !host.ask(VirtualIPState.fact(Self.address)).isAnswered)
+  }
+
   @Test("the plan shows the keepalived configuration as a diff")
   func diff() throws {
     let change = try #require(try plan([:]).changes.first { $0.address.kind == VirtualIP.kind })
