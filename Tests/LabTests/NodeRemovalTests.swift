@@ -58,13 +58,14 @@ extension OnRealMachines {
       try lab.lab("kill", "master-1")
       try workingCopy.replace("master-1", with: "master-4")
       try lab.lab("wipe", "master-4")
-      try apply(losing: ["master-1"])
+      try apply(losing: ["master-1"], outcome: "Removed master-1 from the cluster.")
       try workingCopy.expectAllNodesReady()
 
       for server in ["master-4", "master-2"] { try lab.lab("kill", server) }
       try expectAdviceToRecover(from: ["master-2", "master-4"])
-      try apply(losing: ["master-4", "master-2"], status: 3)
-      try apply(losing: ["master-4", "master-2"])
+      try apply(
+        losing: ["master-4", "master-2"], status: 3, outcome: "Quorum is restored on master-3.")
+      try apply(losing: ["master-4", "master-2"], outcome: "The cluster no longer has master-")
       let nodes = try workingCopy.nodes(from: "master-3")
       #expect(nodes.count == 3, "\(nodes)")
 
@@ -99,12 +100,12 @@ extension OnRealMachines {
       try Data(inventory.utf8).write(to: hosts)
     }
 
-    private func apply(losing nodes: [String], status: Int32 = 0) throws {
+    private func apply(losing nodes: [String], status: Int32 = 0, outcome: String) throws {
       let arguments = ["apply", "--auto-approve"] + nodes.flatMap { ["--lost", $0] }
       let ran = try workingCopy.begin(arguments).finish()
       try #require(ran.status == status, "\(ran.all)")
       let last = ran.errors.split(separator: "\n").last ?? ""
-      #expect(last.hasPrefix(status == 0 ? "Removed " : "Quorum is restored on "), "\(ran.all)")
+      #expect(last.hasPrefix(outcome), "\(ran.all)")
     }
   }
 }

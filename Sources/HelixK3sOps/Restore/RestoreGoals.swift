@@ -40,15 +40,20 @@ extension NodeRemoval {
     }
     let removals = hosts.map { ResourceAddress(host: $0, kind: address.kind) }
       .filter { facts.changing($0) != nil }
-    guard !removals.isEmpty else { return nil }
-    let names = removals.map(\.scope.name).joined(separator: ", ")
     let declared = (cluster.lost.servers + cluster.lost.agents).map(\.rawValue)
+    let next =
+      declared.isEmpty
+      ? nil
+      : "Before the next apply, remove or replace \(declared.joined(separator: ", ")) in the inventory."
+    guard !removals.isEmpty else {
+      // The recovery of quorum may have deleted the nodes already.
+      guard case .unchanged = outcome else { return nil }
+      return .unneeded(
+        "The cluster no longer has \(allRemoved.joined(separator: ", ")).", next: next)
+    }
+    let names = removals.map(\.scope.name).joined(separator: ", ")
     return Goal(
-      resources: removals, reached: "Removed \(names) from the cluster.",
-      next: declared.isEmpty
-        ? nil
-        : "Before the next apply, remove or replace \(declared.joined(separator: ", ")) in the"
-          + " inventory.",
+      resources: removals, reached: "Removed \(names) from the cluster.", next: next,
       incomplete: "The removal of \(names) did not complete.")
   }
 }

@@ -170,6 +170,10 @@ struct RunGoalTests {
       sentences(try planned("lost-server"))
         == "Removed master-2 from the cluster. Before the next apply, remove or replace master-2 in"
         + " the inventory.")
+    #expect(
+      sentences(try planned("lost-server", adding: "node master-2 gone"))
+        == "The cluster no longer has master-2. Before the next apply, remove or replace master-2 in"
+        + " the inventory.")
   }
 
   @Test("an ordinary apply has no goal")
