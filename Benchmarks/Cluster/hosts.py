@@ -1,0 +1,137 @@
+"""The lab's hosts: their state, their etcd members, and the time that k3s needs without a tool."""
+
+import contextlib
+import json
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Self
+
+from cluster import DATA, LAB, Lab, run, wait_until
+from invariants import ISSUE_PEER_CERTIFICATE
+
+VERSION = "v1.30.3+k3s1"
+SERVERS = {f"master-{number}": f"10.77.0.1{number}" for number in range(1, 4)}
+AGENTS = {f"worker-{number}": f"10.77.0.2{number}" for number in range(1, 5)}
+NODES = SERVERS | AGENTS
+POD_ON_EACH_NODE = """apiVersion: apps/v1
+kind: DaemonSet
+metadata: { name: web, namespace: default }
+spec:
+  selector: { matchLabels: { app: web } }
+  template:
+    metadata: { labels: { app: web } }
+    spec: { containers: [{ name: web, image: "lab/web:1" }] }
+"""
+
+
+def unit(node: str) -> str:
+    """Return the name of the k3s service on a node."""
+    return "k3s" if node in SERVERS else "k3s-agent"
+
+
+class Hosts(Lab):
+    """Seven new hosts without k3s."""
+
+    def __init__(self, directory: Path) -> None:
+        super().__init__(directory)
+        # With a fixed name, the next run can remove the lab of one that was killed.
+        self.options = ["--name", "bench", "--dir", str(directory)]
+
+    def __enter__(self) -> Self:
+        self("down")
+        with contextlib.ExitStack() as failure:
+            failure.callback(self, "down")
+            self("up", "--servers", str(len(SERVERS)), "--agents", str(len(AGENTS)))
+            run([LAB / "mirror", self.directory, VERSION])
+            failure.pop_all()
+        return self
+
+    def invocations(self) -> dict[str, str]:
+        """Return an ID for the current k3s process of each node."""
+        show = "systemctl show -p InvocationID"
+        return {node: self.inside(node, f"{show} {unit(node)}") for node in NODES}
+
+    def await_nodes(self, max_pods: int) -> None:
+        """Wait until all nodes are ready, and report a limit of pods."""
+        cells = '{.status.conditions[?(@.type=="Ready")].status}/{.status.capacity.pods}'
+        query = f"k3s kubectl get nodes -o jsonpath='{{range .items[*]}}{cells} {{end}}' || :"
+        expected = [f"True/{max_pods}"] * len(NODES)
+        wait_until(
+            f"all nodes are ready with max-pods={max_pods}",
+            lambda: self.inside("master-1", query).split() == expected,
+        )
+
+    def start_pods(self) -> None:
+        """Run one pod on each node."""
+        script = (
+            'printf %s "$1" | k3s kubectl apply -f - && k3s kubectl rollout status daemonset/web'
+        )
+        self.inside("master-1", f"{script} --timeout=10m", POD_ON_EACH_NODE)
+
+    @contextlib.contextmanager
+    def monitor_etcd(self, directory: Path) -> Iterator[Path]:
+        """Probe all etcd members, and yield the file with the results."""
+        authority = self.inside("master-1", f"cat {DATA}/server/tls/etcd/peer-ca.*")
+        (directory / "ca.pem").write_text(authority)
+        run(ISSUE_PEER_CERTIFICATE.split(), cwd=directory)
+        probes = directory / "etcd.jsonl"
+        command = [LAB / "programs/etcd-monitor", "peer.crt", "peer.key", *SERVERS.values()]
+        with probes.open("w") as output:
+            monitor = self.start(command, cwd=directory, stdout=output)
+        try:
+            wait_until("etcd responds", lambda: '"voters"' in probes.read_text())
+            yield probes
+        finally:
+            monitor.terminate()
+            monitor.wait()
+
+    def restart_floor(self) -> float:
+        """Return the time that systemd needs to restart k3s in the order of a rollout."""
+        canary, *others = AGENTS
+        seconds = 0.0
+        for nodes in [*([server] for server in SERVERS), [canary], others]:
+            seconds += self.systemctl("restart", nodes)
+            # The rest of a node's start must not slow down the next one.
+            time.sleep(10)
+        return seconds
+
+    def install_floor(self) -> float:
+        """Delete the cluster's data, and return the time that systemd needs to start the servers.
+
+        The agents start beside the second server, as in an installation.
+        """
+        for node in reversed(NODES):
+            self.inside(node, f"systemctl stop {unit(node)} && rm -rf {DATA}/server {DATA}/agent")
+            # The token file of a member names the CA that was deleted.
+            self.inside(node, "sed -i 's/^K10[^:]*::[^:]*://' /etc/rancher/k3s/token")
+        config = "/etc/rancher/k3s/config.yaml"
+        first, *others = SERVERS
+        self.inside(first, f"sed -i '/^server:/d; /^cluster-init:/d' {config}")
+        self.inside(first, f"echo 'cluster-init: true' >>{config}")
+        seconds = self.systemctl("start", [first])
+        for agent in AGENTS:
+            self.inside(agent, "systemctl --no-block start k3s-agent")
+        return seconds + sum(self.systemctl("start", [server]) for server in others)
+
+    def systemctl(self, verb: str, nodes: list[str]) -> float:
+        """Start or restart k3s on nodes at once, and return the longest time until it is active."""
+
+        def seconds(node: str) -> float:
+            script = f"date +%s.%N && timeout 600 systemctl {verb} {unit(node)} && date +%s.%N"
+            start, end = map(float, self.inside(node, script).split())
+            return end - start
+
+        with ThreadPoolExecutor() as pool:
+            return max(pool.map(seconds, nodes))
+
+
+def most_voters_down(probes: Path) -> int:
+    """Return the highest number of etcd members whose latest probe had failed at the same time."""
+    down: set[str] = set()
+    most = 0
+    for probe in map(json.loads, probes.read_text().split("\n")[:-1]):
+        (down.discard if "voters" in probe else down.add)(probe["address"])
+        most = max(most, len(down))
+    return most
