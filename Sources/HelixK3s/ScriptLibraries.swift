@@ -56,3 +56,6 @@ extension ScriptLibrary {
   static let s3Snapshots = ScriptLibrary(
     "s3-snapshots.sh", PackageResources.s3_snapshots_sh, using: [.kubectl])
 }
+
+/// The `FactRequest.setup` of the facts that read the units or the data directory of k3s.
+let unitCache = renderScript(PackageResources.unit_cache_sh, using: [.hostSettings])

@@ -41,6 +41,8 @@ struct GraphText {
     var lines = [
       "digraph plan {", "  rankdir = \(isComplete ? "LR" : "TB");", "  node [shape = box];",
     ]
+    // Arrows enter a group at the top, and would cross a centred label.
+    if !isComplete { lines.append("  labeljust = l;") }
     for (index, node) in diagram.nodes.enumerated() {
       let fill =
         isHighlighted(node.step) ? ", style = filled, fillcolor = \"\(Self.highlight)\"" : ""

@@ -19,14 +19,14 @@ helix_start_timer() {
     >"/etc/systemd/system/$timer_unit.service"
   printf '%s\n' '[Timer]' "OnActiveSec=$1" 'AccuracySec=1' \
     '[Install]' 'WantedBy=timers.target' >"/etc/systemd/system/$timer_unit.timer"
+  systemctl enable --quiet --no-reload "$timer_unit.timer"
   systemctl daemon-reload
-  systemctl enable --quiet "$timer_unit.timer"
   systemctl restart "$timer_unit.timer"
 }
 
 # `helix_remove_timer` stops the timer and removes its units.
 helix_remove_timer() {
-  systemctl disable --quiet --now "$timer_unit.timer" 2>/dev/null || :
+  systemctl disable --quiet --no-reload --now "$timer_unit.timer" 2>/dev/null || :
   rm -f "/etc/systemd/system/$timer_unit.timer" "/etc/systemd/system/$timer_unit.service"
   systemctl daemon-reload
 }

@@ -55,6 +55,7 @@ extension ComponentArguments {
       "k3s-arguments",
       command: renderScript(
         PackageResources.unknown_arguments_fact_sh, arguments: names, using: [.dataDir]),
+      setup: unitCache,
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)
         guard lines.has("end") else {

@@ -30,7 +30,8 @@ package struct CertificateExpiries: Sendable, Hashable {
   package var first: CertificateExpiry? { ends.min { ($0.ends, $0.file) < ($1.ends, $1.file) } }
 
   package static let fact = Fact<CertificateExpiries>(
-    "certificates", command: command(directories.map { "\($0)/*.crt" }), parse: parse,
+    "certificates", command: command(directories.map { "\($0)/*.crt" }), setup: unitCache,
+    parse: parse,
     summary: { $0.first.map { "\($0.file) expires first" } ?? "none" })
 
   /// A sample of the certificates, which is enough for a plan because k3s renews all of them together.
@@ -39,7 +40,7 @@ package struct CertificateExpiries: Sendable, Hashable {
     command: command([
       "server/tls/client-admin.crt", "server/tls/serving-kube-apiserver.crt",
       "agent/client-kubelet.crt",
-    ]), parse: parse,
+    ]), setup: unitCache, parse: parse,
     summary: { $0.first.map { "expire on \($0.day)" } ?? "none" })
 
   private static func command(_ files: [String]) -> String {

@@ -81,12 +81,12 @@ package struct K3sHostState: Sendable, Hashable {
 
 extension K3sHostState {
   package static let fact = Fact<K3sHostState>(
-    "k3s-state", command: command(listingUpgrades: true),
+    "k3s-state", command: command(listingUpgrades: true), setup: unitCache,
     parse: parse, summary: \.summary)
 
   /// The same fact without `upgrading`, which saves a kubectl call; not for plans, which restart servers.
   package static let requestWithoutUpgrades = FactRequest(
-    id: fact.request.id, command: command(listingUpgrades: false))
+    id: fact.request.id, command: command(listingUpgrades: false), setup: unitCache)
 
   private static func command(listingUpgrades: Bool) -> String {
     renderScript(

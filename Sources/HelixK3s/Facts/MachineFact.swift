@@ -100,7 +100,7 @@ package struct MachineFacts: Sendable, Hashable {
   }
 
   package static let fact = Fact<MachineFacts>(
-    "k3s-machine", command: command, parse: parse, summary: \.summary)
+    "k3s-machine", command: command, setup: unitCache, parse: parse, summary: \.summary)
 
   private static let binaries = "/usr/local/bin"
 

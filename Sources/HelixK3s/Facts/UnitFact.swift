@@ -29,7 +29,8 @@ package struct InstalledUnit: Sendable, Hashable {
 
   package static func fact(_ role: K3sNodeRole) -> Fact<InstalledUnit> {
     Fact<InstalledUnit>(
-      "k3s-unit", command: role == .server ? serverCommand : agentCommand, parse: parse,
+      "k3s-unit", command: role == .server ? serverCommand : agentCommand, setup: unitCache,
+      parse: parse,
       summary: \.summary)
   }
 
@@ -147,7 +148,7 @@ struct TakenPort: Sendable, Hashable {
   /// Returns a fact that lists which of the ports are used by a process other than k3s.
   static func fact(_ ports: [Int]) -> Fact<[TakenPort]> {
     Fact<[TakenPort]>(
-      "k3s-ports", command: command(ports), parse: parse,
+      "k3s-ports", command: command(ports), setup: unitCache, parse: parse,
       summary: { taken in
         taken.isEmpty
           ? "free" : taken.map { "\($0.port) \($0.process ?? "?")" }.joined(separator: ", ")

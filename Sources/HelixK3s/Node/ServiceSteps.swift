@@ -95,8 +95,8 @@ package struct ServiceSteps {
     """
     set -e
     rm -f \(K3sPaths.noRestart)
+    systemctl enable --quiet --no-reload \(unit)
     systemctl daemon-reload
-    systemctl enable --quiet \(unit)
     systemctl reset-failed \(unit) 2>/dev/null || true
     systemctl --no-block start \(unit)
     """

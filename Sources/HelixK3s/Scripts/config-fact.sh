@@ -22,7 +22,8 @@ helix_redact() {
       [ -n "$helix_hidden" ] || printf '|%s\n' "$helix_line"
       continue ;;
     esac
-    helix_key=$(printf '%s' "${helix_line%%:*}" | tr -d "\"' ")
+    helix_key=${helix_line%%:*}
+    case $helix_key in *[\"\'\ ]*) helix_key=$(printf '%s' "$helix_key" | tr -d "\"' ") ;; esac
     case " $helix_secret_keys " in
     *" ${helix_key%+} "*)
       helix_hidden=1

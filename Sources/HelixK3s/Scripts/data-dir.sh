@@ -7,7 +7,7 @@
 
 . host-settings.sh
 
-helix_data=$({ for helix_unit in $(helix_k3s_units); do helix_settings "$helix_unit" || :; done; } |
+helix_data=$(helix_all_settings |
   awk -F '\t' '$2 == "data-dir" && !seen++ { gsub("//+", "/", $4); if ($4 != "/") sub("/$", "", $4); print $4 }')
 helix_data=${helix_data:-/var/lib/rancher/k3s} helix_data_flag=
 # shellcheck disable=SC2034  # Callers read helix_data_flag.

@@ -22,3 +22,9 @@ helix_settings() (
         printf 'setting %s\t%s\t%s\t%s\n' "$helix_service" "$key" "$origin" "$value"
     done
 )
+
+# `helix_all_settings` prints the settings of every unit that may run k3s.
+helix_all_settings() {
+  [ -z "${helix_cached_settings+set}" ] || { printf '%s\n' "$helix_cached_settings"; return; }
+  for helix_unit in $(helix_k3s_units); do helix_settings "$helix_unit" || :; done
+}

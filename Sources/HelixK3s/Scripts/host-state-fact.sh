@@ -12,9 +12,8 @@ helix_lists_upgrades=${helix_lists_upgrades?}
 . crash-loop.sh
 
 helix_start='' helix_serves=''
-helix_services=$(helix_k3s_services)
-helix_server=$(helix_k3s_service server "$helix_services") helix_agent=$(helix_k3s_service agent "$helix_services")
-printf '%s\n' "$helix_services" | awk 'NF && $1 < 2 && seen[$2]++ { print "second-service", $2, $3 }'
+helix_server=$(helix_k3s_service server) helix_agent=$(helix_k3s_service agent)
+helix_k3s_services | awk 'NF && $1 < 2 && seen[$2]++ { print "second-service", $2, $3 }'
 # The empty line that printf adds ends the properties of the last unit.
 helix_units=$(systemctl show -p Id -p ActiveState -p UnitFileState -p MainPID -p InvocationID -p NRestarts \
   ${helix_server:+"$helix_server.service"} ${helix_agent:+"$helix_agent.service"} 2>/dev/null; printf '\n\nend')
@@ -23,7 +22,7 @@ for helix_default in k3s k3s-agent; do
   if [ "$helix_default" = k3s ]; then helix_unit=$helix_server; else helix_unit=$helix_agent; fi
   [ -n "$helix_unit" ] || continue
   [ "$helix_unit" = "$helix_default" ] || printf 'name-of-%s %s\n' "$helix_default" "$helix_unit"
-  helix_settings "$helix_unit" | sed "s/^setting $helix_unit/setting $helix_default/"
+  helix_all_settings | sed -n "s/^setting $helix_unit\([[:blank:]]\)/setting $helix_default\1/p"
   helix_activity='' helix_enabled='' helix_pid='' helix_run='' helix_id='' helix_restarts=0
   # systemctl prints the properties in its own order, with a blank line between units.
   while IFS= read -r helix_line; do

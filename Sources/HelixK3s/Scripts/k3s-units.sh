@@ -2,6 +2,8 @@
 #
 # The name of a unit does not determine its role: xanmanning.k3s runs agents in k3s.service, and
 # timothystewart6/k3s-ansible runs them in k3s-node.service.
+#
+# The variables `helix_cached_…` are set only while facts are read; see unit-cache.sh.
 
 # The text of unit-command.awk.
 helix_unit_program=${helix_unit_program?}
@@ -21,6 +23,7 @@ helix_unit_command() (
 
 # `helix_k3s_units` prints the names, without `.service`, of the units that may run k3s. They need not exist.
 helix_k3s_units() {
+  [ -z "${helix_cached_units+set}" ] || { printf '%s\n' "$helix_cached_units"; return; }
   printf '%s\n' k3s k3s-agent
   grep -lsE '^ExecStart=[^ ]*/k3s +(server|agent|-|[$]|[\])' /etc/systemd/system/*.service \
     /usr/lib/systemd/system/k3s*.service |
@@ -30,6 +33,7 @@ helix_k3s_units() {
 # `helix_k3s_services` prints `RANK ROLE NAME` for each unit whose command line has a role, in ascending order of rank:
 # 0 if it runs, 1 if it is enabled, 2 if it has the name that the official installer uses, and otherwise 3.
 helix_k3s_services() {
+  [ -z "${helix_cached_services+set}" ] || { printf '%s\n' "$helix_cached_services"; return; }
   # shellcheck disable=SC2046  # The names contain no blanks.
   systemctl show -p Id -p ExecStart -p ActiveState -p UnitFileState $(helix_k3s_units | sed 's/$/.service/') \
     2>/dev/null | awk 'BEGIN { RS = ""; FS = "\n" }
@@ -49,10 +53,10 @@ helix_k3s_services() {
     done | sort -u
 }
 
-# `helix_k3s_service ROLE [SERVICES]` prints the name of the unit for `server` or `agent`, given the output of
-# `helix_k3s_services`. Without such a unit it prints the default name, or nothing if the other role has that name.
+# `helix_k3s_service ROLE` prints the name of the unit for `server` or `agent`. Without such a unit it prints the
+# default name, or nothing if the other role has that name.
 helix_k3s_service() {
-  printf '%s\n' "${2-$(helix_k3s_services)}" | awk -v role="$1" '
+  helix_k3s_services | awk -v role="$1" '
     BEGIN { usual = role == "server" ? "k3s" : "k3s-agent" }
     $2 == role && found == "" { found = $3 }
     $2 != role && $3 == usual { usual = "" }

@@ -16,16 +16,13 @@ missing='' reported=''
 # The first renewal of the lease that was seen from a process, and the start time of that process.
 first_renewal='' first_renewal_of=''
 
-# Prints when the current process of k3s started, as `Mon 2026-01-05 12:00:00 UTC`; nothing if it never has.
-start_time() { TZ=UTC systemctl show -p ExecMainStartTimestamp "$unit" | cut -d= -f2; }
-
 # Succeeds if the kubelet of the current process has completed its start. The API reports a dead kubelet as ready for 50 s.
 #
 # One renewal of the lease is not enough: it precedes checks that can make the kubelet exit. The kubelet reports Ready
 # only after them (kubernetes pkg/kubelet/kubelet.go, `Run` and `updateRuntimeUp`). It may not report at all if its status
 # is unchanged (kubelet_node_status.go, `lastStatusReportTime`), so a second renewal also counts.
 kubelet_has_started() {
-  started=$(start_time) && [ -n "$started" ] && since=$(date -d "${started#* }" +%s) || return 1
+  started=$(helix_start_time "$unit") && [ -n "$started" ] && since=$(date -d "$started" +%s) || return 1
   # The previous process may have reported in the second in which this one started.
   since=$((since + 1))
   helix_lease_is_renewed "$node" "$since" "$kubeconfig" || return 1
@@ -81,7 +78,7 @@ set_limit() {
       END { took = (end - start) / 1000000; if (took < 0) took = 0; limit = 90 + 3 * took
         printf "%d", limit < longest + 0 ? limit : longest }')
   case $(systemctl show -p Type "$unit") in Type=exec | Type=simple) limit=$longest ;; esac
-  started=$(start_time)
+  started=$(helix_start_time "$unit")
   if [ -n "$started" ] &&
     find "$helix_data/agent/images/" -type f -newerct "$started" 2>/dev/null | grep -q .
   then
@@ -108,7 +105,7 @@ before_start() {
 # `restart VERSION SECONDS` restarts k3s and waits until the node is healthy.
 restart() {
   rm -f /run/systemd/system/k3s.service.d/helix-leaves.conf
-  systemctl daemon-reload && systemctl enable --quiet "$unit" || return 1
+  systemctl enable --quiet --no-reload "$unit" && systemctl daemon-reload || return 1
   systemctl reset-failed "$unit" 2>/dev/null || :
   begun=$(helix_uptime) pause=0.2
   helix_reset_diagnosis

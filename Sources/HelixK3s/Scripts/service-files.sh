@@ -30,6 +30,9 @@ helix_service_sums() (
 
 helix_invocation() { systemctl show -p InvocationID "$1" 2>/dev/null | sed -n 's/^InvocationID=//p'; }
 
+# `helix_start_time UNIT` prints when the current process started, as `2026-01-05 12:00:00 UTC`; nothing if it never has.
+helix_start_time() { TZ=UTC systemctl show -p ExecMainStartTimestamp "$1" | cut -s -d ' ' -f 2-; }
+
 # `helix_record_service_files UNIT` records the current files as those of the running process.
 helix_record_service_files() (
   invocation=$(helix_invocation "$1")
@@ -51,7 +54,7 @@ helix_service_files() (
     awk '{ count[$0]++ } END { for (line in count) if (count[line] == 1) print substr(line, 67) }' | sort -u)
   if [ "$(head -n 1 "$helix_files_record")" != "$(helix_invocation "$1")" ]; then
     # Something else has restarted k3s, which then read the files as they were at that time.
-    started=$(date -u +%s -d "$(TZ=UTC systemctl show -p ExecMainStartTimestamp "$1" | cut -d ' ' -f 2,3)")
+    started=$(date -u +%s -d "$(helix_start_time "$1")")
     changed=$(printf '%s\n' "$changed" | while IFS= read -r file; do
       [ -n "$file" ] || continue
       # A removal changes the directory.

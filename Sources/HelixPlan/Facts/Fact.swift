@@ -55,14 +55,19 @@ package struct FactRequest: Hashable, Sendable, Codable {
   /// It reads a line for each, a number and the `command` behind a tab, and prints every answer between
   /// `helix_begin NUMBER` and `helix_end NUMBER STATUS`.
   package let together: String?
+  /// POSIX sh that runs once before all commands that have it, and whose variables they inherit.
+  ///
+  /// It only saves repeated work: the command gives the same answer without it.
+  package let setup: String?
   package private(set) var user = Become.root
   /// Whether the host still counts as reachable if the command cannot run, for example without sudo.
   package private(set) var isOptional = false
 
-  package init(id: FactID, command: String, together: String? = nil) {
+  package init(id: FactID, command: String, together: String? = nil, setup: String? = nil) {
     self.id = id
     self.command = command
     self.together = together
+    self.setup = setup
   }
 
   /// Returns an optional request for the same command as `user`; it has its own ID unless that is root.
@@ -88,11 +93,11 @@ package struct Fact<Value: Sendable>: Sendable {
   package let summary: @Sendable (Value) -> String
 
   package init(
-    _ id: String, command: String, together: String? = nil,
+    _ id: String, command: String, together: String? = nil, setup: String? = nil,
     parse: @escaping @Sendable (FactAnswer) throws(Diagnostic) -> Value,
     summary: @escaping @Sendable (Value) -> String
   ) {
-    request = FactRequest(id: FactID(id), command: command, together: together)
+    request = FactRequest(id: FactID(id), command: command, together: together, setup: setup)
     self.parse = parse
     self.summary = summary
   }

@@ -17,8 +17,10 @@ package struct ObservationScript: Sendable {
   /// All answers together may have `limit` bytes: the nodes of a cluster of some hundred hosts fit,
   /// and a fact that prints without end is stopped.
   package init(_ requests: [FactRequest], nonce: String, limit: Int = 4 * 1024 * 1024) {
+    let single = requests.filter { $0.together == nil }
     self.requests =
-      requests.filter { $0.together == nil } + requests.filter { $0.together != nil }
+      single.map(\.setup).uniqued().flatMap { setup in single.filter { $0.setup == setup } }
+      + requests.filter { $0.together != nil }
     self.nonce = nonce
     self.limit = limit
   }
@@ -29,19 +31,6 @@ package struct ObservationScript: Sendable {
   /// one after the other can be compared by their distance from it.
   package func text(key: SecretValue, now: Int64) -> SecretValue {
     let keyWord = shellQuoted(String(decoding: key.reveal(), as: UTF8.self))
-    var facts: [String] = []
-    var lines: [String: [String]] = [:]
-    for (index, request) in requests.enumerated() {
-      if let together = request.together {
-        lines[together, default: []].append("\(index)\t\(request.command)")
-      } else {
-        facts.append("helix_fact \(index) \(shellQuoted(request.command))")
-      }
-    }
-    for (program, lines) in lines.sorted(by: { $0.key < $1.key }) {
-      facts.append("helix_facts \(shellQuoted(program)) <<'\(nonce)'")
-      facts += lines + [nonce]
-    }
     let script =
       [
         // Unset first: a variable that the login exported would stay exported.
@@ -49,12 +38,35 @@ package struct ObservationScript: Sendable {
           + "helix_whole=\(nonce)",
         "\(FactPrelude.nowVariable)=\(now)",
         ShellScript.environment, FactPrelude.script, framing, "{",
-      ] + facts + [
+      ] + singleFacts + combinedFacts + [
         // Said only when the first line arrived: start-up files of a shell may read it away, and
         // every fingerprint would be made without the key.
         "printf '\\n%s done\\n' \"${helix_whole-}\"", "} | head -c \(limit)", "",
       ]
     return SecretValue(script.joined(separator: "\n"))
+  }
+
+  /// The calls of the facts that have their own command; those with the same setup share a subshell.
+  private var singleFacts: [String] {
+    let single = requests.enumerated().filter { $0.element.together == nil }
+    return single.map(\.element.setup).uniqued().flatMap { setup in
+      let calls = single.filter { $0.element.setup == setup }.map {
+        "helix_fact \($0.offset) \(shellQuoted($0.element.command))"
+      }
+      return setup.map { ["(", "helix_setup \(shellQuoted($0))"] + calls + [")"] } ?? calls
+    }
+  }
+
+  /// The calls of the programs that answer several facts each.
+  private var combinedFacts: [String] {
+    var lines: [String: [String]] = [:]
+    for (index, request) in requests.enumerated() {
+      guard let program = request.together else { continue }
+      lines[program, default: []].append("\(index)\t\(request.command)")
+    }
+    return lines.sorted { $0.key < $1.key }.flatMap { program, lines in
+      ["helix_facts \(shellQuoted(program)) <<'\(nonce)'"] + lines + [nonce]
+    }
   }
 
   private var framing: String {

@@ -22,5 +22,8 @@ helix_fact() {
   helix_end "$1" "$?"
 }
 
+# helix_setup SCRIPT sets variables for the facts that follow in the same subshell.
+helix_setup() { eval "$1" </dev/null >/dev/null 2>&1; }
+
 # helix_facts PROGRAM runs a program that reads several requests from stdin and frames its own results.
 helix_facts() { (eval "$1") 2>/dev/null; }

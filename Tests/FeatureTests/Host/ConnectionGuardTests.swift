@@ -115,9 +115,10 @@ struct ConnectionGuardTests {
     #expect(try host.run("cat /etc/nftables.conf; ls /etc/systemd/system/").output == "old\n")
     #expect(
       host.calls == [
-        "daemon-reload", "enable --quiet helix-way-back.timer", "restart helix-way-back.timer",
+        "enable --quiet --no-reload helix-way-back.timer", "daemon-reload",
+        "restart helix-way-back.timer",
         "disable --now -- a.service", "mask -- a.service",
-        "disable --quiet --now helix-way-back.timer", "daemon-reload",
+        "disable --quiet --no-reload --now helix-way-back.timer", "daemon-reload",
       ])
   }
 

@@ -126,7 +126,7 @@ struct K3sRestartTests {
       case "$*" in
       *Monotonic*) printf '%s\\n' ExecMainStartTimestampMonotonic=5000000 ActiveEnterTimestampMonotonic=15000000 ;;
       *Type*) echo Type=\(type) ;;
-      *ExecMainStartTimestamp*) echo 'ExecMainStartTimestamp=\(startOfHostWithImages) 00:00:00 UTC' ;;
+      *ExecMainStartTimestamp*) echo 'ExecMainStartTimestamp=Mon \(startOfHostWithImages) 00:00:00 UTC' ;;
       esac
       """)
     if !startOfHostWithImages.isEmpty {

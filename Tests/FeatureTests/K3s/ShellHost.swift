@@ -134,7 +134,7 @@ final class ShellHost: Sendable {
 extension FactRequest {
   /// A script that prints the answer to this request alone.
   var script: String {
-    guard let together else { return command }
+    guard let together else { return setup.map { "\($0)\n\(command)" } ?? command }
     return """
       helix_begin() { :; }
       helix_end() { :; }

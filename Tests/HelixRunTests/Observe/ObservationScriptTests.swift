@@ -30,6 +30,19 @@ struct ObservationScriptTests {
     return requests.map { answers[$0.id] }
   }
 
+  @Test("a setup runs once, and only its own facts inherit its variables", arguments: shells)
+  func setup(shell: String) async throws {
+    let counts = "runs=$((runs + 1)); echo noise; cat"
+    let requests = [counts, nil, counts, "runs=other; false", nil].enumerated().map {
+      FactRequest(id: FactID("fact-\($0)"), command: "echo $runs; runs=changed", setup: $1)
+    }
+    let script = ObservationScript(requests, nonce: "n0nce")
+    let output = try await LocalHost.shell.run(
+      Command("\(shell) -s", input: .secret(script.text(key: key, now: 0))))
+    let answers = try script.answers(in: output.output)
+    #expect(requests.map { answers[$0.id]?.output } == ["1\n", "\n", "1\n", "other\n", "\n"])
+  }
+
   @Test("answers come back byte for byte", arguments: shells)
   func exact(shell: String) async throws {
     let answers = try await ask(

@@ -1,0 +1,45 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+import Testing
+
+@testable import HelixK3s
+
+@Suite("the units of k3s, read once for all facts of a host")
+struct UnitCacheTests {
+  private static let requests = [
+    K3sHostState.fact.request, InstalledUnit.fact(.agent).request,
+    InstalledUnit.fact(.server).request, CertificateExpiries.renewed.request,
+  ]
+
+  private func output(of script: String, on host: ShellHost) throws -> [Substring] {
+    try host.run(.run(script: "\(FactPrelude.script)\n\(script)")).output
+      .split(separator: "\n").filter { !$0.hasPrefix("now ") }
+  }
+
+  @Test(
+    "facts have the same answers with and without the cache",
+    arguments: [
+      AdoptedHost(command: "server"),
+      AdoptedHost(command: "agent", files: [AdoptedHost.config: "data-dir: /srv/k3s\n"]),
+      AdoptedHost(service: "k3s-node", command: "agent --data-dir /srv/node"),
+      AdoptedHost(service: "unrelated", command: "--version"),
+    ])
+  func sameAnswers(_ adopted: AdoptedHost) throws {
+    let host = try adopted.shell()
+    for request in Self.requests {
+      let uncached = try output(of: request.command, on: host)
+      #expect(try output(of: request.script, on: host) == uncached, "\(request.id)")
+    }
+  }
+
+  @Test("facts do not ask systemd again for the data directory or the roles of units")
+  func noRepeatedQueries() throws {
+    let host = try AdoptedHost(command: "server --data-dir /srv/k3s").shell()
+    let setup = try #require(K3sHostState.fact.request.setup)
+    let commands = [K3sHostState.fact.request, CertificateExpiries.renewed.request].map(\.command)
+    let script = "\(setup)\nrm \"$ROOT/calls\"\n\(commands.joined(separator: "\n"))"
+    #expect(try output(of: script, on: host).contains("data-dir /srv/k3s"))
+    #expect(try host.calls.filter { $0.contains("ExecStart ") } == [])
+  }
+}
