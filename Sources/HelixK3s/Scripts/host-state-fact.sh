@@ -22,7 +22,9 @@ for helix_default in k3s k3s-agent; do
   if [ "$helix_default" = k3s ]; then helix_unit=$helix_server; else helix_unit=$helix_agent; fi
   [ -n "$helix_unit" ] || continue
   [ "$helix_unit" = "$helix_default" ] || printf 'name-of-%s %s\n' "$helix_default" "$helix_unit"
-  helix_all_settings | sed -n "s/^setting $helix_unit\([[:blank:]]\)/setting $helix_default\1/p"
+  # If k3s.service is a link, systemd reports the name of its target, which the cache may lack.
+  if helix_k3s_units | grep -qxF "$helix_unit"; then helix_all_settings; else helix_settings "$helix_unit"; fi |
+    sed -n "s/^setting $helix_unit\([[:blank:]]\)/setting $helix_default\1/p"
   helix_activity='' helix_enabled='' helix_pid='' helix_run='' helix_id='' helix_restarts=0
   # systemctl prints the properties in its own order, with a blank line between units.
   while IFS= read -r helix_line; do

@@ -22,7 +22,7 @@ first_renewal='' first_renewal_of=''
 # only after them (kubernetes pkg/kubelet/kubelet.go, `Run` and `updateRuntimeUp`). It may not report at all if its status
 # is unchanged (kubelet_node_status.go, `lastStatusReportTime`), so a second renewal also counts.
 kubelet_has_started() {
-  started=$(helix_start_time "$unit") && [ -n "$started" ] && since=$(date -d "$started" +%s) || return 1
+  started=$(helix_start_time "$unit") && [ -n "$started" ] && since=$(date -u -d "$started" +%s) || return 1
   # The previous process may have reported in the second in which this one started.
   since=$((since + 1))
   helix_lease_is_renewed "$node" "$since" "$kubeconfig" || return 1
@@ -80,7 +80,7 @@ set_limit() {
   case $(systemctl show -p Type "$unit") in Type=exec | Type=simple) limit=$longest ;; esac
   started=$(helix_start_time "$unit")
   if [ -n "$started" ] &&
-    find "$helix_data/agent/images/" -type f -newerct "$started" 2>/dev/null | grep -q .
+    find "$helix_data/agent/images/" -type f -newerct "$started UTC" 2>/dev/null | grep -q .
   then
     limit=$longest
   fi

@@ -30,8 +30,9 @@ helix_service_sums() (
 
 helix_invocation() { systemctl show -p InvocationID "$1" 2>/dev/null | sed -n 's/^InvocationID=//p'; }
 
-# `helix_start_time UNIT` prints when the current process started, as `2026-01-05 12:00:00 UTC`; nothing if it never has.
-helix_start_time() { TZ=UTC systemctl show -p ExecMainStartTimestamp "$1" | cut -s -d ' ' -f 2-; }
+# `helix_start_time UNIT` prints when the current process started, as `2026-01-05 12:00:00` in UTC; nothing if it never
+# has. BusyBox's date rejects a time zone.
+helix_start_time() { TZ=UTC systemctl show -p ExecMainStartTimestamp "$1" | cut -s -d ' ' -f 2,3; }
 
 # `helix_record_service_files UNIT` records the current files as those of the running process.
 helix_record_service_files() (

@@ -33,6 +33,15 @@ struct UnitCacheTests {
     }
   }
 
+  @Test("reads the settings of a unit that is known only through the alias k3s.service")
+  func alias() throws {
+    let host = try AdoptedHost(service: "k3s-server", command: "server --data-dir /srv/k3s").shell()
+    try host.remove("etc/systemd/system/k3s-server.service")
+    try host.write(host.read("units/k3s-server.service"), to: "units/k3s.service")
+    let lines = try output(of: K3sHostState.fact.request.script, on: host)
+    #expect(lines.contains { $0.hasPrefix("setting k3s\tdata-dir\t") }, "\(lines)")
+  }
+
   @Test("facts do not ask systemd again for the data directory or the roles of units")
   func noRepeatedQueries() throws {
     let host = try AdoptedHost(command: "server --data-dir /srv/k3s").shell()
