@@ -10,6 +10,7 @@ import Testing
 @Suite("the example platform")
 struct PlatformFilesTests {
   private static let folder = "playbooks/platform"
+  private static let schedules = "playbooks/manifests/velero-schedules.yaml"
   private static let root = FixtureFolder.own.url.deletingLastPathComponent()
 
   private let phases: [ManifestPhase]
@@ -32,6 +33,7 @@ struct PlatformFilesTests {
     for name in names where name.hasSuffix(".yaml") {
       files["\(Self.folder)/\(name)"] = try Self.text("\(Self.folder)/\(name)")
     }
+    files[Self.schedules] = try Self.text(Self.schedules)
     let inventory = try InventoryReader.read(
       folder: "inventory", reader: MemoryReader(files: files))
     phases = try #require(inventory.cluster?.manifests).phases
@@ -45,15 +47,34 @@ struct PlatformFilesTests {
     try String(contentsOf: root.appending(path: path), encoding: .utf8)
   }
 
-  @Test("ten components are in the phases of the manual, the network first")
+  @Test("eleven components are in the phases of the manual, the network first")
   func components() {
     #expect(
       phases.map(\.name) == [
-        "network", "base", "core-monitoring", "deep-telemetry", "operational-readiness",
+        "network", "base", "core-monitoring", "deep-telemetry", "operational-readiness", "backup",
+        "backup-schedules",
       ])
     #expect(phases.first?.objects.map(\.name) == ["cilium"])
-    #expect(phases.flatMap(\.objects).count { $0.kind == "HelmChart" } == 10)
-    #expect(phases.suffix(3).allSatisfy { !$0.checks.isEmpty })
+    #expect(phases.flatMap(\.objects).count { $0.kind == "HelmChart" } == 11)
+    #expect(phases.dropFirst(2).dropLast().allSatisfy { !$0.checks.isEmpty })
+  }
+
+  @Test("each backup location has three schedules that save volume files")
+  func backupSchedules() throws {
+    var retention: [String: String] = [:]
+    for schedule in try #require(phases.last).objects {
+      let template = try #require(schedule.body["spec"]?.mapping?["template"]?.mapping)
+      #expect(template["defaultVolumesToFsBackup"]?.value == .bool(true))
+      #expect(template["includeClusterResources"]?.value == .bool(true))
+      let location = template["storageLocation"]?.text ?? "default"
+      retention["\(location)/\(schedule.name)"] = template["ttl"]?.text
+    }
+    #expect(
+      retention == [
+        "default/daily": "168h0m0s", "on-premises/on-premises-daily": "168h0m0s",
+        "default/weekly": "720h0m0s", "on-premises/on-premises-weekly": "720h0m0s",
+        "default/monthly": "8760h0m0s", "on-premises/on-premises-monthly": "8760h0m0s",
+      ])
   }
 
   @Test("a chart gets only values that it has at its release")

@@ -86,3 +86,14 @@ cilium:  # cilium/charts cilium-1.15.19.tgz
     operator.replicas: an integer
 echo-server:  # Ealenn/charts, index.yaml of gh-pages at 63ec330
   release: 0.5.0
+velero:  # vmware-tanzu/helm-charts velero-12.1.0 charts/velero
+  release: 12.1.0
+  values:
+    configuration.backupStorageLocation: a list
+    configuration.defaultBackupStorageLocation: a string
+    configuration.defaultVolumesToFsBackup: a boolean
+    credentials.existingSecret: a string
+    deployNodeAgent: a boolean
+    initContainers: a list
+    nodeAgent.tolerations: a list
+    snapshotsEnabled: a boolean
