@@ -49,9 +49,8 @@ enum UnitRefresh: String {
   ///
   /// `systemctl --timestamp=unix` requires systemd 251, which Ubuntu 22.04 lacks.
   private static func seconds(_ timestamp: String) -> Int? {
-    let numbers = timestamp.split(whereSeparator: { " -:".contains($0) }).compactMap { Int($0) }
-    guard numbers.count == 6, timestamp.hasSuffix(" UTC") else { return nil }
-    let date = CalendarDate(year: numbers[0], month: numbers[1], day: numbers[2])
-    return date.daysSince1970 * 86_400 + numbers[3] * 3600 + numbers[4] * 60 + numbers[5]
+    let words = timestamp.split(separator: " ")
+    guard words.count >= 3, timestamp.hasSuffix(" UTC") else { return nil }
+    return UTCTimestamp.seconds("\(words[words.count - 3])T\(words[words.count - 2])")
   }
 }

@@ -5,7 +5,13 @@ import HelixSpec
 // MARK: - Node checks
 
 extension HealthChecks {
+  /// Returns whether the node remains from a paused pool, whose machines were deleted.
+  func isOfPausedPool(_ node: StatusReport.Node) -> Bool {
+    reading.query.activeTarget != nil && node.pool != nil && node.ready != true
+  }
+
   func nodeProblems(_ node: StatusReport.Node) -> [Diagnostic] {
+    guard !isOfPausedPool(node) else { return [] }
     if let failure = node.unreachable {
       // An agent that is ready in the cluster is healthy, and only unreachable over SSH. If the cluster itself is not
       // running, that is the error to report.

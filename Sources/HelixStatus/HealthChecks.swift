@@ -9,13 +9,14 @@ struct HealthChecks {
 
   let reading: StatusFacts
   let report: StatusReport
+  /// The current time, in seconds since 1970.
+  let now: Int
 
   /// All problems, with errors before warnings and causes before their effects.
   var problems: [Diagnostic] {
     var all = [status].compactMap(\.self) + report.nodes.flatMap(nodeProblems) + orphans
-    all +=
-      [votes].compactMap(\.self) + unfinished + clusterProblems + components + unlisted
-      + parseErrors
+    all += [votes].compactMap(\.self) + unfinished + clusterProblems + components + unlisted
+    all += backups + parseErrors
     return all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
   }
 
@@ -226,7 +227,9 @@ extension HealthChecks {
   }
 
   private var versions: Diagnostic? {
-    let others = report.nodes.filter { $0.version != nil && $0.version != report.release }
+    let others = report.nodes.filter {
+      $0.version != nil && $0.version != report.release && !isOfPausedPool($0)
+    }
     guard !others.isEmpty else { return nil }
     let listed = others.prefix(5).map { "\($0.name) \($0.version ?? "")" }.joined(separator: ", ")
     let rest = others.count > 5 ? " and \(others.count - 5) more" : ""

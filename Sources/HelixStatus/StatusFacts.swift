@@ -137,6 +137,8 @@ package struct StatusQuery: Sendable {
   /// The hosts to report; servers are always queried.
   let shown: Set<HostName>
   let pools: [LinodeSpec.Pool]
+  /// The failover target that the hosts belong to, at which pools are paused; nil at the primary site.
+  let activeTarget: String?
   /// Failover targets that start from a snapshot in S3.
   let targets: [AWSSpec.Target]
   /// Whether servers must read the cluster record to find the active site.
@@ -149,6 +151,7 @@ package struct StatusQuery: Sendable {
     cluster = try K3sCluster(spec, inventory: inventory, managed: [])
     self.shown = Set(shown)
     pools = inventory.linode?.pools ?? []
+    activeTarget = inventory.target
     targets = (inventory.aws?.targets ?? []).filter { $0.platform == .ec2 }
     readsActiveSite =
       !targets.isEmpty && inventory.aws?.version ?? 1 >= 2 && inventory.target == nil
@@ -201,7 +204,7 @@ package struct StatusQuery: Sendable {
       let nodes = reading.liveNodes.values.filter { $0.pool == pool.name.value }
       return StatusReport.Pool(
         name: pool.name.value, nodes: nodes.count, ready: nodes.count(where: \.isReady),
-        minimum: pool.minimum, maximum: pool.maximum)
+        minimum: pool.minimum, maximum: pool.maximum, pausedBy: activeTarget)
     }
     report.components = ComponentCauses(reading.clusterMessages?.components ?? []).report
     if !targets.isEmpty {
@@ -210,7 +213,7 @@ package struct StatusQuery: Sendable {
     for member in cluster.members where member.nodeName != member.host.rawValue {
       report.nodeNames[member.host] = member.nodeName
     }
-    report.problems = HealthChecks(reading: reading, report: report).problems
+    report.problems = HealthChecks(reading: reading, report: report, now: now).problems
     let hidden = Set(cluster.servers.filter { !shown.contains($0.host) }.map(\.nodeName))
     report.nodes.removeAll { hidden.contains($0.name) }
     return report

@@ -85,6 +85,8 @@ extension StatusReport {
     package var ready: Int
     package var minimum: Int
     package var maximum: Int
+    /// The failover target at which the cluster runs without this pool; nil at the primary site.
+    package var pausedBy: String?
   }
 
   /// The registration address.

@@ -25,6 +25,9 @@ import Testing
 ///     node worker-2 turn=restart
 ///     node master-1 owes=after-all keys=prepare-1
 ///     node burst-1 agent release=v1.28.5+k3s1
+///     node burst-2 agent pool=burst
+///     pool burst
+///     site pilot-light
 ///     pod default web-1 0/1 CrashLoopBackOff 3d worker-2
 ///     plan system-upgrade agents v1.29.1-k3s2 HASH worker-1
 ///     done worker-2 agents=HASH
@@ -57,6 +60,11 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
   private var locks: [String: [String]] = [:]
   /// When the newest snapshot in S3 was saved, and how old the failover target wants it to be.
   private var snapshot: [String]?
+  private var pools: [String] = []
+  /// The site that the hosts belong to.
+  private var site: String?
+  /// Further lines in the response of the API.
+  var extraRows: [String] = []
 
   static let release = "v1.29.1+k3s2"
   static let now = 1_700_000_000
@@ -81,7 +89,8 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
 
   var testDescription: String { folder.lastPathComponent }
 
-  private mutating func take(_ word: String, _ rest: [String]) {
+  /// Applies one line of cluster.txt.
+  mutating func take(_ word: String, _ rest: [String]) {
     switch word {
     case "server", "agent":
       let number = hosts.count { $0.isServer == (word == "server") } + 1
@@ -99,6 +108,8 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
     case "pod": pods.append(rest)
     case "plan": plans.append(rest)
     case "snapshot": snapshot = rest
+    case "pool": pools.append(rest[0])
+    case "site": site = rest[0]
     case "lock": locks[rest[0]] = Array(rest.dropFirst())
     default: Issue.record("no word \"\(word)\" in cluster.txt")
     }
@@ -136,14 +147,32 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
       target.recoveryPoint = Int(snapshot[1])
       inventory.aws = AWSSpec(targets: [target])
     }
+    if !pools.isEmpty {
+      inventory.linode = LinodeSpec(
+        token: Located(SecretName("linode-token"), at: here), pools: pools.map { pool($0) })
+    }
     return try StatusQuery(spec, inventory: inventory, shown: limit ?? hosts.map(\.name))
+  }
+
+  private func pool(_ name: String) -> LinodeSpec.Pool {
+    LinodeSpec.Pool(
+      name: Located(name, at: here), region: Located("eu-central", at: here),
+      type: Located("g6-nanode-1", at: here), image: Located("linode/debian12", at: here),
+      minimum: 1, maximum: 3)
+  }
+
+  private var hostVariables: Mapping {
+    guard let site else { return Mapping() }
+    return Mapping([
+      Mapping.Entry(key: "helix_place", keyLocation: here, value: YAMLNode(.text(site), at: here))
+    ])
   }
 
   private var inventoryHosts: [HelixModel.Host] {
     hosts.map { host in
       HelixModel.Host(
         name: host.name, connection: Connection(address: host.address), groups: [],
-        variables: Mapping(), location: here)
+        variables: hostVariables, location: here)
     }
   }
 
@@ -254,7 +283,8 @@ extension StatusCase {
         words.contains("not-ready") ? ready : "True",
         isServer && !words.contains("sqlite")
           ? (words.contains("learner") ? "False:MemberIsLearner" : "True:MemberNotLearner") : ":",
-        "", "", "", "", value("turn=", words), value("owes=", words), value("keys=", words),
+        "", "", value("pool=", words), "", value("turn=", words), value("owes=", words),
+        value("keys=", words),
       ].joined(separator: "\t")
     }.joined(separator: "\n")
   }
@@ -279,7 +309,7 @@ extension StatusCase {
     }
     let pods = pods.map { (["pod"] + $0).joined(separator: "\t") }
     return
-      (["answered objects"] + rows + plans + pods
+      (["answered objects"] + rows + plans + pods + extraRows
       + ["answered pods", "pods \(pods.count)"]).joined(separator: "\n")
   }
 }

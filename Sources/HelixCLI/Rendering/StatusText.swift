@@ -106,11 +106,15 @@ extension StatusText {
   }
 
   private func pools(_ report: StatusReport) -> [Line] {
-    report.pools.enumerated().map { number, pool in
+    report.pools.enumerated().map { number, pool -> Line in
+      let name = number == 0 ? "pools" : ""
+      if let site = pool.pausedBy {
+        return (name, "\(pool.name): paused while the cluster is at \(printable(site))")
+      }
       let ready = "\(pool.ready) of \(counted(pool.nodes, "node")) ready"
       let text = "\(pool.name): \(ready) (min \(pool.minimum), max \(pool.maximum))"
       let isReady = pool.ready == pool.nodes
-      return (number == 0 ? "pools" : "", isReady ? text : style.paint(text, .yellow))
+      return (name, isReady ? text : style.paint(text, .yellow))
     }
   }
 

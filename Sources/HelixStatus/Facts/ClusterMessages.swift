@@ -11,6 +11,10 @@ struct ClusterMessages: Sendable, Hashable {
   var components: [ComponentState]
   /// kubectl's error if discovery or the list of a resource type failed, so that objects may be missing.
   var listError: String?
+  /// Empty if Velero is not installed.
+  var backupSchedules: [BackupSchedule] = []
+  /// kubectl's error if Velero's objects could not be listed.
+  var backupListError: String?
 
   /// Whether the nodes and the pods were read, on which the cluster's health depends.
   var hasNodesAndPods: Bool { conditions != nil && pods != nil }
@@ -21,7 +25,8 @@ struct ClusterMessages: Sendable, Hashable {
     summary: { $0.conditions == nil ? "no answer" : "answers" })
 
   private static let command = renderScript(
-    PackageResources.cluster_messages_sh, ["helix_template": template])
+    PackageResources.cluster_messages_sh,
+    ["helix_template": template, "helix_backup_template": BackupSchedule.template])
 
   private static let template =
     NodeSummary.template + UpgradePlanState.template + ComponentState.template
@@ -40,12 +45,16 @@ struct ClusterMessages: Sendable, Hashable {
     let rows = lines.map { $0.split(separator: "\t", omittingEmptySubsequences: false) }
     let answered = words.all("answered")
     let nodes = NodeSummary.read(rows)
+    func failure(_ key: String) -> String? {
+      words.has(key) ? words[key] ?? "kubectl failed or timed out" : nil
+    }
     return ClusterMessages(
       conditions: answered.contains("objects") || !nodes.isEmpty ? nodes : nil,
       plans: UpgradePlanState.read(rows),
       pods: answered.contains("pods") ? PodsNotReady(rows, lines: words) : nil,
       components: ComponentState.read(rows, isComplete: answered.contains("objects")),
-      listError: words.has("unlisted") ? words["unlisted"] ?? "kubectl failed or timed out" : nil)
+      listError: failure("unlisted"), backupSchedules: BackupSchedule.read(rows),
+      backupListError: failure("backups-unlisted"))
   }
 }
 

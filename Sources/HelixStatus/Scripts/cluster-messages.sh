@@ -1,17 +1,21 @@
-# Prints the state of nodes, upgrade plans, pods and components, from a server's API. The last line is `asked`.
+# Prints the state of nodes, upgrade plans, pods, components and backups, from a server's API. The last line is `asked`.
 #
 # answered objects, answered pods  the list is complete
 # unlisted ERROR                   discovery or a list failed, so objects may be missing
 # pods COUNT                       the number of pods that are not ready
+# backups-unlisted ERROR           Velero is installed, but its objects could not be listed
 #
-# All other lines are tab-separated rows: node, plan, restarts, pod, component, unmanaged and installer.
+# All other lines are tab-separated rows: node, plan, restarts, pod, component, unmanaged, installer,
+# velero-Schedule and velero-Backup.
 
 # The JSONPath template that prints the rows node, plan, component, unmanaged and job.
 helix_template=${helix_template?}
+# The JSONPath template that prints the rows velero-Schedule and velero-Backup.
+helix_backup_template=${helix_backup_template?}
 
 helix_api() { NO_PROXY='*' timeout 30 /usr/local/bin/k3s kubectl --request-timeout=12s "$@"; }
 helix_unlisted() {
-  printf 'unlisted %.300s\n' "$(printf '%s\n' "$1" | grep -iE '^(error|unable|the connection)' | head -n 1)"
+  printf '%s %.300s\n' "${2:-unlisted}" "$(printf '%s\n' "$1" | grep -iE '^(error|unable|the connection)' | head -n 1)"
 }
 
 # One `kubectl get` lists all resource types. It prints nothing if one of them is unknown, so they are taken from
@@ -19,7 +23,7 @@ helix_unlisted() {
 helix_resources=$(helix_api api-resources -o name 2>&1) ||
   printf '%s\n' "$helix_resources" | awk '
     $0 == "nodes" { listed = 1 }
-    /(fluxcd|cattle)[.a-z]*\// { failed = 1 }
+    /(fluxcd|cattle|velero)[.a-z]*\// { failed = 1 }
     END { exit !listed || failed }' || helix_unlisted "$helix_resources"
 helix_types=$(printf '%s\n' "$helix_resources" | grep -xE \
   -e '(kustomizations\.kustomize|helmreleases\.helm|[a-z]*\.source)\.toolkit\.fluxcd\.io' \
@@ -74,4 +78,11 @@ printf '%s\n' "$helix_objects" "$helix_pods" | awk -F '\t' '
 printf '%s\n' "$helix_objects" | awk 'BEGIN { FS = OFS = "\t" }
   ($1 == "component" && $2 != "Node" && $2 != "Plan") || $1 == "unmanaged" { print }
   $1 == "job" && $3 ~ /^helm-install-/ { $1 = "installer"; print }'
+
+# Velero's objects have their own request, so that a failure does not hide the nodes and components.
+case $helix_resources in *schedules.velero.io*)
+  if helix_backups=$(helix_api get schedules.velero.io,backups.velero.io -A -o jsonpath="$helix_backup_template" 2>&1)
+  then printf '%s\n' "$helix_backups" | awk '/^velero-/'
+  else helix_unlisted "$helix_backups" backups-unlisted; fi ;;
+esac
 echo asked

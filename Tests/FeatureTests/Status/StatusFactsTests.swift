@@ -144,6 +144,29 @@ extension StatusFactsTests {
     #expect(voice.plans == [] && voice.conditions == [:] && voice.pods?.count == 0)
   }
 
+  @Test("Velero's objects are requested only if its CRDs exist", arguments: shells)
+  func backups(shell: String) throws {
+    try k3s("*velero*) : > \(root.path)/asked-velero ;;")
+    #expect(try ask(ClusterMessages.fact, in: shell).backupSchedules == [])
+    #expect(!FileManager.default.fileExists(atPath: root.file("asked-velero")))
+
+    let discovery = "*api-resources*) printf '%s\\n' nodes backups.velero.io schedules.velero.io ;;"
+    let time = "2023-11-14T22:13:20Z"
+    let rows = [
+      "velero-Schedule\tvelero\tdaily\tEnabled\t\(time)\t\t\t\t0 2 * * *",
+      "velero-Backup\tvelero\tdaily-1\tFailed\t\(time)\t\(time)\tdaily\tdenied\nunlisted objects",
+    ].map(shellQuoted).joined(separator: " ")
+    try k3s("\(discovery)\n*velero*) printf '%s\\n' \(rows) ;;")
+    let listed = try ask(ClusterMessages.fact, in: shell)
+    #expect(listed.backupSchedules.map(\.expression) == ["0 2 * * *"])
+    #expect(listed.backupSchedules.first?.backups.map(\.message) == ["denied"])
+    #expect(listed.listError == nil && listed.backupListError == nil)
+
+    try k3s("\(discovery)\n*velero*) echo 'error: timeout' >&2; exit 1 ;;")
+    let failed = try ask(ClusterMessages.fact, in: shell)
+    #expect(failed.backupListError == "error: timeout" && failed.listError == nil)
+  }
+
   @Test("at most two hundred pods are listed, and all of kube-system")
   func manyPods() throws {
     try k3s(

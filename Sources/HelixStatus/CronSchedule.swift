@@ -1,0 +1,95 @@
+import HelixModel
+
+/// Computes how often a cron expression runs, in the syntax of `ParseStandard` (robfig/cron parser.go).
+enum CronSchedule {
+  /// Returns the most seconds between two runs, ignoring daylight saving time.
+  ///
+  /// The result is nil if the expression is not understood or matches no date.
+  static func longestInterval(of expression: String) -> Int? {
+    var words = fields(of: expression)
+    if let zone = words.first, zone.hasPrefix("TZ=") || zone.hasPrefix("CRON_TZ=") {
+      words.removeFirst()
+    }
+    if words.count == 2, words[0] == "@every" { return durations.seconds(words[1]) }
+    if words.count == 1, let standard = descriptors[words[0]] { words = fields(of: standard) }
+    guard words.count == 5,
+      let minutes = Field(words[0], in: 0...59), let hours = Field(words[1], in: 0...23),
+      let days = Field(words[2], in: 1...31),
+      let months = Field(words[3], in: 1...12, names: monthNames),
+      let weekdays = Field(words[4], in: 0...6, names: weekdayNames)
+    else { return nil }
+    let times: [Int] = (0..<1440).filter { hours.has($0 / 60) && minutes.has($0 % 60) }
+    guard let first = times.first, let last = times.last,
+      let dayGap = longestGap(in: dates(days: days, months: months, weekdays: weekdays))
+    else { return nil }
+    let betweenDays = dayGap * 1440 - (last - first)
+    return max(betweenDays, longestGap(in: times) ?? 0) * 60
+  }
+
+  /// Returns the matching days since 1970 for 28 years, after which weekdays and leap years repeat.
+  private static func dates(days: Field, months: Field, weekdays: Field) -> [Int] {
+    (0..<28 * 366).filter { (number: Int) -> Bool in
+      let date = CalendarDate(daysSince1970: number)
+      guard months.has(date.month) else { return false }
+      // 1 January 1970 was a Thursday.
+      let (isDay, isWeekday) = (days.has(date.day), weekdays.has((number + 4) % 7))
+      // If both fields are restricted, either may match (robfig/cron spec.go, `dayMatches`).
+      return days.isWildcard || weekdays.isWildcard ? isDay && isWeekday : isDay || isWeekday
+    }
+  }
+
+  private static func longestGap(in sorted: [Int]) -> Int? {
+    zip(sorted, sorted.dropFirst()).map { $1 - $0 }.max()
+  }
+
+  private static func fields(of text: String) -> [String] {
+    text.utf8.split(whereSeparator: { $0 <= UInt8(ascii: " ") })
+      .map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  private static let durations = DurationSyntax(
+    units: ["s": 1, "m": 60, "h": 3600], numbersBelow: 1_000_000_000)
+  private static let descriptors = [
+    "@hourly": "0 * * * *", "@daily": "0 0 * * *", "@midnight": "0 0 * * *",
+    "@weekly": "0 0 * * 0", "@monthly": "0 0 1 * *", "@yearly": "0 0 1 1 *",
+    "@annually": "0 0 1 1 *",
+  ]
+  private static let monthNames = fields(of: "jan feb mar apr may jun jul aug sep oct nov dec")
+  private static let weekdayNames = fields(of: "sun mon tue wed thu fri sat")
+
+  /// The values that one field of an expression matches.
+  private struct Field {
+    private var values: Set<Int> = []
+    /// Whether the field has a `*` or `?` without a step above 1.
+    private(set) var isWildcard = false
+
+    /// Parses a list of values and ranges with optional steps; `names` starts at the lower bound.
+    init?(_ text: String, in bounds: ClosedRange<Int>, names: [String] = []) {
+      func value(_ word: Substring) -> Int? {
+        names.firstIndex(of: word.lowercased()).map { $0 + bounds.lowerBound } ?? Int(word)
+      }
+      for item in text.split(separator: ",") {
+        let parts = item.split(separator: "/", omittingEmptySubsequences: false)
+        guard parts.count <= 2, let range = parts.first else { return nil }
+        let step: Int = parts.count == 2 ? Int(parts[1]) ?? 0 : 1
+        guard step > 0 else { return nil }
+        var (low, high) = (bounds.lowerBound, bounds.upperBound)
+        if range == "*" || range == "?" {
+          if step == 1 { isWildcard = true }
+        } else {
+          let ends = range.split(separator: "-", omittingEmptySubsequences: false)
+          guard ends.count <= 2, let start = ends.first.flatMap(value),
+            let end = ends.last.flatMap(value),
+            bounds.contains(start), bounds.contains(end), start <= end
+          else { return nil }
+          low = start
+          // A single value with a step runs to the upper bound.
+          if ends.count == 2 || parts.count == 1 { high = end }
+        }
+        values.formUnion(stride(from: low, through: high, by: min(step, bounds.count)))
+      }
+    }
+
+    func has(_ value: Int) -> Bool { values.contains(value) }
+  }
+}
