@@ -52,7 +52,13 @@ extension LinodeClient {
         reason: "without it, instance \(name) would be exposed to the internet",
         remedy: "run apply again to create the firewall")
     }
-    let body = NewInstance(
+    guard firewall.isEnabled else {
+      throw Diagnostic(
+        "Linode firewall \(template.firewall) is disabled",
+        reason: "instance \(name) would be exposed to the internet",
+        remedy: "run apply again to enable the firewall")
+    }
+    var body = NewInstance(
       label: name, template: template, cluster: cluster, firewall: firewall.id,
       userData: Data(userData.reveal()))
     var attempt = 1
@@ -62,6 +68,12 @@ extension LinodeClient {
           method: "POST", path: "linode/instances", body: try JSONEncoder().encode(body))
         return try JSONDecoder().decode(Created.self, from: try await http.send(request)).id
       } catch let refusal as LinodeRefusal {
+        // An account whose `interfaces_for_new_linodes` is `linode_only` rejects legacy interfaces (OpenAPI,
+        // post-linode-instance), and a pool's token lacks the scope to read that setting.
+        if refusal.isAboutInterfaces, !refusal.isLabelTaken, let other = body.withLinodeInterface {
+          body = other
+          continue
+        }
         if refusal.isSettled, !refusal.isLabelTaken { throw refusal.diagnostic }
         // A machine that is being deleted keeps its label until it is gone.
         if let there = try await instance(named: name), there.status != "deleting" {
@@ -98,7 +110,7 @@ extension LinodeClient {
   }
 }
 
-// MARK: - Types and firewalls
+// MARK: - Types, images and firewalls
 
 extension LinodeClient {
   /// What a type is and costs in a region.
@@ -128,13 +140,30 @@ extension LinodeClient {
     }
   }
 
+  /// Returns whether an image supports cloud-init.
+  ///
+  /// A public image needs no authentication, whereas a token would need the scope `images:read_only`. The capability
+  /// is documented only for public images (OpenAPI, get-image).
+  package func image(_ id: String) async throws -> LinodeImageSupport {
+    struct Found: Decodable { let capabilities: [String] }
+    guard !id.hasPrefix("private/") else { return .unverified }
+    do {
+      let data = try await http.send(LinodeRequest(path: "images/\(id)", isAnonymous: true))
+      let found = try JSONDecoder().decode(Found.self, from: data)
+      return found.capabilities.contains("cloud-init") ? .cloudInit : .noCloudInit
+    } catch let refusal as LinodeRefusal {
+      guard refusal.status == 404 else { throw refusal.diagnostic }
+      return .notFound
+    }
+  }
+
   private func firewall(_ label: String) async throws -> Firewall? {
     let found: [Firewall] = try await all(
       "networking/firewalls", filter: #"{"label":\#(quoted(label))}"#)
     return found.first
   }
 
-  /// Creates a firewall, or gives the one with its label these rules.
+  /// Creates a firewall, or updates the rules of the one with its label and enables it.
   package func write(_ firewall: LinodeFirewall) async throws {
     let rules = FirewallRules(firewall)
     do {
@@ -143,6 +172,12 @@ extension LinodeClient {
           LinodeRequest(
             method: "PUT", path: "networking/firewalls/\(there.id)/rules",
             body: try JSONEncoder().encode(rules)))
+        guard !there.isEnabled else { return }
+        // OpenAPI, put-firewall. This comes last, so that outdated rules never take effect.
+        _ = try await http.send(
+          LinodeRequest(
+            method: "PUT", path: "networking/firewalls/\(there.id)",
+            body: try JSONEncoder().encode(["status": "enabled"])))
       } else {
         _ = try await http.send(
           LinodeRequest(
@@ -209,8 +244,12 @@ extension LinodeClient {
     let otherNames: [String]
   }
 
-  /// Without networks where its rules say anything else.
-  private struct Rules: Encodable { let networks: [String]? }
+  private struct Rules: Encodable {
+    /// Nil if helix-infra did not write the rules.
+    let networks: [String]?
+    /// Nil if the firewall is enabled.
+    let disabled: Bool?
+  }
 
   /// Answers a query in JSON, with the property names of `LinodeMachine` and `LinodeType` as keys.
   package func answer(_ query: LinodeQuery) async throws -> String {
@@ -221,8 +260,12 @@ extension LinodeClient {
       data = try JSONEncoder().encode(Machines(machines: machines, otherNames: others))
     case .type(let type, let region):
       data = try JSONEncoder().encode(try await self.type(type, region: region))
+    case .image(let id):
+      data = try JSONEncoder().encode(["support": try await image(id).rawValue])
     case .firewall(let label):
-      let rules = try await firewall(label).map { Rules(networks: $0.rules.networks) }
+      let rules = try await firewall(label).map {
+        Rules(networks: $0.rules.networks, disabled: $0.isEnabled ? nil : true)
+      }
       data = try JSONEncoder().encode(rules)
     }
     return String(decoding: data, as: UTF8.self)

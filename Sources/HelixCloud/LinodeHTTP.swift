@@ -78,9 +78,11 @@ struct LinodeHTTP: Sendable {
     message.httpBody = request.body
     // cluster-autoscaler waits 30 s for an answer; a machine may take its time to be created.
     message.timeoutInterval = request.isRepeatable ? 12 : 60
-    message.setValue(
-      "Bearer \(String(decoding: token.reveal(), as: UTF8.self))",
-      forHTTPHeaderField: "Authorization")
+    if !request.isAnonymous {
+      message.setValue(
+        "Bearer \(String(decoding: token.reveal(), as: UTF8.self))",
+        forHTTPHeaderField: "Authorization")
+    }
     message.setValue("application/json", forHTTPHeaderField: "Content-Type")
     message.setValue("helix-infra", forHTTPHeaderField: "User-Agent")
     message.setValue(request.filter, forHTTPHeaderField: "X-Filter")
@@ -152,6 +154,8 @@ struct LinodeRequest: Sendable {
   /// What Linode selects by, as JSON: the header X-Filter.
   var filter: String?
   var body: Data?
+  /// Whether the request is sent without the token.
+  var isAnonymous = false
 
   /// Whether asking twice does what asking once does.
   var isRepeatable: Bool { method != "POST" }
@@ -184,6 +188,13 @@ struct LinodeRefusal: Error {
   /// The field is optional, so only the text counts, as in cluster-api-provider-linode.
   var isLabelTaken: Bool {
     status == 400 && reasons.contains { $0.reason.contains("must be unique") }
+  }
+
+  /// Whether Linode rejected the network interfaces of a new machine.
+  ///
+  /// The OpenAPI document does not specify this error, so any mention of interfaces counts.
+  var isAboutInterfaces: Bool {
+    status == 400 && ["interface", "legacy"].contains { text.lowercased().contains($0) }
   }
 
   /// Linode reports a missing scope with the status of an invalid token (linode/linode-cli#142).

@@ -62,12 +62,26 @@ struct Tags {
 struct NewInstance: Encodable {
   private struct Metadata: Encodable { let user_data: String }
 
+  /// A public Linode interface with an automatic address, as in linodego's TestInstance_CreateWithLinodeInterfaces.
+  private struct Interface: Encodable {
+    struct Address: Encodable {
+      let address = "auto"
+      let primary = true
+    }
+    struct IPv4: Encodable { let addresses = [Address()] }
+    struct Public: Encodable { let ipv4 = IPv4() }
+
+    let firewall_id: Int
+    let `public` = Public()
+  }
+
   private let label, region, type, image, root_pass: String
   private let authorized_keys: [String]
   let tags: [String]
-  private let firewall_id: Int
-  /// With the newer interfaces a firewall cannot be named here.
-  private let interface_generation = "legacy_config"
+  /// Valid only with legacy interfaces; a Linode interface names its own firewall (OpenAPI, post-linode-instance).
+  private var firewall_id: Int?
+  private var interface_generation = "legacy_config"
+  private var interfaces: [Interface]?
   private let metadata: Metadata
 
   init(
@@ -85,12 +99,26 @@ struct NewInstance: Encodable {
     firewall_id = firewall
     metadata = Metadata(user_data: userData.base64EncodedString())
   }
+
+  /// The same machine with a Linode interface behind the same firewall; nil if it already has one.
+  var withLinodeInterface: NewInstance? {
+    guard let firewall = firewall_id else { return nil }
+    var instance = self
+    instance.firewall_id = nil
+    instance.interface_generation = "linode"
+    instance.interfaces = [Interface(firewall_id: firewall)]
+    return instance
+  }
 }
 
 /// A firewall as the API answers it.
 struct Firewall: Decodable, Identifiable {
   let id: Int
+  let status: String
   let rules: FirewallRules
+
+  /// Whether Linode enforces the rules.
+  var isEnabled: Bool { status == "enabled" }
 }
 
 struct NewFirewall: Encodable {

@@ -1,4 +1,5 @@
 internal import HelixModel
+internal import HelixSystem
 
 // MARK: - Creating machines
 
@@ -14,12 +15,24 @@ extension LinodePools {
     }
   }
 
-  /// Returns the name of the next machine to create.
+  /// Whether the cluster has moved to another site; an unreadable marker counts as a move.
+  ///
+  /// Stopping k3s is not enough to prevent new machines: a running creation task no longer needs the API, and the site
+  /// check evicts all pods before it stops k3s, which triggers a scale-up.
+  var isPaused: Bool {
+    do throws(SystemError) {
+      return try LocalFile.read(movedMarker)?.isEmpty == false
+    } catch {
+      return true
+    }
+  }
+
+  /// Returns the name of the next machine to create; nil while pools are paused.
   ///
   /// Returns nil while Linode does not list the machine of some node: with another account's token, every machine would
   /// be created and billed a second time.
   private func next(of pool: PoolConfiguration.Pool) -> String? {
-    guard let known, known.lost.isEmpty else { return nil }
+    guard let known, known.lost.isEmpty, !isPaused else { return nil }
     return known.pending(pool).first { failures[$0] == nil }
   }
 

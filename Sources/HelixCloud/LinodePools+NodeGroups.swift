@@ -54,6 +54,10 @@ extension LinodePools {
   /// Saves a larger size and returns; the machines are created afterwards.
   public func increase(_ group: String, by count: Int) async throws(NodeGroupError) {
     let pool = try pool(group)
+    guard !isPaused else {
+      throw NodeGroupError(
+        .unavailable, "scaling is paused because the cluster has moved to another site")
+    }
     try await waitForFirstRead()
     try await serialized { (pools) throws(NodeGroupError) in
       if let node = try pools.machines().lost.first { throw Self.unlistedNode(node) }

@@ -18,6 +18,8 @@ public actor LinodePools {
   }
 
   let directory: String
+  /// The file in which a failover, or the server's site check, records that another site is active.
+  let movedMarker: String
   let configuration: PoolConfiguration
   let caHash: String
   let client: LinodeClient
@@ -58,9 +60,11 @@ public actor LinodePools {
 
   init(
     directory: String, environment: [String: String], grace: Duration, joinLimit: Duration,
+    movedMarker: String = "/etc/rancher/helix-moved",
     log: @escaping @Sendable (String) -> Void
   ) throws(NodeGroupError) {
     self.directory = directory
+    self.movedMarker = movedMarker
     withoutMachine = Absences(limit: grace)
     withoutNode = Absences(limit: joinLimit)
     self.log = log

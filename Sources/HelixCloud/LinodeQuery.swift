@@ -6,6 +6,8 @@ package enum LinodeQuery: Hashable, Sendable {
   case machines(cluster: String, pools: [String])
   /// The specifications and price of a machine type in a region.
   case type(String, region: String)
+  /// Whether an image supports cloud-init.
+  case image(String)
   case firewall(String)
 }
 
@@ -15,6 +17,7 @@ extension LinodeQuery: LosslessStringConvertible {
       switch self {
       case .machines(let cluster, let pools): ["machines", cluster] + pools
       case .type(let type, let region): ["type", type, region]
+      case .image(let id): ["image", id]
       case .firewall(let label): ["firewall", label]
       }
     return "[" + words.map { JSONText.write(.text($0)) }.joined(separator: ", ") + "]"
@@ -25,6 +28,7 @@ extension LinodeQuery: LosslessStringConvertible {
     switch (words.first, words.count) {
     case ("machines", 2...): self = .machines(cluster: words[1], pools: Array(words.dropFirst(2)))
     case ("type", 3): self = .type(words[1], region: words[2])
+    case ("image", 2): self = .image(words[1])
     case ("firewall", 2): self = .firewall(words[1])
     default: return nil
     }
@@ -122,6 +126,16 @@ extension LinodeType: CustomStringConvertible {
     else { return nil }
     self.init(id: id, price: price, memory: memory, disk: disk, cores: cores)
   }
+}
+
+/// An image's support for cloud-init, which runs the script that joins a machine to the cluster.
+package enum LinodeImageSupport: String, Hashable, Sendable {
+  case cloudInit = "cloud-init"
+  case noCloudInit = "no-cloud-init"
+  /// Linode has no public image with that ID.
+  case notFound = "not-found"
+  /// The image is private, so a pool's token cannot read it.
+  case unverified
 }
 
 /// A firewall that allows inbound traffic from some networks, and all outbound traffic.

@@ -11,6 +11,8 @@ import HelixSpec
 package struct LinodePool: Resource {
   package static let kind = "pool"
   static let joinToken = LearnedName("join token")
+  /// The seconds after a server's start in which a node's status may still date from before the start.
+  private static let staleStatusPeriod = 300
 
   let api: ClusterAPI
   let pool: LinodeSpec.Pool
@@ -42,7 +44,10 @@ package struct LinodePool: Resource {
 
   package var requiredFacts: [FactQuery] {
     api.requiredFacts + cluster.servers.map { FactQuery(ClockReading.fact, on: $0.host) }
-      + [FactQuery(machines, on: .linode), FactQuery(type, on: .linode)]
+      + [
+        FactQuery(machines, on: .linode), FactQuery(type, on: .linode),
+        FactQuery(image, on: .linode),
+      ]
   }
 
   package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
@@ -75,14 +80,23 @@ package struct LinodePool: Resource {
     let mark = clusterState.identity.map(LinodeMachine.clusterMark)
     let ours = all.machines.filter { $0.cluster == mark }
     let others = all.machines.filter { $0.cluster != mark && $0.pool == name }
-    let state = PoolState(
+    let now = try facts.read(ClockReading.fact, on: host).host
+    var state = PoolState(
       pool, machines: ours, nodes: clusterState.nodes,
       taken: Set(all.otherNames + others.map(\.name)), digest: template.digest, size: size,
-      now: try facts.read(ClockReading.fact, on: host).host)
+      now: now)
+    // A site that resumes with its own etcd data lists the nodes of deleted machines as ready, until
+    // kube-controller-manager's --node-monitor-grace-period has elapsed.
+    let starts = clusterState.states.values.compactMap { $0.started }
+    if let latest = starts.max(), now - latest < Self.staleStatusPeriod {
+      state.presumeUnknownNodesLost()
+    }
     guard state.unknownNodes.isEmpty else { return .deferred(otherAccount(state.unknownNodes)) }
-    let warning = others.isEmpty ? nil : ofOtherCluster(others)
+    let problem = imageProblem(try facts.read(image, on: .linode), state)
+    if let problem, problem.severity == .error { return .refused(problem) }
+    let warnings = [problem, others.isEmpty ? nil : ofOtherCluster(others)].compactMap { $0 }
     guard !state.created.isEmpty || !state.leaving.isEmpty || !state.lostNodes.isEmpty else {
-      return .unchanged(reason: description(state, type), warning: warning)
+      return .unchanged(reason: description(state, type), warning: warnings.first)
     }
     var change = change(
       state, type, clusterState,
@@ -91,7 +105,7 @@ package struct LinodePool: Resource {
         cluster: clusterState.identity.map { TemplateText($0) }
           ?? "\(learned: JoinPoint.Identity.name)",
         userData: template.script.userData), on: host)
-    change.warnings = [warning].compactMap(\.self)
+    change.warnings = warnings
     return .change(change)
   }
 

@@ -11,8 +11,12 @@ package enum LinodePoolRole: BuiltInRole {
   package static func resources(
     for call: RoleCall, inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {
+    let clusterSpec = try call.clusterSpec(in: inventory, for: role)
+    if inventory.linode != nil, let pause = PoolPause(inventory) {
+      return [PausedPools(pause: pause, call: call.location)]
+    }
     let (firewall, pools, cluster) = try declared(
-      try call.clusterSpec(in: inventory, for: role), in: inventory,
+      clusterSpec, in: inventory,
       managed: Set(call.earlier[K3sRole.role.name] ?? []), at: call.location)
     let elastic = pools.filter { $0.pool.minimum < $0.pool.maximum }
     // The autoscaler is removed first, because it would recreate deleted machines.

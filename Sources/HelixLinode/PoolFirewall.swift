@@ -29,22 +29,27 @@ struct PoolFirewall: Resource {
   var address: ResourceAddress {
     ResourceAddress(.provider("linode"), kind: "firewall", name: firewall.label)
   }
-  private var fact: Fact<[String]?> { LinodeFirewall.fact(firewall.label) }
+  private var fact: Fact<FirewallState?> { FirewallState.fact(firewall.label) }
   var requiredFacts: [FactQuery] { [FactQuery(fact, on: .linode)] }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     if let failure = facts.observation.unreachableReason(of: .linode) { return .deferred(failure) }
     let current = try facts.read(fact, on: .linode)
-    guard current?.sorted() != firewall.networks else {
-      return .unchanged(reason: "rules are up to date")
-    }
+    let hasRules = current?.networks.sorted() == firewall.networks
+    let isDisabled = current?.isDisabled == true
+    guard !hasRules || isDisabled else { return .unchanged(reason: "rules are up to date") }
     let text = { (networks: [String]) in networks.map { "\($0)\n" }.joined() }
-    let diff = unifiedDiff(from: text(current ?? []), to: text(firewall.networks))
+    var fields: [FieldChange] = []
+    if isDisabled { fields.append(FieldChange("status", before: "disabled", after: "enabled")) }
+    if !hasRules {
+      let diff = unifiedDiff(from: text(current?.networks ?? []), to: text(firewall.networks))
+      fields.append(FieldChange("allowed networks", diff: diff))
+    }
+    let difference = isDisabled ? "firewall is disabled" : "rules have changed"
     return .change(
       ResourceChange(
-        current == nil ? .create : .update,
-        fields: [FieldChange("allowed networks", diff: diff)],
-        reason: current == nil ? "firewall does not exist" : "rules have changed",
+        current == nil ? .create : .update, fields: fields,
+        reason: current == nil ? "firewall does not exist" : difference,
         steps: [
           step(
             "write", "configure Linode firewall \(firewall.label)", on: .controller,
@@ -53,14 +58,25 @@ struct PoolFirewall: Resource {
   }
 }
 
-extension LinodeFirewall {
-  /// Returns the fact with the networks that a firewall allows; its value is nil if no firewall has that label.
-  static func fact(_ label: String) -> Fact<[String]?> {
-    Fact<[String]?>(
+/// A firewall as Linode reports it.
+struct FirewallState: Sendable, Hashable {
+  /// The networks that its rules allow.
+  var networks: [String]
+  var isDisabled: Bool
+
+  private var summary: String {
+    (networks + (isDisabled ? ["disabled"] : [])).joined(separator: " ")
+  }
+
+  /// Returns the fact about a firewall; its value is nil if no firewall has that label.
+  static func fact(_ label: String) -> Fact<FirewallState?> {
+    Fact<FirewallState?>(
       "linode-firewall:\(label)", command: LinodeQuery.firewall(label).description,
       parse: { (answer) throws(Diagnostic) in
         guard let found = try JSONReader.read(answer.output).mapping else { return nil }
-        return found["networks"]?.list.map { $0.compactMap(\.text) } ?? ["other rules"]
-      }, summary: { $0?.joined(separator: " ") ?? "absent" })
+        return FirewallState(
+          networks: found["networks"]?.list.map { $0.compactMap(\.text) } ?? ["other rules"],
+          isDisabled: found["disabled"]?.value == .bool(true))
+      }, summary: { $0?.summary ?? "absent" })
   }
 }

@@ -33,6 +33,8 @@ struct PoolState: Sendable {
   private(set) var lostNodes: [String] = []
   /// Running nodes whose machines Linode does not list.
   private(set) var unknownNodes: [String] = []
+  /// The lost nodes that the cluster has not marked as unreachable yet.
+  private(set) var unconfirmedNodes: [String] = []
 
   /// - Parameters:
   ///   - pool: The pool's declaration.
@@ -79,6 +81,13 @@ struct PoolState: Sendable {
     created = MachineTemplate.names(
       max(0, wanted - current.count), pool: name,
       taken: taken.union(machines.map(\.name)).union(nodes.keys))
+  }
+
+  /// Counts the unknown nodes as lost, on the condition that the cluster marks them as unreachable first.
+  mutating func presumeUnknownNodesLost() {
+    lostNodes = (lostNodes + unknownNodes).sorted()
+    unconfirmedNodes = unknownNodes
+    unknownNodes = []
   }
 
   /// The number of machines after the change.

@@ -83,7 +83,7 @@ package struct PoolSteps {
   func all(_ creation: MachineCreation) -> [Step] {
     let new = state.created.isEmpty ? [] : [create(creation), join]
     let last = new.last?.id ?? id("size")
-    return [saveSize] + new
+    return confirmation + [saveSize] + new
       + state.leaving.map {
         MachineRemoval($0.machine, in: clusterState)
           .step(of: pool.address, on: server, after: [last])
@@ -91,7 +91,44 @@ package struct PoolSteps {
       + state.lostNodes.map { deleteNode($0) }
   }
 
-  /// The step that saves the size; it runs first, because cluster-autoscaler would otherwise revert the change.
+  /// The step that waits until the unconfirmed nodes are unreachable; empty if there are none.
+  ///
+  /// It fails if they are running, so that the token of another account cannot delete them or duplicate their machines.
+  private var confirmation: [Step] {
+    let nodes = state.unconfirmedNodes
+    guard !nodes.isEmpty else { return [] }
+    let wait = Wait(
+      "\(nodes.joined(separator: ", ")) \(nodes.count == 1 ? "is" : "are") marked as unreachable",
+      script: """
+        \(ScriptLibrary.kubectl)
+        for node in \(nodes.map(shellQuoted).joined(separator: " ")); do
+          ready=$(helix_kubectl get node "$node" --ignore-not-found \\
+            -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}') || exit 1
+          case $ready in
+          True | False)
+            echo "$node is running, but Linode lists no instance for it; the API token may belong to another account"
+            exit 1 ;;
+          esac
+        done
+        """, timeout: 180, interval: 3)
+    return [
+      Step(
+        id("confirm"), title: "wait until \(wait.condition), on \(server)", on: server,
+        [.wait(wait)])
+    ]
+  }
+
+  /// The deletion of node passwords under the new machines' names, with which k3s would reject those machines.
+  ///
+  /// A password remains if its machine was deleted while the cluster ran at another site.
+  private var deleteStalePasswords: Instruction {
+    let secrets = state.created.map { shellQuoted("\($0).node-password.k3s") }
+    return .run(
+      script: "NO_PROXY='*' timeout 100 \(K3sPaths.binary) kubectl -n kube-system delete secret "
+        + "\(secrets.joined(separator: " ")) --ignore-not-found --wait=false")
+  }
+
+  /// The step that saves the size; it precedes all changes, which cluster-autoscaler would otherwise revert.
   private var saveSize: Step {
     let token = Instruction.learn(
       LinodePool.joinToken,
@@ -99,8 +136,9 @@ package struct PoolSteps {
         + " | tail -n 1")
     return Step(
       id("size"), title: "save the desired size of pool \(name), on \(server)", on: server,
+      after: confirmation.map(\.id),
       [.run(script: PoolSizes.script(pool: name, size: state.size))]
-        + (state.created.isEmpty ? [] : [token]))
+        + (state.created.isEmpty ? [] : [deleteStalePasswords, token]))
   }
 
   private func create(_ creation: MachineCreation) -> Step {

@@ -16,6 +16,12 @@ package struct ScalePool: ClusterOperation {
   package func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
+    if inventory.linode != nil, let pause = PoolPause(inventory) {
+      throw Diagnostics(
+        Diagnostic(
+          "cannot scale pool \(name): \(pause.summary)", reason: PoolPause.reason,
+          remedy: pause.remedy))
+    }
     let declared = try LinodePoolRole.declared(
       spec, in: inventory, managed: [], at: spec.name.location)
     return [declared.firewall, try scaled(declared.pools)]

@@ -139,6 +139,54 @@ struct LinodeClientTests {
     #expect(try await client.answer(query) == #"{"networks":[]}"#)
   }
 
+  @Test(
+    "creates a machine behind the firewall with the interfaces that the account allows",
+    arguments: [
+      ("legacy_config_only", "legacy_config"),
+      ("linode_default_but_legacy_config_allowed", "legacy_config"), ("linode_only", "linode"),
+    ])
+  func interfaces(setting: String, generation: String) async throws {
+    try linode.setInterfaces(setting)
+    try await create("burst-1")
+    #expect(linode.interfaces == ["burst-1 \(generation) helix-helix"])
+  }
+
+  @Test("does not try other interfaces after an unrelated rejection")
+  func otherRejection() async throws {
+    try linode.plan(["POST linode/instances 400"])
+    await #expect(throws: Diagnostic.self) { try await create("burst-1") }
+    #expect(linode.requests.count { $0.hasPrefix("POST") } == 1)
+  }
+
+  @Test("creates no machine behind a disabled firewall until it is enabled")
+  func disabledFirewall() async throws {
+    try linode.disableFirewalls()
+    let client = try LinodeClient(
+      environment: ["LINODE_URL": linode.address], token: SecretValue(FakeLinode.token))
+    let userData = SecretValue("#!/bin/sh\n")
+    let why = await #expect(throws: Diagnostic.self) {
+      try await client.create("burst-1", from: template, cluster: caHash, userData: userData)
+    }
+    #expect(why?.summary == "Linode firewall helix-helix is disabled")
+    #expect(linode.machines.isEmpty)
+    #expect(try await client.answer(.firewall("helix-helix")) == #"{"disabled":true}"#)
+    try await client.write(LinodeFirewall(label: "helix-helix", networks: []))
+    #expect(try await client.answer(.firewall("helix-helix")) == #"{"networks":[]}"#)
+    try await client.create("burst-1", from: template, cluster: caHash, userData: userData)
+    #expect(linode.machines == ["burst-1"])
+  }
+
+  @Test(
+    "reads whether an image supports cloud-init without a scope for images",
+    arguments: [
+      ("linode/debian12", "cloud-init"), ("linode/debian9", "no-cloud-init"),
+      ("linode/debian99", "not-found"), ("private/1", "unverified"),
+    ])
+  func image(id: String, support: String) async throws {
+    let query = try #require(LinodeQuery(LinodeQuery.image(id).description))
+    #expect(try await client.answer(query) == #"{"support":"\#(support)"}"#)
+  }
+
   @Test("a type costs what its region asks, in exact numbers")
   func type() async throws {
     #expect(try await client.type("g6-nanode-1", region: "eu-central").price == 7500)

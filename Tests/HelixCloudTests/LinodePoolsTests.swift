@@ -16,9 +16,11 @@ struct LinodePoolsTests {
   ) throws -> LinodePools {
     try LinodePools(
       directory: FakeLinode.configuration, environment: linode.environment, grace: grace,
-      joinLimit: joinLimit
+      joinLimit: joinLimit, movedMarker: movedMarker.path
     ) { _ in }
   }
+
+  private var movedMarker: URL { linode.state.appending(path: "helix-moved") }
 
   /// Refreshes until all machines that are wanted run.
   private func settle(_ pools: LinodePools) async throws -> [GroupInstance] {
@@ -190,6 +192,20 @@ struct LinodePoolsTests {
     #expect(isThere)
     // With a limit in which a machine can start.
     #expect(try await settle(self.pools()).count == 1)
+  }
+
+  @Test("creates no machines while the cluster is at another site, and resumes afterwards")
+  func pausedAfterFailover() async throws {
+    let pools = try pools()
+    try await pools.cluster.setSize(of: "burst", to: 2)
+    try Data("pilot-light\n".utf8).write(to: movedMarker)
+    try await pools.refresh()
+    await #expect(throws: NodeGroupError.self) { try await pools.increase("burst", by: 1) }
+    #expect(await pools.creating.isEmpty)
+    #expect(linode.machines.isEmpty)
+    try FileManager.default.removeItem(at: movedMarker)
+    _ = try await settle(pools)
+    #expect(linode.machines == ["burst-1", "burst-2"])
   }
 
   @Test("cluster-autoscaler learns which pool is the cheapest")

@@ -56,6 +56,27 @@ package final class FakeLinode {
     try Data(faults.map { "\($0)\n" }.joined().utf8).write(to: state.appending(path: "faults"))
   }
 
+  /// Sets the account's `interfaces_for_new_linodes`, such as `linode_only`.
+  package func setInterfaces(_ setting: String) throws {
+    try Data(setting.utf8).write(to: state.appending(path: "interfaces"))
+  }
+
+  /// The label, interface generation and firewall of each created machine: `burst-1 linode helix-helix`.
+  package var interfaces: [String] {
+    let text = try? String(contentsOf: state.appending(path: "interfaces-log"), encoding: .utf8)
+    return (text ?? "").split(separator: "\n").map(String.init)
+  }
+
+  /// Disables all firewalls; the fake restarts, and has a new address afterwards.
+  package func disableFirewalls() throws {
+    kill()
+    let file = state.appending(path: "state.json")
+    let text = try String(contentsOf: file, encoding: .utf8)
+      .replacingOccurrences(of: #""status": "enabled""#, with: #""status": "disabled""#)
+    try Data(text.utf8).write(to: file)
+    try start()
+  }
+
   /// The requests so far: `GET linode/instances page=1`.
   package var requests: [String] {
     let text = try? String(contentsOf: state.appending(path: "log"), encoding: .utf8)

@@ -64,7 +64,9 @@ extension K3sCaseCluster {
         case .machines: try json(["machines": machines.map(machine)])
         case .type(let type, _):
           try json(LinodeType(id: type, price: 7500, memory: 1024, disk: 25600, cores: 1))
-        case .firewall: try json(["networks": ["192.0.2.11/32", "203.0.113.0/24"]])
+        case .image: try json(["support": imageSupport])
+        case .firewall:
+          #"{"networks":["192.0.2.11/32","203.0.113.0/24"],"disabled":\#(firewallIsDisabled)}"#
         case nil: ""
         }
       return (request.id, FactAnswer(status: 0, output: text))

@@ -43,6 +43,10 @@ import HelixSpec
 ///     pool burst 0 5
 ///     machine 101 burst-1 600 old
 ///     scale burst 3
+///     pool-image no-cloud-init
+///     pool-firewall disabled
+///     delete-pool-machines
+///     place pilot-light
 ///     node burst-1 ready pool=burst provider=linode://101
 ///
 /// Words of `pool`: its minimum and maximum; the case is then one of `helix.infra.linode_pool`. Words of
@@ -107,6 +111,11 @@ struct K3sCaseCluster: Sendable {
   var machines: [[String]] = []
   /// Where Linode does not answer.
   var linodeIsSilent = false
+  /// The raw value of the `LinodeImageSupport` of the pools' image.
+  var imageSupport = "cloud-init"
+  var firewallIsDisabled = false
+  /// The variable `helix_place` of all hosts: a failover target, or `home` in a drill.
+  var place: String?
 
   let here = SourceLocation(file: "playbooks/k3s.yaml", line: 3, column: 5)
 
@@ -169,6 +178,10 @@ struct K3sCaseCluster: Sendable {
     case "pool": pools.append(pool(rest))
     case "machine": machines.append(rest)
     case "scale": operation = ScalePool(name: rest[0], size: Int(rest[1]) ?? 0)
+    case "pool-image": imageSupport = rest[0]
+    case "pool-firewall": firewallIsDisabled = rest == ["disabled"]
+    case "delete-pool-machines": operation = DeletePoolMachines()
+    case "place": place = rest[0]
     case "linode": linodeIsSilent = rest == ["silent"]
     default: throw Diagnostic("no word \"\(word)\" in cluster.txt")
     }
@@ -255,10 +268,11 @@ struct K3sCaseCluster: Sendable {
   }
 
   var inventory: Inventory {
+    let variables = Mapping(place.map { [entry("helix_place", $0)] } ?? [])
     let hosts = hosts.map { host in
       Host(
         name: host.name, connection: Connection(address: host.inventoryAddress), groups: [],
-        variables: Mapping(), location: here)
+        variables: variables, location: here)
     }
     let linode = LinodeSpec(
       token: Located(SecretName("linode-token"), at: here), pools: pools,

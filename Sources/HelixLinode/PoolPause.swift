@@ -1,0 +1,55 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The reason that pools are paused: the inventory's hosts are not those of the primary site.
+enum PoolPause: Sendable, Hashable {
+  case failover(target: String)
+  case drill
+
+  static let reason = "pool instances can only join the cluster at the primary site"
+
+  /// Returns nil for the inventory of the primary site.
+  init?(_ inventory: Inventory) {
+    if let target = inventory.target {
+      self = .failover(target: target)
+    } else if inventory.hosts.contains(where: { $0.variables["helix_place"] != nil }) {
+      self = .drill
+    } else {
+      return nil
+    }
+  }
+
+  var summary: String {
+    switch self {
+    case .failover(let target): "Linode pools are paused while the cluster runs at \(target)"
+    case .drill: "Linode pools are paused in a drill's copy of the cluster"
+    }
+  }
+
+  var remedy: String {
+    switch self {
+    case .failover: "pools resume after the failback: helix-infra failover back"
+    case .drill: "use the inventory of the primary site to change the pools"
+    }
+  }
+}
+
+/// Replaces all resources of the role while pools are paused, and reports the reason.
+struct PausedPools: Resource {
+  let pause: PoolPause
+  /// The location of the role in the playbook.
+  let call: SourceLocation
+
+  var location: SourceLocation? { call }
+  var address: ResourceAddress { ResourceAddress(.provider("linode"), kind: "pools") }
+  var requiredFacts: [FactQuery] { [] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    .unchanged(
+      reason: "paused",
+      warning: Diagnostic(
+        pause.summary, reason: PoolPause.reason, remedy: pause.remedy, at: call,
+        severity: .warning))
+  }
+}

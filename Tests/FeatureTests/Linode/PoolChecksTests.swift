@@ -1,0 +1,41 @@
+import HelixModel
+import HelixPlan
+import Testing
+
+@Suite("the firewall and image of a Linode pool")
+struct PoolChecksTests {
+  private let machine =
+    "machine 101 burst-1 600\nnode burst-1 ready pool=burst provider=linode://101"
+
+  @Test("enables a disabled firewall whose rules are up to date")
+  func disabledFirewall() throws {
+    let plan = try PoolPlanCase(machine, "pool-firewall disabled").planned()
+    #expect(PoolPlanCase.steps(of: plan) == ["write"])
+    #expect(words(of: plan).contains("firewall is disabled\n    status: disabled → enabled\n"))
+  }
+
+  @Test(
+    "refuses to create machines from an unusable image",
+    arguments: [
+      ("no-cloud-init", "Linode image \"linode/debian12\" does not support cloud-init"),
+      ("not-found", "unknown Linode image \"linode/debian12\""),
+    ])
+  func unusableImage(support: String, summary: String) throws {
+    let plan = try PoolPlanCase("pool-image \(support)").planned()
+    #expect(plan.refusals.map(\.summary) == [summary])
+    #expect(plan.graph.steps.isEmpty)
+  }
+
+  @Test("only warns about a retired image while no machine is created")
+  func retiredImage() throws {
+    let plan = try PoolPlanCase(machine, "pool-image not-found").planned()
+    #expect(plan.refusals.isEmpty)
+    #expect(plan.warnings.map(\.summary) == ["unknown Linode image \"linode/debian12\""])
+  }
+
+  @Test("accepts a private image, which it cannot read")
+  func privateImage() throws {
+    let plan = try PoolPlanCase("pool-image unverified").planned()
+    #expect(PoolPlanCase.steps(of: plan) == ["create", "join", "size"])
+  }
+}
