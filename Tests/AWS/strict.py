@@ -12,6 +12,7 @@ import types
 
 import botocore.client
 import botocore.waiter
+import policy
 from botocore.exceptions import ClientError
 
 STATE_CODES = {"pending": 0, "running": 16, "shutting-down": 32, "stopping": 64, "stopped": 80}
@@ -254,6 +255,7 @@ def install(file: pathlib.Path) -> None:
     """Intercept the API calls of this process and its forks, which share their state in a file."""
 
     def call(client: object, operation: str, request: dict) -> dict:
+        policy.enforce(client, operation, request, Call.send)
         if not hasattr(Call, operation):
             return Call.send(client, operation, request)
         with file.open("a+") as stored:

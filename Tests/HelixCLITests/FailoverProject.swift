@@ -6,8 +6,11 @@ import Testing
 @testable import HelixFailover
 
 /// A project with two failover targets and a bucket in moto, whose hosts at home refuse connections.
+///
+/// helix-infra runs with the IAM policy that it prints for the project; see Tests/AWS/policy.py.
 struct FailoverProject {
   static let recordAddress = "s3://backups/helix-infra/home/record.json"
+  static let policyVariable = "STRICT_AWS_POLICY"
 
   let folder: ScratchFolder
   let moto: Moto
@@ -17,7 +20,9 @@ struct FailoverProject {
   init() throws {
     folder = try ScratchFolder()
     moto = try Moto()
-    environment = Moto.environment(home: folder.path, moto)
+    var environment = Moto.environment(home: folder.path, moto)
+    environment[Self.policyVariable] = folder.file("policy.json")
+    self.environment = environment
     try writeInventory()
     _ = try aws("s3", "mb", "s3://backups")
   }
@@ -51,10 +56,21 @@ struct FailoverProject {
     try FileManager.default.createDirectory(
       atPath: folder.file("secrets"), withIntermediateDirectories: true)
     _ = try folder.write("a-token", to: "secrets/k3s-token")
+    try writePolicy()
   }
 
+  /// Replaces the policy with the one for the current inventory.
+  func writePolicy() throws {
+    let printed = try helix("failover", "policy")
+    try #require(printed.status == 0, "\(printed.all)")
+    try folder.write(printed.output, to: "policy.json")
+  }
+
+  /// Runs the aws CLI without the policy.
   @discardableResult
   func aws(_ words: String...) throws -> String {
+    var environment = self.environment
+    environment[Self.policyVariable] = nil
     let ran = try run(
       "/usr/bin/env", ["aws"] + words, in: URL(filePath: folder.path), environment: environment)
     try #require(ran.status == 0, "\(ran.all)")
@@ -68,7 +84,10 @@ struct FailoverProject {
   func helix(_ words: [String], path: String? = nil) throws -> ProcessResult {
     var environment = self.environment
     environment["PATH"] = path ?? environment["PATH"]
-    return try run(helixInfra, words, in: URL(filePath: folder.path), environment: environment)
+    let ran = try run(helixInfra, words, in: URL(filePath: folder.path), environment: environment)
+    let denied = folder.text(of: "policy.json.denied")
+    #expect(denied.isEmpty, "the policy does not allow: \(denied)")
+    return ran
   }
 
   /// Saves a snapshot as k3s names it, so many hours old; the default hash is that of the project's token.

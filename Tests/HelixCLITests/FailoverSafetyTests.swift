@@ -98,7 +98,9 @@ struct FailoverSafetyTests {
       to: "moved.json")
     let path = try storeWithoutConditions(
       """
-      case "$*" in *probe*--if-match*) aws s3 cp --quiet \(moved) \(FailoverProject.recordAddress) ;; esac
+      case "$*" in *probe*--if-match*)
+        \(FailoverProject.policyVariable)= aws s3 cp --quiet \(moved) \(FailoverProject.recordAddress) ;;
+      esac
       """)
     let shown = try approveInTerminal(back, path: path)
     #expect(shown.contains("does not enforce conditional writes"), "\(shown)")

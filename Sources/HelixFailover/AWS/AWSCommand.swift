@@ -20,10 +20,8 @@ enum AWSCommand {
   /// - Throws: a `Diagnostic` if a call failed or the output is incomplete.
   static func answers(_ answer: FactAnswer, count: Int) throws(Diagnostic) -> [YAMLNode] {
     let answers = try JSONReader.readAll(answer.output)
-    for mapping in answers.compactMap(\.mapping) {
-      guard let message = mapping["failed"]?.text else { continue }
-      throw diagnosis(
-        words(of: message).joined(separator: " "), profile: mapping["profile"]?.text ?? "default")
+    for answer in answers {
+      if let error = failure(in: answer) { throw error }
     }
     guard answer.status == 0, answers.count >= count else {
       throw Diagnostic(
@@ -31,6 +29,17 @@ enum AWSCommand {
     }
     return answers
   }
+
+  /// Returns the error that `helix_aws` printed instead of a response; nil for a response.
+  static func failure(in answer: YAMLNode) -> Diagnostic? {
+    guard let mapping = answer.mapping, let message = mapping["failed"]?.text else { return nil }
+    return diagnosis(
+      words(of: message).joined(separator: " "), profile: mapping["profile"]?.text ?? "default")
+  }
+
+  static let denialRemedy =
+    "set AWS_PROFILE to another profile, or grant the permissions that this command prints:"
+    + " helix-infra failover policy"
 
   /// Classifies an error by the messages in botocore's exceptions.py and AWS's common errors.
   private static func diagnosis(_ message: String, profile: String) -> Diagnostic {
@@ -67,8 +76,7 @@ enum AWSCommand {
     }
     if mentions("AccessDenied", "not authorized", "UnauthorizedOperation") {
       return Diagnostic(
-        "AWS denied \(call) for profile \(profile)", reason: message,
-        remedy: "grant the permission in IAM, or set AWS_PROFILE to another profile")
+        "AWS denied \(call) for profile \(profile)", reason: message, remedy: denialRemedy)
     }
     return Diagnostic(
       "the aws CLI reported an error for \(call)", reason: message,

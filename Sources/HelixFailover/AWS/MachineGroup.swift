@@ -133,7 +133,7 @@ struct MachineGroup: Resource {
   private func waitUntilRunning(_ size: Int) -> Instruction {
     count(
       "running", size, "the number of running instances in \(name) is \(size)",
-      diagnosis: Self.diagnosis.name)
+      launching: (group: name, region: region))
   }
 
   private var waitUntilStopped: Instruction {
@@ -145,35 +145,46 @@ struct MachineGroup: Resource {
   }
 
   private func count(
-    _ states: String, _ wanted: Int, _ condition: String, diagnosis: String? = nil
+    _ states: String, _ wanted: Int, _ condition: String,
+    launching: (group: String, region: String)? = nil
   ) -> Instruction {
     .wait(
-      Wait(
+      Wait.onEC2(
         condition,
         script: """
           \(ScriptLibrary.awsCLI(region: region))
           [ "$(aws \(machines(states, "length(Reservations[].Instances[])")))" = \(wanted) ]
           """,
-        timeout: 900, interval: 5, diagnosis: diagnosis, of: [name, region]))
+        timeout: 900, interval: 5, launching: launching))
   }
 
-  /// The diagnosis that finds out from the group's scaling activities why AWS launches no machine.
+  /// The diagnosis of all waits for EC2, whose arguments are a group, its region and the wait's script.
   ///
-  /// A single failure is ignored, because the group retries in its other zones. The messages are from
-  /// docs.aws.amazon.com/autoscaling/ec2/userguide/ts-as-capacity.html and ts-as-launch.html.
+  /// It runs the script to find a denied request. If a group is named, it also finds out from the scaling
+  /// activities why AWS launches no machine. A single failure is ignored, because the group retries in its other zones.
+  /// The messages are from docs.aws.amazon.com/autoscaling/ec2/userguide/ts-as-capacity.html and ts-as-launch.html.
   static let diagnosis = TimeoutDiagnosis(
     name: "aws-scaling",
     script: """
-      AWS_PAGER= AWS_REGION=$2 AWS_DEFAULT_REGION=$2
-      export AWS_PAGER AWS_REGION AWS_DEFAULT_REGION
-      # Earlier ones may be of what aws.yaml said before.
+      # Earlier failures may be caused by a previous aws.yaml.
       since=$(TZ=UTC date -d "@$(($(date +%s) - 300))" +%Y-%m-%dT%H:%M:%S)
-      aws autoscaling describe-scaling-activities --auto-scaling-group-name "$1" --max-items 10 \\
-        --output text --query 'Activities[].[StartTime, StatusCode, StatusMessage]' |
-        awk -F '\\t' -v since="$since" '$1 > since && $2 == "Failed" { last = $3; count++ }
+      [ -z "$1" ] || AWS_PAGER= AWS_REGION=$2 AWS_DEFAULT_REGION=$2 \\
+        aws autoscaling describe-scaling-activities --auto-scaling-group-name "$1" --max-items 10 \\
+        --output text --query 'Activities[].[StartTime, StatusCode, StatusMessage]' 2>&1 |
+        awk -F '\\t' -v since="$since" '/An error occurred/ { print }
+          $1 > since && $2 == "Failed" { last = $3; count++ }
           END { if (count > 2) print last }'
+      sh -c "${3-}" 2>&1 | grep -F '(UnauthorizedOperation)'
       """,
     knownErrors: [
+      .init(
+        "(UnauthorizedOperation)", cause: "AWS denied a request to EC2",
+        remedy: AWSCommand.denialRemedy, fatal: true),
+      // The instances may start nevertheless.
+      .init(
+        "(AccessDenied)",
+        cause: "AWS denied DescribeScalingActivities, so failed launches cannot be detected",
+        remedy: AWSCommand.denialRemedy),
       .init(
         "do not have sufficient",
         cause: "AWS has no capacity for this instance type in the target's availability zones",
@@ -190,4 +201,19 @@ struct MachineGroup: Resource {
         remedy: "set another instance-type in aws.yaml, then run the command again",
         fatal: true),
     ])
+}
+
+extension Wait {
+  /// Returns a wait for a script that queries EC2, which fails early if AWS denies a request.
+  ///
+  /// With `launching`, it also fails early if that Auto Scaling group cannot launch instances.
+  static func onEC2(
+    _ condition: String, script: String, timeout: Int, interval: Int,
+    launching: (group: String, region: String)? = nil
+  ) -> Wait {
+    Wait(
+      condition, script: script, timeout: timeout, interval: interval,
+      diagnosis: MachineGroup.diagnosis.name,
+      of: [launching?.group ?? "", launching?.region ?? "", script])
+  }
 }

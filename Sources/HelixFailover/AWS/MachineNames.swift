@@ -15,7 +15,8 @@ struct ConsoleHostKeys: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let booting = try facts.read(target.machinesFact, on: .aws).all.filter { $0.hostKey == nil }
     guard !booting.isEmpty else { return .unchanged(reason: "all SSH host keys are known") }
-    let wait = Wait(
+    if let denial = booting.compactMap(\.consoleDenial).first { return .refused(denial) }
+    let wait = Wait.onEC2(
       "the instances of \(name) have printed their SSH host keys",
       script: TargetMachines.haveKeys(target.template), timeout: 900, interval: 5)
     return .change(
@@ -40,7 +41,7 @@ struct MachineNames: Resource {
       return .unchanged(reason: "all instances have node names")
     }
     let names = machines.all.filter { !$0.isSetUp }.compactMap(\.node)
-    let listed = Wait(
+    let listed = Wait.onEC2(
       "EC2 lists the new tags on the instances of \(name)",
       script: TargetMachines.haveTags(target.template), timeout: 300, interval: 2)
     return .change(

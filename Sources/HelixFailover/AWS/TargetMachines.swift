@@ -44,6 +44,8 @@ package struct TargetMachine: Sendable, Hashable {
   package var hostKey: String?
   /// Whether its tags hold both its node's name and its host key.
   package var isSetUp = false
+  /// The error with which AWS denied reading its console; nil if it did not.
+  var consoleDenial: Diagnostic?
 }
 
 /// The running machines of a target: servers first, then agents, each in launch order.
@@ -120,11 +122,13 @@ package struct TargetMachines: Sendable, Hashable {
       }
       guard !text("name").isEmpty else { throw missingPublicName(id) }
       let printed = consoles.last { $0["id"]?.text == id && hostKey(on: $0) != nil }
+      let denied: YAMLNode? = consoles.last { $0["id"]?.text == id }?["denied"]
       let node = try checked(tags, nodeTag, of: id, isNodeName)
       let key = try checked(tags, keyTag, of: id, isHostKey)
       let machine = TargetMachine(
         role: role, id: id, publicName: text("name"), publicAddress: text("address"), node: node,
-        hostKey: key ?? printed.flatMap(hostKey), isSetUp: node != nil && key != nil)
+        hostKey: key ?? printed.flatMap(hostKey), isSetUp: node != nil && key != nil,
+        consoleDenial: denied.flatMap { AWSCommand.failure(in: $0) })
       machines.append((text("started"), machine))
     }
     found.all = TargetMachine.Role.allCases.flatMap { role in
@@ -202,6 +206,7 @@ extension TargetMachine {
   /// Returns the host key, without which no login is attempted.
   package func requiredHostKey() throws(Diagnostic) -> String {
     if let hostKey { return hostKey }
+    if let consoleDenial { throw consoleDenial }
     throw Diagnostic(
       "the SSH host key of instance \(id) is unknown",
       reason:

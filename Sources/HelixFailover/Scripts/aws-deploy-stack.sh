@@ -22,8 +22,9 @@ esac
 aws cloudformation deploy --stack-name "$stack" --template-file "$directory/template.yaml" \
   --capabilities CAPABILITY_NAMED_IAM --no-fail-on-empty-changeset \
   --tags "helix-cluster=$cluster" || {
-  aws cloudformation describe-stack-events --stack-name "$stack" --output text --query \
+  # CloudFormation uses the caller's permissions, and reports a denial only in these events.
+  helix_report "$(aws cloudformation describe-stack-events --stack-name "$stack" --output text --query \
     "StackEvents[?ends_with(ResourceStatus, 'FAILED')].[LogicalResourceId, ResourceStatusReason]" |
-    head -n 5 >&2
+    head -n 5)"
   exit 1
 }

@@ -1,4 +1,5 @@
 # Prints JSON values: the target's stage tag or null, its machines, and the console output of each new machine.
+# A denied console is {"id": ID, "denied": ERROR} and no failure, because most commands need no console.
 
 . aws-target.sh
 helix_aws autoscaling describe-tags --query 'Tags[0].Value' \
@@ -12,8 +13,12 @@ helix_machines helix_aws pending,running,stopping,stopped --query 'Reservations[
 new=$(helix_machines_without_key helix_aws) || { printf '%s\n' "$new"; exit 1; }
 for id in $new; do
   for latest in --latest ''; do
-    console=$(aws ec2 get-console-output --instance-id "$id" $latest \
-      --query '{id: InstanceId, console: Output}' 2>/dev/null) || continue
+    console=$(helix_aws ec2 get-console-output --instance-id "$id" $latest \
+      --query '{id: InstanceId, console: Output}') || {
+      helix_is_denial "$console" || continue
+      printf '{"id": %s, "denied": %s}\n' "$(helix_json "$id")" "$console"
+      break
+    }
     printf '%s\n' "$console"
     case $console in *'END SSH HOST KEY KEYS'*) break ;; esac
   done

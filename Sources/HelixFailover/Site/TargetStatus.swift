@@ -34,6 +34,7 @@ package struct TargetStatus {
     try await status.check { try $0.checkSnapshot(home, record, now: now) }
     try await status.check { try await $0.checkLoginKey(home) }
     try await status.check { try await $0.checkArtifact(cluster) }
+    status.problems += OnSiteServices.warnings(home.inventory)
     return status
   }
 

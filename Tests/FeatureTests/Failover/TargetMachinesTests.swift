@@ -7,7 +7,8 @@ import Testing
 
 @testable import HelixFailover
 
-/// The scripts of a failover target, run with the real aws CLI against the delays of Tests/AWS/strict.py.
+/// The scripts of a failover target, run with the real aws CLI against the delays of Tests/AWS/strict.py, and
+/// with the operator's IAM policy.
 @Suite(
   "machines and records of a target at AWS",
   .enabled(if: isLongRun && ProcessInfo.processInfo.environment["HELIX_ORACLES"] != nil))
@@ -19,6 +20,14 @@ struct TargetMachinesTests {
   init() throws {
     folder = try ScratchFolder()
     moto = try Moto()
+    try writePolicy()
+  }
+
+  private func writePolicy(dns: AWSSpec.DNSRecord? = nil) throws {
+    var spec = template().spec
+    spec.targets[0].dns = dns
+    let policy = OperatorPolicy(spec: spec, cluster: "home", snapshotBucket: nil)
+    try folder.write(policy.text, to: "policy.json")
   }
 
   private func template(servers: Int = 2) -> TargetTemplate {
@@ -43,9 +52,12 @@ struct TargetMachinesTests {
   }
 
   private func shell(_ script: String, input: String = "") throws -> ProcessResult {
-    try run(
-      "/bin/sh", ["-c", script], input: input,
-      environment: Moto.environment(home: folder.path, moto))
+    var environment = Moto.environment(home: folder.path, moto)
+    environment["STRICT_AWS_POLICY"] = folder.file("policy.json")
+    let ran = try run("/bin/sh", ["-c", script], input: input, environment: environment)
+    let denied = folder.text(of: "policy.json.denied")
+    try #require(denied.isEmpty, "the policy does not allow: \(denied)")
+    return ran
   }
 
   @discardableResult
@@ -155,8 +167,9 @@ struct TargetMachinesTests {
   @Test("finds a wildcard record, which Route 53 lists with an escape")
   func wildcard() throws {
     let zone = try succeed(
-      "aws route53 create-hosted-zone --name example.org --caller-reference one"
+      "STRICT_AWS_POLICY= aws route53 create-hosted-zone --name example.org --caller-reference one"
         + " --query HostedZone.Id --output text")
+    try writePolicy(dns: .route53(zone: zone, name: "*.Example.org.", home: []))
     let record = DNSRecord(
       zone: zone, name: "*.example.org", addresses: ["192.0.2.1"], region: Self.region,
       location: nil)

@@ -1,0 +1,136 @@
+// MARK: - Requests of helix-infra
+
+extension OperatorPolicy {
+  /// The permissions to preview, deploy and delete stacks, and to find out whether a removed target is still in use.
+  ///
+  /// DescribeStacks without a stack name also needs `ListStacks` (botocore's description of `StackName`), and
+  /// `aws cloudformation deploy` calls GetTemplateSummary (awscli/customizations/cloudformation/deployer.py).
+  static let stackCommands: Permissions = [
+    .anyResource: [
+      "autoscaling:Describe*", "cloudformation:DescribeStacks", "cloudformation:ListStacks",
+      "ec2:Describe*", "ecs:DescribeClusters", "ecs:ListClusters",
+    ],
+    .stacks: [
+      "cloudformation:CreateChangeSet", "cloudformation:DeleteChangeSet",
+      "cloudformation:DeleteStack", "cloudformation:Describe*", "cloudformation:ExecuteChangeSet",
+      "cloudformation:GetTemplate*", "cloudformation:TagResource",
+    ],
+  ]
+
+  static let machineCommands: Permissions = [
+    .groups: ["autoscaling:SetDesiredCapacity", "autoscaling:SuspendProcesses"],
+    .instances: [
+      "ec2:CreateTags", "ec2:GetConsoleOutput", "ec2:StartInstances", "ec2:StopInstances",
+    ],
+  ]
+
+  static let bucketCommands: Permissions = [
+    .snapshots: ["s3:GetObject", "s3:ListBucket"],
+    .clusterRecord: ["s3:DeleteObject", "s3:PutObject"],
+  ]
+
+  static let dnsCommands: Permissions = [
+    .dns: [
+      "route53:ChangeResourceRecordSets", "route53:GetChange", "route53:ListResourceRecordSets",
+    ]
+  ]
+}
+
+// MARK: - Requests of CloudFormation
+
+extension OperatorPolicy {
+  /// The permissions with which CloudFormation creates, updates and deletes each resource type for the operator.
+  ///
+  /// They are the `handlers` of the type's resource schema (cfn-lint 1.64), without those for properties that the
+  /// templates do not set. `stackCommands` has the `Describe` actions of EC2 and Auto Scaling.
+  static let handlers: [String: Permissions] = [
+    "AWS::EC2::VPC": tagged("ec2:CreateVpc", "ec2:DeleteVpc", "ec2:ModifyVpcAttribute"),
+    "AWS::EC2::InternetGateway": tagged("ec2:CreateInternetGateway", "ec2:DeleteInternetGateway"),
+    "AWS::EC2::VPCGatewayAttachment": [
+      .viaCloudFormation: ["ec2:AttachInternetGateway", "ec2:DetachInternetGateway"]
+    ],
+    "AWS::EC2::RouteTable": tagged("ec2:CreateRouteTable", "ec2:DeleteRouteTable"),
+    "AWS::EC2::Route": [
+      .viaCloudFormation: ["ec2:CreateRoute", "ec2:DeleteRoute", "ec2:ReplaceRoute"]
+    ],
+    "AWS::EC2::Subnet": tagged("ec2:CreateSubnet", "ec2:DeleteSubnet", "ec2:ModifySubnetAttribute"),
+    "AWS::EC2::SubnetRouteTableAssociation": [
+      .viaCloudFormation: [
+        "ec2:AssociateRouteTable", "ec2:DisassociateRouteTable", "ec2:ReplaceRouteTableAssociation",
+      ]
+    ],
+    "AWS::EC2::SecurityGroup": tagged(
+      "ec2:AuthorizeSecurityGroup*", "ec2:CreateSecurityGroup", "ec2:DeleteSecurityGroup",
+      "ec2:RevokeSecurityGroup*"),
+    "AWS::EC2::SecurityGroupIngress": [
+      .viaCloudFormation: [
+        "ec2:AuthorizeSecurityGroup*", "ec2:RevokeSecurityGroup*",
+        "ec2:UpdateSecurityGroupRuleDescriptionsIngress",
+      ]
+    ],
+    "AWS::EC2::LaunchTemplate": tagged("ec2:CreateLaunchTemplate*", "ec2:DeleteLaunchTemplate"),
+    // Auto Scaling checks that the caller could launch the template's instances (Amazon EC2 Auto Scaling User Guide,
+    // "Launch template support").
+    "AWS::AutoScaling::AutoScalingGroup": [
+      .groups: [
+        "autoscaling:CreateAutoScalingGroup", "autoscaling:CreateOrUpdateTags",
+        "autoscaling:DeleteAutoScalingGroup", "autoscaling:DeleteTags",
+        "autoscaling:ResumeProcesses", "autoscaling:SuspendProcesses",
+        "autoscaling:UpdateAutoScalingGroup",
+      ],
+      .anyResource: ["ec2:RunInstances"], .images: ["ssm:GetParameter*"], .roles: ["iam:PassRole"],
+      .serviceRoles: ["iam:CreateServiceLinkedRole"],
+    ],
+    "AWS::IAM::Role": [
+      .roles: [
+        "iam:AttachRolePolicy", "iam:CreateRole", "iam:DeleteRole", "iam:DeleteRolePolicy",
+        "iam:DetachRolePolicy", "iam:Get*", "iam:List*", "iam:PutRolePolicy", "iam:TagRole",
+        "iam:UntagRole",
+      ]
+    ],
+    "AWS::IAM::InstanceProfile": [
+      .roles: [
+        "iam:AddRoleToInstanceProfile", "iam:CreateInstanceProfile", "iam:DeleteInstanceProfile",
+        "iam:Get*", "iam:PassRole", "iam:RemoveRoleFromInstanceProfile",
+      ]
+    ],
+    // The operator creates the user's access key, which no template contains.
+    "AWS::IAM::User": [
+      .backupUser: [
+        "iam:CreateAccessKey", "iam:CreateUser", "iam:DeleteAccessKey", "iam:DeleteUser",
+        "iam:DeleteUserPolicy", "iam:Get*", "iam:List*", "iam:PutUserPolicy", "iam:TagUser",
+        "iam:UntagUser",
+      ]
+    ],
+    // A bucket is deleted only when the creation of its stack is rolled back. Its ARN matches none of its objects.
+    "AWS::S3::Bucket": [
+      .buckets: [
+        "s3:CreateBucket", "s3:DeleteBucket", "s3:Get*", "s3:List*",
+        "s3:PutBucketPublicAccessBlock", "s3:PutBucketTagging", "s3:PutBucketVersioning",
+        "s3:PutEncryptionConfiguration", "s3:PutLifecycleConfiguration", "s3:TagResource",
+        "s3:UntagResource",
+      ]
+    ],
+    // Failovers to EKS and ECS are manual, so the operator gets all actions on their clusters.
+    "AWS::EKS::Cluster": [
+      .anyResource: ["eks:CreateCluster"], .eks: ["eks:*"], .roles: ["iam:PassRole"],
+      .serviceRoles: ["iam:CreateServiceLinkedRole", "iam:GetRole"],
+    ],
+    "AWS::EKS::Nodegroup": [
+      .anyResource: ["ec2:RunInstances"], .eks: ["eks:*"], .roles: ["iam:PassRole"],
+      .serviceRoles: ["iam:CreateServiceLinkedRole", "iam:GetRole"],
+      .viaCloudFormation: ["ec2:CreateTags", "ec2:DeleteTags"],
+    ],
+    "AWS::ECS::Cluster": [.ecs: ["ecs:*"], .serviceRoles: ["iam:CreateServiceLinkedRole"]],
+    "AWS::ECS::TaskDefinition": [
+      .anyResource: ["ecs:DeregisterTaskDefinition", "ecs:DescribeTaskDefinition"],
+      .ecs: ["ecs:*"], .roles: ["iam:PassRole"],
+    ],
+    "AWS::ECS::Service": [.ecs: ["ecs:*"], .roles: ["iam:PassRole"]],
+  ]
+
+  /// Returns the permissions for an EC2 resource to which CloudFormation copies the stack's tags.
+  private static func tagged(_ actions: String...) -> Permissions {
+    [.viaCloudFormation: actions + ["ec2:CreateTags", "ec2:DeleteTags"]]
+  }
+}

@@ -1,0 +1,156 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+@testable import HelixFailover
+
+/// Runs the scripts of a target with an aws CLI that denies one request.
+@Suite("denied AWS requests")
+struct DeniedRequestTests {
+  private static let region = "eu-central-1"
+  private static let policyCommand = "helix-infra failover policy"
+  private let folder: ScratchFolder
+  private let target: FailoverTarget
+
+  init() throws {
+    folder = try ScratchFolder()
+    let place = SourceLocation(file: "aws.yaml")
+    let pilot = AWSSpec.Target(
+      name: Located("pilot", at: place), region: Located(Self.region, at: place),
+      instanceType: Located("t3.large", at: place), servers: 1, agents: 0)
+    let version: K3sVersion = try #require(K3sVersion("v1.29.1+k3s2"))
+    let k3s = K3sSpec(
+      version: Located(version, at: place), servers: [], agents: [], endpoint: nil,
+      token: Located(SecretName("token"), at: place))
+    let cluster = ClusterSpec(name: Located("home", at: place), k3s: k3s, location: place)
+    var inventory = Inventory(hosts: [], groups: [], cluster: cluster)
+    inventory.aws = AWSSpec(targets: [pilot])
+    target = try FailoverTarget("pilot", in: inventory)
+  }
+
+  /// Writes a CLI that lists one new machine, and fails for one command with an error code.
+  private func deny(_ command: String, _ operation: String, code: String) throws {
+    try folder.program(
+      """
+      #!/bin/sh
+      case "$*" in
+      *\(command)*)
+        echo 'An error occurred (\(code)) when calling the \(operation) operation' >&2
+        exit 254 ;;
+      *describe-tags*) echo null ;;
+      *describe-stack-events*) echo 'Network User is not authorized to perform: ec2:CreateVpc' ;;
+      *describe-instances*text*) echo i-0a ;;
+      *describe-instances*) echo '[{"id": "i-0a", "name": "a.example.org", "state": "running",
+        "tags": [{"Key": "aws:autoscaling:groupName", "Value": "helix-home-pilot-servers"}]}]' ;;
+      *get-caller-identity*) echo '"123456789012"' ;;
+      *describe-stacks*) echo 'does not exist' >&2; exit 254 ;;
+      *describe-auto-scaling-groups*) echo '[0]' ;;
+      esac
+      """, "aws")
+  }
+
+  private func shell(_ script: String) throws -> ProcessResult {
+    try run(script: script, environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
+  }
+
+  private func answer(_ request: FactRequest) throws -> FactAnswer {
+    let ran = try shell(request.command)
+    return FactAnswer(status: Int(ran.status), output: ran.output)
+  }
+
+  private func compare(_ resource: some Resource) throws -> ComparisonOutcome {
+    let answers = try resource.requiredFacts.map { ($0.request.id, try answer($0.request)) }
+    let hosts: [HostName: Observation.HostAnswers] = [
+      .aws: .answered(Dictionary(uniqueKeysWithValues: answers))
+    ]
+    var facts = FactReader(
+      observation: Observation(hosts: hosts), fingerprints: PlainFingerprints())
+    return try resource.compare(&facts)
+  }
+
+  private func instructions(of resource: some Resource) throws -> [Instruction] {
+    guard case .change(let change) = try compare(resource) else {
+      throw Diagnostic("\(resource.address) has no change")
+    }
+    return change.steps.flatMap(\.instructions)
+  }
+
+  /// Runs the diagnosis of a wait, and returns the known error in its output.
+  private func cause(of instruction: Instruction?) throws -> TimeoutDiagnosis.KnownError? {
+    let diagnosis = MachineGroup.diagnosis
+    guard case .wait(let wait)? = instruction, wait.diagnosis == diagnosis.name else {
+      throw Diagnostic("the instruction is not a wait with a diagnosis")
+    }
+    let output = try shell(diagnosis.script(of: wait.subject)).output
+    return diagnosis.knownErrors.first { output.contains($0.pattern) }
+  }
+
+  private var group: MachineGroup {
+    MachineGroup(
+      name: "helix-home-pilot-servers", region: Self.region, account: nil, purpose: .run(1),
+      after: [], location: nil)
+  }
+
+  @Test("lists machines without their consoles, and refuses only to wait for a host key")
+  func console() throws {
+    try deny("get-console-output", "GetConsoleOutput", code: "UnauthorizedOperation")
+    let fact = target.machinesFact
+    let machines = try fact.parse(try answer(fact.request))
+    #expect(machines.all.map(\.id) == ["i-0a"])
+    guard case .refused(let why) = try compare(ConsoleHostKeys(target: target)) else {
+      throw Diagnostic("the wait was not refused")
+    }
+    #expect(why.summary == "AWS denied GetConsoleOutput for profile default")
+    #expect(why.remedy?.hasSuffix(Self.policyCommand) == true)
+    #expect(throws: why) { try machines.all[0].requiredHostKey() }
+  }
+
+  @Test("keeps waiting for a console after other errors, and stops at a later denial")
+  func consoleWait() throws {
+    try deny("get-console-output", "GetConsoleOutput", code: "RequestLimitExceeded")
+    let wait = try instructions(of: ConsoleHostKeys(target: target)).last
+    #expect(try cause(of: wait) == nil)
+    for command in ["get-console-output", "describe-instances"] {
+      try deny(command, "Any", code: "UnauthorizedOperation")
+      #expect(try shell(TargetMachines.haveKeys(target.template)).status != 0)
+      #expect(try cause(of: wait)?.isFatal == true)
+    }
+  }
+
+  @Test("stops waiting for machines that cannot be listed, but not for unreadable activities")
+  func groupWait() throws {
+    try deny("describe-scaling-activities", "DescribeScalingActivities", code: "AccessDenied")
+    let wait = try instructions(of: group).last
+    #expect(try cause(of: wait)?.isFatal == false)
+    try deny("describe-instances", "DescribeInstances", code: "UnauthorizedOperation")
+    #expect(try cause(of: wait)?.isFatal == true)
+  }
+
+  @Test("names the policy when a step is denied, and only then")
+  func step() throws {
+    let record = DNSRecord(
+      zone: "Z1", name: "example.org", addresses: ["192.0.2.1"], region: Self.region, location: nil)
+    for code in ["AccessDenied", "Throttling"] {
+      try deny("change-resource-record-sets", "ChangeResourceRecordSets", code: code)
+      let ran = try shell(record.change)
+      #expect(ran.status == 254 && ran.errors.contains(code), "\(ran.all)")
+      #expect(ran.errors.contains(Self.policyCommand) == (code == "AccessDenied"), "\(ran.all)")
+    }
+  }
+
+  @Test("names the policy when CloudFormation is denied a resource")
+  func stack() throws {
+    try deny("--no-fail-on-empty-changeset", "Deploy", code: "Failed")
+    let stack = CloudStack(
+      template: target.template.template, machines: nil, region: Self.region, account: nil,
+      cluster: "home", location: nil)
+    guard case .feed(let feed)? = try instructions(of: stack).first else {
+      throw Diagnostic("the stack is not deployed")
+    }
+    let ran = try shell(feed.script)
+    #expect(ran.status == 1 && ran.errors.contains("ec2:CreateVpc"), "\(ran.all)")
+    #expect(ran.errors.contains(Self.policyCommand), "\(ran.all)")
+  }
+}
