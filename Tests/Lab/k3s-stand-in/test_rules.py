@@ -21,6 +21,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from standin import (
     authorities,
     certificates,
+    controlplane,
     httpclient,
     jointoken,
     nodeconfig,
@@ -259,6 +260,27 @@ class ClockTest(unittest.TestCase):
                 client.get("/")
             server.shutdown()
             server.server_close()
+
+
+class DisabledTest(ConfigTestCase):
+    def test_disable_scheduler_leaves_the_controller_manager_running(self):
+        for text, expected in (("disable-scheduler: true", ["controller-manager"]),
+                               ("", ["controller-manager", "scheduler"])):
+            with (unittest.mock.patch.object(controlplane, "kubeconfig"),
+                  unittest.mock.patch.object(controlplane.components, "start_kubernetes") as start):
+                controlplane.start_controllers(self.load(text), Layout(self.folder))
+            self.assertEqual([call.args[0] for call in start.call_args_list], expected)
+
+    def test_etcd_disable_snapshots_allows_a_save_without_the_servers_settings(self):
+        for is_disabled in (False, True):
+            runtime = unittest.mock.Mock(
+                settings=self.load(f"etcd-disable-snapshots: {is_disabled}", ["--etcd-snapshot-compress"]),
+                layout=Layout(self.folder), node_name="one", password="secret")
+            runtime.etcd.call.return_value = {}
+            runtime.etcd.save_snapshot = lambda path: paths.write(path, "data")
+            wanted = {"operation": "save", "name": "on-demand", "dir": "", "s3": None, "compress": False}
+            (name,) = snapshot.serve(runtime, unittest.mock.Mock(json=wanted.copy))
+            self.assertEqual(name.endswith(".zip"), not is_disabled)
 
 
 class CertificateTest(unittest.TestCase):

@@ -63,4 +63,5 @@ def start_controllers(settings, layout):
         "root-ca-file": layout.tls_file("server-ca.crt"), "use-service-account-credentials": "true",
         "service-account-private-key-file": layout.tls_file("service.key"), "controllers": "*,tokencleaner",
     }, settings["kube-controller-manager-arg"])
-    components.start_kubernetes("scheduler", "kube-scheduler", common("scheduler"), settings["kube-scheduler-arg"])
+    if not settings["disable-scheduler"]:  # k3s pkg/daemons/control/server.go, Server
+        components.start_kubernetes("scheduler", "kube-scheduler", common("scheduler"), settings["kube-scheduler-arg"])

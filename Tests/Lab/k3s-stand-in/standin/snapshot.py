@@ -64,7 +64,8 @@ def _save(runtime, directory, bucket, wanted):
         log.error(f"Failed to take etcd snapshot: {problem}")
         _record(runtime, _describe(path, "", runtime.node_name, 0), error=str(problem))
         return []
-    if wanted["compress"] or runtime.settings["etcd-snapshot-compress"]:
+    # With etcd-disable-snapshots, the server drops its own snapshot settings (pkg/cli/server/server.go).
+    if wanted["compress"] or (runtime.settings["etcd-snapshot-compress"] and not runtime.settings["etcd-disable-snapshots"]):
         with zipfile.ZipFile(path + ".zip", "w", zipfile.ZIP_DEFLATED) as archive:
             archive.write(path, os.path.basename(path))
         os.unlink(path)
