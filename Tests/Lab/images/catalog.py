@@ -5,12 +5,14 @@ import gzip
 import io
 import json
 import os
+import platform
 import re
 import subprocess
 import tarfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 KUBECTL = "kubernetes-1.29.4"  # statically linked, unlike later builds; serves every tag of rancher/kubectl
+LOADER = {"x86_64": "/lib64/ld-linux-x86-64.so.2", "aarch64": "/lib/ld-linux-aarch64.so.1"}[platform.machine()]
 CHARTS = {f"web-{tag}.0.0.tgz": {"apiVersion": "v2", "name": "web", "version": f"{tag}.0.0", "appVersion": tag}
           for tag in "12"}
 
@@ -36,6 +38,14 @@ def find(name, tag, mirror):
         case "rancher/klipper-helm", _:
             layer = busybox({"bin/klipper-helm": f"{HERE}/klipper-helm.sh", "bin/helm": component("helm") + "/helm"})
             return layer, {"Entrypoint": ["klipper-helm"], "Env": ["HOME=/tmp"], "User": "1000"}
+        case "rancher/local-path-provisioner", _ if re.fullmatch(r"v0\.0\.\d+", tag):
+            layer = busybox({"bin/local-path-provisioner": f"{HERE}/local-path-provisioner.sh",
+                             "bin/kubectl": component(KUBECTL) + "/kubectl"})
+            return layer, {"Cmd": ["local-path-provisioner"], "Env": [f"IMAGE_TAG={tag}", "HOME=/tmp"]}
+        case "restic/restic", "0.18.1":
+            # conda-forge's build needs no library, but it is position-independent and so needs the dynamic loader.
+            layer = busybox({"usr/bin/restic": component("restic") + "/restic", LOADER.lstrip("/"): LOADER})
+            return layer, {"Entrypoint": ["/usr/bin/restic"], "Env": ["PATH=/usr/bin:/bin", "HOME=/root"]}
     return None
 
 
