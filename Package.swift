@@ -82,8 +82,9 @@ let package = Package(
     module(
       "HelixFailover",
       [
-        "HelixApp", "HelixArtifacts", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixModel",
-        "HelixPlan", "HelixRun", "HelixSSH", "HelixSpec", "HelixStatus", "HelixSystem",
+        "HelixApp", "HelixArtifacts", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinode",
+        "HelixModel", "HelixPlan", "HelixRun", "HelixSSH", "HelixSpec", "HelixStatus",
+        "HelixSystem",
       ], hasScripts: true),
     module(
       "HelixApp",

@@ -21,12 +21,7 @@ struct Instance: Decodable, Identifiable {
       created: secondsSince1970)
   }
 
-  private var secondsSince1970: Int {
-    let numbers = created.split { !("0"..."9").contains($0) }.compactMap { Int($0) }
-    guard numbers.count >= 6 else { return 0 }
-    let day = CalendarDate(year: numbers[0], month: numbers[1], day: numbers[2]).daysSince1970
-    return day * 86_400 + numbers[3] * 3600 + numbers[4] * 60 + numbers[5]
-  }
+  private var secondsSince1970: Int { UTCTimestamp.seconds(created) ?? 0 }
 }
 
 /// What tags say of a machine; each may have 50 characters.

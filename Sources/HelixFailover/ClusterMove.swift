@@ -1,7 +1,12 @@
+import HelixModel
+
 /// The phases of a move, each at one site.
 ///
 /// Every phase is idempotent, also after an interruption.
 package protocol ClusterSites {
+  /// Whether the data of node-bound volumes moves with the cluster.
+  var restoresVolumes: Bool { get }
+
   /// Starts the site's machines if necessary, and logs in to its servers.
   func prepare(_ site: String) async throws
   /// Installs k3s on the server that restores a snapshot, without starting it.
@@ -14,11 +19,28 @@ package protocol ClusterSites {
   /// Stops the cluster on the site's reachable hosts, and keeps its data.
   func stop(_ site: String, movedTo destination: String) async throws
   /// Replaces the site's data with a snapshot, and starts nothing.
+  ///
+  /// If volumes move too, it first marks the site as awaiting their restore, and disables the scheduler until `join`.
   func restore(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws
   /// Starts the cluster on one server.
   func start(_ site: String) async throws
   /// Joins the other nodes.
   func join(_ site: String) async throws
+  /// Returns whether the site is marked as awaiting the restore of its volumes.
+  func awaitsRestore(at site: String) async throws -> Bool
+  /// Takes a backup of all volumes to restore, and returns its name.
+  func backUpVolumes(at site: String) async throws -> String
+  /// Pauses everything that could use, recreate or back up an empty volume.
+  func pauseWorkloads(at site: String) async throws
+  /// Returns the backup to restore, and throws unless it covers all volumes to restore.
+  func selectBackup(at site: String, recorded: String?) async throws -> String
+  /// Replaces the claims, restores and verifies their data, and removes the site's mark.
+  func restoreVolumes(from backup: String, at site: String) async throws
+  func resumeWorkloads(at site: String) async throws
+  /// Deletes the machines of the Linode pools, which cannot join a failover target.
+  func deletePoolMachines(runningAt target: String) async throws
+  /// Creates the machines of the Linode pools at the primary site.
+  func resumePools() async throws
   /// Waits until the site passes its checks, and switches traffic to it.
   func switchTraffic(to site: String) async throws
   /// Terminates the machines of all failover targets but one.
@@ -40,11 +62,12 @@ package struct ClusterMove<Sites: ClusterSites> {
   /// Runs the phases of a failover or failback.
   ///
   /// 1. Prepare the destination, and install k3s there.
-  /// 2. Save a last snapshot, if the active site can; `origin` names the source of the data.
+  /// 2. Save a final backup and snapshot, if the active site can; `origin` names the source of the data.
   /// 3. Transfer the data: verify the snapshot, record the move, stop the active site, restore, and
   ///    record the new active site. A destination that still has its own data restores nothing.
-  /// 4. Start one server, and join the other nodes.
-  /// 5. Settle: switch traffic, terminate the machines of other targets, and release the record.
+  /// 4. Start one server, pause workloads if volumes are to be restored, and join the other nodes.
+  /// 5. Restore the volumes, and resume the workloads.
+  /// 6. Settle: switch traffic, terminate the machines of other targets, and release the record.
   package func run(to destination: String, from origin: ClusterRecord.Origin) async throws {
     let record = await held.record
     // A drill's copy has diverged from its snapshot.
@@ -52,32 +75,87 @@ package struct ClusterMove<Sites: ClusterSites> {
       try await sites.terminateMachines(except: record.place)
       try await held.change { $0.drill = nil }
     }
-    // This works even with a dead server, because nothing changes at the site.
-    guard origin != .neverLeft else { return try await settle(at: destination) }
-    try await sites.prepare(destination)
     switch origin {
-    case .neverLeft: break
+    case .neverLeft:
+      // This works even with a dead server, because no host changes.
+      try await requireRestoredVolumes(after: record)
+      try await sites.resumeWorkloads(at: destination)
+      return try await settle(at: destination)
     case .ownData:
-      if record.place != destination {
-        // A server with restored data at the active site may be about to start.
-        try await held.change { $0.stage = .moving }
-        try await sites.stop(record.place, movedTo: destination)
-      }
-      // The cluster may never have started at the active site either.
-      let earlier = record.former == destination ? nil : record.former
-      try await recordActiveSite(destination, from: earlier)
+      try await sites.prepare(destination)
+      try await returnToOwnData(at: destination)
     case .lastSnapshot:
-      // Install first, because writes after the snapshot are lost.
+      try await requireRestoredVolumes(after: record)
+      try await sites.prepare(destination)
+      // Install first, because writes after the backup and the snapshot are lost.
       try await sites.install(at: destination)
-      try await transferData(to: destination, sites.saveLastSnapshot(at: record.place))
+      let backup = try await finalBackup(at: record.place)
+      try await transferData(to: destination, sites.saveLastSnapshot(at: record.place), backup)
     case .snapshot(let snapshot):
+      try await sites.prepare(destination)
       try await sites.install(at: destination)
-      try await transferData(to: destination, snapshot)
+      try await transferData(to: destination, snapshot, record.restore?.backup)
     }
+    try await startCluster(at: destination)
+    try await restorePendingVolumes(at: destination)
+    try await sites.resumeWorkloads(at: destination)
+    // Not earlier, or a restored volume could be placed on a pool machine.
+    if destination == ClusterRecord.home { try await sites.resumePools() }
+    try await settle(at: destination)
+  }
+
+  private func returnToOwnData(at destination: String) async throws {
+    let record = await held.record
+    if record.place != destination {
+      // A server with restored data at the active site may be about to start.
+      try await held.change { $0.stage = .moving }
+      try await sites.stop(record.place, movedTo: destination)
+    }
+    // The cluster may never have started at the active site either.
+    let earlier = record.former == destination ? nil : record.former
+    try await recordActiveSite(destination, from: earlier) { restore in
+      if restore?.source == destination { restore = nil }
+    }
+    try await requireRestoredVolumes(after: record)
+  }
+
+  /// Throws if the active site awaits a restore that the record does not have, and records that restore.
+  ///
+  /// A repair loses that part of the record. The operator has not approved a restore, so the run cannot continue.
+  private func requireRestoredVolumes(after earlier: ClusterRecord) async throws {
+    let record = await held.record
+    guard !record.isRestorePending, try await sites.awaitsRestore(at: record.place) else { return }
+    try await held.change { $0.restore = ClusterRecord.Restore(backup: earlier.restore?.backup) }
+    throw Diagnostic(
+      "the volumes at site \(record.place) have not been restored",
+      reason: "an earlier move was interrupted there; the cluster record now lists that restore",
+      remedy: "run the command again, and review its steps")
+  }
+
+  private func finalBackup(at site: String) async throws -> String? {
+    guard sites.restoresVolumes else { return nil }
+    // An earlier run may have been interrupted right after its restore.
+    try await sites.resumeWorkloads(at: site)
+    return try await sites.backUpVolumes(at: site)
+  }
+
+  private func startCluster(at destination: String) async throws {
     try await sites.start(destination)
     if await held.record.former != nil { try await held.change { $0.former = nil } }
+    if await held.record.isRestorePending { try await sites.pauseWorkloads(at: destination) }
     try await sites.join(destination)
-    try await settle(at: destination)
+    if destination != ClusterRecord.home {
+      try await sites.deletePoolMachines(runningAt: destination)
+    }
+  }
+
+  private func restorePendingVolumes(at destination: String) async throws {
+    guard let restore = await held.record.restore else { return }
+    let backup = try await sites.selectBackup(at: destination, recorded: restore.backup)
+    if backup != restore.backup { try await held.change { $0.restore?.backup = backup } }
+    try await sites.restoreVolumes(from: backup, at: destination)
+    // Before any workload resumes, or the next run would replace volumes that have new data.
+    try await held.change { $0.restore = nil }
   }
 
   private func settle(at destination: String) async throws {
@@ -93,30 +171,41 @@ package struct ClusterMove<Sites: ClusterSites> {
   }
 
   /// Records the new active site, which must happen before k3s starts there.
-  private func recordActiveSite(_ destination: String, from former: String?) async throws {
+  private func recordActiveSite(
+    _ destination: String, from former: String?,
+    _ edit: @Sendable (inout ClusterRecord.Restore?) -> Void
+  ) async throws {
     let record = await held.record
     guard record.place != destination || record.stage != .serving else { return }
     try await held.change {
       $0.place = destination
       $0.stage = .serving
       $0.former = former
+      edit(&$0.restore)
     }
   }
 
   private func transferData(
-    to destination: String, _ snapshot: ClusterRecord.Snapshot
+    to destination: String, _ snapshot: ClusterRecord.Snapshot, _ backup: String?
   ) async throws {
-    let former = await held.record.place
+    let record = await held.record
+    let former = record.place
+    let source = record.isRestorePending ? record.restore?.source : former
+    let restore =
+      sites.restoresVolumes ? ClusterRecord.Restore(backup: backup, source: source) : nil
     let kept = try await sites.keep(snapshot)
     // This is the last chance to abort: servers stop k3s when they read the next change.
     try await sites.verify(kept, at: destination)
     try await held.change {
       $0.stage = .moving
       $0.snapshot = kept
+      $0.restore = restore
     }
     if former != destination { try await sites.stop(former, movedTo: destination) }
     try await sites.restore(kept, at: destination)
-    try await recordActiveSite(destination, from: former == destination ? nil : former)
+    try await recordActiveSite(destination, from: former == destination ? nil : former) { restore in
+      if restore?.source == destination { restore?.source = nil }
+    }
   }
 
   /// Stops sites that run although the record names another one.
@@ -145,7 +234,9 @@ package struct ClusterMove<Sites: ClusterSites> {
       throw error
     }
     try await sites.terminateMachines(except: active)
+    let started = held.acquired
     try await held.change {
+      $0.passedDrills = ($0.passedDrills ?? [:]).merging([target: started]) { $1 }
       $0.drill = nil
       $0.run = nil
     }

@@ -17,6 +17,7 @@ extension Failover {
     let now = Int(Date().timeIntervalSince1970)
     var problems: [Diagnostic] = []
     var record: ClusterRecord?
+    var objects: ClusterObjects?
     if let file = try ClusterRecordFile(home.inventory, home.secrets) {
       try file.refuseOlderCLI()
       let survey = try await SiteSurvey(home, file)
@@ -24,6 +25,7 @@ extension Failover {
       case .success(let found):
         record = found
         problems += survey.straySites(by: found).map(found.stray)
+        objects = try? await survey.objects(at: found.place, home)
       case .failure(let problem): problems.append(problem)
       }
     } else if let target = targets.first(where: { $0.target.platform == .ec2 }),
@@ -35,8 +37,13 @@ extension Failover {
     let shared = problems
     for target in targets {
       var status = try await TargetStatus.read(target, at: home, record, now: now)
-      if target.target.platform == .ec2 { status.problems += shared }
-      ui.show(.targetStatus(status))
+      let volumes = objects.map { VolumeCoverage($0, target.target, backup: nil) }
+      if target.target.platform == .ec2 {
+        status.problems +=
+          shared + [volumes?.obstacle].compactMap(\.self) + (volumes?.warnings ?? [])
+      }
+      let lastDrill = record?.passedDrills?[target.target.name.value]
+      ui.show(.targetStatus(status, volumes: volumes, lastDrill: lastDrill))
       problems += status.problems.filter { !problems.contains($0) }
     }
     guard problems.allSatisfy({ $0.severity != .error }) else { throw Failure(.failed, problems) }

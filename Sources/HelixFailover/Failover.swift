@@ -10,7 +10,7 @@ package struct Failover {
   let file: ClusterRecordFile
   let choices: FailoverChoices
   private let settings: RunSettings
-  private let ui: any FailoverInterface
+  let ui: any FailoverInterface
 
   var name: String { target.target.name.value }
   var cluster: String { file.cluster }
@@ -44,7 +44,7 @@ package struct Failover {
       at: target.target.name.location)
   }
 
-  private static func targetInventoryRefusal(_ site: String, _ path: String) -> Diagnostic {
+  static func targetInventoryRefusal(_ site: String, _ path: String) -> Diagnostic {
     Diagnostic(
       "\(path) is the inventory of failover target \(site)",
       reason: "failover commands need the inventory of the primary site",
@@ -62,8 +62,7 @@ package struct Failover {
       ui.report([repair.confirmationReason].compactMap(\.self))
     }
     let situation = try situation(survey, repair?.replacement)
-    let origin = try origin(for: name, situation, isPlanned: isPlanned)
-    if case .snapshot(let snapshot) = origin { try snapshots.requireUsable(snapshot) }
+    let outline = try await outline(to: name, situation, isPlanned: isPlanned)
     let project = try Project.load(
       settings.request, operation: StartMachines(target: target), catalogue: settings.catalogue,
       vault: settings.vault)
@@ -73,7 +72,8 @@ package struct Failover {
     let plan = try await context.plan().plan
     await context.close()
     ui.show(.machinesPlan(plan))
-    ui.show(.moveOutline(target, destination: name, situation, origin))
+    ui.show(.moveOutline(outline))
+    ui.report(outline.coverage?.warnings ?? [])
     guard plan.refusals.isEmpty else { throw Failure(.refused) }
   }
 
@@ -85,9 +85,9 @@ package struct Failover {
     let isSettled = situation.record.place == destination && situation.record.destination == nil
     // At a target, the move also writes the hosts file and the kubeconfig.
     if isRepaired, isSettled, destination == ClusterRecord.home { return }
-    let origin = try origin(for: destination, situation, isPlanned: isPlanned)
-    if case .snapshot(let snapshot) = origin { try snapshots.requireUsable(snapshot) }
-    ui.show(.moveOutline(target, destination: destination, situation, origin))
+    let outline = try await outline(to: destination, situation, isPlanned: isPlanned)
+    ui.show(.moveOutline(outline))
+    ui.report(outline.coverage?.warnings ?? [])
     let name = self.name
     let way =
       destination == ClusterRecord.home ? "from \(name) back to the primary site" : "to \(name)"
@@ -95,9 +95,12 @@ package struct Failover {
       $0.destination = destination
       $0.target = name
       $0.isPlanned = isPlanned ? true : nil
-    } _: { move in
+    } _: { move, sites in
       try await move.fence(situation.straySites(except: destination))
-      try await move.run(to: destination, from: origin)
+      try await move.run(to: destination, from: outline.origin)
+      if destination == ClusterRecord.home, outline.origin != .neverLeft {
+        try await sites.completeFailback()
+      }
     }
     ui.show(
       destination == ClusterRecord.home
@@ -122,14 +125,21 @@ package struct Failover {
     let status = try await TargetStatus.read(
       target, at: home, situation.record, now: Int(Date().timeIntervalSince1970))
     ui.report(status.problems)
+    guard target.target.restore != nil || choices.backup == nil else {
+      throw Failure(.refused, unusedBackup)
+    }
+    let coverage = try await coverage(
+      target.target.restore == nil ? .left : .backup(choices.backup), situation)
     ui.show(.drillSnapshot(snapshot))
+    ui.show(.volumes(coverage))
+    ui.report(coverage?.warnings ?? [])
     let name = self.name
     let phases = try await holding(
       situation.stored,
       "Start a temporary copy of cluster \(cluster) at \(name), and delete it after the drill?"
     ) {
       $0.drill = name
-    } _: { move in
+    } _: { move, _ in
       try await move.drill(snapshot, at: name)
     }
     ui.show(.drilled(target: name, snapshot, phases))
@@ -143,13 +153,13 @@ package struct Failover {
     let site = repair.replacement.record.place
     ui.show(.repairOutline(repair))
     for target in repair.sitesToStop where target != ClusterRecord.home {
-      try writeHostsFile(of: target, survey)
+      try survey.writeHostsFile(of: target, home)
     }
     _ = try await holding(
       repair.replacement, "Make \(site) the active site of cluster \(cluster)?",
       confirming: repair.confirmationReason
     ) { _ in
-    } _: { move in
+    } _: { move, _ in
       try await move.completeRepair(stopping: repair.sitesToStop)
     }
     ui.show(.repaired(cluster: cluster, site: site))
@@ -182,21 +192,32 @@ package struct Failover {
   private func holding(
     _ stored: StoredRecord, _ question: String, confirming reason: Diagnostic? = nil,
     _ edit: @Sendable (inout ClusterRecord) -> Void,
-    _ work: (ClusterMove<FailoverSites>) async throws -> Void
+    _ work: (ClusterMove<FailoverSites>, FailoverSites) async throws -> Void
   ) async throws -> FailoverNotice.Phases {
     if let run = stored.record.run, !run.isGone {
       ui.show(.recordHeld(by: run))
       if settings.autoApprove, !choices.takeOver { throw Failure(.locked, heldRefusal(by: run)) }
     }
     let store = try await approve(question, confirming: reason)
+    let started = ContinuousClock.now
     let held = try await HeldRecord(taking: stored, for: .here("failover"), store, edit)
+    let isDrill = await held.record.drill == name
     do {
-      let sites = try FailoverSites(home, target, snapshots, held, settings, ui)
-      try await work(ClusterMove(sites, held))
+      let sites = try FailoverSites(self, held, started: started)
+      try await work(ClusterMove(sites, held), sites)
       return sites.phases
     } catch {
       await held.release()
-      throw error
+      guard let failure = Failure(classifying: error) else { throw error }
+      // The last line is about the whole command, not about its last phase.
+      ui.report(failure.diagnostics)
+      if let command = await held.record.nextCommand {
+        ui.show(.moveStopped(resume: command))
+      } else if isDrill {
+        ui.show(
+          .drillStopped(target: name, failure.status, isCleanedUp: await held.record.drill == nil))
+      }
+      throw Failure(failure.status)
     }
   }
 }

@@ -14,31 +14,42 @@ package enum FailoverNotice {
   package typealias Phases = [(title: String, seconds: Int)]
 
   case activeSite(ClusterRecord)
-  case targetStatus(TargetStatus)
+  case targetStatus(TargetStatus, volumes: VolumeCoverage?, lastDrill: Int?)
   case repairOutline(RecordRepair)
   case repaired(cluster: String, site: String)
   /// The plan that starts the target's machines.
   case machinesPlan(Plan)
-  case moveOutline(FailoverTarget, destination: String, FailoverSituation, ClusterRecord.Origin)
+  case moveOutline(MoveOutline)
+  /// The node-bound volumes; nil if they cannot be listed.
+  case volumes(VolumeCoverage?)
+  /// The old data of replaced claims.
+  case keptVolumes([(claim: String, place: String)])
   /// Another run holds the cluster record.
   case recordHeld(by: RunIdentity)
   case moved(cluster: String, to: String, hostsFile: String, Phases)
   case failedBack(cluster: String, Phases)
+  case moveStopped(resume: String)
   case drillSnapshot(ClusterRecord.Snapshot)
   case drilled(target: String, ClusterRecord.Snapshot, Phases)
+  case drillStopped(target: String, ExitStatus, isCleanedUp: Bool)
+  /// This machine can manage the active site; the hosts file is nil for the primary site.
+  case connected(cluster: String, site: String, hostsFile: String?, kubeconfig: String?)
 }
 
 /// The options of a move other than its destination.
 package struct FailoverChoices: Sendable {
   /// The snapshot to restore instead of the newest.
   let snapshot: String?
+  /// The backup of volumes to restore instead of the newest.
+  let backup: String?
   /// The site with the current data, with which the cluster record is repaired.
   let activeSite: String?
   /// Whether an unattended run may take the record from a run that may still be running.
   let takeOver: Bool
 
-  package init(snapshot: String?, activeSite: String?, takeOver: Bool) {
+  package init(snapshot: String?, backup: String?, activeSite: String?, takeOver: Bool) {
     self.snapshot = snapshot
+    self.backup = backup
     self.activeSite = activeSite
     self.takeOver = takeOver
   }

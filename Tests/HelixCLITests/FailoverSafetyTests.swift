@@ -45,9 +45,9 @@ struct FailoverSafetyTests {
       try project.helix("failover", "drill", "dublin", "--auto-approve"), 4, "is missing",
       "--place home", "--place dublin", "--place frankfurt")
 
-    try upload(record: #"{"version": 2, "stage": "unheard-of"}"#)
-    expect(try project.helix("plan"), 4, "has unsupported format version 2")
-    expect(try repair(), 1, "has unsupported format version 2")
+    try upload(record: #"{"version": 3, "stage": "unheard-of"}"#)
+    expect(try project.helix("plan"), 4, "has unsupported format version 3")
+    expect(try repair(), 1, "has unsupported format version 3")
     // Without the CLI, the record is unreachable.
     expect(
       try project.helix("plan", path: project.folder.file("empty")), 4,

@@ -6,50 +6,13 @@ extension OnRealMachines {
   /// AWS by moto, whose instances boot in the lab with Debian's cloud-init and their user data.
   @Suite("failover to AWS")
   struct FailoverTests {
-    private let lab: Lab
-    private let workingCopy: WorkingCopy
-    private let moto: Moto
+    private let site: FailoverLab
+    private var lab: Lab { site.lab }
+    private var workingCopy: WorkingCopy { site.workingCopy }
 
-    init() throws {
-      lab = try Lab.take()
-      workingCopy = try WorkingCopy(lab)
-      moto = try Moto(lab)
-      try? FileManager.default.removeItem(at: lab.folder.appending(path: "cloud"))
-      try workingCopy.copySnapshotsToS3()
-      try workingCopy.inventory(servers: 1, agents: 1)
-    }
-
-    private func begin(_ program: String, _ arguments: [String]) throws -> RunningProcess {
-      var environment = moto.environment
-      environment["PATH"] = "\(repository.path)/Tests/AWS:\(environment["PATH"] ?? "")"
-      environment["LAB_FOLDER"] = lab.folder.path
-      environment["LAB_NAME"] = lab.name
-      environment["LAB_SPARE"] = "worker-3 worker-4"
-      return try workingCopy.begin(
-        "/usr/bin/env", environment.map { "\($0.key)=\($0.value)" } + [program] + arguments)
-    }
-
-    private func aws(_ arguments: String...) throws -> String {
-      let ran = try begin("aws", arguments).finish()
-      try #require(ran.status == 0, "\(ran.all)")
-      return ran.output.trimmingCharacters(in: .newlines)
-    }
-
-    @discardableResult
-    private func failover(_ arguments: String..., status: Int32 = 0) throws -> ProcessResult {
-      let ran = try begin(helixInfra, ["failover"] + arguments).finish()
-      try #require(ran.status == status, "\(ran.all)")
-      return ran
-    }
+    init() throws { site = try FailoverLab() }
 
     private func declareTarget() throws {
-      _ = try aws("s3", "mb", "s3://backups")
-      let zone = try aws(
-        "route53", "create-hosted-zone", "--name", "example.org", "--caller-reference", "one",
-        "--query", "HostedZone.Id", "--output", "text")
-      let key = try String(
-        contentsOf: lab.folder.appending(path: "id_ed25519.pub"), encoding: .utf8
-      ).trimmingCharacters(in: .newlines)
       // While a drill checks, its copy can be looked at.
       let look = "k3s kubectl get deployments -o jsonpath='{.items[*].spec.replicas}'"
       try workingCopy.write(
@@ -57,39 +20,7 @@ extension OnRealMachines {
         #!/bin/sh
         '\(Lab.script)' exec worker-3 --dir '\(lab.folder.path)' --name '\(lab.name)' -- sh -c "\(look)" >seen || :
         """, to: "look")
-      try workingCopy.write(
-        """
-        version: 2
-        account: "123456789012"
-        region: eu-central-1
-        authorized-keys: ["\(key)"]
-        allow: [10.77.0.0/24]
-        targets:
-          pilot-light:
-            platform: ec2
-            agents: 1
-            snapshot-bucket: backups
-            rpo: 1h
-            quiet: [default/mailer]
-            checks: [sh look]
-            dns: { zone: \(zone), name: app.example.org, home: [203.0.113.7] }
-        """, to: "inventory/aws.yaml")
-    }
-
-    private var record: String {
-      get throws {
-        let zone = try aws(
-          "route53", "list-hosted-zones", "--query", "HostedZones[0].Id", "--output", "text")
-        return try aws(
-          "route53", "list-resource-record-sets", "--hosted-zone-id", zone, "--query",
-          "ResourceRecordSets[?Type=='A'].ResourceRecords[].Value", "--output", "text")
-      }
-    }
-
-    private func kubectl(_ host: String, _ command: String) throws -> String {
-      let ran = try lab.inside(host, "k3s kubectl \(command)")
-      #expect(ran.status == 0, "\(ran.all)")
-      return ran.output
+      try site.declareTarget(["quiet: [default/mailer]", "checks: [sh look]"])
     }
 
     private func deploy(_ name: String) throws {
@@ -104,26 +35,26 @@ extension OnRealMachines {
             metadata: { labels: { app: \(name) } }
             spec: { containers: [{ name: \(name), image: "lab/web:1" }] }
         """
-      _ = try kubectl("master-1", "apply -f - <<'END'\n\(manifest)\nEND")
+      _ = try site.kubectl("master-1", "apply -f - <<'END'\n\(manifest)\nEND")
     }
 
     private func notes(on host: String) throws -> [String] {
-      try kubectl(host, "get configmaps -o name").split(separator: "\n")
+      try site.kubectl(host, "get configmaps -o name").split(separator: "\n")
         .map { $0.replacingOccurrences(of: "configmap/", with: "") }
         .filter { !$0.contains("kube-root") }
     }
 
     /// A rehearsal runs a copy without what is to be quiet, and leaves home alone.
     private func drill() throws {
-      let drilled = try failover("drill", "--auto-approve", "pilot-light")
+      let drilled = try site.failover("drill", "--auto-approve", "pilot-light")
       #expect(
         drilled.output.contains("A failover to pilot-light would have taken this long"),
         "\(drilled.all)")
       let seen = try String(contentsOf: workingCopy.folder.appending(path: "seen"), encoding: .utf8)
       #expect(seen == "0 2", "mailer ran in the copy")
-      #expect(try record.isEmpty)
+      #expect(try site.record.isEmpty)
       #expect(try notes(on: "master-1") == ["before"])
-      try failover("status")
+      #expect(try site.failover("status").output.contains("drill     last passed"))
     }
 
     private static let recordKey = "s3://backups/helix-infra/helix/record.json"
@@ -140,7 +71,7 @@ extension OnRealMachines {
           "version" : 1
         }
         """, to: "record.json")
-      _ = try aws(
+      _ = try site.aws(
         "s3", "cp", workingCopy.folder.appending(path: "record.json").path, Self.recordKey)
     }
 
@@ -153,11 +84,11 @@ extension OnRealMachines {
     private func deleteAndRepairRecord() throws {
       try uploadRecord(place: "home", generation: Int(Date().timeIntervalSince1970))
       #expect(try stateAfterCheck("master-1") == "active\n")
-      _ = try aws("s3", "rm", Self.recordKey)
+      _ = try site.aws("s3", "rm", Self.recordKey)
       #expect(try stateAfterCheck("master-1") == "active\n")
-      let applied = try begin(helixInfra, ["apply", "--auto-approve"]).finish()
+      let applied = try site.begin(helixInfra, ["apply", "--auto-approve"]).finish()
       #expect(applied.status == 4 && applied.errors.contains("is missing"), "\(applied.all)")
-      try failover("back", "pilot-light", "--place", "home", "--auto-approve")
+      try site.failover("back", "pilot-light", "--place", "home", "--auto-approve")
     }
 
     /// A planned move to machines that do not accept the operator's key leaves home running.
@@ -171,42 +102,58 @@ extension OnRealMachines {
       try workingCopy.write(
         declared.replacing(/authorized-keys: .*/, with: "authorized-keys: [\"\(other)\"]"),
         to: "inventory/aws.yaml")
-      let moved = try failover("apply", "--planned", "--auto-approve", "pilot-light", status: 4)
+      let moved = try site.failover(
+        "apply", "--planned", "--auto-approve", "pilot-light", status: 4)
       #expect(moved.errors.contains("nothing was stopped"), "\(moved.all)")
       #expect(try stateAfterCheck("master-1") == "active\n")
-      try failover("back", "--auto-approve", "pilot-light")
+      try site.failover("back", "--auto-approve", "pilot-light")
       try workingCopy.write(declared, to: "inventory/aws.yaml")
     }
 
     /// k3s stores no token hash with snapshots of old versions, and copies can lose it.
     private func removeTokenHashes() throws {
-      _ = try aws(
+      _ = try site.aws(
         "s3", "cp", "--recursive", "--metadata-directive", "REPLACE", "--metadata", "copied=yes",
         "s3://backups/home/", "s3://backups/home/")
     }
 
     private func emptyHostKeyTags() throws {
-      let machines = try aws(
+      let machines = try site.aws(
         "ec2", "describe-instances", "--filters", "Name=instance-state-name,Values=running",
         "--query", "Reservations[].Instances[].InstanceId", "--output", "text")
       for id in machines.split(whereSeparator: \.isWhitespace) {
-        _ = try aws(
+        _ = try site.aws(
           "ec2", "create-tags", "--resources", "\(id)", "--tags", "Key=helix-host-key,Value=")
       }
       // EC2 lists a changed tag only after some requests.
-      for _ in 1...2 { _ = try aws("ec2", "describe-instances") }
+      for _ in 1...2 { _ = try site.aws("ec2", "describe-instances") }
     }
+
+    /// A machine without the hosts file gets it and a kubeconfig, and the record does not change.
+    private func connectAnotherMachine() throws {
+      let record = try site.aws("s3", "cp", Self.recordKey, "-")
+      let files = ["inventory/hosts-pilot-light.yaml", Self.kubeconfig].map {
+        workingCopy.folder.appending(path: $0)
+      }
+      for file in files { try FileManager.default.removeItem(at: file) }
+      try site.failover("connect")
+      #expect(try String(contentsOf: files[0], encoding: .utf8).contains("pilot-light-server-1"))
+      #expect(try String(contentsOf: files[1], encoding: .utf8).contains("server: https://ec2-"))
+      #expect(try site.aws("s3", "cp", Self.recordKey, "-") == record)
+    }
+
+    private static let kubeconfig = ".helix-infra/kubeconfig"
 
     @Test("a cluster moves to AWS when its site burns down, and comes home")
     func moved() throws {
       try declareTarget()
       try workingCopy.formCluster()
-      _ = try kubectl("master-1", "create configmap before --from-literal=a=b")
+      _ = try site.kubectl("master-1", "create configmap before --from-literal=a=b")
       for name in ["mailer", "shop"] { try deploy(name) }
       let saved = try workingCopy.helix("etcd", "save", "--auto-approve")
       try #require(saved.status == 0, "\(saved.all)")
 
-      let healthy = try failover("apply", "--auto-approve", "pilot-light", status: 4)
+      let healthy = try site.failover("apply", "--auto-approve", "pilot-light", status: 4)
       #expect(healthy.errors.contains("is still running at the primary site"), "\(healthy.all)")
       try deleteAndRepairRecord()
       if isLongRun {
@@ -218,21 +165,22 @@ extension OnRealMachines {
 
       for host in workingCopy.hosts { try lab.lab("kill", host) }
       try removeTokenHashes()
-      let moved = try failover("apply", "--auto-approve", "pilot-light")
+      let moved = try site.failover("apply", "--auto-approve", "pilot-light")
       #expect(moved.output.contains("  verify snapshot on-demand-master-1-"), "\(moved.all)")
       #expect(try notes(on: "worker-3") == ["before"])
-      #expect(try record == "10.77.0.24")
+      #expect(try site.record == "10.77.0.24")
+      try connectAnotherMachine()
       // Again does no harm, and recovers machines whose host key tag is empty.
       try emptyHostKeyTags()
-      try failover("apply", "--auto-approve", "pilot-light")
-      _ = try kubectl("worker-3", "create configmap during --from-literal=a=b")
+      try site.failover("apply", "--auto-approve", "pilot-light")
+      _ = try site.kubectl("worker-3", "create configmap during --from-literal=a=b")
 
       for host in workingCopy.hosts { try lab.lab("start", host) }
       // The servers at home read where the cluster is, and say why k3s stays off.
       let said = try lab.inside("master-1", "systemctl start k3s; journalctl -u k3s -b -o cat")
       #expect(said.output.contains("the cluster has moved to pilot-light"), "\(said.all)")
       #expect(try lab.inside("master-1", "systemctl is-active k3s").output == "inactive\n")
-      let applied = try begin(helixInfra, ["apply", "--auto-approve"]).finish()
+      let applied = try site.begin(helixInfra, ["apply", "--auto-approve"]).finish()
       #expect(
         applied.status == 4 && applied.errors.contains("is active at site pilot-light"),
         "\(applied.all)")
@@ -247,13 +195,15 @@ extension OnRealMachines {
           "master-1",
           "sed -i '/^--version/s/version v1[.][0-9]*/version v1.20/' /usr/local/bin/k3s")
       }
-      try failover("back", "--auto-approve", "pilot-light", "--place", "pilot-light")
+      try site.failover("back", "--auto-approve", "pilot-light", "--place", "pilot-light")
       #expect(try notes(on: "master-1") == ["before", "during"])
-      #expect(try record == "203.0.113.7")
-      let running = try aws(
+      #expect(try site.record == "203.0.113.7")
+      let running = try site.aws(
         "autoscaling", "describe-auto-scaling-groups", "--query",
         "sum(AutoScalingGroups[].DesiredCapacity)", "--output", "text")
       #expect(Int(running) == 0)
+      #expect(try site.aws("s3", "ls", "s3://backups/home/").contains("after-failback-master-1-"))
+      site.expectNoDeniedRequest()
       try workingCopy.expectNothingToDo()
 
       // A home that its operator does not reach reads where the cluster is, and leaves.

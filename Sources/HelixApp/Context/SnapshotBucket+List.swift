@@ -98,8 +98,9 @@ extension SnapshotBucket {
     let keys = try credentials(secrets)
     defer { withExtendedLifetime(keys) {} }
     do throws(Program.Failure) {
+      // Ctrl-C must not reach the CLI: an interrupted run still has to release the cluster record.
       ran = try Program(
-        ["aws", "s3api"] + arguments + options, environment: environment(keys)
+        ["aws", "s3api"] + arguments + options, environment: environment(keys), hasOwnSession: true
       ).run(until: .now + .seconds(60))
     } catch {
       throw listingFailure(Self.reason(error))

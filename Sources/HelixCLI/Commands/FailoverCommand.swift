@@ -16,7 +16,8 @@ struct FailoverCommand: AsyncParsableCommand {
       """,
     subcommands: [
       FailoverStatusCommand.self, FailoverPlanCommand.self, FailoverApplyCommand.self,
-      FailoverDrillCommand.self, FailoverBackCommand.self, FailoverTemplateCommand.self,
+      FailoverDrillCommand.self, FailoverBackCommand.self, FailoverConnectCommand.self,
+      FailoverPolicyCommand.self, FailoverTemplateCommand.self,
     ])
 }
 
@@ -27,9 +28,9 @@ struct FailoverStatusCommand: AsyncParsableCommand {
     abstract: "Check whether the failover targets are ready.",
     discussion: """
       Checks the cluster record, the AWS credentials, the CloudFormation stack, the secrets of \
-      the cluster, the token of the newest snapshot, the SSH key in authorized-keys, and the k3s \
-      download source. Starts no instances, and lists what only a drill can verify. Exits with 1 \
-      if a target is not ready.
+      the cluster, the token of the newest snapshot, the SSH key in authorized-keys, the k3s \
+      download source, and the backup of each node-bound volume. Starts no instances, and lists \
+      what only a drill can verify. Exits with 1 if a target is not ready.
 
       Examples:
         helix-infra failover status
@@ -58,6 +59,12 @@ struct FailoverOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
+      "Restore the volumes from this backup instead of the newest. Data written after it is lost.",
+      valueName: "name"))
+  var backup: String?
+
+  @Option(
+    help: ArgumentHelp(
       """
       Repair a missing, outdated or unreadable cluster record by naming the site that has the \
       current data: home or a target.
@@ -69,7 +76,7 @@ struct FailoverOptions: ParsableArguments {
   var takeOver = false
 
   var choices: FailoverChoices {
-    FailoverChoices(snapshot: snapshot, activeSite: place, takeOver: takeOver)
+    FailoverChoices(snapshot: snapshot, backup: backup, activeSite: place, takeOver: takeOver)
   }
 }
 
@@ -111,9 +118,9 @@ struct FailoverApplyCommand: AsyncParsableCommand {
     commandName: "apply", abstract: "Fail over the cluster to a target.",
     discussion: """
       Starts the target's instances, stops what remains of the cluster at the active site, \
-      restores the newest etcd snapshot, runs the checks in aws.yaml, and switches traffic to the \
-      target. To approve, type the name of the target. If the failover is interrupted or fails, \
-      run it again from any machine to resume.
+      restores the newest etcd snapshot, restores the volumes if the target sets `restore`, runs \
+      the checks in aws.yaml, and switches traffic to the target. To approve, type the name of the \
+      target. If the failover is interrupted or fails, run it again from any machine to resume.
 
       Without --planned, the failover is refused while the cluster is running at the primary \
       site.
@@ -131,7 +138,7 @@ struct FailoverApplyCommand: AsyncParsableCommand {
   @Flag(
     help: """
       Fail over even though the cluster is running at the primary site, after saving a final \
-      snapshot.
+      backup and snapshot.
       """)
   var planned = false
 
@@ -153,11 +160,11 @@ struct FailoverDrillCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "drill", abstract: "Test a failover on a temporary copy of the cluster.",
     discussion: """
-      Restores the newest snapshot on the target's instances, runs the checks in aws.yaml, \
-      deletes the instances, and reports the recovery time and the age of the data.
+      Restores the newest snapshot and the volumes on the target's instances, runs the checks in \
+      aws.yaml, deletes the instances, and reports the recovery time and the age of the data.
 
       Before any pod starts in the copy, the drill disables workloads that could affect \
-      production: Flux, Argo CD, external-dns, tunnels, autoscalers, Velero, all Jobs and \
+      production: Flux, Argo CD, external-dns, tunnels, autoscalers, backups, all Jobs and \
       CronJobs, and the Deployments listed under `quiet` in aws.yaml.
 
       Does not accept --limit, --target, --tags or --skip-tags.
@@ -186,7 +193,7 @@ struct FailoverBackCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "back", abstract: "Fail back from a target to the primary site.",
     discussion: """
-      Saves a final snapshot on the target, stops its instances, restores the snapshot on the \
+      Saves a final backup and snapshot on the target, stops its instances, restores both on the \
       hosts in the inventory, switches traffic to the primary site, and deletes the target's \
       instances. If the target has not served traffic yet, the primary site resumes with its own \
       data instead.
@@ -213,6 +220,29 @@ struct FailoverBackCommand: AsyncParsableCommand {
       try await Failover(name, failover.choices, options.settings(), ui).move(
         to: ClusterRecord.home)
     }
+  }
+}
+
+/// Sets up this machine for the active site.
+struct FailoverConnectCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "connect", abstract: "Write the hosts file and kubeconfig of the active site.",
+    discussion: """
+      Use it on another machine after a failover or failback. Writes only local files: \
+      inventory/hosts-TARGET.yaml, and the kubeconfig if cluster.yaml sets its path.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra failover connect
+      """)
+
+  @OptionGroup var options: ApplyOptions
+
+  func validate() throws { try options.rejectFilters("failover connect") }
+
+  func run() async throws {
+    try await options.withInterface { ui in try await Failover.connect(options.settings(), ui) }
   }
 }
 

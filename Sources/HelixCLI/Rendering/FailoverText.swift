@@ -1,5 +1,6 @@
 import HelixApp
 import HelixFailover
+import HelixModel
 import HelixPlan
 import HelixSpec
 
@@ -9,52 +10,7 @@ struct FailoverText {
   /// Seconds since 1970.
   let now: Int
 
-  /// What a move will do, before it is approved.
-  func outline(
-    of target: FailoverTarget, to destination: String, _ situation: FailoverSituation,
-    from origin: ClusterRecord.Origin
-  ) -> String {
-    let spec = target.target
-    let isHome = destination == ClusterRecord.home
-    let place = situation.record.place
-    let start =
-      isHome
-      ? nil
-      : "start \(counted(spec.servers, "server")) and \(counted(spec.agents, "agent")) of type"
-        + " \(spec.instanceType.value) in \(spec.region.value)"
-    let strays: [String?] = situation.straySites(except: destination).map {
-      "stop k3s at \($0), which is not the active site"
-    }
-    var steps = strays + [start]
-    switch origin {
-    case .neverLeft:
-      return numbered(
-        strays + ["keep \(place) as the active site, and delete the instances at other sites"])
-    case .ownData:
-      steps.append("resume the cluster at \(destination) with that site's existing data")
-    case .lastSnapshot:
-      steps.append("save a final snapshot at \(place); data written after it will be lost")
-    case .snapshot(let snapshot):
-      steps.append(
-        "discard data written after snapshot \(snapshot.name), \(lost(snapshot, situation))")
-    }
-    if origin != .ownData, place != destination { steps.append(stopping(situation)) }
-    if case .ownData = origin {} else { steps.append("restore the snapshot at \(destination)") }
-    if !spec.checks.isEmpty {
-      steps.append("wait for \(counted(spec.checks.count, "health check")) to pass")
-    }
-    steps.append(users(of: spec, isHome: isHome))
-    let survey = situation.survey
-    for other in survey.evidence.targetsWithMachines where other != destination {
-      steps.append("delete the instances of \(other), including the volumes on their disks")
-    }
-    for other in survey.unlistedTargets where other.name != destination {
-      steps.append("delete any instances of \(other.name) (they could not be listed)")
-    }
-    return numbered(steps)
-  }
-
-  private func numbered(_ steps: [String?]) -> String {
+  func numbered(_ steps: [String?]) -> String {
     steps.compactMap(\.self).enumerated().map { "  \($0 + 1). \($1)\n" }.joined()
   }
 
@@ -70,36 +26,6 @@ struct FailoverText {
           "write a new record with \(site) as the active site; servers at other sites stop when they read it"
         ]
           + stops + ["no data is overwritten or deleted"])
-  }
-
-  private func lost(
-    _ snapshot: ClusterRecord.Snapshot, _ situation: FailoverSituation
-  ) -> String {
-    let all = (situation.others + [situation.newest].compactMap(\.self)).uniqued()
-    let younger = all.filter { $0.saved > snapshot.saved }
-    let others = younger.map {
-      "; \($0.from) has a newer snapshot, \($0.name), \(span(age(of: $0))) old"
-    }
-    return "saved at \(snapshot.from) \(span(age(of: snapshot))) ago\(others.joined())"
-  }
-
-  private func stopping(_ situation: FailoverSituation) -> String {
-    guard situation.record.place == ClusterRecord.home else {
-      return "stop the instances of \(situation.record.place)"
-    }
-    let silent = situation.survey.home.nodes.filter { $0.unreachable != nil }.map(\.name)
-    return "stop k3s on all hosts at the primary site"
-      + (silent.isEmpty
-        ? "" : " except \(nameRanges(silent, most: 5)) (unreachable)")
-  }
-
-  private func users(of spec: AWSSpec.Target, isHome: Bool) -> String {
-    let place = isHome ? "the primary site" : spec.name.value
-    return switch spec.dns {
-    case .route53(_, let name, _): "point the DNS record \(name) at \(place)"
-    case .command(let command): "run \(command) to send traffic to \(place)"
-    case nil: "leave DNS unchanged: aws.yaml does not set dns for \(spec.name.value)"
-    }
   }
 
   func holder(_ run: RunIdentity) -> String {
@@ -135,6 +61,10 @@ struct FailoverText {
         ? "; the move to it is incomplete" : "; a move to \(destination) is incomplete"
       lines.append("  resume with: \(command)")
     }
+    if record.isRestorePending {
+      let backup = record.restore?.backup.map { " from backup \(printable($0))" } ?? ""
+      lines.append("  the restore of volumes\(backup) is pending; workloads and backups are paused")
+    }
     if let drill = record.drill {
       lines.append("  a drill is running a copy of the cluster at \(drill)")
     }
@@ -156,7 +86,7 @@ struct FailoverText {
   ]
 
   /// One target with its stack, machines and snapshot.
-  func status(_ status: TargetStatus) -> String {
+  func status(_ status: TargetStatus, volumes: VolumeCoverage?, lastDrill: Int?) -> String {
     let spec = status.target.target
     let wanted = spec.platform == .ec2 ? spec.servers + spec.agents : 0
     var lines = [("stack", status.stack)]
@@ -165,17 +95,45 @@ struct FailoverText {
       let limit = spec.recoveryPoint.map { ", at most \(span($0)) allowed" } ?? ""
       lines.append(("snapshot", "\(snapshot.name), \(span(age(of: snapshot))) old\(limit)"))
     }
-    if spec.platform == .ec2 { lines += Self.unproven }
+    if spec.platform == .ec2 {
+      lines += section("volumes", volumeLines(volumes))
+      let drill = lastDrill.map { "last passed \(span(max(0, now - $0))) ago" }
+      lines += [("drill", drill ?? "none has been recorded")] + Self.unproven
+    }
     if status.isTokenUnproven {
       lines.append(("", "- the token decrypts the snapshot, which has no token hash"))
     }
     let isReady = status.problems.allSatisfy { $0.severity != .error }
     let word =
       isReady ? style.paint("ready", .green) : style.paint("not ready", .red)
-    return "\(style.paint(spec.name.value, .bold)): \(word)\n"
-      + lines.map { name, text in
-        "  \(name)\(String(repeating: " ", count: 10 - name.count))\(printable(text))\n"
-      }.joined()
+    return "\(style.paint(spec.name.value, .bold)): \(word)\n" + labelled(lines)
+  }
+
+  /// Returns lines of which only the first has a label.
+  func section(_ label: String, _ lines: [String]) -> [(String, String)] {
+    lines.enumerated().map { ($0 == 0 ? label : "", $1) }
+  }
+
+  func labelled(_ lines: [(String, String)]) -> String {
+    lines.map { name, text in
+      "  \(name)\(String(repeating: " ", count: 10 - name.count))\(printable(text))\n"
+    }.joined()
+  }
+
+  private func drillStopped(at target: String, _ status: ExitStatus, isCleanedUp: Bool) -> String {
+    "The drill at \(target) \(status == .interrupted ? "was interrupted" : "failed"). "
+      + (isCleanedUp
+        ? "Its instances were deleted.\n"
+        : "Its instances may still be running; the next drill deletes them.\n")
+  }
+
+  private func connected(
+    _ cluster: String, _ site: String, hostsFile: String?, kubeconfig: String?
+  ) -> String {
+    let inventory = hostsFile.map { " -i \(shellQuoted($0))" } ?? ""
+    return [hostsFile, kubeconfig].compactMap(\.self).map { "Wrote \($0).\n" }.joined()
+      + "The active site of \(cluster) is \(site). Next: helix-infra "
+      + (kubeconfig == nil ? "kubeconfig --merge" : "status") + "\(inventory)\n"
   }
 }
 
@@ -183,22 +141,31 @@ extension FailoverText {
   func render(_ notice: FailoverNotice) -> String {
     switch notice {
     case .activeSite(let record): place(record)
-    case .targetStatus(let target): status(target)
+    case .targetStatus(let target, let volumes, let lastDrill):
+      status(target, volumes: volumes, lastDrill: lastDrill)
     case .repairOutline(let repair): outline(of: repair)
     case .repaired(let cluster, let site):
       "The cluster record was repaired: the active site of \(cluster) is \(site).\n"
     case .machinesPlan(let plan):
       PlanText(style: style, detail: .changes).render(plan, hostCount: 0) + "\n"
-    case .moveOutline(let target, let destination, let situation, let origin):
-      outline(of: target, to: destination, situation, from: origin)
+    case .moveOutline(let move): outline(move)
+    case .volumes(let coverage): volumes(coverage)
+    case .keptVolumes(let volumes): keptVolumes(volumes)
     case .recordHeld(let run): holder(run)
     case .moved(let cluster, let site, let hostsFile, let phases):
       end("\(cluster) is now running at \(site). To manage it, pass -i \(hostsFile)", phases)
     case .failedBack(let cluster, let phases):
-      end("\(cluster) is running at the primary site again.", phases)
+      end(
+        "\(cluster) is running at the primary site again. Only k3s was set up there;"
+          + " to apply your playbooks, run: helix-infra apply", phases)
+    case .moveStopped(let command): "The move is incomplete. To resume it, run: \(command)\n"
     case .drillSnapshot(let restored): snapshot(restored)
     case .drilled(let target, let restored, let phases):
       drill(of: target, phases, dataAge: age(of: restored))
+    case .drillStopped(let target, let status, let isCleanedUp):
+      drillStopped(at: target, status, isCleanedUp: isCleanedUp)
+    case .connected(let cluster, let site, let hostsFile, let kubeconfig):
+      connected(cluster, site, hostsFile: hostsFile, kubeconfig: kubeconfig)
     }
   }
 }

@@ -173,7 +173,11 @@ extension OperatorPolicy {
     case .buckets: return spec.buckets.map { s3 + $0.value }
     case .backupUser: return [arn("iam", "user/\(StackTemplate.name(cluster, "backup"))")]
     case .snapshots: return [store, "\(store)/*"]
-    case .clusterRecord: return ["\(store)/\(ClusterRecordPath.directory(cluster))/*"]
+    case .clusterRecord:
+      let targets = spec.targets.filter { $0.platform == .ec2 }.map(\.name.value)
+      return SiteSnapshots.prunedDirectories(of: cluster, targets: targets).map {
+        "\(store)/\($0)/*"
+      }
     case .dns:
       // The aws CLI accepts a zone ID with or without the prefix "/hostedzone/".
       let zones: [String] = records.map { "hostedzone/\($0.zone.split(separator: "/").last ?? "")" }

@@ -89,7 +89,21 @@ struct SwitchTraffic: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.checks(of: addresses) + target.trafficSwitch(to: addresses, isHome: isHome)
+    let checks = target.checks(of: addresses)
+    return checks
+      + target.trafficSwitch(to: addresses, isHome: isHome, after: checks.map(\.address))
+  }
+}
+
+/// Points the DNS record of a former target at the addresses of the primary site, without any check.
+struct ResetTraffic: TargetOperation {
+  let target: FailoverTarget
+  let addresses: [String]
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    target.trafficSwitch(to: addresses, isHome: true, after: [])
   }
 }
 

@@ -10,10 +10,21 @@ extension FailoverTarget {
     }
   }
 
+  /// Returns whether the target has a DNS record that switching traffic to another target leaves unchanged.
+  func hasDNSRecord(otherThanThatOf other: FailoverTarget) -> Bool {
+    switch (target.dns, other.target.dns) {
+    case (nil, _): false
+    case (.route53(let zone, let name, _)?, .route53(let otherZone, let otherName, _)?):
+      (zone, name) != (otherZone, otherName)
+    case (let own?, let others): own != others
+    }
+  }
+
   /// Returns the resources that switch traffic to the addresses.
-  func trafficSwitch(to addresses: [String], isHome: Bool) -> [any Resource] {
-    let checks = checks(of: addresses).map(\.address)
-    return switch target.dns {
+  func trafficSwitch(
+    to addresses: [String], isHome: Bool, after checks: [ResourceAddress]
+  ) -> [any Resource] {
+    switch target.dns {
     case nil: []
     case .route53(let zone, let name, _):
       [

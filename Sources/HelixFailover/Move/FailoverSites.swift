@@ -1,46 +1,52 @@
 import HelixApp
 import HelixK3s
 import HelixK3sOps
+import HelixLinode
 import HelixModel
 import HelixRun
+import HelixSpec
 
 /// Runs each phase of a move as one apply, without prompting: the user has approved the whole move.
 final class FailoverSites: ClusterSites {
-  private let home: Site
-  /// The target named on the command line, whose checks and DNS record are used.
-  private let target: FailoverTarget
+  let home: Site
+  /// The target named on the command line, whose checks, restore and DNS record are used.
+  let target: FailoverTarget
+  let choices: FailoverChoices
+  let ui: any FailoverInterface
   private let snapshots: SiteSnapshots
   private let held: HeldRecord
-  private let settings: RunSettings
-  private let ui: any ApplyInterface
   private let parent: ApplyRun.Parent
-  /// The completed phases and their durations.
-  private(set) var phases: FailoverNotice.Phases = []
+  private var completed: FailoverNotice.Phases = []
+  private var started: ContinuousClock.Instant
 
-  init(
-    _ home: Site, _ target: FailoverTarget, _ snapshots: SiteSnapshots, _ held: HeldRecord,
-    _ settings: RunSettings, _ ui: any ApplyInterface
-  ) throws {
-    self.home = home
-    self.target = target
-    self.snapshots = snapshots
+  init(_ failover: Failover, _ held: HeldRecord, started: ContinuousClock.Instant) throws {
+    home = failover.home
+    target = failover.target
+    choices = failover.choices
+    ui = failover.ui
+    snapshots = failover.snapshots
     self.held = held
-    self.settings = settings
-    self.ui = ui
+    self.started = started
     parent = ApplyRun.Parent(
       record: try RunRecord(), permit: { try await held.check() })
   }
 
-  /// Applies an operation at a site; nil applies the k3s role.
-  private func apply(
+  /// The completed phases and their durations, which add up to the time since the start.
+  var phases: FailoverNotice.Phases {
+    let elapsed = Int((ContinuousClock.now - started).components.seconds)
+    return completed + [("checks between phases", completed.reduce(elapsed) { $0 - $1.seconds })]
+  }
+
+  /// Applies an operation at a site; nil applies the role.
+  func apply(
     _ title: String, _ operation: (any ClusterOperation)?, at site: Site,
-    skipsUnreachableHosts: Bool = false
+    role: RoleSpec = K3sRole.role, skipsUnreachableHosts: Bool = false
   ) async throws {
     ui.note("\n== \(title)\n")
     let start = ContinuousClock.now
-    var run = ApplyRun("failover", operation, settings: settings, ui: ui)
+    var run = ApplyRun("failover", operation, settings: home.settings, ui: ui)
     run.settings.request.inventory = site.path
-    run.settings.request.playbooks = [K3sRole.role.name]
+    run.settings.request.playbooks = [role.name]
     run.settings.autoApprove = true
     // The check of the active site would refuse the move that changes it.
     run.settings.catalogue.preflights = []
@@ -54,15 +60,38 @@ final class FailoverSites: ClusterSites {
       ui.report(failure.diagnostics)
       throw Failure(failure.status)
     }
-    phases.append((title, Int((ContinuousClock.now - start).components.seconds)))
+    completed.append((title, Int((ContinuousClock.now - start).components.seconds)))
   }
 
-  private func loadSite(_ site: String) throws -> Site {
-    site == ClusterRecord.home ? home : try Site(home.hostsFile(of: site).path, settings)
+  /// Runs work that the move does not depend on, and reports its failure as a warning.
+  private func attempt(
+    _ summary: String, remedy: String, _ work: () async throws -> Void
+  ) async throws {
+    do {
+      try await work()
+    } catch {
+      guard let failure = Failure(classifying: error), failure.status != .interrupted else {
+        throw error
+      }
+      let reason = failure.diagnostics.first.map { $0.reason ?? $0.summary }
+      ui.report([
+        Diagnostic(
+          summary, reason: reason ?? "see the error above", remedy: remedy, severity: .warning)
+      ])
+    }
   }
 
-  private func failoverTarget(_ name: String) throws -> FailoverTarget {
+  func loadSite(_ site: String) throws -> Site {
+    site == ClusterRecord.home ? home : try Site(home.hostsFile(of: site).path, home.settings)
+  }
+
+  func failoverTarget(_ name: String) throws -> FailoverTarget {
     try FailoverTarget(name, in: home.inventory)
+  }
+
+  /// The names of the targets that can have machines.
+  var ec2Targets: [String] {
+    (home.inventory.aws?.targets ?? []).filter { $0.platform == .ec2 }.map(\.name.value)
   }
 
   private func startMachines(
@@ -163,8 +192,16 @@ final class FailoverSites: ClusterSites {
   }
 
   func restore(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws {
+    try await restore(snapshot, at: site, disablesScheduler: restoresVolumes)
+  }
+
+  private func restore(
+    _ snapshot: ClusterRecord.Snapshot, at site: String, disablesScheduler: Bool
+  ) async throws {
+    try await markRestore(at: loadSite(site))
     try await apply(
-      "restore snapshot \(snapshot.name)", RestoreSiteData(snapshot: snapshot), at: loadSite(site))
+      "restore snapshot \(snapshot.name)",
+      RestoreSiteData(snapshot: snapshot, disablesScheduler: disablesScheduler), at: loadSite(site))
   }
 
   func start(_ site: String) async throws {
@@ -180,19 +217,32 @@ final class FailoverSites: ClusterSites {
       "join the remaining nodes", nil, at: loadSite(site), skipsUnreachableHosts: true)
   }
 
-  func switchTraffic(to site: String) async throws {
-    let isHome = site == ClusterRecord.home
-    let addresses = try await isHome ? homeAddresses : addresses(of: site)
-    try await apply(
-      "switch traffic to site \(site)",
-      SwitchTraffic(target: target, addresses: addresses, isHome: isHome),
-      at: home)
+  func deletePoolMachines(runningAt target: String) async throws {
+    guard home.inventory.linode != nil else { return }
+    try await attempt(
+      "the instances of the Linode pools were not deleted, and are still billed",
+      remedy: "fix the cause, then run: helix-infra failover apply \(target)"
+    ) {
+      try await apply(
+        "delete the instances of the Linode pools", DeletePoolMachines(), at: loadSite(target),
+        skipsUnreachableHosts: true)
+    }
+  }
+
+  func resumePools() async throws {
+    guard home.inventory.linode != nil else { return }
+    try await attempt(
+      "the Linode pools were not resumed",
+      remedy: "fix the cause, then apply a playbook with the role \(LinodePoolRole.role.name)"
+    ) {
+      try await apply(
+        "resume the Linode pools", nil, at: home, role: LinodePoolRole.role,
+        skipsUnreachableHosts: true)
+    }
   }
 
   func terminateMachines(except site: String) async throws {
-    for other in home.inventory.aws?.targets ?? []
-    where other.platform == .ec2 && other.name.value != site {
-      let name = other.name.value
+    for name in ec2Targets where name != site {
       try await apply(
         "terminate the instances of \(name)", TerminateMachines(target: failoverTarget(name)),
         at: home)
@@ -200,40 +250,44 @@ final class FailoverSites: ClusterSites {
     }
   }
 
+  /// Saves a snapshot after a failback, or the next failover would restore one from before the last.
+  func completeFailback() async throws {
+    try await attempt(
+      "no snapshot was saved after the failback", remedy: "save one: helix-infra etcd save"
+    ) {
+      try await apply(
+        "save a snapshot", SaveSnapshot(name: "after-failback", copyDirectory: nil), at: home,
+        skipsUnreachableHosts: true)
+    }
+    try await attempt(
+      "old snapshots of failovers and drills were not deleted",
+      remedy: "allow s3:DeleteObject in the bucket, or delete them yourself"
+    ) { try snapshots.prune(targets: ec2Targets) }
+  }
+
   func drill(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws {
     // Clean up after an earlier drill.
     try await terminateMachines(except: ClusterRecord.home)
-    phases = []
-    try await startMachines(of: site, for: .quietDrill)
+    (completed, started) = ([], .now)
+    try await startMachines(of: site, for: .drill)
     try await verify(snapshot, at: site)
-    try await restore(snapshot, at: site)
+    try await restore(snapshot, at: site, disablesScheduler: true)
     try await apply("start k3s", StartRestoredServer(), at: loadSite(site))
     try await apply(
       "stop workloads that could affect production",
-      IsolateCopy(others: target.target.quiet.map(\.value)),
+      IsolateCopy(
+        others: target.target.quiet.map(\.value),
+        keepsVelero: target.target.restore?.veleroSchedule != nil),
       at: loadSite(site))
-    try await home.hostsFile(of: site).write(home.machines(of: site).all, for: .drill)
+    if restoresVolumes { try await pauseWorkloads(at: site) }
     try await join(site)
+    if restoresVolumes {
+      try await restoreVolumes(from: selectBackup(at: site, recorded: nil), at: site)
+      try await resumeWorkloads(.drill, at: site)
+    }
     try await apply(
       "run health checks on the drill cluster",
       CheckTarget(target: failoverTarget(site), addresses: addresses(of: site)),
       at: home)
-  }
-
-  // MARK: - Addresses
-
-  /// Returns the addresses that receive traffic: those of the agents, or of the servers if there are no agents.
-  private func addresses(of site: String) async throws -> [String] {
-    let machines = try await home.machines(of: site).all
-    let agents = machines.filter { $0.role == .agent }
-    return (agents.isEmpty ? machines : agents).map(\.publicAddress)
-  }
-
-  private var homeAddresses: [String] {
-    if case .route53(_, _, let home) = target.target.dns { return home }
-    guard let k3s = home.inventory.cluster?.k3s else { return [] }
-    return (k3s.agents.isEmpty ? k3s.servers : k3s.agents).compactMap {
-      home.inventory.host($0)?.connection.address
-    }
   }
 }

@@ -11,8 +11,8 @@ package struct FailoverSituation {
   /// Whether any server of the active site is unreachable over SSH.
   var hasUnreachableServers: Bool
   package var survey: SiteSurvey
-  /// Whether the previous active site still has its data.
-  var formerHasData: Bool
+  /// Whether the record's `fallbackSite` still has its data.
+  var fallbackHasData: Bool
   /// The newest snapshot of the active site.
   package var newest: ClusterRecord.Snapshot?
   /// The newest snapshot of each site, regardless of its token.
@@ -40,20 +40,13 @@ extension Failover {
     case (nil, .failure(let problem)): throw Failure(.refused, problem)
     }
     let site = stored.record.place
-    if site != ClusterRecord.home { try writeHostsFile(of: site, survey) }
+    if site != ClusterRecord.home { try survey.writeHostsFile(of: site, home) }
     return FailoverSituation(
       stored: stored, state: try survey.state(of: site),
       hasUnreachableServers: survey.report(of: site)?.unreachableServers.isEmpty == false,
-      survey: survey, formerHasData: try hasData(stored.record.former, survey),
+      survey: survey, fallbackHasData: try hasData(stored.record.fallbackSite, survey),
       newest: try snapshots.newest(of: site),
       others: try snapshots.newestOfEach([ClusterRecord.home] + file.targets))
-  }
-
-  /// Writes the hosts file of a target whose servers run.
-  func writeHostsFile(of target: String, _ survey: SiteSurvey) throws {
-    guard survey.report(of: target) != nil else { return }
-    let machines = try survey.machines(of: target).all.filter { $0.hostKey != nil }
-    try home.hostsFile(of: target).write(machines, for: .failover)
   }
 
   private func hasData(_ site: String?, _ survey: SiteSurvey) throws -> Bool {
@@ -86,7 +79,7 @@ extension Failover {
       }
       let away = isHome ? record.target ?? record.destination ?? name : record.place
       guard name == away else { throw Failure(.refused, elsewhereRefusal(away)) }
-    } else if isHome {
+    } else if isHome, !record.isRestorePending {
       if situation.state == .running, !isPlanned { throw Failure(.refused, healthyRefusal(record)) }
       // A planned move that has already stopped the cluster resumes with the same command line.
       if situation.state != .running, isPlanned, record.stage == .serving {
@@ -103,8 +96,10 @@ extension Failover {
     guard
       let origin = record.origin(
         for: destination, situation.state, newest: situation.newest,
-        formerHasData: situation.formerHasData)
+        fallbackHasData: situation.fallbackHasData)
     else { throw noSnapshot(record.place) }
+    // A site whose restore is pending has not served traffic.
+    guard !record.isRestorePending else { return origin }
     // It is unknown whether the unreachable active site has served traffic.
     if origin == .ownData, destination == record.former, situation.hasUnreachableServers,
       let snapshot = situation.newest ?? record.snapshot

@@ -76,6 +76,14 @@ extension ClusterRecord {
               : "add -i inventory/hosts-\(place).yaml to manage the active site, or fail"
                 + " back: helix-infra failover back \(place)")))
     }
+    guard !isRestorePending else {
+      throw Failure(
+        .refused,
+        Diagnostic(
+          "the volumes of cluster \(cluster) have not been restored at site \(place)",
+          reason: "an apply could start the paused workloads with empty volumes",
+          remedy: "resume the move: \(nextCommand ?? endCommand)"))
+    }
     guard let destination, destination != here else { return [] }
     guard let run, !run.isGone else {
       return [

@@ -4,8 +4,8 @@ package import HelixPlan
 package struct ClusterRecord: Hashable, Sendable, Codable {
   /// The name of the primary site.
   package static let home = "home"
-  /// The format version, which increases when older readers would misread the record.
-  package static let currentVersion = 1
+  /// The newest format version, which increases when older readers would misread the record.
+  package static let currentVersion = 2
 
   package enum Stage: String, Hashable, Sendable, Codable {
     /// The cluster runs at its site, or may be started there.
@@ -31,7 +31,16 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     }
   }
 
-  package var version = Self.currentVersion
+  /// A restore of volumes that a move has begun and not yet verified.
+  package struct Restore: Hashable, Sendable, Codable {
+    /// The selected backup; nil until the destination has listed the backups.
+    package var backup: String?
+    /// The site whose volumes have the data; nil if only the backup has it.
+    package var source: String?
+  }
+
+  /// The format version: 2 only during a restore of volumes, which older versions of helix-infra would skip.
+  package private(set) var version = 1
   package var cluster: String
   /// The generation, which increases with every change.
   package var number = 0
@@ -48,12 +57,23 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   package var former: String?
   /// The snapshot that was last selected for a restore.
   package var snapshot: Snapshot?
+  package var restore: Restore? {
+    didSet { version = restore == nil ? 1 : Self.currentVersion }
+  }
   /// The target whose machines run a copy of the cluster.
   package var drill: String?
+  /// The start time of each target's last successful drill, in seconds since 1970.
+  package var passedDrills: [String: Int]?
   /// The run that holds the record, which alone may change it or the sites.
   package var run: RunIdentity?
 
   package init(cluster: String) { self.cluster = cluster }
+
+  /// Whether the volumes of the active site are still to be restored, so that its data must not be used.
+  package var isRestorePending: Bool { restore.map { $0.source != place } ?? false }
+
+  /// The inactive site that can resume with its own data, if it still has that data.
+  package var fallbackSite: String? { isRestorePending ? restore?.source : former }
 
   /// Whether a drill is allowed, which requires that no failover target has the cluster's data.
   package var allowsDrill: Bool { stage == .serving && destination == nil && place == Self.home }
@@ -95,11 +115,17 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
 
   /// Returns the source of the data for a move; nil if the active site is down and has no snapshot.
   ///
-  /// `newest` is the newest snapshot that the active site has saved, and `formerHasData` is whether the previous active
-  /// site still has its data.
+  /// `newest` is the newest snapshot that the active site has saved, and `fallbackHasData` is whether `fallbackSite`
+  /// still has its data.
   package func origin(
-    for destination: String, _ state: SiteState, newest: Snapshot?, formerHasData: Bool
+    for destination: String, _ state: SiteState, newest: Snapshot?, fallbackHasData: Bool
   ) -> Origin? {
+    let canFallBack = destination == fallbackSite && fallbackHasData
+    if isRestorePending {
+      // The active site has not served traffic, so its snapshots have nothing new.
+      if canFallBack || destination == place && state != .gone { return .ownData }
+      return (snapshot ?? newest).map(Origin.snapshot)
+    }
     if destination == place, state != .gone {
       let isMeantElsewhere = self.destination.map { $0 != place } ?? false
       return isMeantElsewhere && stage == .serving && state == .running ? .neverLeft : .ownData
@@ -107,7 +133,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     if state == .running { return .lastSnapshot }
     // A site that has saved a snapshot since the restore has served traffic.
     let hasServed = newest.map { $0.saved > snapshot?.saved ?? 0 } ?? false
-    if destination == former, formerHasData, !hasServed { return .ownData }
+    if canFallBack, !hasServed { return .ownData }
     if stage == .moving, let snapshot { return .snapshot(snapshot) }
     return [newest, snapshot].compactMap(\.self).max { $0.saved < $1.saved }.map(Origin.snapshot)
   }

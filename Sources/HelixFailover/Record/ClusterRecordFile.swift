@@ -140,6 +140,11 @@ struct ClusterRecordFile: ClusterRecordStore {
   }
 
   func unreachable(_ reason: String) -> Diagnostic {
+    if !bucket.hasKeys, reason.contains("(AccessDenied)") {
+      return Diagnostic(
+        "cannot access the cluster record of \(cluster)", reason: reason,
+        remedy: AWSCommand.denialRemedy)
+    }
     let credentials =
       bucket.hasKeys
       ? "etcd-s3-access-key and etcd-s3-secret-key in cluster.yaml" : "its credentials"

@@ -29,6 +29,8 @@ package struct StoredRecord: Hashable, Sendable {
 /// The hold never expires. After a takeover, the previous holder detects the loss before its next step.
 package actor HeldRecord {
   package private(set) var record: ClusterRecord
+  /// The time at which the run acquired the record, in seconds since 1970.
+  let acquired: Int
   private var version: String?
   private let store: any ClusterRecordStore
   /// The read in flight, shared by all steps that start while it is pending.
@@ -49,6 +51,7 @@ package actor HeldRecord {
     self.store = store
     let former = stored.record.run
     let now = Int(clock.wallTime / 1000)
+    acquired = now
     try await change {
       // Servers ignore a generation below one that they have seen. If the record was lost or rolled back,
       // only the time is known to exceed what unreachable servers have seen.

@@ -7,6 +7,8 @@ others=${others?}
 
 set -e
 . kubectl.sh
+# If the snapshot was saved during a restore, this annotation would make the drill resume the workload.
+unmark='"metadata":{"annotations":{"helix.infra/paused":null}}'
 images='{range .items[*]}{.metadata.namespace} {.metadata.name} {.spec.template.spec.containers[*].image}{"\n"}{end}'
 for kind in deployments statefulsets daemonsets; do
   all=$(helix_kubectl get "$kind" -A -o jsonpath="$images")
@@ -18,10 +20,10 @@ for kind in deployments statefulsets daemonsets; do
     esac
     case $kind in
     # A DaemonSet has no replica count, so it gets a node selector that matches no node.
-    daemonsets) patch='{"spec":{"template":{"spec":{"nodeSelector":{"helix.infra/drill":"none"}}}}}' ;;
-    *) patch='{"spec":{"replicas":0}}' ;;
+    daemonsets) spec='{"template":{"spec":{"nodeSelector":{"helix.infra/drill":"none"}}}}' ;;
+    *) spec='{"replicas":0}' ;;
     esac
-    helix_kubectl -n "$namespace" patch "$kind" "$name" --type merge -p "$patch"
+    helix_kubectl -n "$namespace" patch "$kind" "$name" --type merge -p "{$unmark,\"spec\":$spec}"
   done
 done
 for kind in cronjobs jobs; do
@@ -29,6 +31,6 @@ for kind in cronjobs jobs; do
     -o jsonpath='{range .items[*]}{.metadata.namespace} {.metadata.name}{"\n"}{end}')
   printf '%s\n' "$all" | while read -r namespace name; do
     [ -z "$name" ] ||
-      helix_kubectl -n "$namespace" patch "$kind" "$name" --type merge -p '{"spec":{"suspend":true}}'
+      helix_kubectl -n "$namespace" patch "$kind" "$name" --type merge -p "{$unmark,\"spec\":{\"suspend\":true}}"
   done
 done

@@ -8,6 +8,8 @@ struct QuietCopy: Resource {
   let host: HostName
   /// Further deployments, stateful sets and daemon sets to stop, as `namespace/name`.
   let others: [String]
+  /// Whether Velero keeps running to restore volumes; the pause then makes its locations read-only.
+  var keepsVelero = false
 
   var address: ResourceAddress { ResourceAddress(.cluster, kind: "quiet") }
   var requiredFacts: [FactQuery] { [FactQuery(K3sHostState.fact, on: host)] }
@@ -25,19 +27,20 @@ struct QuietCopy: Resource {
 
   /// Substrings of the image names of workloads with external side effects: GitOps, DNS records, certificates, tunnels,
   /// machines, volumes, backups, upgrades and alerts.
-  private static let actors = [
-    "fluxcd/", "argocd", "external-dns", "cert-manager", "cloudflared", "tailscale",
-    "cluster-autoscaler", "karpenter", "cloud-controller-manager", "csi-provisioner",
-    "csi-attacher",
-    "velero", "system-upgrade-controller", "alertmanager", "prometheus-operator/",
-  ]
+  private var actors: [String] {
+    WorkloadPause.gitOpsImages + (keepsVelero ? [] : ["velero"]) + [
+      "external-dns", "cert-manager", "cloudflared", "tailscale", "cluster-autoscaler", "karpenter",
+      "cloud-controller-manager", "csi-provisioner", "csi-attacher", "system-upgrade-controller",
+      "alertmanager", "prometheus-operator/",
+    ]
+  }
 
   var stop: Instruction {
     .run(
       titled: "stop workloads with external side effects",
       renderScript(
         PackageResources.quiet_copy_sh,
-        ["actors": Self.actors.joined(separator: "|"), "others": others.joined(separator: " ")],
+        ["actors": actors.joined(separator: "|"), "others": others.joined(separator: " ")],
         using: [.kubectl]))
   }
 }

@@ -57,6 +57,46 @@ struct Site {
     )
   }
 
+  var firstServer: HostName? { servers.first }
+
+  private var servers: [HostName] { inventory.cluster?.k3s.servers ?? [] }
+
+  /// Returns the mark of a pending restore; nil if there is none, or if the first server is unreachable.
+  func restoreMark() async throws -> RestoreMark? {
+    guard let server = firstServer else { return nil }
+    let observation = try await observe([server: [RestoreMark.fact.request]])
+    return observation.value(of: RestoreMark.fact, on: server) ?? nil
+  }
+
+  /// Returns whether the API of any server is ready.
+  func isServed() async throws -> Bool {
+    servingServer(in: try await observe(servingRequests)) != nil
+  }
+
+  /// Lists the objects through the first server whose API is ready.
+  func objects() async throws -> ClusterObjects {
+    let observation = try await observe(servingRequests) { observation in
+      guard let server = servingServer(in: observation) else { return [:] }
+      let request = ClusterObjects.fact(on: server).request
+      return observation.answer(request.id, on: server) == nil ? [server: [request]] : [:]
+    }
+    guard let server = servingServer(in: observation) else {
+      throw Diagnostic(
+        "no server at site \(inventory.site) is responding",
+        reason: "volumes and workloads are listed through the Kubernetes API",
+        remedy: "find the cause: helix-infra status -i \(shellQuoted(path))")
+    }
+    return try ClusterObjects.fact(on: server).value(in: observation, of: server)
+  }
+
+  private var servingRequests: [HostName: [FactRequest]] {
+    Dictionary(uniqueKeysWithValues: servers.map { ($0, [ClusterObjects.isServed.request]) })
+  }
+
+  private func servingServer(in observation: Observation) -> HostName? {
+    servers.first { observation.value(of: ClusterObjects.isServed, on: $0) == true }
+  }
+
   /// Reads facts with the aws CLI.
   func askAWS(_ requests: [FactRequest]) async throws -> Observation {
     try await observe([.aws: requests])

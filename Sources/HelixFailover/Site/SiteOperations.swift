@@ -34,11 +34,19 @@ struct VerifySnapshot: ClusterOperation {
 /// Replaces the data of a site with a snapshot from the cluster's bucket, and starts nothing.
 struct RestoreSiteData: ClusterOperation {
   let snapshot: ClusterRecord.Snapshot
+  var disablesScheduler = false
   let leavesDrift = true
 
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
+    var spec = spec
+    // No pod starts and no snapshot is saved until the next apply of the k3s role removes these settings.
+    for key in disablesScheduler ? ["disable-scheduler", "etcd-disable-snapshots"] : [] {
+      let location = spec.name.location
+      spec.k3s.serverConfig.set(
+        .init(key: key, keyLocation: location, value: YAMLNode(.bool(true), at: location)))
+    }
     let (cluster, installation) = try restoringCluster(spec, inventory)
     return installation + [
       SnapshotRestore(
@@ -83,11 +91,12 @@ struct FenceSite: ClusterOperation {
 struct IsolateCopy: ClusterOperation {
   /// Further workloads to stop, as `namespace/name`.
   let others: [String]
+  let keepsVelero: Bool
 
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    spec.k3s.servers.prefix(1).map { QuietCopy(host: $0, others: others) }
+    spec.k3s.servers.prefix(1).map { QuietCopy(host: $0, others: others, keepsVelero: keepsVelero) }
   }
 }
 

@@ -131,6 +131,33 @@ struct SiteSnapshots {
     try bucket.copy(source, to: kept.folder, secrets)
     return kept
   }
+
+  /// The number of snapshots that `prune` leaves in each directory.
+  static let retention = 5
+
+  /// Returns the directories of the snapshots of moves, drills and targets, which no k3s prunes after a failback.
+  static func prunedDirectories(of cluster: String, targets: [String]) -> [String] {
+    [ClusterRecordPath.directory(cluster), TargetHostsFile.drillDirectory]
+      + targets.map(TargetHostsFile.snapshotDirectory)
+  }
+
+  /// Deletes the oldest snapshots in `prunedDirectories`.
+  func prune(targets: [String]) throws {
+    let directories = Self.prunedDirectories(of: cluster.name.value, targets: targets)
+    for directory in directories where directory != bucket.folder {
+      var own = bucket
+      own.folder = directory
+      let old = try own.list(secrets).filter { snapshotTime(in: $0.name) != nil }
+        .sorted { $0.savedByName > $1.savedByName }.dropFirst(Self.retention)
+      // k3s stores a second object for each snapshot (pkg/etcd/s3/s3.go).
+      for key in old.flatMap({ ["\(directory)/.metadata/\($0.name)", "\(directory)/\($0.name)"] }) {
+        let answer = try bucket.ask(["delete-object", "--key", key], secrets)
+        guard answer.status == 0 else {
+          throw Diagnostic("cannot delete s3://\(bucket.name)/\(key)", reason: answer.errors)
+        }
+      }
+    }
+  }
 }
 
 extension EtcdSnapshot {

@@ -38,6 +38,23 @@ package struct SiteSurvey {
     return machines.stopped > 0 ? .down : .gone
   }
 
+  /// Writes the hosts file of a target, unless its servers do not run; returns whether it did.
+  @discardableResult
+  func writeHostsFile(of target: String, _ primary: Site) throws -> Bool {
+    guard report(of: target) != nil else { return false }
+    let machines = try machines(of: target).all.filter { $0.hostKey != nil }
+    try primary.hostsFile(of: target).write(machines, for: .failover)
+    return true
+  }
+
+  /// Lists the Kubernetes objects of a site; nil if the cluster is not running there.
+  func objects(at site: String, _ primary: Site) async throws -> ClusterObjects? {
+    guard report(of: site)?.status == .running else { return nil }
+    guard site != ClusterRecord.home else { return try await primary.objects() }
+    let servers = try machines(of: site).all.filter { $0.role == .server }
+    return try await primary.site(of: site, with: servers).objects()
+  }
+
   /// Returns the sites where k3s runs although the record names them neither as active nor for a drill.
   func straySites(by record: ClusterRecord) -> [String] {
     ([ClusterRecord.home] + targets.keys.sorted()).filter { site in

@@ -19,8 +19,6 @@ struct TargetHostsFile {
   /// The use of the machines, which determines how their settings differ from the primary site's.
   enum Purpose {
     case failover
-    /// A drill whose workloads are not isolated yet, so the scheduler is disabled.
-    case quietDrill
     case drill
   }
 
@@ -76,7 +74,7 @@ struct TargetHostsFile {
       all:
         vars:
           # Laid over cluster.yaml.
-          helix_place: \(yamlText([.drill, .quietDrill].contains(purpose) ? "home" : target))
+          helix_place: \(yamlText(purpose == .drill ? "home" : target))
           helix_cluster: { \(overrides(purpose, endpoint: endpoint, cluster)) }
         hosts:
       \(hosts.joined())  children:
@@ -93,8 +91,6 @@ struct TargetHostsFile {
     let settings =
       switch purpose {
       case .failover: ", server-config: { etcd-s3-folder: \(Self.snapshotDirectory(of: target)) }"
-      case .quietDrill:
-        ", server-config: { disable-scheduler: true, etcd-disable-snapshots: true }"
       case .drill: ", server-config: { etcd-s3-folder: \(Self.drillDirectory) }"
       }
     return "k3s: { endpoint: \(yamlText(endpoint))\(settings) }\(kubeconfig)"
@@ -104,7 +100,7 @@ struct TargetHostsFile {
   static func snapshotDirectory(of target: String) -> String { "helix-\(target)" }
 
   /// The directory for the snapshots of drills, so that they are not mistaken for production snapshots.
-  private static let drillDirectory = "helix-drill"
+  static let drillDirectory = "helix-drill"
 
   /// Returns the groups that contain all of the hosts.
   private func common(_ hosts: [HostName]) -> [String] {

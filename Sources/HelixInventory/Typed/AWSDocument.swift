@@ -115,7 +115,39 @@ enum AWSDocument {
       "Additional Deployments, each as `NAMESPACE/NAME`, that a failover drill must"
         + " not start."),
     .optional(
+      "restore", restoreSchema,
+      "How the data of node-bound volumes is restored in a failover, failback or drill."
+        + " Set either `velero`, or `command` and `backup`. If unset, that data does not move."),
+    .optional(
       "services", .mapping(of: service), "The services that an `ecs` target runs, keyed by name."),
+  ])
+
+  private static let restoreSchema = Schema.fields([
+    .optional(
+      "velero",
+      .fields([
+        .required(
+          "schedule", .text(example: "daily"),
+          "The Velero Schedule whose newest backup is restored. A final backup uses its template."),
+        .optional(
+          "namespace", .text(example: "velero"), "The namespace in which Velero runs.",
+          default: .text(AWSSpec.Restore.defaultVeleroNamespace)),
+      ]), "Restores the volumes from Velero's file system backups."),
+    .optional(
+      "command", .text(example: "scripts/restic-volumes restore"),
+      "The command that restores the backup `$HELIX_BACKUP`, which may be `latest`, into"
+        + " the empty claims in `$HELIX_CLAIMS`. It runs on this machine with `$KUBECONFIG` set."),
+    .optional(
+      "backup", .text(example: "scripts/restic-volumes backup"),
+      "The command that saves the claims in `$HELIX_CLAIMS` as the backup `$HELIX_BACKUP`"
+        + " before a planned failover or a failback. It runs in the same way as `command`."),
+    .optional(
+      "exclude", .list(of: .text(example: "monitoring/prometheus-data")),
+      "The node-bound claims, each as `NAMESPACE/NAME`, that are not restored."),
+    .optional(
+      "pause", .list(of: .text(example: "cnpg-system/cnpg-controller-manager")),
+      "Additional Deployments, StatefulSets and DaemonSets, each as `NAMESPACE/NAME`, to"
+        + " stop during the restore, such as operators that create pods or claims."),
   ])
 
   private static let service = Schema.fields([
@@ -151,6 +183,7 @@ enum AWSDocument {
       target.checks = fields.texts("checks")
       target.dns = fields.fields("dns").flatMap(dns)
       target.quiet = fields.texts("quiet")
+      target.restore = fields.fields("restore").flatMap(restore)
       target.services = fields.open("services").entries.compactMap { entry in
         guard let service = Fields(entry.value), let image = service.text("image") else {
           return nil
@@ -167,6 +200,22 @@ enum AWSDocument {
     spec.allowedNetworks = top.texts("allow").map(\.value)
     spec.buckets = top.texts("buckets")
     return spec
+  }
+
+  private static func restore(_ fields: Fields) -> AWSSpec.Restore? {
+    let method: AWSSpec.Restore.Method
+    if let velero = fields.fields("velero"), let schedule = velero.text("schedule") {
+      method = .velero(
+        schedule: schedule.value,
+        namespace: velero.text("namespace")?.value ?? AWSSpec.Restore.defaultVeleroNamespace)
+    } else if let command = fields.text("command"), let backup = fields.text("backup") {
+      method = .commands(restore: command.value, backup: backup.value)
+    } else {
+      return nil
+    }
+    return AWSSpec.Restore(
+      method, excluded: fields.texts("exclude").map(\.value),
+      paused: fields.texts("pause").map(\.value))
   }
 
   private static func dns(_ fields: Fields) -> AWSSpec.DNSRecord? {

@@ -45,6 +45,8 @@ package struct AWSSpec: Sendable {
     package var dns: DNSRecord?
     /// The `namespace/name` of deployments that a drill does not start, in addition to the built-in list.
     package var quiet: [Located<String>] = []
+    /// How the data of node-bound volumes moves with the cluster; nil if it does not.
+    package var restore: Restore?
     /// What an ECS target runs.
     package var services: [Service] = []
 
@@ -83,6 +85,30 @@ package struct AWSSpec: Sendable {
     case route53(zone: String, name: String, home: [String])
     /// A local command that receives the addresses in its environment.
     case command(String)
+  }
+
+  /// The restore of node-bound volumes after a move.
+  package struct Restore: Sendable, Hashable {
+    package static let defaultVeleroNamespace = "velero"
+
+    package enum Method: Sendable, Hashable {
+      /// The backups of a Velero Schedule.
+      case velero(schedule: String, namespace: String)
+      /// Local commands that restore a backup and take one.
+      case commands(restore: String, backup: String)
+    }
+
+    package var method: Method
+    /// The `namespace/name` of the claims that are not restored.
+    package var excluded: [String]
+    /// The `namespace/name` of further workloads to pause during the restore.
+    package var paused: [String]
+
+    package init(_ method: Method, excluded: [String] = [], paused: [String] = []) {
+      self.method = method
+      self.excluded = excluded
+      self.paused = paused
+    }
   }
 
   /// A container that ECS runs on Fargate.

@@ -9,15 +9,20 @@ import Testing
 @Suite("one cluster, one place")
 struct ClusterMoveTests {
   @Test(
-    "whatever operators, crashes and a home that comes and goes do, one place serves in the end",
+    "after any order of operators, crashes and outages, one site serves, and has the volumes",
     arguments: 0..<tries(2000))
   func anyOrder(_ seed: Int) async throws {
-    let world = World(seed: UInt64(seed), enforcesConditions: seed % 4 != 0)
+    let world = World(
+      seed: UInt64(seed), enforcesConditions: seed % 4 != 0, restoresVolumes: seed % 3 != 0)
     for _ in 0..<6 { await world.somebodyActs() }
     // Whoever goes on after that brings it where it is wanted, from whatever was left.
     await world.calm()
     try await world.repairIfFaulty()
     let home = ClusterRecord.home
+    // If a repair has dropped a pending restore, the first run only records it again.
+    if await world.awaitsRestore(at: world.record?.place ?? home) {
+      try? await world.bring(to: world.record?.place ?? home)
+    }
     for destination in [await world.record?.place ?? home, "a", home, "b", home] {
       try await world.bring(to: destination)
       let (serving, run) = (await world.serving, await world.record?.run)
@@ -56,6 +61,40 @@ struct ClusterMoveTests {
     await #expect(throws: World.Refusal.self) { try await world.bring(to: "a") }
     #expect(await world.serving == [ClusterRecord.home])
     #expect(await world.record?.stage == .serving)
+  }
+
+  @Test(
+    "stops nothing if the final backup fails, and keeps the source's data after a failed restore",
+    arguments: ["ask home for a backup", "pause a", "replace claims at a", "restore volumes at a"])
+  func failedRestore(failing step: String) async throws {
+    let home = ClusterRecord.home
+    let world = World(seed: 1, restoresVolumes: true)
+    await world.calm(failing: step)
+    await #expect(throws: World.Refusal.self) { try await world.bring(to: "a") }
+    let record = try #require(await world.record)
+    let isPending = !step.hasSuffix("backup")
+    #expect(record.isRestorePending == isPending && record.version == (isPending ? 2 : 1))
+    #expect(record.stage == .serving && record.place == (isPending ? "a" : home))
+    try await world.bring(to: home)
+    #expect(await world.story.allSatisfy { !$0.contains("replace claims at home") })
+    #expect(await world.places[home]?.volumes.isServing == true)
+    #expect(await world.record?.version == 1)
+    #expect(await world.problems == [])
+  }
+
+  @Test("keeps the disks at the target until the volumes are restored at the primary site")
+  func failedFailback() async throws {
+    let world = World(seed: 1, restoresVolumes: true)
+    await world.calm(failing: "restore volumes at home")
+    try await world.bring(to: "a")
+    await #expect(throws: World.Refusal.self) { try await world.bring(to: ClusterRecord.home) }
+    #expect(await world.places["a"]?.volumes.data != nil)
+    #expect(
+      await world.record?.restore?.backup == world.backups.last { $0.name.hasPrefix("f") }?.name)
+    try await world.bring(to: "a")
+    #expect(await world.story.count { $0.contains("replace claims at a") } == 1)
+    #expect(await world.serving == ["a"])
+    #expect(await world.problems == [])
   }
 
   @Test("trusts a record only if its generation is current and it explains all machines")

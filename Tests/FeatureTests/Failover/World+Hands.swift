@@ -7,6 +7,8 @@ extension World {
     let world: World
     let held: HeldRecord
 
+    var restoresVolumes: Bool { world.restoresVolumes }
+
     func install(at place: String) async throws {
       try await world.step(held, "install at \(place)") { try $0.install(at: place) }
     }
@@ -38,6 +40,12 @@ extension World {
     }
 
     func restore(_ snapshot: ClusterRecord.Snapshot, at place: String) async throws {
+      if restoresVolumes {
+        try await world.step(held, "mark \(place)") {
+          try $0.prepare(place)
+          $0.places[place]?.volumes.mark = .unpaused
+        }
+      }
       try await world.step(held, "restore \(snapshot.name) at \(place)") {
         try $0.restore(snapshot, at: place, isCopy: false)
       }
@@ -49,7 +57,54 @@ extension World {
     }
 
     func join(_ place: String) async throws {
-      try await world.step(held, "join \(place)") { _ in }
+      try await world.step(held, "join \(place)") {
+        $0.places[place]?.volumes.isSchedulerDisabled = false
+      }
+    }
+
+    func awaitsRestore(at place: String) async throws -> Bool {
+      await world.awaitsRestore(at: place)
+    }
+
+    func backUpVolumes(at place: String) async throws -> String {
+      try await world.step(held, "ask \(place) for a backup") { _ in }
+      return try await world.backUp(at: place)
+    }
+
+    func pauseWorkloads(at place: String) async throws {
+      try await world.step(held, "pause \(place)") { try $0.pause(at: place) }
+    }
+
+    func selectBackup(at place: String, recorded: String?) async throws -> String {
+      try await world.step(held, "list backups at \(place)") { _ in }
+      let newest = await world.backups.last?.name ?? ""
+      return recorded ?? newest
+    }
+
+    func restoreVolumes(from backup: String, at place: String) async throws {
+      try await world.step(held, "replace claims at \(place)") { try $0.replaceClaims(at: place) }
+      try await world.step(held, "restore volumes at \(place)") {
+        try $0.restoreFiles(from: backup, at: place)
+      }
+      try await world.step(held, "unmark \(place)") { $0.places[place]?.volumes.mark = nil }
+    }
+
+    func resumeWorkloads(at place: String) async throws {
+      try await world.step(held, "resume \(place)") { try $0.resume(at: place) }
+    }
+
+    func deletePoolMachines(runningAt target: String) async throws {
+      try await world.step(held, "delete pools") { world in
+        if world.history.last?.place != target { world.forbid("pools are deleted before the move") }
+      }
+    }
+
+    func resumePools() async throws {
+      try await world.step(held, "resume pools") { world in
+        if world.history.last?.isRestorePending == true {
+          world.forbid("a volume could be restored on a pool machine")
+        }
+      }
     }
 
     func switchTraffic(to place: String) async throws {

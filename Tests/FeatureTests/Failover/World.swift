@@ -36,6 +36,7 @@ actor World: ClusterRecordStore {
     /// Whether k3s is installed, and the snapshots that were checked there.
     var hasK3s = false
     var verified: Set<String> = []
+    var volumes = Volumes()
   }
 
   /// The run was cut off, and could say nothing any more.
@@ -45,14 +46,17 @@ actor World: ClusterRecordStore {
   private(set) var record: ClusterRecord?
   private var version = 0
   /// Every record that a run has written; the last one is the truth, whatever the bucket holds.
-  private var history: [ClusterRecord] = []
+  private(set) var history: [ClusterRecord] = []
   /// The generation markers in the bucket.
   private var markers: [Int] = []
   private let enforcesConditions: Bool
   private var failingStep: String?
-  private var places = [ClusterRecord.home: Place(hasMachines: true), "a": Place(), "b": Place()]
+  var places = [ClusterRecord.home: Place(hasMachines: true), "a": Place(), "b": Place()]
   private var snapshots: [ClusterRecord.Snapshot] = []
-  private var time = 1
+  /// The backups of volumes, the oldest first.
+  var backups: [Backup] = []
+  let restoresVolumes: Bool
+  private(set) var time = 1
   private var random: SeededGenerator
   private var depth = 0
   private var isCalm = false
@@ -72,22 +76,25 @@ actor World: ClusterRecordStore {
     func sleep(for duration: Duration) async throws { try await eager.sleep(for: duration) }
   }
 
-  init(seed: UInt64, enforcesConditions: Bool = true) {
+  init(seed: UInt64, enforcesConditions: Bool = true, restoresVolumes: Bool = false) {
+    self.restoresVolumes = restoresVolumes
     self.enforcesConditions = enforcesConditions
     random = SeededGenerator(seed: seed)
     places[ClusterRecord.home]?.runs = true
     places[ClusterRecord.home]?.hasServed = true
     places[ClusterRecord.home]?.hasPassed = true
     places[ClusterRecord.home]?.data = 1
+    places[ClusterRecord.home]?.volumes.data = 1
+    backups = [Backup(name: "b1", data: 1)]
   }
 
-  private func happens(_ percent: Int) -> Bool {
+  func happens(_ percent: Int) -> Bool {
     !isCalm && Int.random(in: 0..<100, using: &random) < percent
   }
 
   private func tell(_ what: String) { story.append("\(time) \(what)") }
 
-  private func forbid(_ what: String) {
+  func forbid(_ what: String) {
     tell("WRONG: \(what)")
     problems.append(what)
   }
@@ -162,6 +169,7 @@ actor World: ClusterRecordStore {
       places[name]?.data = time
       // As k3s does by its schedule.
       if !place.isCopy, place.reads, time % 5 == 0 { save(at: name) }
+      if restoresVolumes { runWorkloads(at: name) }
     }
     let all = serving.filter { $0 != home || places[home]?.reads == true && !isDamaged }
     if all.count > 1 { forbid("\(all) serve") }
@@ -268,9 +276,9 @@ actor World: ClusterRecordStore {
     if isDamaged { forbid("a move trusts a damaged record") }
     let present = seen.record
     let newest = snapshots.filter { $0.from == present.place }.max { $0.saved < $1.saved }
-    let formerHasData = present.former.map { places[$0]?.data != nil } ?? false
+    let fallbackHasData = present.fallbackSite.map { places[$0]?.data != nil } ?? false
     let origin = present.origin(
-      for: destination, state(of: present.place), newest: newest, formerHasData: formerHasData)
+      for: destination, state(of: present.place), newest: newest, fallbackHasData: fallbackHasData)
     guard let origin else { return }
     let held = try await take(seen) { $0.destination = destination }
     tell("run \(runs) brings it to \(destination) from \(origin)")
@@ -395,6 +403,7 @@ actor World: ClusterRecordStore {
     places[name]?.isCopy = isCopy
     places[name]?.runs = isCopy
     places[name]?.hasPassed = false
+    places[name]?.volumes.replaceEtcd(isCopy: isCopy)
   }
 
   func start(_ name: String, generation: Int) throws {
@@ -410,6 +419,9 @@ actor World: ClusterRecordStore {
 
   func check(_ name: String) throws {
     guard places[name]?.runs == true else { throw Refusal() }
+    if restoresVolumes, places[name]?.volumes.isServing != true {
+      forbid("traffic goes to \(name), whose workloads do not run with their data")
+    }
     places[name]?.hasPassed = true
   }
 
@@ -417,6 +429,9 @@ actor World: ClusterRecordStore {
     for other in ["a", "b"] where other != name {
       if places[other]?.hasServed == true, places[name]?.hasPassed != true {
         forbid("the machines of \(other) are ended, and \(name) has not passed its checks")
+      }
+      if restoresVolumes, places[other]?.volumes.data != nil, places[name]?.volumes.data == nil {
+        forbid("the disks of \(other) are deleted, and \(name) does not have the volumes")
       }
       places[other] = Place()
     }

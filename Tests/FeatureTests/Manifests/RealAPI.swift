@@ -113,10 +113,6 @@ struct RealAPI {
   func apply(_ plan: Plan) throws {
     for instruction in plan.graph.steps.flatMap(\.instructions) {
       switch instruction {
-      case .run(let script): try perform(script)
-      case .feed(let feed):
-        let input = try server.root.write(feed.input.shown, to: "input")
-        try perform("exec <\(input)\n\(feed.script)")
       case .wait(let wait) where wait.condition.hasSuffix("is rolled out"): continue
       case .wait(let wait):
         var result: ProcessResult?
@@ -128,8 +124,19 @@ struct RealAPI {
         guard result?.status == 0 else {
           throw Diagnostic("failed to wait until \(wait.condition)", reason: result?.all)
         }
-      default: throw Diagnostic("unexpected instruction: \(instruction)")
+      default: try perform(instruction)
       }
+    }
+  }
+
+  /// Runs a script, which must succeed.
+  func perform(_ instruction: Instruction) throws {
+    switch instruction {
+    case .run(let script): try perform(script)
+    case .feed(let feed):
+      let input = try server.root.write(feed.input.shown, to: "input")
+      try perform("exec <\(input)\n\(feed.script)")
+    default: throw Diagnostic("unexpected instruction: \(instruction)")
     }
   }
 

@@ -1,0 +1,128 @@
+import HelixApp
+import HelixFailover
+import HelixPlan
+import HelixSpec
+
+/// The steps of a move, as the operator approves them.
+extension FailoverText {
+  func outline(_ move: MoveOutline) -> String {
+    let situation = move.situation
+    let strays: [String?] = situation.straySites(except: move.destination).map {
+      "stop k3s at \($0), which is not the active site"
+    }
+    guard move.origin != .neverLeft else {
+      let place = situation.record.place
+      return numbered(
+        strays + ["keep \(place) as the active site, and delete the instances at other sites"])
+    }
+    let steps = numbered(strays + dataSteps(move) + finalSteps(move))
+    if case .kept = move.volumes { return steps }
+    return steps + (situation.record.isRestorePending ? "" : volumes(move.coverage))
+  }
+
+  /// Returns the steps up to a running cluster with its data.
+  private func dataSteps(_ move: MoveOutline) -> [String?] {
+    let (spec, destination, situation) = (move.target.target, move.destination, move.situation)
+    let place = situation.record.place
+    var steps: [String?] = []
+    if destination != ClusterRecord.home {
+      steps.append(
+        "start \(counted(spec.servers, "server")) and \(counted(spec.agents, "agent")) of type"
+          + " \(spec.instanceType.value) in \(spec.region.value)")
+    }
+    if case .finalBackup = move.volumes {
+      steps.append(
+        "take a final backup of the volumes at \(place) while pods still run; data written after it will be lost"
+      )
+    }
+    switch move.origin {
+    case .neverLeft, .ownData:
+      steps.append("resume the cluster at \(destination) with that site's existing data")
+    case .lastSnapshot:
+      steps.append("save a final snapshot at \(place); data written after it will be lost")
+    case .snapshot(let snapshot):
+      steps.append(
+        "discard data written after snapshot \(snapshot.name), \(lost(snapshot, situation))")
+    }
+    if move.origin != .ownData {
+      if place != destination { steps.append(stopping(situation)) }
+      steps.append("restore the snapshot at \(destination)")
+    }
+    return steps + [volumeStep(move)]
+  }
+
+  private func volumeStep(_ move: MoveOutline) -> String? {
+    let restore = "pause workloads, replace the node-bound claims, and restore them from"
+    return switch move.volumes {
+    case .kept: nil
+    case .left:
+      move.coverage?.entries.isEmpty == true
+        ? nil
+        : "leave the data of node-bound volumes behind: aws.yaml does not set restore for"
+          + " \(move.target.target.name.value)"
+    case .finalBackup: "\(restore) the final backup"
+    case .backup(let name):
+      "\(restore) \(name.map { "backup \(printable($0))" } ?? "the newest backup");"
+        + " data written after it will be lost"
+    }
+  }
+
+  private func finalSteps(_ move: MoveOutline) -> [String?] {
+    let (spec, survey) = (move.target.target, move.situation.survey)
+    let isHome = move.destination == ClusterRecord.home
+    var steps: [String?] = []
+    if !move.pools.isEmpty {
+      let pools = "the Linode pools (\(move.pools.joined(separator: ", ")))"
+      steps.append(
+        isHome
+          ? "resume \(pools) as linode.yaml declares them"
+          : "delete the instances of \(pools), which stay paused until the failback")
+    }
+    steps += move.formerRecords.map { "point the DNS record of \($0) at the primary site" }
+    if !spec.checks.isEmpty {
+      steps.append("wait for \(counted(spec.checks.count, "health check")) to pass")
+    }
+    steps.append(users(of: spec, isHome: isHome))
+    for other in survey.evidence.targetsWithMachines where other != move.destination {
+      steps.append("delete the instances of \(other), including the volumes on their disks")
+    }
+    for other in survey.unlistedTargets where other.name != move.destination {
+      steps.append("delete any instances of \(other.name) (they could not be listed)")
+    }
+    guard isHome else { return steps }
+    return steps + [
+      "save a snapshot, and keep only the newest \(MoveOutline.snapshotRetention) snapshots of"
+        + " each target, of drills and of moves"
+    ]
+  }
+
+  private func lost(
+    _ snapshot: ClusterRecord.Snapshot, _ situation: FailoverSituation
+  ) -> String {
+    let all = (situation.others + [situation.newest].compactMap(\.self)).uniqued()
+    let younger = all.filter { $0.saved > snapshot.saved }
+    let others = younger.map {
+      "; \($0.from) has a newer snapshot, \($0.name), \(span(age(of: $0))) old"
+    }
+    return "saved at \(snapshot.from) \(span(age(of: snapshot))) ago\(others.joined())"
+  }
+
+  private func stopping(_ situation: FailoverSituation) -> String {
+    guard situation.record.place == ClusterRecord.home else {
+      return "stop the instances of \(situation.record.place)"
+    }
+    let silent = situation.survey.home.nodes.filter { $0.unreachable != nil }.map(\.name)
+    return "stop k3s on all hosts at the primary site"
+      + (silent.isEmpty
+        ? "" : " except \(nameRanges(silent, most: 5)) (unreachable)")
+  }
+
+  private func users(of spec: AWSSpec.Target, isHome: Bool) -> String {
+    let place = isHome ? "the primary site" : spec.name.value
+    return switch spec.dns {
+    case .route53(_, let name, _): "point the DNS record \(name) at \(place)"
+    case .command(let command): "run \(command) to send traffic to \(place)"
+    case nil: "leave DNS unchanged: aws.yaml does not set dns for \(spec.name.value)"
+    }
+  }
+}

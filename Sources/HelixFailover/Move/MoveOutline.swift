@@ -1,0 +1,101 @@
+import HelixApp
+import HelixModel
+import HelixSpec
+
+/// What a move will do, as the operator approves it.
+package struct MoveOutline {
+  /// What happens to the data of node-bound volumes.
+  package enum Volumes {
+    /// The destination has its own data.
+    case kept
+    /// The target has no restore.
+    case left
+    /// They are restored from a backup that the move takes.
+    case finalBackup
+    /// They are restored from an existing backup; nil for the newest.
+    case backup(String?)
+  }
+
+  package let target: FailoverTarget
+  package let destination: String
+  package let situation: FailoverSituation
+  package let origin: ClusterRecord.Origin
+  package let volumes: Volumes
+  /// The volumes at the active site; nil if they cannot be listed, or do not move.
+  package let coverage: VolumeCoverage?
+  /// The names of the Linode pools.
+  package let pools: [String]
+  /// The stopped or active targets whose DNS record the move points at the primary site.
+  package let formerRecords: [String]
+
+  /// The number of snapshots of failovers and drills that a failback leaves in each directory.
+  package static let snapshotRetention = SiteSnapshots.retention
+}
+
+extension Failover {
+  /// Decides what a move does.
+  ///
+  /// - Throws: a `Failure` or `Diagnostic` if the move is impossible or unnecessary.
+  func outline(
+    to destination: String, _ situation: FailoverSituation, isPlanned: Bool
+  ) async throws -> MoveOutline {
+    let origin = try origin(for: destination, situation, isPlanned: isPlanned)
+    if case .snapshot(let snapshot) = origin { try snapshots.requireUsable(snapshot) }
+    let volumes = try volumes(at: destination, situation.record, origin)
+    let others = try situation.survey.evidence.targetsWithMachines
+      .filter { $0 != destination && $0 != situation.record.drill }
+      .filter { try FailoverTarget($0, in: home.inventory).hasDNSRecord(otherThanThatOf: target) }
+    return MoveOutline(
+      target: target, destination: destination, situation: situation, origin: origin,
+      volumes: volumes, coverage: try await coverage(volumes, situation),
+      pools: home.inventory.linode?.pools.map(\.name.value) ?? [], formerRecords: others)
+  }
+
+  private func volumes(
+    at destination: String, _ record: ClusterRecord, _ origin: ClusterRecord.Origin
+  ) throws -> MoveOutline.Volumes {
+    let continuesRestore = record.restore.map { $0.source != destination } ?? false
+    let volumes: MoveOutline.Volumes =
+      switch origin {
+      case .neverLeft: .kept
+      case .ownData where !continuesRestore: .kept
+      case .lastSnapshot where target.target.restore != nil: .finalBackup
+      case .lastSnapshot: .left
+      case .snapshot where target.target.restore == nil && record.restore == nil: .left
+      case .ownData, .snapshot: .backup(choices.backup ?? record.restore?.backup)
+      }
+    if case .backup = volumes {
+      guard target.target.restore != nil else { throw Failure(.refused, target.missingRestore) }
+    } else if choices.backup != nil {
+      throw Failure(.refused, unusedBackup)
+    }
+    return volumes
+  }
+
+  var unusedBackup: Diagnostic {
+    Diagnostic(
+      "--backup has no effect here",
+      reason: target.target.restore == nil
+        ? "target \(name) has no \"restore\" in aws.yaml"
+        : "this move takes a final backup, or resumes a site with its own data",
+      remedy: "omit --backup")
+  }
+
+  /// Lists the volumes of a running active site, and refuses an existing backup that does not cover them.
+  func coverage(
+    _ volumes: MoveOutline.Volumes, _ situation: FailoverSituation
+  ) async throws -> VolumeCoverage? {
+    if case .kept = volumes { return nil }
+    let record = situation.record
+    // A site that cannot list them is no reason to refuse a failover. The destination checks the backup again.
+    guard !record.isRestorePending,
+      let objects = try? await situation.survey.objects(at: record.place, home)
+    else { return nil }
+    guard case .backup(let name) = volumes else {
+      return VolumeCoverage(objects, target.target, backup: nil)
+    }
+    let coverage = VolumeCoverage(objects, target.target, backup: name)
+    if let obstacle = coverage.obstacle { throw Failure(.refused, obstacle) }
+    return coverage
+  }
+}

@@ -1,0 +1,50 @@
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+extension ClusterObjects {
+  /// Returns the phase that replaces the claims to restore with empty ones, and keeps their volumes.
+  ///
+  /// Every attempt replaces them again, so that a restore never writes into the remains of a failed one.
+  func claimReplacement(for restore: AWSSpec.Restore) -> PhaseChange {
+    let replaced = volumes(for: restore)
+    // local-path deletes the directory of a released volume, unless its policy is Retain
+    // (rancher/local-path-provisioner provisioner.go, `Delete`).
+    let retained = replaced.flatMap { volume in
+      let annotations: ManifestValue = [NodeVolume.claimAnnotation: .text(volume.emptyClaim)]
+      return volume.volumes.map {
+        ObjectPatch(
+          $0,
+          [
+            "metadata": ["annotations": annotations],
+            "spec": ["persistentVolumeReclaimPolicy": "Retain"],
+          ])
+      }
+    }
+    // Such a Job may be an earlier attempt at the restore.
+    let jobs = pausable.filter { job in
+      job.kind == .job && !job.isFinished && replaced.contains { job.mounts($0.claim) }
+    }
+    let lines = replaced.map { "\($0.claim.namespace) \($0.claim.name) \($0.emptyClaim)\n" }
+    let replace = StdinScript(
+      "replace the claims",
+      script: renderScript(PackageResources.replace_claims_sh, using: [.kubectl]),
+      input: TemplateText(lines.joined()))
+    var instructions = Instruction.patching(retained, titled: "retain the old volumes")
+    instructions += Instruction.patching(
+      WorkloadPause(objects: self).remainingPatches(for: restore), titled: "pause workloads")
+    instructions += jobs.map {
+      .kubectl(
+        ["-n", $0.name.namespace, "delete", $0.kind.type, $0.name.name, "--ignore-not-found"],
+        titled: "delete Job \($0.name)")
+    }
+    return PhaseChange(
+      type: "claims", title: "replace the node-bound claims", host: server,
+      fields: replaced.map {
+        FieldChange("\($0.claim)", before: $0.volumes.first?.place, after: "a new, empty volume")
+      } + jobs.map { FieldChange("Job \($0.name)", before: "unfinished") },
+      reason: "the backup is restored into new volumes, and the old ones are kept",
+      instructions: instructions + [.feed(replace)])
+  }
+}

@@ -1,0 +1,145 @@
+import HelixKubernetes
+import HelixModel
+
+/// A claim whose data is on the disk of one node, and so does not move with an etcd snapshot.
+struct NodeVolume: Sendable {
+  /// The annotation of a replaced PersistentVolume that has the manifest of its claim, until the restore is complete.
+  ///
+  /// The new claim is unbound, or missing after an interruption, so only this annotation identifies it.
+  static let claimAnnotation = "helix.infra/claim"
+
+  let claim: ObjectName
+  /// The UID of the claim; nil if an interrupted run has deleted it.
+  let uid: String?
+  let isBound: Bool
+  /// The manifest of an unbound claim with the same settings, as JSON.
+  let emptyClaim: String
+  /// The bound volume, if any, followed by those that an earlier run has replaced.
+  let volumes: [PersistentVolume]
+
+  /// Returns the node-bound claims, sorted by name.
+  static func all(_ volumes: [PersistentVolume], in output: String) throws(Diagnostic)
+    -> [NodeVolume]
+  {
+    let claims = Dictionary(try ObjectRow<ClaimColumn>.all(in: output).map { ($0.name, $0) }) {
+      first, _ in first
+    }
+    var found: [NodeVolume] = []
+    for (name, volumes) in Dictionary(grouping: volumes.filter(\.isNodeBound), by: \.claim) {
+      let claim = claims[name]
+      let bound = volumes.filter { $0.name == claim?[.volume] }
+      let replaced = volumes.filter { $0.replacedClaim != nil && $0.name != claim?[.volume] }
+      // The claim of a generic ephemeral volume is deleted with its pod.
+      guard let first = (bound + replaced).first, claim?.words(.ownerKinds) != ["Pod"] else {
+        continue
+      }
+      let manifest = if let claim { try unbound(claim) } else { first.replacedClaim ?? "" }
+      found.append(
+        NodeVolume(
+          claim: name, uid: claim?[.uid], isBound: claim?[.volume].isEmpty == false,
+          emptyClaim: manifest, volumes: bound + replaced))
+    }
+    return found.sorted { $0.claim < $1.claim }
+  }
+
+  enum ClaimColumn: String, ObjectColumn {
+    static let table = "claim"
+    static let kinds = ["PersistentVolumeClaim"]
+
+    case uid = ".metadata.uid"
+    case labels = ".metadata.labels"
+    case annotations = ".metadata.annotations"
+    case owners = ".metadata.ownerReferences"
+    case ownerKinds = ".metadata.ownerReferences[*].kind"
+    case spec = ".spec"
+    case volume = ".spec.volumeName"
+  }
+
+  /// The annotations with which Kubernetes binds a claim (k8s.io/component-helpers storage/volume/pv_helpers.go).
+  private static let bindingAnnotations = [
+    "pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller",
+    "volume.kubernetes.io/selected-node", "volume.kubernetes.io/storage-provisioner",
+    "volume.beta.kubernetes.io/storage-provisioner",
+  ]
+
+  private static func unbound(_ claim: ObjectRow<ClaimColumn>) throws(Diagnostic) -> String {
+    func field(_ column: ClaimColumn, without keys: [String] = []) throws(Diagnostic)
+      -> ManifestValue
+    {
+      guard var node = try claim.json(column) else { return .absent }
+      if let mapping = node.mapping {
+        node.value = .mapping(Mapping(mapping.entries.filter { !keys.contains($0.key) }))
+      }
+      return .node(node)
+    }
+    let metadata: ManifestValue = [
+      "name": .text(claim.name.name), "namespace": .text(claim.name.namespace),
+      "labels": try field(.labels), "ownerReferences": try field(.owners),
+      "annotations": try field(.annotations, without: bindingAnnotations),
+    ]
+    let manifest: ManifestValue = [
+      "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata,
+      "spec": try field(.spec, without: ["volumeName", "dataSource", "dataSourceRef"]),
+    ]
+    return manifest.json
+  }
+}
+
+/// A Kubernetes PersistentVolume.
+struct PersistentVolume: Sendable {
+  let name: String
+  /// The claim that it is or was bound to.
+  let claim: ObjectName
+  /// The only node that can use it; nil if there are several.
+  let node: String?
+  /// The directory on the node; nil for a volume that a CSI driver manages.
+  let path: String?
+  let isNodeBound: Bool
+  let isHostPath: Bool
+  /// Whether a provisioner created it, and so creates another one for a new claim.
+  let isProvisioned: Bool
+  /// The value of `NodeVolume.claimAnnotation`.
+  let replacedClaim: String?
+
+  enum Column: String, ObjectColumn {
+    static let table = "volume"
+    static let kinds = ["PersistentVolume"]
+
+    case claimNamespace = ".spec.claimRef.namespace"
+    case claimName = ".spec.claimRef.name"
+    case localPath = ".spec.local.path"
+    case hostPath = ".spec.hostPath.path"
+    case nodeSelectors = ".spec.nodeAffinity.required.nodeSelectorTerms"
+    case provisioner = #".metadata.annotations.pv\.kubernetes\.io/provisioned-by"#
+    case replacedClaim = #".metadata.annotations.helix\.infra/claim"#
+  }
+
+  init(_ row: ObjectRow<Column>) throws(Diagnostic) {
+    name = row.name.name
+    claim = ObjectName(namespace: row[.claimNamespace], name: row[.claimName])
+    node = Self.onlyNode(try row.json(.nodeSelectors)?.list ?? [])
+    path = [row[.localPath], row[.hostPath]].first { !$0.isEmpty }
+    // A hostPath volume without a node is on a shared file system (rancher/local-path-provisioner provisioner.go).
+    isNodeBound = node != nil || !row[.localPath].isEmpty
+    isHostPath = !row[.hostPath].isEmpty
+    isProvisioned = !row[.provisioner].isEmpty
+    replacedClaim = row[.replacedClaim].isEmpty ? nil : row[.replacedClaim]
+  }
+
+  /// The place of the data, such as `worker-1:/var/lib/rancher/k3s/storage/pvc-1_shop_db`.
+  var place: String { [node, path ?? name].compactMap(\.self).joined(separator: ":") }
+
+  /// Returns the node that a selector names; CSI drivers for local disks use keys such as `openebs.io/nodename`.
+  private static func onlyNode(_ terms: [YAMLNode]) -> String? {
+    guard terms.count == 1, let term = terms[0].mapping else { return nil }
+    let nodeKeys = ["hostname", "node", "nodename", "nodeid", "metadata.name"]
+    for requirement in ["matchExpressions", "matchFields"].flatMap({ term[$0]?.list ?? [] }) {
+      guard let fields = requirement.mapping, fields["operator"]?.text == "In",
+        let key = fields["key"]?.text?.split(separator: "/").last, nodeKeys.contains(String(key)),
+        let values = fields["values"]?.list, values.count == 1
+      else { continue }
+      return values[0].text
+    }
+    return nil
+  }
+}

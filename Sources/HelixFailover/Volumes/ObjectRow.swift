@@ -1,0 +1,81 @@
+import HelixKubernetes
+import HelixModel
+
+/// The fields to read from some kinds of Kubernetes objects; each raw value is a JSONPath expression.
+protocol ObjectColumn: CaseIterable, Hashable, RawRepresentable where RawValue == String {
+  /// A name that is unique among the columns in one output.
+  static var table: String { get }
+  static var kinds: [String] { get }
+}
+
+/// The name of a namespaced Kubernetes object.
+struct ObjectName: Hashable, Sendable, Comparable, CustomStringConvertible {
+  var namespace: String
+  var name: String
+
+  /// `namespace/name`, as aws.yaml writes it.
+  var description: String { "\(namespace)/\(name)" }
+
+  static func < (left: ObjectName, right: ObjectName) -> Bool {
+    (left.namespace, left.name) < (right.namespace, right.name)
+  }
+}
+
+/// Some fields of one object, as a line of kubectl's output; whole objects would exceed the size limit of a fact.
+struct ObjectRow<Column: ObjectColumn> {
+  let kind: String
+  let name: ObjectName
+  private let cells: [Column: String]
+
+  /// Returns a field, or an empty string if the object does not have it.
+  subscript(column: Column) -> String { cells[column] ?? "" }
+
+  /// Returns the values of an expression with several results.
+  func words(_ column: Column) -> [String] { self[column].split(separator: " ").map(String.init) }
+
+  /// Returns a field that is a mapping or a list, which kubectl prints as JSON; nil if the object does not have it.
+  func json(_ column: Column) throws(Diagnostic) -> YAMLNode? {
+    try JSONReader.readAll(self[column]).first
+  }
+
+  /// The JSONPath template that prints the rows of a list.
+  static var template: String {
+    let paths =
+      [".kind", ".metadata.namespace", ".metadata.name"] + Column.allCases.map(\.rawValue)
+    let line = paths.map { "{\($0)}" }.joined(separator: #"{"\t"}"#)
+    return Column.kinds.map { #"{range .items[?(@.kind=="\#($0)")]}\#(tag)\#(line){"\n"}{end}"# }
+      .joined()
+  }
+
+  /// The start of its lines, which distinguishes them from other rows of the same kind.
+  private static var tag: String { "\(Column.table):" }
+
+  /// Parses its lines, and ignores all others.
+  static func all(in output: String) throws(Diagnostic) -> [ObjectRow] {
+    var rows: [ObjectRow] = []
+    let tag = Array(tag.utf8)
+    for line in output.utf8.split(separator: UInt8(ascii: "\n")) where line.starts(with: tag) {
+      let cells = line.dropFirst(tag.count)
+        .split(separator: UInt8(ascii: "\t"), omittingEmptySubsequences: false)
+        .map { String(decoding: $0, as: UTF8.self) }
+      guard cells.count == 3 + Column.allCases.count else {
+        throw Diagnostic(
+          "cannot parse \(cells.prefix(3).joined(separator: " "))",
+          reason: "one of its fields contains a tab or a line break")
+      }
+      rows.append(
+        ObjectRow(
+          kind: cells[0], name: ObjectName(namespace: cells[1], name: cells[2]),
+          cells: Dictionary(uniqueKeysWithValues: zip(Column.allCases, cells[3...]))))
+    }
+    return rows
+  }
+}
+
+extension ManifestValue {
+  /// The value as JSON on one line.
+  var json: String {
+    JSONText.write(node(at: SourceLocation(file: ""))).unicodeScalars.split(separator: "\n")
+      .map { String(String.UnicodeScalarView($0.drop { $0 == " " })) }.joined()
+  }
+}

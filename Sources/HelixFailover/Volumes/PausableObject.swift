@@ -1,0 +1,138 @@
+import HelixKubernetes
+import HelixModel
+
+/// A workload, Velero Schedule or backup location, which a restore of volumes may have to pause.
+struct PausableObject: Sendable {
+  /// The annotation of a paused object, whose value is the merge patch that resumes it.
+  static let annotation = "helix.infra/paused"
+
+  enum Kind: String, CaseIterable, Sendable {
+    case deployment = "Deployment"
+    case statefulSet = "StatefulSet"
+    case daemonSet = "DaemonSet"
+    case cronJob = "CronJob"
+    case job = "Job"
+    case schedule = "Schedule"
+    case location = "BackupStorageLocation"
+
+    /// The resource type, as kubectl takes it.
+    var type: String {
+      switch self {
+      case .deployment, .statefulSet, .daemonSet: "\(rawValue.lowercased())s.apps"
+      case .cronJob, .job: "\(rawValue.lowercased())s.batch"
+      case .schedule, .location: "\(rawValue.lowercased())s.velero.io"
+      }
+    }
+  }
+
+  enum Column: String, ObjectColumn {
+    static let table = "pausable"
+    static let kinds = Kind.allCases.map(\.rawValue)
+
+    case resumePatch = #".metadata.annotations.helix\.infra/paused"#
+    case replicas = ".spec.replicas"
+    case whenScaled = ".spec.persistentVolumeClaimRetentionPolicy.whenScaled"
+    case selectorMark = #".spec.template.spec.nodeSelector.helix\.infra/paused"#
+    case suspend = ".spec.suspend"
+    case paused = ".spec.paused"
+    case accessMode = ".spec.accessMode"
+    case images = ".spec.template.spec.containers[*].image"
+    case claims = ".spec.template.spec.volumes[*].persistentVolumeClaim.claimName"
+    case claimTemplates = ".spec.volumeClaimTemplates[*].metadata.name"
+    case conditions = #".status.conditions[?(@.status=="True")].type"#
+    case chart = #".metadata.labels.helmcharts\.helm\.cattle\.io/chart"#
+  }
+
+  let kind: Kind
+  let name: ObjectName
+  /// The value of the annotation; nil unless a restore has paused the object.
+  let resumePatch: String?
+  let images: [String]
+  /// Whether it is a Job that installs a HelmChart of k3s.
+  let installsChart: Bool
+  let isFinished: Bool
+  private let claims: [String]
+  private let claimTemplates: [String]
+  /// The changes to `spec` that pause it and that resume it; nil if it is not active.
+  private let specs: (paused: ManifestValue, resumed: ManifestValue)?
+
+  init?(_ row: ObjectRow<Column>) {
+    guard let kind = Kind(rawValue: row.kind) else { return nil }
+    self.kind = kind
+    name = row.name
+    resumePatch = row[.resumePatch].isEmpty ? nil : row[.resumePatch]
+    images = row.words(.images)
+    installsChart = !row[.chart].isEmpty
+    isFinished =
+      kind == .job && row.words(.conditions).contains(where: ["Complete", "Failed"].contains)
+    claims = row.words(.claims)
+    claimTemplates = row.words(.claimTemplates)
+    specs = Self.specs(kind, row)
+  }
+
+  private static func specs(
+    _ kind: Kind, _ row: ObjectRow<Column>
+  ) -> (paused: ManifestValue, resumed: ManifestValue)? {
+    switch kind {
+    case .deployment, .statefulSet:
+      guard let replicas = Int(row[.replicas]), replicas > 0 else { return nil }
+      // With this policy, scaling down would delete the StatefulSet's claims, including those of network volumes.
+      let deletesClaims = row[.whenScaled] == "Delete"
+      func spec(_ replicas: Int, _ whenScaled: String) -> ManifestValue {
+        let policy: ManifestValue = deletesClaims ? ["whenScaled": .text(whenScaled)] : .absent
+        return ["replicas": .number(replicas), "persistentVolumeClaimRetentionPolicy": policy]
+      }
+      return (spec(0, "Retain"), spec(replicas, "Delete"))
+    case .daemonSet:
+      // A DaemonSet has no replica count, so it gets a node selector that matches no node.
+      func spec(_ value: ManifestValue) -> ManifestValue {
+        ["template": ["spec": ["nodeSelector": [annotation: value]]]]
+      }
+      return row[.selectorMark].isEmpty ? (spec("true"), spec(.null)) : nil
+    case .cronJob, .job:
+      return row[.suspend] == "true" ? nil : (["suspend": true], ["suspend": false])
+    case .schedule:
+      // An overdue backup would start before the pods do, and skip their volumes
+      // (vmware-tanzu/velero pkg/controller/schedule_controller.go).
+      return row[.paused] == "true"
+        ? nil : (["paused": true], ["paused": false, "skipImmediately": true])
+    case .location:
+      return row[.accessMode] == "ReadOnly"
+        ? nil : (["accessMode": "ReadOnly"], ["accessMode": "ReadWrite"])
+    }
+  }
+
+  /// Returns whether its pods mount a claim.
+  func mounts(_ claim: ObjectName) -> Bool {
+    guard claim.namespace == name.namespace else { return false }
+    return claims.contains(claim.name)
+      || claimTemplates.contains { template in
+        let prefix = "\(template)-\(name.name)-"
+        return claim.name.hasPrefix(prefix) && UInt(claim.name.dropFirst(prefix.count)) != nil
+      }
+  }
+
+  /// The patch that pauses it; nil if it is not active. An earlier pause has recorded the state to return to.
+  var pause: ObjectPatch? {
+    guard let specs else { return nil }
+    let resumed: ManifestValue = ["spec": specs.resumed]
+    let annotations: ManifestValue = [Self.annotation: .text(resumePatch ?? resumed.json)]
+    return patch(["metadata": ["annotations": annotations], "spec": specs.paused])
+  }
+
+  /// Returns the patch that undoes the pause and removes the annotation; nil if no restore has paused it.
+  func resume() throws(Diagnostic) -> ObjectPatch? {
+    guard let resumePatch else { return nil }
+    guard let spec = (try? JSONReader.read(resumePatch))?.mapping?["spec"] else {
+      throw Diagnostic(
+        "invalid annotation \(Self.annotation) on \(kind.rawValue) \(name)",
+        remedy: "resume that object yourself, and remove the annotation")
+    }
+    let annotations: ManifestValue = [Self.annotation: .null]
+    return patch(["metadata": ["annotations": annotations], "spec": .node(spec)])
+  }
+
+  func patch(_ value: ManifestValue) -> ObjectPatch {
+    ObjectPatch(type: kind.type, name: name, value)
+  }
+}

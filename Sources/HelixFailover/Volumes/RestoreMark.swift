@@ -1,0 +1,50 @@
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+
+/// The file on a site's first server that exists from the restore of etcd until the volumes are restored.
+///
+/// The cluster record has the same information, but loses it in a repair.
+enum RestoreMark: String, Sendable {
+  /// The scheduler is disabled, and no other node has joined.
+  case unpaused
+  case paused
+
+  private static let path = "/var/lib/helix-infra/restore-pending"
+
+  /// The fact that reads the mark; nil if there is none.
+  static let fact = Fact<RestoreMark?>(
+    "failover-restore-mark", command: "[ ! -e \(path) ] || echo \"mark $(cat \(path))\"",
+    parse: { (answer) throws(Diagnostic) in
+      let lines = FactLines(answer.output)
+      return lines.has("mark") ? lines["mark"].flatMap(RestoreMark.init) ?? .unpaused : nil
+    }, summary: { $0?.rawValue ?? "" })
+
+  /// Returns the instruction that writes a mark, or removes it.
+  static func setting(_ mark: RestoreMark?) -> Instruction {
+    mark.map { .write(FileWrite(path: path, content: TemplateText("\($0.rawValue)\n"))) }
+      ?? .run(script: "rm -f \(path)")
+  }
+
+  /// Returns the phase that sets the mark on a server.
+  static func change(to mark: RestoreMark?, on server: HostName) -> PhaseChange {
+    let state = mark == nil ? "not pending" : "pending"
+    return PhaseChange(
+      type: "volume-restore", title: "mark the restore of volumes as \(state) on \(server)",
+      host: server, fields: [FieldChange("restore", after: state)],
+      reason: "workloads must not run before their volumes are restored",
+      instructions: [setting(mark)], timeout: 120)
+  }
+
+  /// Returns the phase that starts the only server of a site that was stopped before its workloads were paused.
+  static func start(_ server: HostName) -> PhaseChange {
+    let isReady = Wait(
+      "the Kubernetes API on \(server) is ready",
+      script: kubectlScript(["get", "--raw", "/readyz"]), timeout: 600)
+    return PhaseChange(
+      type: "volume-restore", title: "start k3s on \(server)", host: server,
+      reason: "workloads are paused through the Kubernetes API",
+      instructions: [.run(script: "systemctl --no-block start k3s.service"), .wait(isReady)],
+      timeout: 120)
+  }
+}

@@ -1,0 +1,125 @@
+import HelixModel
+
+/// Velero's custom resources, with the fields and labels of vmware-tanzu/velero v1.18.1, pkg/apis/velero/v1.
+struct VeleroObjects: Sendable {
+  struct Schedule: Sendable {
+    let name: ObjectName
+    /// The `spec` of its backups.
+    let template: YAMLNode?
+  }
+
+  struct Location: Sendable {
+    let name: ObjectName
+    let isDefault: Bool
+    /// Whether Velero imports the backups that it finds there.
+    let isSynchronized: Bool
+  }
+
+  struct Backup: Sendable {
+    let name: ObjectName
+    let schedule: String
+    let phase: String
+    /// The start time in seconds since 1970; nil if it has not started.
+    let started: Int?
+  }
+
+  /// A PodVolumeBackup.
+  struct VolumeBackup: Sendable {
+    let backup: ObjectName
+    let pod: ObjectName
+    /// The name of the volume in the pod.
+    let volume: String
+    /// Nil for a volume that is not a claim.
+    let claim: ObjectName?
+    let isCompleted: Bool
+    /// False for an empty volume, which gets no snapshot and no PodVolumeRestore (pkg/podvolume/util.go).
+    let hasFiles: Bool
+  }
+
+  struct Restore: Sendable {
+    let name: ObjectName
+    let backup: String
+    let phase: String
+    /// The UIDs of the claims with a completed PodVolumeRestore.
+    let restoredClaims: Set<String>
+  }
+
+  /// The phases in which a Backup or Restore has ended.
+  static let finalPhases = ["Completed", "PartiallyFailed", "Failed", "FailedValidation"]
+
+  let schedules: [Schedule]
+  let locations: [Location]
+  let backups: [Backup]
+  let volumeBackups: [VolumeBackup]
+  let restores: [Restore]
+
+  private enum Column: String, ObjectColumn {
+    static let table = "velero"
+    static let kinds = [
+      "Schedule", "BackupStorageLocation", "Backup", "PodVolumeBackup", "Restore",
+      "PodVolumeRestore",
+    ]
+
+    case phase = ".status.phase"
+    case template = ".spec.template"
+    case isDefault = ".spec.default"
+    case syncPeriod = ".spec.backupSyncPeriod"
+    case schedule = #".metadata.labels.velero\.io/schedule-name"#
+    case started = ".status.startTimestamp"
+    case owner = ".metadata.ownerReferences[*].name"
+    case podNamespace = ".spec.pod.namespace"
+    case podName = ".spec.pod.name"
+    case volume = ".spec.volume"
+    case claimName = #".metadata.annotations.velero\.io/pvc-name"#
+    case claimUID = #".metadata.labels.velero\.io/pvc-uid"#
+    case snapshot = ".status.snapshotID"
+    case backup = ".spec.backupName"
+  }
+
+  static var template: String { ObjectRow<Column>.template }
+
+  init(_ output: String) throws(Diagnostic) {
+    let rows = Dictionary(grouping: try ObjectRow<Column>.all(in: output), by: \.kind)
+    schedules = try rows["Schedule", default: []].map { (row) throws(Diagnostic) in
+      Schedule(name: row.name, template: try row.json(.template))
+    }
+    locations = rows["BackupStorageLocation", default: []].map {
+      Location(
+        name: $0.name, isDefault: $0[.isDefault] == "true",
+        isSynchronized: !["0", "0s"].contains($0[.syncPeriod]))
+    }
+    backups = rows["Backup", default: []].map {
+      Backup(
+        name: $0.name, schedule: $0[.schedule], phase: $0[.phase],
+        started: UTCTimestamp.seconds($0[.started]))
+    }
+    // The owner has the full name, which a label may shorten (pkg/podvolume/backupper.go, `newPodVolumeBackup`).
+    volumeBackups = rows["PodVolumeBackup", default: []].map { row in
+      VolumeBackup(
+        backup: ObjectName(namespace: row.name.namespace, name: row[.owner]),
+        pod: ObjectName(namespace: row[.podNamespace], name: row[.podName]), volume: row[.volume],
+        claim: row[.claimName].isEmpty
+          ? nil : ObjectName(namespace: row[.podNamespace], name: row[.claimName]),
+        isCompleted: row[.phase] == "Completed", hasFiles: !row[.snapshot].isEmpty)
+    }
+    let completed = rows["PodVolumeRestore", default: []].filter { $0[.phase] == "Completed" }
+    restores = rows["Restore", default: []].map { row in
+      Restore(
+        name: row.name, backup: row[.backup], phase: row[.phase],
+        restoredClaims: Set(completed.filter { $0[.owner] == row.name.name }.map { $0[.claimUID] }))
+    }
+  }
+
+  /// Returns the completed backups of a schedule, the newest first.
+  func completedBackups(of schedule: ObjectName) -> [Backup] {
+    backups.filter {
+      $0.name.namespace == schedule.namespace && $0.schedule == schedule.name
+        && $0.phase == "Completed"
+    }.sorted { ($0.started ?? 0, $0.name) > ($1.started ?? 0, $1.name) }
+  }
+
+  /// Returns the completed PodVolumeBackup of a claim.
+  func volumeBackup(of claim: ObjectName, in backup: ObjectName) -> VolumeBackup? {
+    volumeBackups.first { $0.backup == backup && $0.claim == claim && $0.isCompleted }
+  }
+}

@@ -1,0 +1,172 @@
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+
+/// The phases in which Velero backs up and restores volumes; source paths are those of vmware-tanzu/velero v1.18.1.
+struct VeleroPhases {
+  let objects: ClusterObjects
+  let schedule: ObjectName
+  /// The volumes to back up or restore.
+  let volumes: [NodeVolume]
+
+  private var namespace: String { schedule.namespace }
+
+  private func template() throws(Diagnostic) -> YAMLNode {
+    guard let template = objects.velero.schedules.first(where: { $0.name == schedule })?.template
+    else {
+      throw Diagnostic(
+        "Velero schedule \(schedule) does not exist",
+        remedy: "set restore.velero in aws.yaml to a schedule from this list: kubectl get"
+          + " schedules.velero.io --all-namespaces")
+    }
+    return template
+  }
+
+  /// Returns the phase that takes a backup as the schedule would (pkg/builder/backup_builder.go, `FromSchedule`).
+  func backup(named name: String) throws(Diagnostic) -> PhaseChange {
+    let backup: ManifestValue = [
+      "apiVersion": "velero.io/v1", "kind": "Backup", "spec": .node(try template()),
+      "metadata": [
+        "name": .text(name), "namespace": .text(namespace),
+        "labels": ["velero.io/schedule-name": .text(schedule.name)],
+      ],
+    ]
+    return PhaseChange(
+      type: "backup", title: "take Velero backup \(name)", host: objects.server,
+      fields: [FieldChange("Backup \(namespace)/\(name)", after: "schedule \(schedule.name)")],
+      reason: "the volumes are restored from this backup",
+      instructions: [create(backup, "Backup \(name)")] + waits(for: "Backup", name))
+  }
+
+  /// Returns the phase that waits until Velero has imported the backups and can restore files.
+  func readiness() throws(Diagnostic) -> PhaseChange {
+    let named = try template().mapping?["storageLocation"]?.text ?? ""
+    let location = objects.velero.locations.first {
+      $0.name.namespace == namespace && (named.isEmpty ? $0.isDefault : $0.name.name == named)
+    }
+    var waits = [
+      Wait(
+        "Velero's node agent runs on every ready node",
+        script: renderScript(
+          PackageResources.velero_agents_ready_sh, ["namespace": namespace], using: [.kubectl]),
+        timeout: 900, interval: 2)
+    ]
+    // The snapshot may be older than the newest backup (pkg/controller/backup_sync_controller.go).
+    if let location, location.isSynchronized {
+      let name = location.name.name
+      waits.append(
+        Wait(
+          "Velero has listed the backups in location \(name)",
+          script: script(
+            reading: "lastSyncedTime", of: "BackupStorageLocation", name, "?*) ;; *) exit 1"),
+          timeout: 900, interval: 2))
+    }
+    return PhaseChange(
+      type: "backup", title: "wait for Velero", host: objects.server,
+      reason: "Velero restores the volumes", instructions: waits.map(Instruction.wait))
+  }
+
+  /// The name of the Restore for the current claims; nil if one is missing. Each replacement changes it.
+  private var restoreName: String? {
+    volumes.contains { $0.uid == nil } ? nil : volumes.first?.uid.map { "helix-\($0)" }
+  }
+
+  private func existingRestore(of backup: String) -> VeleroObjects.Restore? {
+    objects.velero.restores.first {
+      $0.name.namespace == namespace && $0.name.name == restoreName && $0.backup == backup
+    }
+  }
+
+  /// Returns whether an earlier run's Restore into the current claims is still running or has succeeded.
+  func canContinue(restoring backup: String) -> Bool {
+    guard let restore = existingRestore(of: backup) else { return false }
+    return !VeleroObjects.finalPhases.contains(restore.phase) || failure(restoring: backup) == nil
+  }
+
+  /// Returns the phase that restores the files of a backup into the current claims, which must be empty.
+  func restore(_ backup: String) throws(Diagnostic) -> PhaseChange {
+    guard let name = restoreName else {
+      throw Diagnostic(
+        "a claim was deleted during the restore",
+        remedy: "list the controller that deleted it under restore.pause, and run the command again"
+      )
+    }
+    let restore = VeleroRestore(
+      name: name, backup: ObjectName(namespace: namespace, name: backup), volumes: volumes,
+      velero: objects.velero)
+    let creations =
+      existingRestore(of: backup) == nil
+      ? [
+        create(restore.modifiers, "ConfigMap \(name)"), create(restore.manifest, "Restore \(name)"),
+      ]
+      : []
+    return PhaseChange(
+      type: "volumes", title: "restore Velero backup \(backup)", host: objects.server,
+      fields: volumes.map { FieldChange("\($0.claim)", after: "files of \(backup)") },
+      reason: "the claims are empty", instructions: creations + waits(for: "Restore", name))
+  }
+
+  /// Returns an error unless every claim with files in the backup has a completed PodVolumeRestore.
+  ///
+  /// The phase of the Restore proves nothing: it is Completed if Velero skips a pod, and PartiallyFailed if Velero
+  /// cannot create an unrelated one.
+  func failure(restoring backup: String) -> Diagnostic? {
+    let restore = existingRestore(of: backup)
+    let source = ObjectName(namespace: namespace, name: backup)
+    let missing = volumes.filter { volume in
+      objects.velero.volumeBackup(of: volume.claim, in: source)?.hasFiles != false
+        && restore?.restoredClaims.contains(volume.uid ?? "") != true
+    }
+    guard !missing.isEmpty else { return nil }
+    return Diagnostic(
+      "Velero did not restore \(missing.map { "\($0.claim)" }.joined(separator: ", "))",
+      reason: "Restore \(restoreName ?? "") has the phase \"\(restore?.phase ?? "")\", and no"
+        + " completed PodVolumeRestore for \(missing.count == 1 ? "this claim" : "these claims")",
+      remedy: "find the cause: velero restore describe --details --namespace"
+        + " \(shellQuoted(namespace)) \(restoreName ?? "")")
+  }
+
+  /// Returns the phase that deletes the pods and the ConfigMap of every Restore that helix-infra has created.
+  var cleanup: PhaseChange {
+    let script = renderScript(
+      PackageResources.velero_cleanup_sh,
+      ["namespace": namespace, "label": VeleroRestore.label, "restore": restoreName ?? ""],
+      using: [.kubectl])
+    return PhaseChange(
+      type: "volumes", title: "delete the pods of the restore", host: objects.server,
+      reason: "the files are restored",
+      instructions: [.run(titled: "delete the pods of the restore", script)])
+  }
+
+  private func create(_ object: ManifestValue, _ title: String) -> Instruction {
+    .feed(
+      StdinScript(
+        "create \(title)", script: kubectlScript(["apply", "--server-side", "-f", "-"]),
+        input: TemplateText(object.json)))
+  }
+
+  /// Returns the waits until Velero has accepted an object, and until it has ended; Velero has its own time limits.
+  private func waits(for kind: String, _ name: String) -> [Instruction] {
+    let isFinal = "\(VeleroObjects.finalPhases.joined(separator: " | "))) ;; *) exit 1"
+    return [
+      Wait(
+        "Velero has started \(kind) \(name)",
+        script: script(reading: "phase", of: kind, name, "'' | New) exit 1"), timeout: 1800),
+      Wait(
+        "Velero has finished \(kind) \(name)",
+        script: script(reading: "phase", of: kind, name, isFinal), timeout: 86_400, interval: 2),
+    ].map(Instruction.wait)
+  }
+
+  /// Returns a script that matches a status field of an object against the branches of a `case`.
+  private func script(
+    reading field: String, of kind: String, _ name: String, _ branches: String
+  ) -> String {
+    """
+    \(ScriptLibrary.kubectl)
+    value=$(helix_kubectl -n \(shellQuoted(namespace)) get \(kind.lowercased())s.velero.io \\
+      \(shellQuoted(name)) -o 'jsonpath={.status.\(field)}') || exit
+    case $value in \(branches) ;; esac
+    """
+  }
+}

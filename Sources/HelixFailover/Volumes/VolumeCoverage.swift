@@ -1,0 +1,142 @@
+import HelixModel
+import HelixSpec
+
+/// The node-bound volumes of a cluster, and whether a backup covers each.
+package struct VolumeCoverage: Sendable {
+  package enum Status: Sendable, Hashable {
+    /// The selected Velero backup has its files.
+    case covered
+    /// The restore command is responsible for it, which helix-infra cannot check.
+    case declared
+    case excluded
+    /// The target has no restore.
+    case unconfigured
+    /// It cannot be restored for this reason, so a restore is refused.
+    case uncovered(String)
+  }
+
+  package struct Entry: Sendable {
+    /// The claim, as `namespace/name`.
+    package let claim: String
+    package let node: String?
+    package let status: Status
+  }
+
+  package let entries: [Entry]
+  /// The selected Velero backup, and its start time in seconds since 1970.
+  package let backup: (name: String, started: Int?)?
+  /// The reason why the volumes cannot be restored; nil if they can.
+  let obstacle: Diagnostic?
+  let warnings: [Diagnostic]
+
+  /// Compares the volumes with a backup; nil selects the newest completed one.
+  init(_ objects: ClusterObjects, _ target: AWSSpec.Target, backup wanted: String?) {
+    let check = CoverageCheck(objects: objects, target: target)
+    let selected = check.backup(named: wanted)
+    entries = objects.volumes.map {
+      Entry(
+        claim: "\($0.claim)", node: $0.volumes.first?.node,
+        status: check.status(of: $0, in: selected))
+    }
+    backup = selected.map { ($0.name.name, $0.started) }
+    obstacle = check.obstacle(selected, wanted: wanted)
+    warnings = check.unknownWorkloads
+  }
+}
+
+/// The rules of `VolumeCoverage`.
+private struct CoverageCheck {
+  let objects: ClusterObjects
+  let target: AWSSpec.Target
+
+  private var schedule: ObjectName? { target.restore?.veleroSchedule }
+
+  func backup(named name: String?) -> VeleroObjects.Backup? {
+    guard let schedule else { return nil }
+    guard let name else { return objects.velero.completedBackups(of: schedule).first }
+    let wanted = ObjectName(namespace: schedule.namespace, name: name)
+    return objects.velero.backups.first { $0.name == wanted }
+  }
+
+  func status(of volume: NodeVolume, in backup: VeleroObjects.Backup?) -> VolumeCoverage.Status {
+    guard let restore = target.restore else { return .unconfigured }
+    guard !restore.excluded.contains("\(volume.claim)") else { return .excluded }
+    guard volume.volumes.contains(where: \.isProvisioned) else {
+      return .uncovered("its volume was created manually, so a new claim would get none")
+    }
+    guard schedule != nil else { return .declared }
+    if let backup, objects.velero.volumeBackup(of: volume.claim, in: backup.name) != nil {
+      return .covered
+    }
+    // Velero skips both with a warning, and completes the backup (pkg/podvolume/backupper.go, `BackupPodVolumes`).
+    if volume.volumes.contains(where: \.isHostPath) {
+      return .uncovered("Velero does not back up hostPath volumes")
+    }
+    return .uncovered(
+      backup == nil
+        ? "there is no backup" : "no completed PodVolumeBackup; Velero needs a running pod")
+  }
+
+  private func uncovered(by backup: VeleroObjects.Backup?) -> [String] {
+    objects.volumes.compactMap { volume in
+      guard case .uncovered(let reason) = status(of: volume, in: backup) else { return nil }
+      return "\(volume.claim) (\(reason))"
+    }
+  }
+
+  func obstacle(_ backup: VeleroObjects.Backup?, wanted: String?) -> Diagnostic? {
+    guard let restore = target.restore, !objects.volumes(for: restore).isEmpty else { return nil }
+    if let schedule, backup?.phase != "Completed" { return unusable(backup, wanted, schedule) }
+    let claims = uncovered(by: backup)
+    guard !claims.isEmpty else { return nil }
+    let complete = schedule.flatMap {
+      objects.velero.completedBackups(of: $0).first { uncovered(by: $0).isEmpty }
+    }
+    return Diagnostic(
+      "not all volumes can be restored"
+        + (backup.map { " from backup \($0.name.name)" } ?? ""),
+      reason: claims.joined(separator: "; "),
+      remedy: "fix the cause; see docs/guides/volumes.md"
+        + (complete.map { "; or select the newest complete backup with --backup \($0.name.name)" }
+          ?? "")
+        + "; or, to continue without their data, list the claims under restore.exclude",
+      at: target.name.location)
+  }
+
+  private func unusable(
+    _ backup: VeleroObjects.Backup?, _ wanted: String?, _ schedule: ObjectName
+  ) -> Diagnostic {
+    let summary =
+      switch (backup, wanted) {
+      case (let backup?, _):
+        "Velero backup \(backup.name.name) has the phase \"\(backup.phase)\", not Completed"
+      case (nil, let wanted?): "Velero backup \"\(wanted)\" does not exist"
+      case (nil, nil): "Velero schedule \(schedule) has no completed backup"
+      }
+    return Diagnostic(
+      summary, reason: "the volumes are restored from a completed backup",
+      remedy: "check the backups: velero backup get --namespace \(shellQuoted(schedule.namespace))",
+      at: target.name.location)
+  }
+
+  var unknownWorkloads: [Diagnostic] {
+    let known = objects.pausable.filter {
+      [.deployment, .statefulSet, .daemonSet].contains($0.kind)
+    }
+    .map { "\($0.name)" }
+    return (target.restore?.paused ?? []).filter { !known.contains($0) }.map {
+      Diagnostic(
+        "the workload \"\($0)\" under restore.pause does not exist",
+        remedy: suggestion(for: $0, among: known) ?? "remove it from aws.yaml",
+        at: target.name.location, severity: .warning)
+    }
+  }
+}
+
+extension AWSSpec.Restore {
+  /// The Velero Schedule whose backups are restored; nil for commands.
+  var veleroSchedule: ObjectName? {
+    guard case .velero(let schedule, let namespace) = method else { return nil }
+    return ObjectName(namespace: namespace, name: schedule)
+  }
+}

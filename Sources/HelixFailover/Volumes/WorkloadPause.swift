@@ -1,0 +1,100 @@
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Pauses what could use, recreate or back up an empty volume, and resumes it after the restore.
+struct WorkloadPause {
+  /// Substrings of the image names of GitOps controllers, which would undo the pause.
+  static let gitOpsImages = ["fluxcd/", "argocd"]
+
+  let objects: ClusterObjects
+
+  /// Returns the first pause after a restore of etcd, while the scheduler is disabled.
+  ///
+  /// Only this pause suspends Jobs: a later one may belong to a restore command, and must never resume.
+  func first(for restore: AWSSpec.Restore) -> PhaseChange {
+    let jobs = objects.pausable.filter { $0.kind == .job && !$0.isFinished && !$0.installsChart }
+    let paused = (affected(by: restore) + jobs).filter { $0.pause != nil }
+    // The time is from the snapshot, and does not show that this site's Velero has listed the backups.
+    let unsynced = objects.pausable.filter { $0.kind == .location }
+      .map { $0.patch(["status": ["lastSyncedTime": .null]]) }
+    return PhaseChange(
+      type: "pause", title: "pause workloads and backups", host: objects.server,
+      fields: paused.map { FieldChange("\($0.kind.rawValue) \($0.name)", after: "paused") },
+      reason: "the volumes are not restored yet",
+      instructions: Instruction.patching(
+        paused.compactMap(\.pause) + unsynced, titled: "pause workloads and backups")
+        + [RestoreMark.setting(.paused)])
+  }
+
+  /// Returns the patches that pause what has become active, or was added to aws.yaml, since the first pause.
+  func remainingPatches(for restore: AWSSpec.Restore) -> [ObjectPatch] {
+    affected(by: restore).compactMap(\.pause)
+  }
+
+  /// Returns the objects to pause other than Jobs, with the controllers first.
+  private func affected(by restore: AWSSpec.Restore) -> [PausableObject] {
+    let claims = objects.volumes(for: restore).map(\.claim)
+    var controllers: [PausableObject] = []
+    var others: [PausableObject] = []
+    for object in objects.pausable {
+      switch object.kind {
+      case .deployment, .statefulSet, .daemonSet:
+        let isGitOps = object.images.contains { image in
+          Self.gitOpsImages.contains { image.contains($0) }
+        }
+        if isGitOps || restore.paused.contains("\(object.name)") {
+          controllers.append(object)
+        } else if claims.contains(where: object.mounts) {
+          others.append(object)
+        }
+      // Any CronJob may be a backup.
+      case .cronJob, .schedule, .location: others.append(object)
+      case .job: continue
+      }
+    }
+    return controllers + others
+  }
+
+  /// What a resume includes.
+  enum Scope {
+    case all
+    /// Leaves Velero's schedules paused and its locations read-only.
+    case drill
+  }
+
+  /// Returns the phase that undoes the pause, and lets pods run on nodes that had stopped them; nil if it is not needed.
+  func resume(_ scope: Scope) throws(Diagnostic) -> PhaseChange? {
+    let paused = objects.pausable.filter {
+      $0.resumePatch != nil && (scope == .all || $0.kind != .schedule && $0.kind != .location)
+    }
+    let unmarked: ManifestValue = [NodeVolume.claimAnnotation: .null]
+    var patches = objects.volumes.flatMap(\.volumes).filter { $0.replacedClaim != nil }
+      .map { ObjectPatch($0, ["metadata": ["annotations": unmarked]]) }
+    // Locations are listed after schedules, and must be writable before a backup starts.
+    for object in paused.reversed() {
+      if let patch = try object.resume() { patches.append(patch) }
+    }
+    var instructions = Instruction.patching(patches, titled: "resume workloads")
+    if !objects.taintedNodes.isEmpty {
+      instructions.append(
+        .kubectl(
+          ["taint", "nodes"] + objects.taintedNodes + ["\(ClusterObjects.movedTaint)-"],
+          titled: "remove the taint \(ClusterObjects.movedTaint)"))
+    }
+    guard !instructions.isEmpty else { return nil }
+    return PhaseChange(
+      type: "pause", title: "resume workloads", host: objects.server,
+      fields: paused.map { FieldChange("\($0.kind.rawValue) \($0.name)", before: "paused") }
+        + objects.taintedNodes.map { FieldChange("Node \($0)", before: "tainted") },
+      reason: "the site has the data of its workloads", instructions: instructions)
+  }
+}
+
+extension ClusterObjects {
+  /// Returns the volumes that a restore replaces.
+  func volumes(for restore: AWSSpec.Restore) -> [NodeVolume] {
+    volumes.filter { !restore.excluded.contains("\($0.claim)") }
+  }
+}

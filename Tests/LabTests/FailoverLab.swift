@@ -1,0 +1,96 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// A server and an agent with the failover target pilot-light in moto, whose instances boot as worker-3 and worker-4.
+struct FailoverLab {
+  let lab: Lab
+  let workingCopy: WorkingCopy
+  private let moto: Moto
+  private var policy: URL { workingCopy.folder.appending(path: "policy.json") }
+
+  init() throws {
+    lab = try Lab.take()
+    workingCopy = try WorkingCopy(lab)
+    moto = try Moto(lab)
+    try? FileManager.default.removeItem(at: lab.folder.appending(path: "cloud"))
+    try workingCopy.copySnapshotsToS3()
+    try workingCopy.inventory(servers: 1, agents: 1)
+  }
+
+  /// Starts a program; helix-infra has only the permissions of the policy that it has printed.
+  func begin(_ program: String, _ arguments: [String]) throws -> RunningProcess {
+    var environment = moto.environment
+    environment["PATH"] = "\(repository.path)/Tests/AWS:\(environment["PATH"] ?? "")"
+    environment["LAB_FOLDER"] = lab.folder.path
+    environment["LAB_NAME"] = lab.name
+    environment["LAB_SPARE"] = "worker-3 worker-4"
+    if program == helixInfra { environment["STRICT_AWS_POLICY"] = policy.path }
+    return try workingCopy.begin(
+      "/usr/bin/env", environment.map { "\($0.key)=\($0.value)" } + [program] + arguments)
+  }
+
+  func expectNoDeniedRequest() {
+    #expect((try? String(contentsOfFile: policy.path + ".denied", encoding: .utf8)) == nil)
+  }
+
+  @discardableResult
+  func aws(_ arguments: String...) throws -> String {
+    let ran = try begin("aws", arguments).finish()
+    try #require(ran.status == 0, "\(ran.all)")
+    return ran.output.trimmingCharacters(in: .newlines)
+  }
+
+  @discardableResult
+  func failover(_ arguments: String..., status: Int32 = 0) throws -> ProcessResult {
+    let ran = try begin(helixInfra, ["failover"] + arguments).finish()
+    try #require(ran.status == status, "\(ran.all)")
+    return ran
+  }
+
+  /// Writes aws.yaml with further lines for the target.
+  func declareTarget(_ settings: [String]) throws {
+    try aws("s3", "mb", "s3://backups")
+    let zone = try aws(
+      "route53", "create-hosted-zone", "--name", "example.org", "--caller-reference", "one",
+      "--query", "HostedZone.Id", "--output", "text")
+    let key = try String(
+      contentsOf: lab.folder.appending(path: "id_ed25519.pub"), encoding: .utf8
+    ).trimmingCharacters(in: .newlines)
+    try workingCopy.write(
+      """
+      version: 2
+      account: "123456789012"
+      region: eu-central-1
+      authorized-keys: ["\(key)"]
+      allow: [10.77.0.0/24]
+      targets:
+        pilot-light:
+          platform: ec2
+          agents: 1
+          snapshot-bucket: backups
+          rpo: 1h
+          dns: { zone: \(zone), name: app.example.org, home: [203.0.113.7] }
+          \(settings.joined(separator: "\n    "))
+      """, to: "inventory/aws.yaml")
+    try workingCopy.write(try failover("policy").output, to: policy.lastPathComponent)
+  }
+
+  /// The addresses in the DNS record.
+  var record: String {
+    get throws {
+      let zone = try aws(
+        "route53", "list-hosted-zones", "--query", "HostedZones[0].Id", "--output", "text")
+      return try aws(
+        "route53", "list-resource-record-sets", "--hosted-zone-id", zone, "--query",
+        "ResourceRecordSets[?Type=='A'].ResourceRecords[].Value", "--output", "text")
+    }
+  }
+
+  @discardableResult
+  func kubectl(_ host: String, _ command: String) throws -> String {
+    let ran = try lab.inside(host, "k3s kubectl \(command)")
+    try #require(ran.status == 0, "\(ran.all)")
+    return ran.output
+  }
+}

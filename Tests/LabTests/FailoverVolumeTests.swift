@@ -1,0 +1,166 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  /// A real pod writes to a local volume, which the shipped restic recipe backs up to moto.
+  @Suite("failover with volumes", .long)
+  struct FailoverVolumeTests {
+    private let site: FailoverLab
+    private var workingCopy: WorkingCopy { site.workingCopy }
+
+    private static let application = """
+      apiVersion: v1
+      kind: Namespace
+      metadata: { name: shop }
+      ---
+      apiVersion: v1
+      kind: Secret
+      metadata: { name: restic, namespace: shop }
+      stringData:
+        REPOSITORIES: s3:http://10.77.0.1:5000/backups/volumes
+        RESTIC_PASSWORD: lab
+        AWS_ACCESS_KEY_ID: lab
+        AWS_SECRET_ACCESS_KEY: lab
+      ---
+      apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: { name: uploads, namespace: shop }
+      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Mi } } }
+      ---
+      apiVersion: v1
+      kind: Service
+      metadata: { name: shop, namespace: shop }
+      spec: { type: NodePort, selector: { app: shop }, ports: [{ port: 8080, nodePort: 30080 }] }
+      ---
+      apiVersion: apps/v1
+      kind: Deployment
+      metadata: { name: shop, namespace: shop }
+      spec:
+        selector: { matchLabels: { app: shop } }
+        template:
+          metadata: { labels: { app: shop } }
+          spec:
+            terminationGracePeriodSeconds: 1
+            volumes: [{ name: data, persistentVolumeClaim: { claimName: uploads } }]
+            containers:
+              - name: shop
+                image: busybox:1
+                command: [httpd, -f, -p, "8080", -h, /data]
+                volumeMounts: [{ name: data, mountPath: /data }]
+      """
+
+    init() throws {
+      site = try FailoverLab()
+      // With the file `fail`, the restore fails. With `hold`, it waits until that file is deleted.
+      try workingCopy.write(
+        """
+        [ ! -e fail ] || exit 1
+        playbooks/restic/volumes restore
+        [ ! -e hold ] || { touch held; while [ -e hold ]; do sleep 1; done; exit 1; }
+        """, to: "restore")
+      try site.declareTarget([
+        "checks: ['curl -fsS -m 5 -o answer http://$HELIX_ADDRESS:30080/orders']",
+        "restore: { command: sh -e restore, backup: playbooks/restic/volumes backup }",
+      ])
+      try workingCopy.formCluster()
+      let files =
+        (Lab.isOfficialK3s ? [] : ["Tests/Lab/local-path.yaml"]) + ["playbooks/restic/cronjob.yaml"]
+      let manifests = try files.map {
+        try String(contentsOf: repository.appending(path: $0), encoding: .utf8)
+      }
+      let all = ([Self.application] + manifests).joined(separator: "\n---\n")
+      try site.kubectl("master-1", "apply -f - <<'END_OF_MANIFESTS'\n\(all)\nEND_OF_MANIFESTS")
+      try site.kubectl("master-1", "-n shop rollout status deployment/shop --timeout=600s")
+      try order("before", on: "master-1")
+      try site.kubectl("master-1", "-n shop create job nightly --from cronjob/restic-uploads")
+      try site.kubectl(
+        "master-1", "-n shop wait --for=condition=Complete job/nightly --timeout=600s")
+      let saved = try workingCopy.helix("etcd", "save", "--auto-approve")
+      try #require(saved.status == 0, "\(saved.all)")
+    }
+
+    private func order(_ text: String, on server: String) throws {
+      try site.kubectl(
+        server, "-n shop exec deployment/shop -- sh -c 'echo \(text) >>/data/orders'")
+    }
+
+    private func file(_ name: String) -> URL { workingCopy.folder.appending(path: name) }
+
+    /// Returns what the application answered to the last health check, and deletes that answer.
+    private func takeAnswer() throws -> String {
+      defer { try? FileManager.default.removeItem(at: file("answer")) }
+      return try String(contentsOf: file("answer"), encoding: .utf8)
+    }
+
+    private func instances() throws -> String {
+      try site.aws(
+        "ec2", "describe-instances", "--filters", "Name=instance-state-name,Values=running,stopped",
+        "--query", "Reservations[].Instances[].State.Name", "--output", "text")
+    }
+
+    private func pausedState(on server: String) throws -> String {
+      try site.kubectl(
+        server,
+        "-n shop get deployments,cronjobs -o 'jsonpath={.items[*].spec.replicas} {.items[*].spec.suspend}'"
+      )
+    }
+
+    @Test("the data follows a failover, and a failback that is killed during the restore")
+    func lostSite() throws {
+      for host in workingCopy.hosts { try site.lab.lab("kill", host) }
+      let moved = try site.failover("apply", "--auto-approve", "pilot-light")
+      #expect(try takeAnswer() == "before\n")
+      #expect(moved.output.contains(":/var/lib/rancher/k3s/storage/pvc-"), "\(moved.all)")
+      #expect(try pausedState(on: "worker-3") == "1 false")
+      try order("during", on: "worker-3")
+
+      for host in workingCopy.hosts { try site.lab.lab("start", host) }
+      try workingCopy.write("", to: "hold")
+      let killed = try site.begin(
+        helixInfra, ["failover", "back", "--auto-approve", "pilot-light"])
+      while killed.isRunning, !FileManager.default.fileExists(atPath: file("held").path) {
+        Thread.sleep(forTimeInterval: 1)
+      }
+      try #require(killed.isRunning, "\(killed.finish().all)")
+      killed.signal(SIGKILL)
+      _ = killed.finish()
+      try FileManager.default.removeItem(at: file("hold"))
+      #expect(try instances() == "stopped\tstopped")
+      #expect(try site.record == "10.77.0.24")
+      #expect(try pausedState(on: "master-1") == "0 true")
+      let applied = try site.begin(helixInfra, ["apply", "--auto-approve"]).finish()
+      #expect(applied.status == 4 && applied.errors.contains("not been restored"), "\(applied.all)")
+
+      try site.failover("back", "--auto-approve", "pilot-light")
+      let orders = try site.kubectl("master-1", "-n shop exec deployment/shop -- cat /data/orders")
+      #expect(orders == "before\nduring\n")
+      #expect(try instances() == "" && site.record == "203.0.113.7")
+      #expect(try pausedState(on: "master-1") == "1 false")
+      site.expectNoDeniedRequest()
+    }
+
+    @Test("a drill restores the data, and a failback after a failed restore loses nothing")
+    func failedRestore() throws {
+      let status = try site.failover("status")
+      #expect(status.output.contains("shop/uploads"), "\(status.all)")
+      try site.failover("drill", "--auto-approve", "pilot-light")
+      #expect(try takeAnswer() == "before\n")
+
+      try workingCopy.write("", to: "fail")
+      let failed = try site.failover(
+        "apply", "--planned", "--auto-approve", "pilot-light", status: 1)
+      #expect(failed.output.hasSuffix("failover apply pilot-light --planned\n"), "\(failed.all)")
+      #expect(try site.record == "" && pausedState(on: "worker-3") == "0 true")
+      let record = try site.aws("s3", "cp", "s3://backups/helix-infra/helix/record.json", "-")
+      #expect(record.contains(#""version" : 2"#) && record.contains("helix-final-"), "\(record)")
+
+      // The restore would fail at the primary site too.
+      try site.failover("back", "--auto-approve", "pilot-light")
+      let orders = try site.kubectl("master-1", "-n shop exec deployment/shop -- cat /data/orders")
+      #expect(orders == "before\n")
+      #expect(try instances() == "")
+      site.expectNoDeniedRequest()
+    }
+  }
+}
