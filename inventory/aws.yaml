@@ -1,6 +1,10 @@
 # AWS failover targets, for when the primary site is unavailable.
+# A failover also needs etcd snapshots in S3; see docs/guides/failover.md.
+version: 2
 account: "123456789012"
 region: eu-central-1
+authorized-keys: ["ssh-ed25519 AAAA…"]   # your public SSH keys
+allow: [203.0.113.0/24]                  # the networks that you connect from
 
 targets:
   pilot-light:                    # k3s on EC2, restored from an etcd snapshot
@@ -9,6 +13,7 @@ targets:
     servers: 1
     agents: 2
     snapshot-bucket: helix-example-etcd
+    restore: { velero: { schedule: daily } }
   warm-standby:                   # EKS, restored with Velero
     platform: eks
     version: "1.33"

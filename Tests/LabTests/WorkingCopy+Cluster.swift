@@ -29,6 +29,8 @@ extension WorkingCopy {
   /// Lets k3s copy its snapshots to the folder `home` of the bucket `backups`, in an S3 of moto.
   func copySnapshotsToS3() throws {
     try writeSecret("s3-key", "not-looked-at")
+    // With the example's targets, every plan would read the cluster record from that bucket.
+    try FileManager.default.removeItem(at: folder.appending(path: "inventory/aws.yaml"))
     try editClusterFile { text in
       text = text.replacingOccurrences(
         of: "  server-config:\n",
