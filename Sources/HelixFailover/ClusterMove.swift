@@ -43,6 +43,7 @@ package protocol ClusterSites {
   func resumePools() async throws
   /// Waits until the site passes its checks, and switches traffic to it.
   func switchTraffic(to site: String) async throws
+  func terminateMachines(of target: String) async throws
   /// Terminates the machines of all failover targets but one.
   func terminateMachines(except site: String) async throws
   /// Starts an isolated copy of the cluster for a drill.
@@ -66,13 +67,20 @@ package struct ClusterMove<Sites: ClusterSites> {
   /// 3. Transfer the data: verify the snapshot, record the move, stop the active site, restore, and
   ///    record the new active site. A destination that still has its own data restores nothing.
   /// 4. Start one server, pause workloads if volumes are to be restored, and join the other nodes.
-  /// 5. Restore the volumes, and resume the workloads.
+  /// 5. Restore the volumes, resume the workloads, and delete or resume the Linode pools.
   /// 6. Settle: switch traffic, terminate the machines of other targets, and release the record.
-  package func run(to destination: String, from origin: ClusterRecord.Origin) async throws {
+  ///
+  /// `backup` is the existing backup of volumes that the operator has approved; nil for the recorded or the newest one.
+  package func run(
+    to destination: String, from origin: ClusterRecord.Origin, backup: String? = nil
+  ) async throws {
+    if let backup, await held.record.restore != nil {
+      try await held.change { $0.restore?.backup = backup }
+    }
     let record = await held.record
     // A drill's copy has diverged from its snapshot.
     if let copy = record.drill, copy == destination {
-      try await sites.terminateMachines(except: record.place)
+      try await sites.terminateMachines(of: copy)
       try await held.change { $0.drill = nil }
     }
     switch origin {
@@ -89,18 +97,22 @@ package struct ClusterMove<Sites: ClusterSites> {
       try await sites.prepare(destination)
       // Install first, because writes after the backup and the snapshot are lost.
       try await sites.install(at: destination)
-      let backup = try await finalBackup(at: record.place)
-      try await transferData(to: destination, sites.saveLastSnapshot(at: record.place), backup)
+      let final = try await finalBackup(at: record.place)
+      try await transferData(to: destination, sites.saveLastSnapshot(at: record.place), final)
     case .snapshot(let snapshot):
       try await sites.prepare(destination)
       try await sites.install(at: destination)
-      try await transferData(to: destination, snapshot, record.restore?.backup)
+      try await transferData(to: destination, snapshot, backup ?? record.restore?.backup)
     }
     try await startCluster(at: destination)
     try await restorePendingVolumes(at: destination)
     try await sites.resumeWorkloads(at: destination)
-    // Not earlier, or a restored volume could be placed on a pool machine.
-    if destination == ClusterRecord.home { try await sites.resumePools() }
+    // Until now, a pool machine may have the only copy of a volume, and must not get a restored one.
+    if destination == ClusterRecord.home {
+      try await sites.resumePools()
+    } else {
+      try await sites.deletePoolMachines(runningAt: destination)
+    }
     try await settle(at: destination)
   }
 
@@ -144,9 +156,6 @@ package struct ClusterMove<Sites: ClusterSites> {
     if await held.record.former != nil { try await held.change { $0.former = nil } }
     if await held.record.isRestorePending { try await sites.pauseWorkloads(at: destination) }
     try await sites.join(destination)
-    if destination != ClusterRecord.home {
-      try await sites.deletePoolMachines(runningAt: destination)
-    }
   }
 
   private func restorePendingVolumes(at destination: String) async throws {
@@ -215,11 +224,20 @@ package struct ClusterMove<Sites: ClusterSites> {
   }
 
   /// Stops the sites that a repaired record does not name, and releases the record.
-  package func completeRepair(stopping names: [String]) async throws {
+  package func completeRepair(stopping names: [String], target: String) async throws {
     // If the operator has named the wrong site, these snapshots have the current data. A site that
     // cannot save one must be stopped all the same.
     for site in names { _ = try? await sites.saveLastSnapshot(at: site) }
     try await fence(names)
+    // Without a move in progress, no command would restore the volumes at the primary site.
+    let home = ClusterRecord.home
+    if await held.record.place == home, try await sites.awaitsRestore(at: home) {
+      try await held.change {
+        $0.restore = ClusterRecord.Restore()
+        $0.destination = home
+        $0.target = target
+      }
+    }
     try await held.change { $0.run = nil }
   }
 

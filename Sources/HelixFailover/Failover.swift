@@ -97,7 +97,7 @@ package struct Failover {
       $0.isPlanned = isPlanned ? true : nil
     } _: { move, sites in
       try await move.fence(situation.straySites(except: destination))
-      try await move.run(to: destination, from: outline.origin)
+      try await move.run(to: destination, from: outline.origin, backup: outline.backup)
       if destination == ClusterRecord.home, outline.origin != .neverLeft {
         try await sites.completeFailback()
       }
@@ -160,7 +160,7 @@ package struct Failover {
       confirming: repair.confirmationReason
     ) { _ in
     } _: { move, _ in
-      try await move.completeRepair(stopping: repair.sitesToStop)
+      try await move.completeRepair(stopping: repair.sitesToStop, target: name)
     }
     ui.show(.repaired(cluster: cluster, site: site))
     return (try situation(try await SiteSurvey(home, file)), true)

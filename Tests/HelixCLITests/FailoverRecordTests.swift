@@ -49,6 +49,38 @@ struct FailoverRecordTests {
       drilled.status == 4 && drilled.errors.contains("is at site frankfurt"), "\(drilled.all)")
   }
 
+  @Test("a pending restore refuses apply, names its backup, and needs its settings")
+  func pendingRestore() throws {
+    let name = try project.save("home", hoursAgo: 1)
+    try project.write {
+      $0.destination = "home"
+      $0.target = "frankfurt"
+      $0.snapshot = ClusterRecord.Snapshot(name: name, folder: "home", saved: 1, from: "home")
+      $0.restore = ClusterRecord.Restore(backup: "daily-1", source: "frankfurt")
+    }
+    #expect(try project.record().version == 2)
+    let plan = try project.helix("plan")
+    #expect(plan.status == 4 && plan.errors.contains("have not been restored"), "\(plan.all)")
+    let unconfigured = try project.helix("failover", "back", "frankfurt", "--auto-approve")
+    #expect(
+      unconfigured.status == 4 && unconfigured.errors.contains("has no \"restore\""),
+      "\(unconfigured.all)")
+
+    let file = project.folder.text(of: "inventory/aws.yaml").replacing(
+      "platform: ec2,",
+      with: "platform: ec2, restore: { velero: { schedule: daily }, exclude: [a/b] },")
+    _ = try project.folder.write(file, to: "inventory/aws.yaml")
+    _ = try project.folder.write(
+      "{ token: { secret: linode }, region: eu-central, pools: { burst: { type: g6-nanode-1, maximum: 1 } } }",
+      to: "inventory/linode.yaml")
+    let outline = try project.helix("failover", "back", "frankfurt")
+    for step in [
+      "with backup daily-1;", "leave the data of a/b behind", "resume the Linode pools (burst)",
+    ] {
+      #expect(outline.output.contains(step), "\(outline.all)")
+    }
+  }
+
   @Test("home goes on working where S3 cannot be reached, and failovers do not")
   func unreachable() throws {
     _ = try project.aws("s3", "rb", "s3://backups")

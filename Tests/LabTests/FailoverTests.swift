@@ -167,6 +167,10 @@ extension OnRealMachines {
       try removeTokenHashes()
       let moved = try site.failover("apply", "--auto-approve", "pilot-light")
       #expect(moved.output.contains("  verify snapshot on-demand-master-1-"), "\(moved.all)")
+      // The example has a pool, and no token for Linode.
+      #expect(
+        moved.errors.contains("warning: the instances of the Linode pools were not"), "\(moved.all)"
+      )
       #expect(try notes(on: "worker-3") == ["before"])
       #expect(try site.record == "10.77.0.24")
       try connectAnotherMachine()

@@ -64,12 +64,12 @@ extension OnRealMachines {
         "restore: { command: sh -e restore, backup: playbooks/restic/volumes backup }",
       ])
       try workingCopy.formCluster()
-      let files =
-        (Lab.isOfficialK3s ? [] : ["Tests/Lab/local-path.yaml"]) + ["playbooks/restic/cronjob.yaml"]
-      let manifests = try files.map {
-        try String(contentsOf: repository.appending(path: $0), encoding: .utf8)
+      func text(_ path: String) throws -> String {
+        try String(contentsOf: repository.appending(path: path), encoding: .utf8)
       }
-      let all = ([Self.application] + manifests).joined(separator: "\n---\n")
+      let provisioner = Lab.isOfficialK3s ? "" : try text("Tests/Lab/local-path.yaml")
+      let all = [provisioner, Self.application, try text("playbooks/restic/cronjob.yaml")]
+        .joined(separator: "\n---\n")
       try site.kubectl("master-1", "apply -f - <<'END_OF_MANIFESTS'\n\(all)\nEND_OF_MANIFESTS")
       try site.kubectl("master-1", "-n shop rollout status deployment/shop --timeout=600s")
       try order("before", on: "master-1")

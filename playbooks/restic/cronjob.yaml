@@ -12,7 +12,8 @@ spec:
       template:
         spec:
           restartPolicy: Never
-          # A restored volume is created on this pod's node, so add the application's nodeSelector and tolerations.
+          # A restored volume is created on this pod's node. Add the application's nodeSelector and tolerations, and
+          # list the other claims of its pod too. For the claims of replicas, add a label and a podAntiAffinity.
           volumes: [{ name: data, persistentVolumeClaim: { claimName: uploads } }]
           containers:
             - name: restic
@@ -35,4 +36,4 @@ spec:
                   restic cat config >/dev/null || restic init
                   restic backup --host cluster --tag "$BACKUP" /data
                   [ "$BACKUP" != scheduled ] ||
-                    restic forget --prune --keep-daily 7 --keep-weekly 4 --keep-monthly 12
+                    restic forget --prune --tag scheduled --keep-daily 7 --keep-weekly 4 --keep-monthly 12

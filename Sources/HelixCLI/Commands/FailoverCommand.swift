@@ -195,8 +195,8 @@ struct FailoverBackCommand: AsyncParsableCommand {
     discussion: """
       Saves a final backup and snapshot on the target, stops its instances, restores both on the \
       hosts in the inventory, switches traffic to the primary site, and deletes the target's \
-      instances. If the target has not served traffic yet, the primary site resumes with its own \
-      data instead.
+      instances. If the cluster has not started at the target, or its volumes are not restored \
+      yet, the primary site resumes with its own data instead.
 
       All servers at the primary site must be reachable; they may be new hosts. If the failback \
       is interrupted or fails, run it again from any machine to resume.

@@ -48,11 +48,11 @@ extension FailoverText {
       if place != destination { steps.append(stopping(situation)) }
       steps.append("restore the snapshot at \(destination)")
     }
-    return steps + [volumeStep(move)]
+    return steps + [volumeStep(move), exclusions(move)]
   }
 
   private func volumeStep(_ move: MoveOutline) -> String? {
-    let restore = "pause workloads, replace the node-bound claims, and restore them from"
+    let restore = "pause workloads, replace the node-bound volumes at \(move.destination) with"
     return switch move.volumes {
     case .kept: nil
     case .left:
@@ -67,6 +67,13 @@ extension FailoverText {
     }
   }
 
+  private func exclusions(_ move: MoveOutline) -> String? {
+    if case .kept = move.volumes { return nil }
+    guard let claims = move.target.target.restore?.excluded, !claims.isEmpty else { return nil }
+    return
+      "leave the data of \(claims.joined(separator: ", ")) behind, as restore.exclude specifies"
+  }
+
   private func finalSteps(_ move: MoveOutline) -> [String?] {
     let (spec, survey) = (move.target.target, move.situation.survey)
     let isHome = move.destination == ClusterRecord.home
@@ -76,7 +83,8 @@ extension FailoverText {
       steps.append(
         isHome
           ? "resume \(pools) as linode.yaml declares them"
-          : "delete the instances of \(pools), which stay paused until the failback")
+          : "delete the instances of \(pools), including the volumes on their disks, and pause the pools"
+      )
     }
     steps += move.formerRecords.map { "point the DNS record of \($0) at the primary site" }
     if !spec.checks.isEmpty {

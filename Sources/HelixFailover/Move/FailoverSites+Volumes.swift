@@ -13,8 +13,15 @@ extension FailoverSites {
 
   var restoresVolumes: Bool { target.target.restore != nil }
 
-  func awaitsRestore(at site: String) async throws -> Bool {
-    try await loadSite(site).restoreMark() != nil
+  func awaitsRestore(at name: String) async throws -> Bool {
+    let site = try loadSite(name)
+    do {
+      return try await site.restoreMark() != nil
+    } catch is Diagnostic {
+      // A dead first server must not prevent a move. The others show whether workloads are paused.
+      let objects = try? await site.objects()
+      return objects?.pausable.contains { $0.resumePatch != nil } ?? false
+    }
   }
 
   /// Marks a site whose etcd is about to be replaced, or removes an earlier mark if no volumes move.
@@ -49,12 +56,22 @@ extension FailoverSites {
     try await apply(pause.first(for: requiredRestore()), at: site)
   }
 
-  func selectBackup(at name: String, recorded: String?) async throws -> String {
+  /// Pauses a drill's copy, unless its Velero would change the backups of production.
+  func pauseDrill(at name: String) async throws {
+    if let schedule = target.target.restore?.veleroSchedule,
+      let problem = try await loadSite(name).objects().veleroProblem(
+        in: schedule.namespace, for: .drill)
+    {
+      throw problem
+    }
+    try await pauseWorkloads(at: name)
+  }
+
+  func selectBackup(at name: String, recorded wanted: String?) async throws -> String {
     let (site, restore) = (try loadSite(name), try requiredRestore())
-    let wanted = choices.backup ?? recorded
     var objects = try await site.objects()
     if restore.veleroSchedule != nil, !objects.volumes(for: restore).isEmpty {
-      try await apply(velero(objects).readiness(), at: site)
+      try await apply(velero(objects).readiness(for: wanted), at: site)
       objects = try await site.objects()
     }
     // Without volumes to restore, an earlier run may have recorded this name for Velero too.
@@ -73,7 +90,9 @@ extension FailoverSites {
       case .commands(let command, _):
         let replaced = try await replaceClaims(objects, at: site)
         try await run(command, "restore backup \(backup)", backup, replaced, at: name)
-        try await requireBoundClaims(site.objects(), restore)
+        let restored = try await site.objects()
+        if let failure = restored.interference(with: restore) { throw failure }
+        try requireBoundClaims(restored, restore)
       }
     }
     guard let server = site.firstServer else { return }
@@ -97,13 +116,18 @@ extension FailoverSites {
   private func restoreWithVelero(
     _ backup: String, _ objects: ClusterObjects, at site: Site
   ) async throws {
-    let current =
+    let restore = try requiredRestore()
+    let continues =
       try velero(objects).canContinue(restoring: backup)
-      ? objects : try await replaceClaims(objects, at: site)
+      && objects.interference(with: restore) == nil
+    let current = continues ? objects : try await replaceClaims(objects, at: site)
     try await apply(velero(current).restore(backup), at: site)
-    let restored = try await velero(site.objects())
-    if let failure = restored.failure(restoring: backup) { throw failure }
-    try await apply(restored.cleanup, at: site)
+    let restored = try await site.objects()
+    let phases = try velero(restored)
+    if let failure = restored.interference(with: restore) ?? phases.failure(restoring: backup) {
+      throw failure
+    }
+    try await apply(phases.cleanup, at: site)
   }
 
   /// Returns the objects after the replacement.

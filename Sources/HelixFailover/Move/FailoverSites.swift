@@ -11,8 +11,8 @@ final class FailoverSites: ClusterSites {
   let home: Site
   /// The target named on the command line, whose checks, restore and DNS record are used.
   let target: FailoverTarget
-  let choices: FailoverChoices
   let ui: any FailoverInterface
+  private let choices: FailoverChoices
   private let snapshots: SiteSnapshots
   private let held: HeldRecord
   private let parent: ApplyRun.Parent
@@ -242,12 +242,14 @@ final class FailoverSites: ClusterSites {
   }
 
   func terminateMachines(except site: String) async throws {
-    for name in ec2Targets where name != site {
-      try await apply(
-        "terminate the instances of \(name)", TerminateMachines(target: failoverTarget(name)),
-        at: home)
-      home.hostsFile(of: name).remove()
-    }
+    for name in ec2Targets where name != site { try await terminateMachines(of: name) }
+  }
+
+  func terminateMachines(of name: String) async throws {
+    try await apply(
+      "terminate the instances of \(name)", TerminateMachines(target: failoverTarget(name)),
+      at: home)
+    home.hostsFile(of: name).remove()
   }
 
   /// Saves a snapshot after a failback, or the next failover would restore one from before the last.
@@ -279,10 +281,10 @@ final class FailoverSites: ClusterSites {
         others: target.target.quiet.map(\.value),
         keepsVelero: target.target.restore?.veleroSchedule != nil),
       at: loadSite(site))
-    if restoresVolumes { try await pauseWorkloads(at: site) }
+    if restoresVolumes { try await pauseDrill(at: site) }
     try await join(site)
     if restoresVolumes {
-      try await restoreVolumes(from: selectBackup(at: site, recorded: nil), at: site)
+      try await restoreVolumes(from: selectBackup(at: site, recorded: choices.backup), at: site)
       try await resumeWorkloads(.drill, at: site)
     }
     try await apply(

@@ -51,7 +51,8 @@ extension Failover {
 
   private func hasData(_ site: String?, _ survey: SiteSurvey) throws -> Bool {
     guard let site else { return false }
-    if site == ClusterRecord.home { return survey.home.siteState != .gone }
+    // An interrupted run may have started a target's machines again.
+    if let report = survey.report(of: site) { return report.siteState != .gone }
     return try survey.machines(of: site).stopped > 0
   }
 
@@ -92,6 +93,12 @@ extension Failover {
       }
       // An earlier run may have restored the snapshot there already.
       return destination == record.place && situation.state != .gone ? .ownData : .snapshot(chosen)
+    }
+    // Unreachable machines may be the stopped site with its data, or new ones.
+    if destination == record.fallbackSite, destination != ClusterRecord.home,
+      let failures = situation.survey.report(of: destination)?.unreachableServers, !failures.isEmpty
+    {
+      throw Failure(.refused, failures)
     }
     guard
       let origin = record.origin(

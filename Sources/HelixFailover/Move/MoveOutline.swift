@@ -28,6 +28,12 @@ package struct MoveOutline {
   /// The stopped or active targets whose DNS record the move points at the primary site.
   package let formerRecords: [String]
 
+  /// The existing backup that the outline names.
+  var backup: String? {
+    guard case .backup(let name) = volumes else { return nil }
+    return name ?? coverage?.backup?.name
+  }
+
   /// The number of snapshots of failovers and drills that a failback leaves in each directory.
   package static let snapshotRetention = SiteSnapshots.retention
 }

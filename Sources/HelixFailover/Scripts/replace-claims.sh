@@ -12,7 +12,7 @@ while read -r namespace name manifest; do
     [ -z "$volume" ] ||
       helix_kubectl patch pv "$volume" --type merge -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
     pods=$(helix_kubectl -n "$namespace" get pods -o jsonpath="$mounts")
-    # Any pod blocks the deletion of its claim, and no kubelet confirms the deletion of a pod of the former site.
+    # A scheduled pod blocks the deletion of its claim, and no kubelet confirms the deletion of a pod of the former site.
     printf '%s\n' "$pods" | while read -r pod claims; do
       case " $claims " in *" $name "*)
         helix_kubectl -n "$namespace" delete pod "$pod" --force --grace-period=0 --ignore-not-found --wait=false ;;

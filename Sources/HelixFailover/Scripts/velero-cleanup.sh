@@ -9,7 +9,7 @@ restore=${restore?}
 
 set -e
 . kubectl.sh
-# The init container removes Velero's marker files from the volumes before it exits (cmd/velero-restore-helper).
+# The init container tries to remove Velero's marker files before it exits (cmd/velero-restore-helper).
 helix_kubectl wait pods -A -l "$label=restoring,velero.io/restore-name=$restore" --for=condition=Initialized \
   --timeout=15s || true
 helix_kubectl delete pods -A -l "$label" --grace-period=1 --wait=false

@@ -61,11 +61,13 @@ struct Site {
 
   private var servers: [HostName] { inventory.cluster?.k3s.servers ?? [] }
 
-  /// Returns the mark of a pending restore; nil if there is none, or if the first server is unreachable.
+  /// Returns the mark of a pending restore; nil if there is none.
+  ///
+  /// - Throws: a `Diagnostic` when the first server is unreachable.
   func restoreMark() async throws -> RestoreMark? {
     guard let server = firstServer else { return nil }
     let observation = try await observe([server: [RestoreMark.fact.request]])
-    return observation.value(of: RestoreMark.fact, on: server) ?? nil
+    return try RestoreMark.fact.value(in: observation, of: server)
   }
 
   /// Returns whether the API of any server is ready.

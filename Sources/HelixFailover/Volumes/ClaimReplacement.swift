@@ -47,4 +47,15 @@ extension ClusterObjects {
       reason: "the backup is restored into new volumes, and the old ones are kept",
       instructions: instructions + [.feed(replace)])
   }
+
+  /// Returns an error if a controller that is not paused has started a pod with a replaced claim.
+  func interference(with restore: AWSSpec.Restore) -> Diagnostic? {
+    let claims = volumes(for: restore).map(\.claim)
+    guard let mount = mounts.first(where: { claims.contains($0.claim) }) else { return nil }
+    return Diagnostic(
+      "a pod of \(mount.controller) has mounted \(mount.claim) during the restore",
+      reason: "it may have changed the restored files",
+      remedy: "list the operator that manages it under restore.pause in aws.yaml, or scale it to 0;"
+        + " then run the command again")
+  }
 }

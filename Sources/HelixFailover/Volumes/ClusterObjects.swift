@@ -14,12 +14,24 @@ struct ClusterObjects: Sendable {
   /// The nodes that have `movedTaint`.
   let taintedNodes: [String]
   let velero: VeleroObjects
+  /// The claims that a controller's pod mounts, other than those of Jobs and of a restore, with that controller.
+  let mounts: [(claim: ObjectName, controller: String)]
 
   private enum NodeColumn: String, ObjectColumn {
     static let table = "node"
     static let kinds = ["Node"]
 
     case taints = ".spec.taints[*].key"
+  }
+
+  private enum PodColumn: String, ObjectColumn {
+    static let table = "pod"
+    static let kinds = ["Pod"]
+
+    case ownerKinds = ".metadata.ownerReferences[*].kind"
+    case ownerNames = ".metadata.ownerReferences[*].name"
+    case claims = ".spec.volumes[*].persistentVolumeClaim.claimName"
+    case deleted = ".metadata.deletionTimestamp"
   }
 
   /// Whether a server's API is ready.
@@ -31,7 +43,7 @@ struct ClusterObjects: Sendable {
     let template =
       ObjectRow<PersistentVolume.Column>.template + ObjectRow<NodeVolume.ClaimColumn>.template
       + ObjectRow<PausableObject.Column>.template + ObjectRow<NodeColumn>.template
-      + VeleroObjects.template
+      + ObjectRow<PodColumn>.template + VeleroObjects.template
     return Fact<ClusterObjects>(
       "failover-objects",
       command: renderScript(
@@ -56,5 +68,15 @@ struct ClusterObjects: Sendable {
     taintedNodes = try ObjectRow<NodeColumn>.all(in: output)
       .filter { $0.words(.taints).contains(Self.movedTaint) }.map(\.name.name)
     velero = try VeleroObjects(output)
+    mounts = try ObjectRow<PodColumn>.all(in: output).filter { pod in
+      pod[.deleted].isEmpty && !["", "Job", "PersistentVolumeClaim"].contains(pod[.ownerKinds])
+    }.flatMap { pod in
+      pod.words(.claims).map {
+        (
+          ObjectName(namespace: pod.name.namespace, name: $0),
+          "\(pod[.ownerKinds]) \(pod[.ownerNames])"
+        )
+      }
+    }
   }
 }

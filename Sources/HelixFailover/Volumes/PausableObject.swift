@@ -132,7 +132,7 @@ struct PausableObject: Sendable {
     return patch(["metadata": ["annotations": annotations], "spec": .node(spec)])
   }
 
-  func patch(_ value: ManifestValue) -> ObjectPatch {
+  private func patch(_ value: ManifestValue) -> ObjectPatch {
     ObjectPatch(type: kind.type, name: name, value)
   }
 }

@@ -1,4 +1,6 @@
+import HelixKubernetes
 import HelixModel
+import HelixPlan
 
 /// Velero's custom resources, with the fields and labels of vmware-tanzu/velero v1.18.1, pkg/apis/velero/v1.
 struct VeleroObjects: Sendable {
@@ -18,6 +20,7 @@ struct VeleroObjects: Sendable {
   struct Backup: Sendable {
     let name: ObjectName
     let schedule: String
+    let location: String
     let phase: String
     /// The start time in seconds since 1970; nil if it has not started.
     let started: Int?
@@ -47,10 +50,14 @@ struct VeleroObjects: Sendable {
   /// The phases in which a Backup or Restore has ended.
   static let finalPhases = ["Completed", "PartiallyFailed", "Failed", "FailedValidation"]
 
+  /// The start of the names of the Restores that helix-infra creates.
+  static let restorePrefix = "helix-"
+
   let schedules: [Schedule]
   let locations: [Location]
   let backups: [Backup]
   let volumeBackups: [VolumeBackup]
+  /// The Restores that helix-infra has created since etcd was last restored.
   let restores: [Restore]
 
   private enum Column: String, ObjectColumn {
@@ -74,6 +81,8 @@ struct VeleroObjects: Sendable {
     case claimUID = #".metadata.labels.velero\.io/pvc-uid"#
     case snapshot = ".status.snapshotID"
     case backup = ".spec.backupName"
+    case location = ".spec.storageLocation"
+    case isStale = #".metadata.annotations.helix\.infra/stale"#
   }
 
   static var template: String { ObjectRow<Column>.template }
@@ -90,7 +99,7 @@ struct VeleroObjects: Sendable {
     }
     backups = rows["Backup", default: []].map {
       Backup(
-        name: $0.name, schedule: $0[.schedule], phase: $0[.phase],
+        name: $0.name, schedule: $0[.schedule], location: $0[.location], phase: $0[.phase],
         started: UTCTimestamp.seconds($0[.started]))
     }
     // The owner has the full name, which a label may shorten (pkg/podvolume/backupper.go, `newPodVolumeBackup`).
@@ -103,11 +112,39 @@ struct VeleroObjects: Sendable {
         isCompleted: row[.phase] == "Completed", hasFiles: !row[.snapshot].isEmpty)
     }
     let completed = rows["PodVolumeRestore", default: []].filter { $0[.phase] == "Completed" }
-    restores = rows["Restore", default: []].map { row in
+    restores = rows["Restore", default: []].filter {
+      $0.name.name.hasPrefix(Self.restorePrefix) && $0[.isStale].isEmpty
+    }.map { row in
       Restore(
         name: row.name, backup: row[.backup], phase: row[.phase],
         restoredClaims: Set(completed.filter { $0[.owner] == row.name.name }.map { $0[.claimUID] }))
     }
+  }
+
+  /// The instructions that invalidate what a restored etcd snapshot shows of Velero's work at the former site.
+  var resetOfSnapshotState: [Instruction] {
+    let unsynchronized = locations.map {
+      ObjectPatch(
+        type: "backupstoragelocations.velero.io", name: $0.name,
+        ["status": ["lastSyncedTime": .null]])
+    }
+    // Deleting a Restore would also delete its files in the bucket (pkg/controller/restore_controller.go).
+    let stale = restores.map {
+      ObjectPatch(
+        type: "restores.velero.io", name: $0.name,
+        ["metadata": ["annotations": ["helix.infra/stale": "true"]]])
+    }
+    // Velero would mark such a backup as failed (pkg/cmd/server/server.go), although it may have completed after the
+    // snapshot. It imports only backups that it does not know.
+    let unfinished = backups.filter { $0.phase == "InProgress" }.map {
+      Instruction.kubectl(
+        [
+          "-n", $0.name.namespace, "delete", "backups.velero.io", $0.name.name,
+          "--ignore-not-found",
+        ],
+        titled: "forget the unfinished Backup \($0.name)")
+    }
+    return Instruction.patching(unsynchronized + stale, titled: "reset Velero's state") + unfinished
   }
 
   /// Returns the completed backups of a schedule, the newest first.

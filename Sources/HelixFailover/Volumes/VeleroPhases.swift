@@ -39,8 +39,12 @@ struct VeleroPhases {
   }
 
   /// Returns the phase that waits until Velero has imported the backups and can restore files.
-  func readiness() throws(Diagnostic) -> PhaseChange {
-    let named = try template().mapping?["storageLocation"]?.text ?? ""
+  func readiness(for backup: String?) throws(Diagnostic) -> PhaseChange {
+    let known = objects.velero.backups.first {
+      $0.name.namespace == namespace && $0.name.name == backup
+    }
+    let scheduled = try template().mapping?["storageLocation"]?.text
+    let named = known?.location ?? scheduled ?? ""
     let location = objects.velero.locations.first {
       $0.name.namespace == namespace && (named.isEmpty ? $0.isDefault : $0.name.name == named)
     }
@@ -68,7 +72,8 @@ struct VeleroPhases {
 
   /// The name of the Restore for the current claims; nil if one is missing. Each replacement changes it.
   private var restoreName: String? {
-    volumes.contains { $0.uid == nil } ? nil : volumes.first?.uid.map { "helix-\($0)" }
+    volumes.contains { $0.uid == nil }
+      ? nil : volumes.first?.uid.map { VeleroObjects.restorePrefix + $0 }
   }
 
   private func existingRestore(of backup: String) -> VeleroObjects.Restore? {

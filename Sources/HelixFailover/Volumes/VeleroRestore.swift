@@ -12,6 +12,12 @@ struct VeleroRestore {
   /// The name of all other pods; Velero creates the first in each namespace, and skips the rest as existing.
   private static let skippedPod = "helix-restore-skipped"
 
+  /// Velero's image has a named user, which the kubelet rejects under a pod's `runAsNonRoot` (velero-io/velero#9985).
+  private static let securityContext: ManifestValue = [
+    "runAsUser": 1000, "runAsNonRoot": true, "allowPrivilegeEscalation": false,
+    "capabilities": ["drop": ["ALL"]], "seccompProfile": ["type": "RuntimeDefault"],
+  ]
+
   let name: String
   let backup: ObjectName
   let volumes: [NodeVolume]
@@ -59,7 +65,10 @@ struct VeleroRestore {
       "apiVersion": "v1", "kind": "PersistentVolumeClaim", "name": .text(volume.claim.name),
       "uid": .text(volume.uid ?? ""), "controller": true,
     ]
-    let labels: ManifestValue = ["metadata": ["labels": [Self.label: "skipped"]]]
+    // The pods that an affinity refers to are paused.
+    let merged: ManifestValue = [
+      "metadata": ["labels": [Self.label: "skipped"]], "spec": ["affinity": ["podAffinity": .null]],
+    ]
     return [
       rule(
         "persistentvolumeclaims", in: namespace,
@@ -67,7 +76,7 @@ struct VeleroRestore {
       // A JSON patch cannot add a label to a pod that has none.
       [
         "conditions": ["groupResource": "pods", "namespaces": [.text(namespace)]],
-        "mergePatches": [["patchData": .text(labels.json)]],
+        "mergePatches": [["patchData": .text(merged.json)]],
       ],
       rule(
         "pods", in: namespace,
@@ -106,6 +115,7 @@ struct VeleroRestore {
         set("/metadata/labels/\(Self.label.replacing("/", with: "~1"))", "restoring"),
         // The volume is provisioned on this pod's node, which must have room for the application.
         copy("/spec/containers/0/resources", to: "/spec/initContainers/0/resources"),
+        set("/spec/initContainers/0/securityContext", Self.securityContext),
         // A pod needs a container. Without volumes, a copy of Velero's waits indefinitely.
         set("/spec/containers", []), copy("/spec/initContainers/0", to: "/spec/containers/0"),
         set("/spec/initContainers", []), copy("/spec/containers/0", to: "/spec/initContainers/0"),

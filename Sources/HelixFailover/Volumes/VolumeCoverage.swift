@@ -86,7 +86,12 @@ private struct CoverageCheck {
 
   func obstacle(_ backup: VeleroObjects.Backup?, wanted: String?) -> Diagnostic? {
     guard let restore = target.restore, !objects.volumes(for: restore).isEmpty else { return nil }
-    if let schedule, backup?.phase != "Completed" { return unusable(backup, wanted, schedule) }
+    if let schedule {
+      if let problem = objects.veleroProblem(in: schedule.namespace, for: .restore) {
+        return problem
+      }
+      guard backup?.phase == "Completed" else { return unusable(backup, wanted, schedule) }
+    }
     let claims = uncovered(by: backup)
     guard !claims.isEmpty else { return nil }
     let complete = schedule.flatMap {

@@ -16,16 +16,13 @@ struct WorkloadPause {
   func first(for restore: AWSSpec.Restore) -> PhaseChange {
     let jobs = objects.pausable.filter { $0.kind == .job && !$0.isFinished && !$0.installsChart }
     let paused = (affected(by: restore) + jobs).filter { $0.pause != nil }
-    // The time is from the snapshot, and does not show that this site's Velero has listed the backups.
-    let unsynced = objects.pausable.filter { $0.kind == .location }
-      .map { $0.patch(["status": ["lastSyncedTime": .null]]) }
     return PhaseChange(
       type: "pause", title: "pause workloads and backups", host: objects.server,
       fields: paused.map { FieldChange("\($0.kind.rawValue) \($0.name)", after: "paused") },
       reason: "the volumes are not restored yet",
       instructions: Instruction.patching(
-        paused.compactMap(\.pause) + unsynced, titled: "pause workloads and backups")
-        + [RestoreMark.setting(.paused)])
+        paused.compactMap(\.pause), titled: "pause workloads and backups")
+        + objects.velero.resetOfSnapshotState + [RestoreMark.setting(.paused)])
   }
 
   /// Returns the patches that pause what has become active, or was added to aws.yaml, since the first pause.
@@ -78,10 +75,10 @@ struct WorkloadPause {
     }
     var instructions = Instruction.patching(patches, titled: "resume workloads")
     if !objects.taintedNodes.isEmpty {
-      instructions.append(
-        .kubectl(
-          ["taint", "nodes"] + objects.taintedNodes + ["\(ClusterObjects.movedTaint)-"],
-          titled: "remove the taint \(ClusterObjects.movedTaint)"))
+      let taint = ClusterObjects.movedTaint
+      // kubectl fails if a server's timer has just removed the taint.
+      let script = kubectlScript(["taint", "nodes"] + objects.taintedNodes + ["\(taint)-"])
+      instructions.append(.run(titled: "remove the taint \(taint)", "\(script) || true"))
     }
     guard !instructions.isEmpty else { return nil }
     return PhaseChange(

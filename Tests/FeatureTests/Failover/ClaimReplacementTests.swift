@@ -128,6 +128,18 @@ struct ClaimReplacementTests {
     #expect(
       replaced.map(\.claim.name) == ["logs", "uploads"] && !replaced.contains(where: \.isBound))
 
+    #expect(try cluster.objects().interference(with: restore) == nil)
+    let owner = try cluster.get("serviceaccount app", "{.metadata.uid}")
+    try cluster.create(
+      """
+      { apiVersion: v1, kind: Pod,
+        metadata: { name: db, ownerReferences: [{ apiVersion: v1, kind: ServiceAccount, name: app, uid: \(owner) }] },
+        spec: { serviceAccountName: app, containers: [{ name: app, image: app }],
+          volumes: [{ name: a, persistentVolumeClaim: { claimName: logs } }] } }
+      """)
+    let interference = try cluster.objects().interference(with: restore)
+    #expect(interference?.summary.hasPrefix("a pod of ServiceAccount app has mounted") == true)
+
     try cluster.run(WorkloadPause(objects: cluster.objects()).resume(.all))
     #expect(try cluster.objects().volumes.map(\.claim.name) == ["cache"])
   }

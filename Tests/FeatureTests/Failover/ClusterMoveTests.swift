@@ -97,6 +97,28 @@ struct ClusterMoveTests {
     #expect(await world.problems == [])
   }
 
+  @Test(
+    "deletes only the copy of an unfinished drill before a move, and records the approved backup")
+  func leftoverDrill() async throws {
+    let world = World(seed: 1, restoresVolumes: true)
+    for step in ["end all but home", "send users to a", "restore volumes at home", "prepare b"] {
+      await world.calm(failing: step)
+      await #expect(throws: World.Refusal.self) {
+        switch step {
+        case "end all but home":
+          await world.save(at: ClusterRecord.home)
+          try await world.drill(at: "b")
+        case "prepare b": try await world.bring(to: "b", backup: "b1")
+        default: try await world.bring(to: String(step.split(separator: " ").last ?? ""))
+        }
+      }
+    }
+    #expect(await world.story.contains { $0.hasSuffix(" end b") })
+    #expect(await world.places["a"]?.volumes.data != nil)
+    #expect(await world.record?.restore == ClusterRecord.Restore(backup: "b1", source: "a"))
+    #expect(await world.problems == [])
+  }
+
   @Test("trusts a record only if its generation is current and it explains all machines")
   func evidence() {
     var record = ClusterRecord(cluster: "c")

@@ -100,6 +100,13 @@ struct VeleroRestoreTests {
     #expect(excluded.entries.map(\.status) == [.covered, .excluded, .excluded, .covered])
     #expect(excluded.obstacle == nil && excluded.warnings.count == 1)
     #expect(try coverage(nil).entries.allSatisfy { $0.status == .unconfigured })
+
+    try cluster.api.kubectl("create deployment velero --image velero/velero:v1.15.2")
+    let objects = try cluster.objects()
+    #expect(objects.veleroProblem(in: cluster.namespace, for: .restore) == nil)
+    #expect(
+      objects.veleroProblem(in: cluster.namespace, for: .drill)?.summary
+        == "Velero 1.15 is too old for a drill")
   }
 
   @Test("takes the final backup with the schedule's template, and waits for its end")
@@ -127,10 +134,10 @@ struct VeleroRestoreTests {
         "{range .items[*]}{.spec.paused}{.spec.accessMode} {.spec.skipImmediately};{end}")
     }
     let listed = "Velero has listed the backups in location s3"
-    #expect(try !cluster.run(phases().readiness()).contains(listed))
+    #expect(try !cluster.run(phases().readiness(for: nil)).contains(listed))
     try cluster.run(WorkloadPause(objects: cluster.objects()).first(for: restore))
     #expect(try state() == "true ;ReadOnly ;")
-    #expect(try cluster.run(phases().readiness()).contains(listed))
+    #expect(try cluster.run(phases().readiness(for: nil)).contains(listed))
     #expect(try WorkloadPause(objects: cluster.objects()).resume(.drill) == nil)
     try cluster.run(WorkloadPause(objects: cluster.objects()).resume(.all))
     #expect(try state() == "false true;ReadWrite ;")
@@ -185,6 +192,13 @@ struct VeleroRestoreTests {
     #expect(try phases().failure(restoring: "monday") == nil)
     try cluster.run(phases().cleanup)
     #expect(try cluster.get("pods,configmaps", "{.items[*].metadata.name}") == "")
+
+    // The next move starts from a snapshot that contains this Restore, and a backup that was still running.
+    #expect(try phases().canContinue(restoring: "monday"))
+    try backup("running", day: 2, phase: "InProgress", Self.complete)
+    try cluster.run(WorkloadPause(objects: cluster.objects()).first(for: restore))
+    #expect(try !phases().canContinue(restoring: "monday"))
+    #expect(try cluster.get("backups.velero.io", "{.items[*].metadata.name}") == "monday")
   }
 
   /// Creates a pod as Velero does: with its init container, and after the modifiers (internal/resourcemodifiers).

@@ -95,7 +95,9 @@ extension World {
 
     func deletePoolMachines(runningAt target: String) async throws {
       try await world.step(held, "delete pools") { world in
-        if world.history.last?.place != target { world.forbid("pools are deleted before the move") }
+        if world.history.last?.place != target || world.history.last?.restore != nil {
+          world.forbid("pool machines are deleted while they may have the only copy of a volume")
+        }
       }
     }
 
@@ -113,6 +115,11 @@ extension World {
 
     func terminateMachines(except place: String) async throws {
       try await world.step(held, "end all but \(place)") { $0.terminateMachines(except: place) }
+    }
+
+    func terminateMachines(of target: String) async throws {
+      let active = await held.record.place
+      try await world.step(held, "end \(target)") { $0.terminate([target], activeSite: active) }
     }
 
     func drill(_ snapshot: ClusterRecord.Snapshot, at place: String) async throws {

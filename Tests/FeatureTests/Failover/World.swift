@@ -267,11 +267,12 @@ actor World: ClusterRecordStore {
     }
     tell("run \(runs) repairs the record for \(site)")
     try await finish(held) {
-      try await ClusterMove(Hands(world: self, held: held), held).completeRepair(stopping: others)
+      try await ClusterMove(Hands(world: self, held: held), held).completeRepair(
+        stopping: others, target: "a")
     }
   }
 
-  func bring(to destination: String) async throws {
+  func bring(to destination: String, backup: String? = nil) async throws {
     guard let seen = trusted else { return }
     if isDamaged { forbid("a move trusts a damaged record") }
     let present = seen.record
@@ -284,11 +285,11 @@ actor World: ClusterRecordStore {
     tell("run \(runs) brings it to \(destination) from \(origin)")
     try await finish(held) {
       try await ClusterMove(Hands(world: self, held: held), held).run(
-        to: destination, from: origin)
+        to: destination, from: origin, backup: backup)
     }
   }
 
-  private func drill(at target: String) async throws {
+  func drill(at target: String) async throws {
     guard let seen = trusted else { return }
     if isDamaged { forbid("a drill trusts a damaged record") }
     let present = seen.record
@@ -426,7 +427,11 @@ actor World: ClusterRecordStore {
   }
 
   func terminateMachines(except name: String) {
-    for other in ["a", "b"] where other != name {
+    terminate(["a", "b"].filter { $0 != name }, activeSite: name)
+  }
+
+  func terminate(_ targets: [String], activeSite name: String) {
+    for other in targets {
       if places[other]?.hasServed == true, places[name]?.hasPassed != true {
         forbid("the machines of \(other) are ended, and \(name) has not passed its checks")
       }

@@ -1,0 +1,34 @@
+import HelixModel
+
+/// The purposes for which Velero needs a minimum version.
+enum VeleroUse {
+  case restore
+  case drill
+
+  /// The first minor version of Velero 1 that is suitable, and what earlier ones do.
+  fileprivate var minimum: (minor: Int, reason: String) {
+    switch self {
+    // vmware-tanzu/velero internal/resourcemodifiers/resource_modifiers.go, `ApplyResourceModifierRules`
+    case .restore: (14, "earlier versions apply resource modifiers in a different way")
+    // vmware-tanzu/velero pkg/controller/backup_repository_controller.go
+    case .drill:
+      (16, "earlier versions prune the repositories of production even in a read-only location")
+    }
+  }
+}
+
+extension ClusterObjects {
+  /// Returns an error if the tag of Velero's image names a version that is too old.
+  func veleroProblem(in namespace: String, for use: VeleroUse) -> Diagnostic? {
+    let server = ObjectName(namespace: namespace, name: "velero")
+    guard
+      let image = pausable.first(where: { $0.kind == .deployment && $0.name == server })?.images
+        .first,
+      let tag = image.firstRange(of: ":v1."),
+      let minor = Int(image[tag.upperBound...].prefix { $0 != "." }), minor < use.minimum.minor
+    else { return nil }
+    return Diagnostic(
+      "Velero 1.\(minor) is too old for a \(use)", reason: use.minimum.reason,
+      remedy: "upgrade Velero to 1.\(use.minimum.minor) or later")
+  }
+}
