@@ -29,7 +29,8 @@ enum PoolPause: Sendable, Hashable {
 
   var remedy: String {
     switch self {
-    case .failover: "pools resume after the failback: helix-infra failover back"
+    case .failover(let target):
+      "pools resume after the failback: helix-infra failover back \(target)"
     case .drill: "use the inventory of the primary site to change the pools"
     }
   }

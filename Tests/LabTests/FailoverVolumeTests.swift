@@ -28,11 +28,6 @@ extension OnRealMachines {
       metadata: { name: uploads, namespace: shop }
       spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Mi } } }
       ---
-      apiVersion: v1
-      kind: Service
-      metadata: { name: shop, namespace: shop }
-      spec: { type: NodePort, selector: { app: shop }, ports: [{ port: 8080, nodePort: 30080 }] }
-      ---
       apiVersion: apps/v1
       kind: Deployment
       metadata: { name: shop, namespace: shop }
@@ -41,6 +36,7 @@ extension OnRealMachines {
         template:
           metadata: { labels: { app: shop } }
           spec:
+            hostNetwork: true
             terminationGracePeriodSeconds: 1
             volumes: [{ name: data, persistentVolumeClaim: { claimName: uploads } }]
             containers:
@@ -59,8 +55,14 @@ extension OnRealMachines {
         playbooks/restic/volumes restore
         [ ! -e hold ] || { touch held; while [ -e hold ]; do sleep 1; done; exit 1; }
         """, to: "restore")
+      // The lab has no kube-proxy, so the check asks both nodes of the site.
+      try workingCopy.write(
+        """
+        case $HELIX_ADDRESS in 10.77.0.24) nodes='23 24' ;; *) nodes='11 21' ;; esac
+        for node in $nodes; do curl -fs -m 5 -o answer "http://10.77.0.$node:8080/orders" && exit; done
+        """, to: "check")
       try site.declareTarget([
-        "checks: ['curl -fsS -m 5 -o answer http://$HELIX_ADDRESS:30080/orders']",
+        "checks: [sh check]",
         "restore: { command: sh -e restore, backup: playbooks/restic/volumes backup }",
       ])
       try workingCopy.formCluster()
@@ -133,8 +135,7 @@ extension OnRealMachines {
       #expect(applied.status == 4 && applied.errors.contains("not been restored"), "\(applied.all)")
 
       try site.failover("back", "--auto-approve", "pilot-light")
-      let orders = try site.kubectl("master-1", "-n shop exec deployment/shop -- cat /data/orders")
-      #expect(orders == "before\nduring\n")
+      #expect(try takeAnswer() == "before\nduring\n")
       #expect(try instances() == "" && site.record == "203.0.113.7")
       #expect(try pausedState(on: "master-1") == "1 false")
       site.expectNoDeniedRequest()
@@ -157,8 +158,7 @@ extension OnRealMachines {
 
       // The restore would fail at the primary site too.
       try site.failover("back", "--auto-approve", "pilot-light")
-      let orders = try site.kubectl("master-1", "-n shop exec deployment/shop -- cat /data/orders")
-      #expect(orders == "before\n")
+      #expect(try takeAnswer() == "before\n")
       #expect(try instances() == "")
       site.expectNoDeniedRequest()
     }

@@ -16,8 +16,8 @@ struct VeleroPhases {
     else {
       throw Diagnostic(
         "Velero schedule \(schedule) does not exist",
-        remedy: "set restore.velero in aws.yaml to a schedule from this list: kubectl get"
-          + " schedules.velero.io --all-namespaces")
+        remedy: suggestion(for: "\(schedule)", among: objects.velero.schedules.map { "\($0.name)" })
+          ?? "create the schedule, or correct restore.velero in aws.yaml")
     }
     return template
   }
