@@ -10,13 +10,7 @@ package struct FailoverTarget: Sendable {
 
   /// - Throws: `Diagnostics` when the inventory has no target with this name.
   package init(_ name: String, in inventory: Inventory) throws(Diagnostics) {
-    guard let spec = inventory.aws, let cluster = inventory.cluster else {
-      throw Diagnostics(
-        Diagnostic(
-          "no failover targets are configured",
-          reason: "the inventory has no \(inventory.cluster == nil ? "cluster" : "aws").yaml",
-          remedy: "create the file; see docs/guides/failover.md"))
-    }
+    let (spec, cluster) = try inventory.failoverSpecs()
     guard let target = spec.targets.first(where: { $0.name.value == name }) else {
       throw Diagnostics(
         Diagnostic(
@@ -154,5 +148,19 @@ package struct FailoverTarget: Sendable {
     let account = try account.value(in: observation, of: .aws)
     if let why = AWSAccount.refusal(account, wanted: template.spec.account) { throw why }
     return try machinesFact.value(in: observation, of: .aws)
+  }
+}
+
+extension Inventory {
+  /// - Throws: `Diagnostics` when the inventory has no aws.yaml or no cluster.yaml.
+  func failoverSpecs() throws(Diagnostics) -> (aws: AWSSpec, cluster: ClusterSpec) {
+    guard let aws, let cluster else {
+      throw Diagnostics(
+        Diagnostic(
+          "no failover targets are configured",
+          reason: "the inventory has no \(cluster == nil ? "cluster" : "aws").yaml",
+          remedy: "create the file; see docs/guides/failover.md"))
+    }
+    return (aws, cluster)
   }
 }

@@ -104,13 +104,7 @@ package struct OperatorPolicy: Sendable {
 extension OperatorPolicy {
   /// - Throws: `Diagnostics` when the inventory has no aws.yaml or no cluster.yaml.
   package init(_ inventory: Inventory) throws(Diagnostics) {
-    guard let spec = inventory.aws, let cluster = inventory.cluster else {
-      throw Diagnostics(
-        Diagnostic(
-          "no failover targets are configured",
-          reason: "the inventory has no \(inventory.cluster == nil ? "cluster" : "aws").yaml",
-          remedy: "create the file; see docs/guides/failover.md"))
-    }
+    let (spec, cluster) = try inventory.failoverSpecs()
     let bucket = try SnapshotBucket(cluster, inventory)
     self.init(
       spec: spec, cluster: cluster.name.value,

@@ -112,7 +112,9 @@ struct PausableObject: Sendable {
       }
   }
 
-  /// The patch that pauses it; nil if it is not active. An earlier pause has recorded the state to return to.
+  /// The patch that pauses it; nil if it is not active.
+  ///
+  /// An earlier pause has recorded the state to return to.
   var pause: ObjectPatch? {
     guard let specs else { return nil }
     let resumed: ManifestValue = ["spec": specs.resumed]

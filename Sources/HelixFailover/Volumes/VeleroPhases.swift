@@ -70,7 +70,9 @@ struct VeleroPhases {
       reason: "Velero restores the volumes", instructions: waits.map(Instruction.wait))
   }
 
-  /// The name of the Restore for the current claims; nil if one is missing. Each replacement changes it.
+  /// The name of the Restore for the current claims; nil if one is missing.
+  ///
+  /// Each replacement of the claims changes it.
   private var restoreName: String? {
     volumes.contains { $0.uid == nil }
       ? nil : volumes.first?.uid.map { VeleroObjects.restorePrefix + $0 }
