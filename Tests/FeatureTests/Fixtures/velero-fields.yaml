@@ -73,6 +73,9 @@ spec:
               type: object
               properties:
                 defaultVolumesToFsBackup: { type: boolean }
+                includedNamespaces: { type: array, items: { type: string } }
+                excludedNamespaces: { type: array, items: { type: string } }
+                storageLocation: { type: string }
             status:
               type: object
               properties:
@@ -129,6 +132,7 @@ spec:
                 backupName: { type: string }
                 includedNamespaces: { type: array, items: { type: string } }
                 includedResources: { type: array, items: { type: string } }
+                excludedResources: { type: array, items: { type: string } }
                 includeClusterResources: { type: boolean }
                 restorePVs: { type: boolean }
                 resourceModifier: { type: object, properties: { kind: { type: string }, name: { type: string } } }
