@@ -104,6 +104,35 @@ def route53_access(action: str, request: dict) -> Access:
     )
 
 
+def ecs_resources(arn: str, request: dict) -> list[str]:
+    """Return the resources of a request to ECS."""
+    if "resourceArn" in request:
+        return [request["resourceArn"]]
+    cluster = request.get("cluster", "default").split("/")[-1]
+    if services := listed(request.get("service") or request.get("services", [])):
+        return [f"{arn}service/{cluster}/{one.split('/')[-1]}" for one in services]
+    return [f"{arn}cluster/{one.split('/')[-1]}" for one in request.get("clusters", [cluster])]
+
+
+def eks_resource(arn: str, operation: str, request: dict) -> str:
+    """Return the resource of a request to EKS."""
+    cluster = request.get("clusterName") or request.get("name")
+    # What does not exist yet is created in its cluster.
+    if not operation.startswith("Create"):
+        for kind in ("nodegroup", "addon"):
+            if name := request.get(f"{kind}Name"):
+                return f"{arn}{kind}/{cluster}/{name}/id"
+    return request.get("resourceArn") or (f"{arn}cluster/{cluster}" if cluster else "*")
+
+
+def eks_accesses(arn: str, operation: str, request: dict) -> list[Access]:
+    """Return the accesses of a request to EKS, including the roles that it passes."""
+    roles = [one["roleArn"] for one in request.get("podIdentityAssociations", [])]
+    roles += listed(request.get("serviceAccountRoleArn", []))
+    found = [(f"eks:{operation}", eks_resource(arn, operation, request), {})]
+    return found + [("iam:PassRole", role, {}) for role in roles]
+
+
 def accesses(client: object, operation: str, request: dict, send: Callable) -> list[Access]:
     """Return everything that IAM checks for a request; `send` makes an unchecked one."""
     service = client.meta.service_model.service_name
@@ -113,6 +142,21 @@ def accesses(client: object, operation: str, request: dict, send: Callable) -> l
         return s3_accesses(action, request)
     if service == "route53":
         return [route53_access(action, request)]
+    if service == "ecs":
+        return [(action, resource, {}) for resource in ecs_resources(arn, request)]
+    if service == "eks":
+        return eks_accesses(arn, operation, request)
+    if name := request.get("SecretId"):
+        # The ARN of a secret ends in six random characters.
+        return [(action, name if name.startswith("arn:") else f"{arn}secret:{name}-AbCdEf", {})]
+    if operation == "TerminateInstanceInAutoScalingGroup" and "InstanceId" in request:
+        found = send(
+            client, "DescribeAutoScalingInstances", {"InstanceIds": [request["InstanceId"]]}
+        )
+        groups = [one["AutoScalingGroupName"] for one in found["AutoScalingInstances"]]
+        return [
+            (action, f"{arn}autoScalingGroup:id:autoScalingGroupName/{one}", {}) for one in groups
+        ]
     if service == "cloudformation" and "StackName" in request:
         name = request["StackName"]
         return [(action, name if name.startswith("arn:") else f"{arn}stack/{name}/id", {})]
@@ -135,7 +179,8 @@ def accesses(client: object, operation: str, request: dict, send: Callable) -> l
 
 def denial(operation: str, action: str, resource: str) -> ClientError:
     """Return the error with which a service reports a denial."""
-    code = {"ec2": "UnauthorizedOperation", "ecs": "AccessDeniedException"}.get(
+    codes = dict.fromkeys(("ecs", "eks", "secretsmanager"), "AccessDeniedException")
+    code = (codes | {"ec2": "UnauthorizedOperation"}).get(
         action.split(":", maxsplit=1)[0], "AccessDenied"
     )
     message = (

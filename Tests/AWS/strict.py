@@ -9,13 +9,18 @@ import json
 import pathlib
 import time
 import types
+from collections.abc import Callable
 
 import botocore.client
+import botocore.validate
 import botocore.waiter
 import policy
+import strict_ecs
+import strict_eks
 from botocore.exceptions import ClientError
 
 STATE_CODES = {"pending": 0, "running": 16, "shutting-down": 32, "stopping": 64, "stopped": 80}
+SERVICES = {"ecs": strict_ecs, "eks": strict_eks}
 
 
 def views(*states: str) -> list[dict]:
@@ -26,6 +31,12 @@ def views(*states: str) -> list[dict]:
 def instances(listing: dict) -> list[dict]:
     """Return the instances in a response of DescribeInstances."""
     return [one for reservation in listing["Reservations"] for one in reservation["Instances"]]
+
+
+def members(groups: list[dict]) -> set[str]:
+    """Return the IDs of the instances of groups, except those that EC2 has terminated."""
+    found = [one for group in groups for one in group["Instances"]]
+    return {one["InstanceId"] for one in found if one["HealthStatus"] == "Healthy"}
 
 
 class Call:
@@ -41,6 +52,9 @@ class Call:
         self.changing = state.setdefault("changing", {})
         self.restarted = state.setdefault("restarted", {})
         self.replaceable = state.setdefault("replaceable", {})
+        # The state in which each instance of a node group was last found.
+        self.nodes = state.setdefault("nodes", {})
+        self.addons = state.setdefault("addons", {})
 
     def moto(self, operation: str | None = None, **request: object) -> dict:
         """Send this call to moto, or another one."""
@@ -77,6 +91,21 @@ class Call:
         self.delay(name, older)
         self.changing[name] = older[-1]
 
+    def launched(self, name: str) -> None:
+        """Queue the views of a new instance."""
+        self.transition(name, [None, *views("pending", "pending")])
+
+    def follow_node(self, instance: dict) -> None:
+        """Queue views of an instance that its EKS node group has launched or terminated."""
+        name, state = instance["InstanceId"], instance["State"]["Name"]
+        if all(tag["Key"] != "eks:nodegroup-name" for tag in instance.get("Tags", [])):
+            return
+        if state == "running" and name not in self.nodes:
+            self.launched(name)
+        if state == "terminated" and self.nodes.get(name) != state:
+            self.transition(name, views("shutting-down"))
+        self.nodes[name] = state
+
     def DescribeInstances(self) -> dict:
         """List delayed views, in two pages and newest first."""
         request = dict(self.request)
@@ -88,6 +117,7 @@ class Call:
         listed = []
         for one in instances(self.moto(self.operation, **request, Filters=list(filters.values()))):
             name = one["InstanceId"]
+            self.follow_node(one)
             view = self.next_view(name)
             if view is None:
                 continue
@@ -149,6 +179,28 @@ class Call:
                 self.restarted[name] = time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime())
         return self.moto()
 
+    def TerminateInstances(self) -> dict:
+        """Terminate instances through `shutting-down`; their groups notice it later."""
+        before = self.running()
+        response = self.moto()
+        after = self.running()
+        self.resized(before, after)
+        for name in before - after:
+            self.delay(f"health {name}", [{"HealthStatus": "Healthy"}] * 2)
+        return response
+
+    def running(self) -> set[str]:
+        """Return the IDs of the instances that are not terminated."""
+        found = instances(self.moto("DescribeInstances"))
+        return {one["InstanceId"] for one in found if one["State"]["Name"] != "terminated"}
+
+    def resized(self, before: set[str], after: set[str]) -> None:
+        """Launch instances through `pending`, and terminate them through `shutting-down`."""
+        for name in after - before:
+            self.launched(name)
+        for name in before - after:
+            self.transition(name, views("shutting-down"))
+
     # --- Auto Scaling ----------------------------------------------------------------------
 
     def group(self) -> dict:
@@ -170,8 +222,47 @@ class Call:
         self.group()
         return response
 
+    def groups(self) -> list[dict]:
+        """Return the group that the call names, or else all groups."""
+        if "AutoScalingGroupName" in self.request:
+            return [self.group()]
+        return self.moto("DescribeAutoScalingGroups")["AutoScalingGroups"]
+
+    def resize(self, groups: list[dict]) -> dict:
+        """Send a call that may change the instances of these groups."""
+        response = self.moto()
+        self.resized(members(groups), members(self.groups()))
+        return response
+
+    def DescribeAutoScalingGroups(self) -> dict:
+        """Report a terminated instance of a named group as healthy twice more.
+
+        Amazon EC2 Auto Scaling User Guide, "Health checks for instances in an Auto Scaling group".
+        """
+        response = self.moto()
+        if "AutoScalingGroupNames" in self.request:
+            for group in response["AutoScalingGroups"]:
+                for one in group["Instances"]:
+                    one |= self.next_view(f"health {one['InstanceId']}")
+        return response
+
+    def TerminateInstanceInAutoScalingGroup(self) -> dict:
+        """Terminate an instance, and replace it unless the group shrinks."""
+        return self.resize(self.groups())
+
+    def UpdateAutoScalingGroup(self) -> dict:
+        """Require consistent sizes (botocore, UpdateAutoScalingGroup.DesiredCapacity)."""
+        group = self.group()
+        sizes = group | self.request
+        low, high = sizes["MinSize"], sizes["MaxSize"]
+        if not low <= self.request.get("DesiredCapacity", low) <= high:
+            raise self.error(
+                "ValidationError", f"The desired capacity must be between {low} and {high}"
+            )
+        return self.resize([group])
+
     def SetDesiredCapacity(self) -> dict:
-        """Launch instances through `pending`, and terminate them through `shutting-down`."""
+        """Require a size within the group's limits."""
         group, size = self.group(), self.request["DesiredCapacity"]
         # kubernetes/autoscaler#943
         if size > group["MaxSize"]:
@@ -180,15 +271,13 @@ class Call:
                 f"New SetDesiredCapacity value {size} is above max value {group['MaxSize']}"
                 " for the AutoScalingGroup.",
             )
-        response = self.moto()
-        before, after = (
-            {one["InstanceId"] for one in g["Instances"]} for g in (group, self.group())
-        )
-        for name in after - before:
-            self.transition(name, [None, *views("pending", "pending")])
-        for name in before - after:
-            self.transition(name, views("shutting-down"))
-        return response
+        if size < group["MinSize"]:
+            raise self.error(
+                "ValidationError",
+                f"New SetDesiredCapacity value {size} is below min value {group['MinSize']}"
+                " for the AutoScalingGroup.",
+            )
+        return self.resize([group])
 
     # --- CloudFormation --------------------------------------------------------------------
 
@@ -251,19 +340,45 @@ class Call:
         return response
 
 
+def check_enums(value: object, shape: object) -> None:
+    """Raise an error for a string outside its enumeration, which botocore does not validate."""
+    if shape.type_name == "structure":
+        for key, member in value.items():
+            check_enums(member, shape.members[key])
+    elif shape.type_name == "list":
+        for member in value:
+            check_enums(member, shape.member)
+    elif getattr(shape, "enum", None) and value not in shape.enum:
+        raise ValueError(f"{value!r} is not a {shape.name}")
+
+
+def validated(handler: Callable, call: Call) -> dict:
+    """Run a handler that may never reach moto, and check both directions against botocore's model."""
+    model = call.client.meta.service_model.operation_model(call.operation)
+    botocore.validate.validate_parameters(call.request, model.input_shape)
+    check_enums(call.request, model.input_shape)
+    response = handler(call)
+    body = {key: value for key, value in response.items() if key != "ResponseMetadata"}
+    botocore.validate.validate_parameters(body, model.output_shape)
+    check_enums(body, model.output_shape)
+    return response
+
+
 def install(file: pathlib.Path) -> None:
     """Intercept the API calls of this process and its forks, which share their state in a file."""
 
     def call(client: object, operation: str, request: dict) -> dict:
         policy.enforce(client, operation, request, Call.send)
-        if not hasattr(Call, operation):
+        handler = getattr(SERVICES.get(client.meta.service_model.service_name), operation, None)
+        if not handler and not hasattr(Call, operation):
             return Call.send(client, operation, request)
         with file.open("a+") as stored:
             fcntl.flock(stored, fcntl.LOCK_EX)
             stored.seek(0)
             state = json.loads(stored.read() or "{}")
             try:
-                return getattr(Call(client, operation, request, state), operation)()
+                one = Call(client, operation, request, state)
+                return validated(handler, one) if handler else getattr(one, operation)()
             finally:
                 stored.truncate(0)
                 json.dump(state, stored)

@@ -1,0 +1,47 @@
+"""Delays and refusals of ECS. Each function replaces moto's response to the operation of its name."""
+
+
+def _with_tasks(service: dict, running: int) -> dict:
+    """Return a service with a number of running tasks."""
+    desired = service["desiredCount"]
+    counts = {
+        "desiredCount": desired,
+        "runningCount": running,
+        "pendingCount": max(desired - running, 0),
+    }
+    rollout = {"rolloutState": "COMPLETED", "taskDefinition": service["taskDefinition"]}
+    deployments = [one | counts | rollout for one in service.get("deployments", [])]
+    for one in deployments:
+        one.pop("rolloutStateReason", None)
+    return service | counts | {"deployments": deployments}
+
+
+def DescribeServices(call) -> dict:
+    """Report the previous number of tasks until the delay of an update has ended."""
+    response = call.moto()
+    response["services"] = [
+        _with_tasks(one, call.next_view(one["serviceArn"]).get("running", one["desiredCount"]))
+        for one in response["services"]
+    ]
+    return response
+
+
+def UpdateService(call) -> dict:
+    """Start or stop tasks only after three more descriptions."""
+    names = {
+        "cluster": call.request.get("cluster", "default"),
+        "services": [call.request["service"]],
+    }
+    found = call.moto("DescribeServices", **names)["services"]
+    # botocore, UpdateService: its errors.
+    if not found:
+        raise call.error("ServiceNotFoundException", "Service not found.")
+    (before,) = found
+    if before["status"] != "ACTIVE":
+        raise call.error("ServiceNotActiveException", "Service was not ACTIVE.")
+    if call.request.get("desiredCount", 0) < 0:
+        raise call.error("InvalidParameterException", "desiredCount must not be negative")
+    running = call.next_view(before["serviceArn"]).get("running", before["desiredCount"])
+    service = call.moto()["service"]
+    call.delayed[before["serviceArn"]] = [{"running": running}] * 3
+    return {"service": _with_tasks(service, running)}
