@@ -143,10 +143,11 @@ extension OnRealMachines {
 
     @Test("a drill restores the data, and a failback after a failed restore loses nothing")
     func failedRestore() throws {
+      let drill = try site.failover("drill", "--auto-approve", "pilot-light")
+      #expect(drill.output.contains("volumes   1 bound to nodes"), "\(drill.all)")
+      #expect(try takeAnswer() == "before\n")
       let status = try site.failover("status")
       #expect(status.output.contains("shop/uploads"), "\(status.all)")
-      try site.failover("drill", "--auto-approve", "pilot-light")
-      #expect(try takeAnswer() == "before\n")
 
       try workingCopy.write("", to: "fail")
       let failed = try site.failover(
