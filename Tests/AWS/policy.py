@@ -56,6 +56,7 @@ def is_met(comparison: str, found: list[str], wanted: list[str]) -> bool:
     """Evaluate a condition for the values of its key; an unknown operator is an error."""
     return {
         "StringLike": any(matches(one, wanted) for one in found),
+        "ArnLike": any(matches(one, wanted) for one in found),
         "ForAnyValue:StringEquals": any(one in wanted for one in found),
         "ForAllValues:StringEquals": all(one in wanted for one in found),
     }[comparison]
@@ -142,6 +143,9 @@ def accesses(client: object, operation: str, request: dict, send: Callable) -> l
         return s3_accesses(action, request)
     if service == "route53":
         return [route53_access(action, request)]
+    if action == "ecs:ListServices":
+        cluster = request.get("cluster", "default").split("/")[-1]
+        return [(action, "*", {"ecs:cluster": [f"{arn}cluster/{cluster}"]})]
     if service == "ecs":
         return [(action, resource, {}) for resource in ecs_resources(arn, request)]
     if service == "eks":

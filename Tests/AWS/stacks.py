@@ -208,7 +208,11 @@ class EKSCluster(Resource):
 
 
 class Nodegroup(Resource):
+    # A change of one of these replaces the node group, which needs another name.
+    FIXED = ("AmiType", "DiskSize", "InstanceTypes", "NodeRole", "Subnets")
+
     def create(self, properties: dict) -> None:
+        self.created = properties
         self.cluster = properties["ClusterName"]
         self.name = properties.get("NodegroupName", self.name)
         group = self.backend("eks").create_nodegroup(
@@ -225,6 +229,9 @@ class Nodegroup(Resource):
         self.attributes = {"Arn": group.arn, "NodegroupName": self.name}
 
     def update(self, properties: dict) -> None:
+        is_replaced = any(properties.get(key) != self.created.get(key) for key in self.FIXED)
+        if is_replaced and properties.get("NodegroupName") == self.name:
+            raise ValidationError(message=f"{self.name} has a custom name and cannot be replaced")
         self.scale(camel(properties.get("ScalingConfig", {})))
 
     def remove(self) -> None:

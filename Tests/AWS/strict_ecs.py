@@ -45,3 +45,15 @@ def UpdateService(call) -> dict:
     service = call.moto()["service"]
     call.delayed[before["serviceArn"]] = [{"running": running}] * 3
     return {"service": _with_tasks(service, running)}
+
+
+def ListServices(call) -> dict:
+    """Omit deleted services, which moto lists."""
+    response, cluster = call.moto(), call.request.get("cluster", "default")
+    response["serviceArns"] = [
+        arn
+        for arn in response["serviceArns"]
+        if call.moto("DescribeServices", cluster=cluster, services=[arn])["services"][0]["status"]
+        != "INACTIVE"
+    ]
+    return response
