@@ -7,9 +7,11 @@ package protocol ClusterSites {
   /// Whether the data of node-bound volumes moves with the cluster.
   var restoresVolumes: Bool { get }
 
+  /// Returns false for an EKS target, which gets namespaces from a backup instead of an etcd snapshot.
+  func hasEtcd(_ site: String) -> Bool
   /// Starts the site's machines if necessary, and logs in to its servers.
   func prepare(_ site: String) async throws
-  /// Installs k3s on the server that restores a snapshot, without starting it.
+  /// Installs k3s on the server that restores a snapshot, without starting it; or Velero at EKS.
   func install(at site: String) async throws
   /// Throws unless the current token can decrypt the snapshot.
   func verify(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws
@@ -28,6 +30,8 @@ package protocol ClusterSites {
   func join(_ site: String) async throws
   /// Returns whether the site is marked as awaiting the restore of its volumes.
   func awaitsRestore(at site: String) async throws -> Bool
+  /// Marks a site that keeps its own etcd as awaiting the restore of its volumes.
+  func markOwnData(at site: String) async throws
   /// Takes a backup of all volumes to restore, and returns its name.
   func backUpVolumes(at site: String) async throws -> String
   /// Pauses everything that could use, recreate or back up an empty volume.
@@ -37,10 +41,8 @@ package protocol ClusterSites {
   /// Replaces the claims, restores and verifies their data, and removes the site's mark.
   func restoreVolumes(from backup: String, at site: String) async throws
   func resumeWorkloads(at site: String) async throws
-  /// Deletes the machines of the Linode pools, which cannot join a failover target.
-  func deletePoolMachines(runningAt target: String) async throws
-  /// Creates the machines of the Linode pools at the primary site.
-  func resumePools() async throws
+  /// Starts the site's elastic group or Linode pools, and deletes the pool machines that cannot join it.
+  func moveAutoscaling(to site: String) async throws
   /// Waits until the site passes its checks, and switches traffic to it.
   func switchTraffic(to site: String) async throws
   func terminateMachines(of target: String) async throws
@@ -67,7 +69,7 @@ package struct ClusterMove<Sites: ClusterSites> {
   /// 3. Transfer the data: verify the snapshot, record the move, stop the active site, restore, and
   ///    record the new active site. A destination that still has its own data restores nothing.
   /// 4. Start one server, pause workloads if volumes are to be restored, and join the other nodes.
-  /// 5. Restore the volumes, resume the workloads, and delete or resume the Linode pools.
+  /// 5. Restore the volumes, resume the workloads, and move autoscaling to the destination.
   /// 6. Settle: switch traffic, terminate the machines of other targets, and release the record.
   ///
   /// `backup` is the existing backup of volumes that the operator has approved; nil for the recorded or the newest one.
@@ -103,16 +105,18 @@ package struct ClusterMove<Sites: ClusterSites> {
       try await sites.prepare(destination)
       try await sites.install(at: destination)
       try await transferData(to: destination, snapshot, backup ?? record.restore?.backup)
+    case .volumes(let isFinal, let snapshot):
+      if isFinal { try await requireRestoredVolumes(after: record) }
+      try await sites.prepare(destination)
+      if snapshot != nil { try await sites.install(at: destination) }
+      let chosen = isFinal ? try await finalBackup(at: record.place) : backup ?? record.restore?.backup
+      try await transferData(to: destination, snapshot, chosen)
     }
-    try await startCluster(at: destination)
+    if sites.hasEtcd(destination) { try await startCluster(at: destination) }
     try await restorePendingVolumes(at: destination)
     try await sites.resumeWorkloads(at: destination)
     // Until now, a pool machine may have the only copy of a volume, and must not get a restored one.
-    if destination == ClusterRecord.home {
-      try await sites.resumePools()
-    } else {
-      try await sites.deletePoolMachines(runningAt: destination)
-    }
+    try await sites.moveAutoscaling(to: destination)
     try await settle(at: destination)
   }
 
@@ -164,7 +168,10 @@ package struct ClusterMove<Sites: ClusterSites> {
     if backup != restore.backup { try await held.change { $0.restore?.backup = backup } }
     try await sites.restoreVolumes(from: backup, at: destination)
     // Before any workload resumes, or the next run would replace volumes that have new data.
-    try await held.change { $0.restore = nil }
+    try await held.change {
+      $0.restore = nil
+      $0.former = nil
+    }
   }
 
   private func settle(at destination: String) async throws {
@@ -194,24 +201,37 @@ package struct ClusterMove<Sites: ClusterSites> {
     }
   }
 
+  /// Moves the data; without a snapshot, the destination keeps its own etcd.
   private func transferData(
-    to destination: String, _ snapshot: ClusterRecord.Snapshot, _ backup: String?
+    to destination: String, _ snapshot: ClusterRecord.Snapshot?, _ backup: String?
   ) async throws {
     let record = await held.record
     let former = record.place
-    let source = record.isRestorePending ? record.restore?.source : former
-    let restore =
-      sites.restoresVolumes ? ClusterRecord.Restore(backup: backup, source: source) : nil
-    let kept = try await sites.keep(snapshot)
+    var kept: ClusterRecord.Snapshot?
+    if let snapshot { kept = try await sites.keep(snapshot) }
     // This is the last chance to abort: servers stop k3s when they read the next change.
-    try await sites.verify(kept, at: destination)
-    try await held.change {
+    var backup = backup
+    if !sites.hasEtcd(destination) {
+      backup = try await sites.selectBackup(at: destination, recorded: backup)
+    } else if let kept {
+      try await sites.verify(kept, at: destination)
+    }
+    let source = record.isRestorePending ? record.restore?.source : former
+    let restore = sites.restoresVolumes ? ClusterRecord.Restore(backup: backup, source: source) : nil
+    try await held.change { [kept] in
       $0.stage = .moving
-      $0.snapshot = kept
+      // At EKS, the snapshot is only for a failback to a primary site that has lost its data.
+      $0.snapshot = kept ?? $0.snapshot
       $0.restore = restore
     }
     if former != destination { try await sites.stop(former, movedTo: destination) }
-    try await sites.restore(kept, at: destination)
+    if sites.hasEtcd(destination) {
+      if let kept {
+        try await sites.restore(kept, at: destination)
+      } else {
+        try await sites.markOwnData(at: destination)
+      }
+    }
     try await recordActiveSite(destination, from: former == destination ? nil : former) { restore in
       if restore?.source == destination { restore?.source = nil }
     }

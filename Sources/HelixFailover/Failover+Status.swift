@@ -28,7 +28,7 @@ extension Failover {
         objects = try? await survey.objects(at: found.place, home)
       case .failure(let problem): problems.append(problem)
       }
-    } else if let target = targets.first(where: { $0.target.platform == .ec2 }),
+    } else if let target = targets.first(where: \.target.isSite),
       home.inventory.aws?.version == 1
     {
       problems.append(Failover.noVersion(target))
@@ -38,11 +38,11 @@ extension Failover {
     for target in targets {
       var status = try await TargetStatus.read(target, at: home, record, now: now)
       let volumes = objects.map { VolumeCoverage($0, target.target, backup: nil) }
-      if target.target.platform == .ec2 {
+      if target.target.isSite {
         status.problems +=
           shared + [volumes?.obstacle].compactMap(\.self) + (volumes?.warnings ?? [])
       }
-      let lastDrill = record?.passedDrills?[target.target.name.value]
+      let lastDrill = record?.passedDrills?[target.target.name.value] ?? status.lastServiceDrill
       ui.show(.targetStatus(status, volumes: volumes, lastDrill: lastDrill))
       problems += status.problems.filter { !problems.contains($0) }
     }

@@ -1,36 +1,46 @@
 import Foundation
 package import HelixApp
 import HelixModel
+import HelixPlan
 
 /// Runs failovers, failbacks and drills between the primary site and failover targets.
-package struct Failover {
+package struct Failover: TargetFailover {
   let home: Site
   let target: FailoverTarget
   let snapshots: SiteSnapshots
   let file: ClusterRecordFile
   let choices: FailoverChoices
-  private let settings: RunSettings
   let ui: any FailoverInterface
 
   var name: String { target.target.name.value }
   var cluster: String { file.cluster }
+  private var settings: RunSettings { home.settings }
 
-  package init(
+  /// Returns the commands for a target, which depend on its platform.
+  package static func of(
     _ name: String, _ choices: FailoverChoices, _ settings: RunSettings, _ ui: any FailoverInterface
-  ) throws {
-    home = try Site(settings.request.inventory, settings)
+  ) throws -> any TargetFailover {
+    let home = try Site(settings.request.inventory, settings)
     if let site = home.inventory.target {
       throw Diagnostics(Self.targetInventoryRefusal(site, home.path))
     }
-    target = try FailoverTarget(name, in: home.inventory)
-    try target.requireEC2()
+    let target = try FailoverTarget(name, in: home.inventory)
+    if target.target.platform == .ecs { return try ServiceFailover(home, target, choices, ui) }
+    guard target.target.isSite else { throw Diagnostics(target.notASite) }
+    return try Failover(home, target, choices, ui)
+  }
+
+  private init(
+    _ home: Site, _ target: FailoverTarget, _ choices: FailoverChoices, _ ui: any FailoverInterface
+  ) throws {
+    self.home = home
+    self.target = target
     snapshots = try SiteSnapshots(home)
     guard let file = try ClusterRecordFile(home.inventory, home.secrets) else {
       throw Diagnostics(Self.noVersion(target))
     }
     self.file = file
     self.choices = choices
-    self.settings = settings
     self.ui = ui
     try file.refuseOlderCLI()
   }
@@ -63,14 +73,7 @@ package struct Failover {
     }
     let situation = try situation(survey, repair?.replacement)
     let outline = try await outline(to: name, situation, isPlanned: isPlanned)
-    let project = try Project.load(
-      settings.request, operation: StartMachines(target: target), catalogue: settings.catalogue,
-      vault: settings.vault)
-    let context = try await CommandContext(
-      project, settings.connection, secretsDirectory: settings.secretsDirectory,
-      events: ui.makeProgress())
-    let plan = try await context.plan().plan
-    await context.close()
+    let plan = try await home.machinesPlan(of: target, ui)
     ui.show(.machinesPlan(plan))
     ui.show(.moveOutline(outline))
     ui.report(outline.coverage?.warnings ?? [])
@@ -80,7 +83,7 @@ package struct Failover {
   /// Moves the cluster, or resumes an interrupted move.
   ///
   /// Failing over from a healthy primary site requires `isPlanned`.
-  package func move(to destination: String, isPlanned: Bool = false) async throws {
+  package func move(to destination: String, isPlanned: Bool) async throws {
     let (situation, isRepaired) = try await repairedSituation()
     let isSettled = situation.record.place == destination && situation.record.destination == nil
     // At a target, the move also writes the hosts file and the kubeconfig.
@@ -105,7 +108,7 @@ package struct Failover {
     ui.show(
       destination == ClusterRecord.home
         ? .failedBack(cluster: cluster, phases)
-        : .moved(cluster: cluster, to: name, hostsFile: home.hostsFile(of: name).path, phases))
+        : .moved(cluster: cluster, to: name, through: home.access(to: target), phases))
   }
 
   /// Starts a copy of the cluster next to the running one, then deletes it.
@@ -205,7 +208,7 @@ package struct Failover {
     do {
       let sites = try FailoverSites(self, held, started: started)
       try await work(ClusterMove(sites, held), sites)
-      return sites.phases
+      return sites.runner.phases
     } catch {
       await held.release()
       guard let failure = Failure(classifying: error) else { throw error }
@@ -219,5 +222,35 @@ package struct Failover {
       }
       throw Failure(failure.status)
     }
+  }
+}
+
+/// The commands that move to a target and back.
+package protocol TargetFailover {
+  /// Shows what a failover would do.
+  func plan(isPlanned: Bool) async throws
+  /// Moves to the target or to the primary site, or resumes an interrupted move.
+  func move(to destination: String, isPlanned: Bool) async throws
+  func drill() async throws
+}
+
+extension Site {
+  /// Returns the plan that updates a target's stack, and starts the machines of an EC2 target.
+  func machinesPlan(of target: FailoverTarget, _ ui: any FailoverInterface) async throws -> Plan {
+    let project = try Project.load(
+      settings.request, operation: StartMachines(target: target), catalogue: settings.catalogue,
+      vault: settings.vault)
+    let context = try await CommandContext(
+      project, settings.connection, secretsDirectory: settings.secretsDirectory,
+      events: ui.makeProgress())
+    let plan = try await context.plan().plan
+    await context.close()
+    return plan
+  }
+
+  /// Returns the file with which the operator manages a target.
+  func access(to target: FailoverTarget) -> FailoverNotice.Access {
+    target.target.platform == .eks
+      ? .kubeconfig(target.kubeconfig) : .hostsFile(hostsFile(of: target.target.name.value).path)
   }
 }

@@ -13,7 +13,22 @@ package enum FailoverNotice {
   /// The title of each phase that has run, with its duration.
   package typealias Phases = [(title: String, seconds: Int)]
 
+  /// The file with which the operator manages a target.
+  package enum Access {
+    case hostsFile(String)
+    case kubeconfig(String)
+  }
+
+  /// What a command for an ECS target does.
+  package enum ServiceCommand: String, Sendable {
+    case failover, failback, drill
+  }
+
   case activeSite(ClusterRecord)
+  /// The steps of a command for an ECS target; `site` gets the traffic in a failback.
+  case serviceOutline(FailoverTarget, ServiceCommand, site: String)
+  case servicesMoved(target: String, ServiceCommand, Phases)
+  case connectedToEKS(cluster: String, site: String, kubeconfig: String)
   case targetStatus(TargetStatus, volumes: VolumeCoverage?, lastDrill: Int?)
   case repairOutline(RecordRepair)
   case repaired(cluster: String, site: String)
@@ -26,7 +41,7 @@ package enum FailoverNotice {
   case keptVolumes([(claim: String, place: String)])
   /// Another run holds the cluster record.
   case recordHeld(by: RunIdentity)
-  case moved(cluster: String, to: String, hostsFile: String, Phases)
+  case moved(cluster: String, to: String, through: Access, Phases)
   case failedBack(cluster: String, Phases)
   case moveStopped(resume: String)
   case drillSnapshot(ClusterRecord.Snapshot)

@@ -124,7 +124,7 @@ extension AutoscalerService {
       var template = try pool.template(&facts)
       configured.append(pool.configuration(template))
       template.script.token = TemplateText(PoolSizes.joinTokenMark)
-      userData.append(secret(userDataPath(pool.pool), template.script.userData))
+      userData.append(secret(userDataPath(pool.pool), template.script.userData(of: pool)))
     }
     let ca = try ClusterState.read(pools[0].api.cluster, &facts).identity
     let location = pools[0].pool.name.location
@@ -148,8 +148,8 @@ extension AutoscalerService {
     # remove helix-autoscaler, and cluster-autoscaler with it
     \(ScriptLibrary.kubectl)
     if helix_served; then
-      helix_kubectl -n kube-system delete --ignore-not-found deployment/\(AutoscalerObjects.name) \\
-        configmap/\(AutoscalerObjects.configMap) serviceaccount/\(AutoscalerObjects.name) \\
+      helix_kubectl -n kube-system delete --ignore-not-found deployment/\(PoolAutoscaler.name) \\
+        configmap/\(PoolAutoscaler.configMap) serviceaccount/\(PoolAutoscaler.name) \\
         secret/\(AutoscalerCertificate.name) || exit
     fi
     systemctl disable --quiet --now \(socket) \(unit) 2>/dev/null || :

@@ -52,14 +52,7 @@ package struct LinodePool: Resource {
 
   package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
     // Linode offers no other architecture.
-    let machine = "x86_64"
-    guard let round = try? UpgradeRound.read(cluster, &facts),
-      let k3s = ArtifactReference.k3s(round.target, machine: machine)
-    else { return [] }
-    return [k3s]
-      + (cluster.images.map {
-        ArtifactReference.images(round.target, machine: machine, more: $0)
-      } ?? [])
+    JoinScript.artifacts(of: cluster, machine: "x86_64", &facts)
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -104,7 +97,7 @@ package struct LinodePool: Resource {
         names: state.created, template: template.machine,
         cluster: clusterState.identity.map { TemplateText($0) }
           ?? "\(learned: JoinPoint.Identity.name)",
-        userData: template.script.userData), on: host)
+        userData: template.script.userData(of: pool)), on: host)
     change.warnings = warnings
     return .change(change)
   }
@@ -137,28 +130,13 @@ struct PoolTemplate {
 extension LinodePool {
   /// Returns the pool's template, or throws if a checksum is unknown or the user data is too large.
   func template(_ facts: inout FactReader) throws(Diagnostic) -> PoolTemplate {
-    var installs: [ArtifactInstall] = []
     let artifacts = artifacts(&facts)
-    let data = cluster.dataDirectory(of: HostName(pool.name.value), .agent)
-    for artifact in artifacts {
-      guard let sha256 = facts.observation.checksums[artifact] else {
-        throw Diagnostic(
-          "the checksum of \(artifact.file) in release \(artifact.release) is unknown",
-          reason: "helix-infra only installs files that it can verify", at: cluster.version.location
-        )
-      }
-      let isK3s = artifact == artifacts[0]
-      installs.append(
-        ArtifactInstall(
-          artifact: artifact, sha256: sha256,
-          path: isK3s ? K3sPaths.binary : "\(data.images)/\(artifact.file)",
-          mode: isK3s ? "0755" : "0644"))
-    }
+    let installs = try JoinScript.installs(of: artifacts, in: cluster, group: name, facts)
     let script = JoinScript(
       cluster: cluster, pool: pool, mirror: mirror, installs: installs,
       token: "\(learned: Self.joinToken)")
     do throws(Diagnostic) {
-      try MachineTemplate.check(userDataSize: script.userData.shown.utf8.count, of: name)
+      try MachineTemplate.check(userDataSize: script.userData(of: pool).shown.utf8.count, of: name)
     } catch {
       throw Diagnostic(
         error.summary, reason: error.reason, remedy: error.remedy,

@@ -60,11 +60,11 @@ package enum LinodePoolRole: BuiltInRole {
           ? [ClusterState.service(server.host)] : [])
     }
     var previous = services.map(\.address)
-    let objects = AutoscalerObjects(
+    let objects = PoolAutoscaler(
       version: api.cluster.version.value, location: first.pool.name.location
     ).all.map { object in
       let made = ClusterObject(
-        api: api, manifest: object, after: previous, bundle: AutoscalerObjects.name)
+        api: api, manifest: object, after: previous, bundle: PoolAutoscaler.name)
       previous = [made.address]
       return made
     }

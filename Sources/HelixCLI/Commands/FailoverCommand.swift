@@ -107,7 +107,7 @@ struct FailoverPlanCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await options.withInterface { ui in
-      try await Failover(name, failover.choices, options.settings(), ui).plan(isPlanned: planned)
+      try await Failover.of(name, failover.choices, options.settings(), ui).plan(isPlanned: planned)
     }
   }
 }
@@ -122,8 +122,11 @@ struct FailoverApplyCommand: AsyncParsableCommand {
       the checks in aws.yaml, and switches traffic to the target. To approve, type the name of the \
       target. If the failover is interrupted or fails, run it again from any machine to resume.
 
-      Without --planned, the failover is refused while the cluster is running at the primary \
-      site.
+      An eks target gets some namespaces from a Velero backup instead of the etcd snapshot. An ecs \
+      target starts its services beside the cluster, and stops nothing.
+
+      Without --planned, the failover to an ec2 or eks target is refused while the cluster is \
+      running at the primary site.
 
       Does not accept --limit, --target, --tags or --skip-tags.
 
@@ -149,7 +152,7 @@ struct FailoverApplyCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await options.withInterface { ui in
-      try await Failover(name, failover.choices, options.settings(), ui)
+      try await Failover.of(name, failover.choices, options.settings(), ui)
         .move(to: name, isPlanned: planned)
     }
   }
@@ -183,7 +186,7 @@ struct FailoverDrillCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await options.withInterface { ui in
-      try await Failover(name, failover.choices, options.settings(), ui).drill()
+      try await Failover.of(name, failover.choices, options.settings(), ui).drill()
     }
   }
 }
@@ -217,8 +220,8 @@ struct FailoverBackCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await options.withInterface { ui in
-      try await Failover(name, failover.choices, options.settings(), ui).move(
-        to: ClusterRecord.home)
+      try await Failover.of(name, failover.choices, options.settings(), ui).move(
+        to: ClusterRecord.home, isPlanned: false)
     }
   }
 }

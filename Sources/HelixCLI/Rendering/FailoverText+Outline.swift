@@ -25,6 +25,7 @@ extension FailoverText {
     let (spec, destination, situation) = (move.target.target, move.destination, move.situation)
     let place = situation.record.place
     var steps: [String?] = []
+    if spec.platform == .eks { return eksSteps(move) + [exclusions(move)] }
     if destination != ClusterRecord.home {
       steps.append(
         "start \(counted(spec.servers, "server")) and \(counted(spec.agents, "agent")) of type"
@@ -36,7 +37,7 @@ extension FailoverText {
       )
     }
     switch move.origin {
-    case .neverLeft, .ownData:
+    case .neverLeft, .ownData, .volumes:
       steps.append("resume the cluster at \(destination) with that site's existing data")
     case .lastSnapshot:
       steps.append("save a final snapshot at \(place); data written after it will be lost")
@@ -49,6 +50,62 @@ extension FailoverText {
       steps.append("restore the snapshot at \(destination)")
     }
     return steps + [volumeStep(move), exclusions(move)]
+  }
+
+  /// Returns the steps to or from an EKS target, up to running workloads with their data.
+  private func eksSteps(_ move: MoveOutline) -> [String?] {
+    let (spec, situation) = (move.target.target, move.situation)
+    let (name, isHome) = (spec.name.value, move.destination == ClusterRecord.home)
+    let namespaces = (spec.restore?.namespaces ?? []).joined(separator: ", ")
+    var steps: [String?] = [
+      isHome ? nil : "start \(counted(max(spec.agents, 1), "node")) of type \(spec.instanceType.value) in \(spec.region.value)"
+    ]
+    let backup: String
+    switch move.volumes {
+    case .kept, .left:
+      return steps + [
+        situation.record.place == move.destination ? nil : stopping(situation),
+        "resume the cluster at \(move.destination) with that site's existing data",
+      ]
+    case .finalBackup:
+      backup = "the final backup"
+      steps.append(
+        "take a final backup at \(situation.record.place) while pods still run; data written after it will be lost")
+    case .backup(let chosen):
+      backup = (chosen.map { "backup \(printable($0))" } ?? "the newest backup") + "; data written after it will be lost"
+    }
+    if situation.record.place != move.destination { steps.append(stopping(situation)) }
+    guard isHome else {
+      return steps + ["restore only the namespaces \(namespaces) at \(name), from \(backup)"]
+    }
+    var etcd = "resume the primary site with its own etcd"
+    switch move.origin {
+    case .snapshot(let snapshot), .volumes(_, let snapshot?):
+      etcd = "restore snapshot \(snapshot.name) at the primary site, without the volumes of other namespaces"
+    case .neverLeft, .ownData, .lastSnapshot, .volumes: break
+    }
+    return steps + [
+      "\(etcd); objects that were created or changed at \(name) do not return",
+      "pause workloads, replace the node-bound volumes in \(namespaces) with \(backup)",
+    ]
+  }
+
+  /// Returns the steps of a command for an ECS target.
+  func outline(_ spec: AWSSpec.Target, _ command: FailoverNotice.ServiceCommand, site: String) -> String {
+    let services = spec.services.map { "\($0.name) (\(counted($0.count, "task")))" }.joined(separator: ", ")
+    let start = "start \(services) in \(spec.region.value), and wait until the services are stable"
+    let stop = "scale the services of \(spec.name.value) to 0"
+    let steps: [String?] =
+      switch command {
+      case .failover: [start, checks(of: spec), users(of: spec, at: spec.name.value)]
+      case .failback: [checks(of: spec), users(of: spec, at: site), stop]
+      case .drill: [start, checks(of: spec), stop]
+      }
+    return numbered(steps) + "  The active site does not change, and nothing is stopped there.\n"
+  }
+
+  private func checks(of spec: AWSSpec.Target) -> String? {
+    spec.checks.isEmpty ? nil : "wait for \(counted(spec.checks.count, "health check")) to pass"
   }
 
   private func volumeStep(_ move: MoveOutline) -> String? {
@@ -83,16 +140,21 @@ extension FailoverText {
       steps.append(
         isHome
           ? "resume \(pools) as linode.yaml declares them"
-          : "delete the instances of \(pools), including the volumes on their disks, and pause the pools"
+          : spec.platform == .eks
+            ? "leave the instances of \(pools) running and billed; only a k3s cluster can identify them"
+            : "delete the instances of \(pools), including the volumes on their disks, and pause the pools"
       )
     }
     steps += move.formerRecords.map { "point the DNS record of \($0) at the primary site" }
-    if !spec.checks.isEmpty {
-      steps.append("wait for \(counted(spec.checks.count, "health check")) to pass")
+    if let limits = spec.autoscale, !isHome {
+      steps.append("start cluster-autoscaler for \(limits.lowerBound) to \(limits.upperBound) elastic agents")
     }
-    steps.append(users(of: spec, isHome: isHome))
+    steps += [checks(of: spec), users(of: spec, at: move.destination)]
     for other in survey.evidence.targetsWithMachines where other != move.destination {
-      steps.append("delete the instances of \(other), including the volumes on their disks")
+      steps.append(
+        survey.isEKS(other)
+          ? "delete the restored namespaces at \(other) with their volumes, and its nodes"
+          : "delete the instances of \(other), including the volumes on their disks")
     }
     for other in survey.unlistedTargets where other.name != move.destination {
       steps.append("delete any instances of \(other.name) (they could not be listed)")
@@ -125,8 +187,8 @@ extension FailoverText {
         ? "" : " except \(nameRanges(silent, most: 5)) (unreachable)")
   }
 
-  private func users(of spec: AWSSpec.Target, isHome: Bool) -> String {
-    let place = isHome ? "the primary site" : spec.name.value
+  private func users(of spec: AWSSpec.Target, at site: String) -> String {
+    let place = site == ClusterRecord.home ? "the primary site" : site
     return switch spec.dns {
     case .route53(_, let name, _): "point the DNS record \(name) at \(place)"
     case .command(let command): "run \(command) to send traffic to \(place)"

@@ -88,18 +88,20 @@ struct FailoverText {
   /// One target with its stack, machines and snapshot.
   func status(_ status: TargetStatus, volumes: VolumeCoverage?, lastDrill: Int?) -> String {
     let spec = status.target.target
-    let wanted = spec.platform == .ec2 ? spec.servers + spec.agents : 0
     var lines = [("stack", status.stack)]
-    if wanted > 0 { lines.append(("instances", "\(status.machines) of \(wanted)")) }
+    switch spec.platform {
+    case .ec2: lines.append(("instances", "\(status.machines) of \(spec.servers + spec.agents)"))
+    case .eks: lines.append(("instances", "\(status.machines) of \(max(spec.agents, 1))"))
+    case .ecs: lines.append(("tasks", "\(status.machines) of \(spec.services.reduce(0) { $0 + $1.count })"))
+    }
     if let snapshot = status.snapshot {
       let limit = spec.recoveryPoint.map { ", at most \(span($0)) allowed" } ?? ""
       lines.append(("snapshot", "\(snapshot.name), \(span(age(of: snapshot))) old\(limit)"))
     }
-    if spec.platform == .ec2 {
-      lines += section("volumes", volumeLines(volumes))
-      let drill = lastDrill.map { "last passed \(span(max(0, now - $0))) ago" }
-      lines += [("drill", drill ?? "none has been recorded")] + Self.unproven
-    }
+    if spec.isSite { lines += section("volumes", volumeLines(volumes)) }
+    let drill = lastDrill.map { "last passed \(span(max(0, now - $0))) ago" }
+    lines.append(("drill", drill ?? "none has been recorded"))
+    if spec.platform == .ec2 { lines += Self.unproven }
     if status.isTokenUnproven {
       lines.append(("", "- the token decrypts the snapshot, which has no token hash"))
     }
@@ -152,7 +154,17 @@ extension FailoverText {
     case .volumes(let coverage): volumes(coverage)
     case .keptVolumes(let volumes): keptVolumes(volumes)
     case .recordHeld(let run): holder(run)
-    case .moved(let cluster, let site, let hostsFile, let phases):
+    case .serviceOutline(let target, let command, let site): outline(target.target, command, site: site)
+    case .servicesMoved(let target, .failover, let phases):
+      end("The services of \(target) are running. The active site is unchanged.", phases)
+    case .servicesMoved(let target, .failback, let phases): end("The services of \(target) are stopped.", phases)
+    case .servicesMoved(let target, .drill, let phases):
+      end("A failover to \(target) would have taken this long.", phases)
+    case .connectedToEKS(let cluster, let site, let kubeconfig):
+      "The active site of \(cluster) is \(site). To manage it, set KUBECONFIG=\(kubeconfig)\n"
+    case .moved(let cluster, let site, .kubeconfig(let path), let phases):
+      end("\(cluster) is now running at \(site). To manage it, set KUBECONFIG=\(path)", phases)
+    case .moved(let cluster, let site, .hostsFile(let hostsFile), let phases):
       end("\(cluster) is now running at \(site). To manage it, pass -i \(hostsFile)", phases)
     case .failedBack(let cluster, let phases):
       end(

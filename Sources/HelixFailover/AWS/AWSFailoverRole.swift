@@ -33,7 +33,20 @@ package enum AWSFailoverRole: BuiltInRole {
     return CloudStack(
       template: template.template, machines: target.platform == .ec2 ? template : nil,
       region: target.region.value, account: spec.account, cluster: cluster,
-      location: target.name.location)
+      location: target.name.location, isScaledUp: isScaledUp(template))
+  }
+
+  private static func isScaledUp(_ template: TargetTemplate) -> Fact<Bool>? {
+    func fact<State>(_ state: Fact<State>, _ test: @escaping @Sendable (State) -> Bool) -> Fact<Bool> {
+      Fact<Bool>(
+        state.request.id.rawValue, command: state.request.command,
+        parse: { (answer) throws(Diagnostic) in test(try state.parse(answer)) }, summary: { "\($0)" })
+    }
+    return switch template.target.platform {
+    case .ec2: nil
+    case .eks: fact(EKSState.fact(template)) { $0.nodes > 0 }
+    case .ecs: fact(ECSState.fact(template)) { $0.tasks > 0 }
+    }
   }
 
   private static func bucketStack(_ cluster: String, _ spec: AWSSpec) -> [CloudStack] {

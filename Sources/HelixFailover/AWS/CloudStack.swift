@@ -13,6 +13,8 @@ struct CloudStack: Resource {
   /// The cluster that owns the stack, as recorded in its tag.
   let cluster: String
   let location: SourceLocation?
+  /// Whether its ECS services or EKS node groups are running; nil if it has none.
+  var isScaledUp: Fact<Bool>?
 
   var address: ResourceAddress {
     ResourceAddress(.provider("aws"), kind: Self.kind, name: template.name)
@@ -22,6 +24,7 @@ struct CloudStack: Resource {
   var requiredFacts: [FactQuery] {
     [FactQuery(owner, on: .aws), FactQuery(state, on: .aws)]
       + (machines.map { [FactQuery(TargetMachines.fact($0), on: .aws)] } ?? [])
+      + (isScaledUp.map { [FactQuery($0, on: .aws)] } ?? [])
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -48,6 +51,16 @@ struct CloudStack: Resource {
           .create, "stack does not exist",
           template.resources.map { FieldChange($0.name, after: plain($0.type)) }))
     case .changed(let changes):
+      let resized = changes.filter {
+        $0.action != "Add" && ["AWS::ECS::Service", "AWS::EKS::Nodegroup"].contains($0.type)
+      }
+      if let isScaledUp, !resized.isEmpty, try facts.read(isScaledUp, on: .aws) {
+        return .deferred(
+          Diagnostic(
+            "cannot update stack \(template.name) while its target is in use",
+            reason: "CloudFormation would scale \(resized.map(\.resource).joined(separator: ", ")) to 0",
+            remedy: "run apply again after the failback"))
+      }
       let replaced = changes.filter(\.isReplaced).map(\.resource)
       var update = change(.update, "template has changed", changes.map(field))
       update.disruption =
@@ -142,7 +155,7 @@ struct FormerStacks: Resource {
           // EKS nodes are in groups with this tag; an ECS cluster has the name of its stack.
           let parts =
             answers[1].filter { group in
-              ["\(stack)-servers", "\(stack)-agents"].contains(group.mapping?["name"]?.text)
+              ["servers", "agents", ElasticGroup.name].contains { "\(stack)-\($0)" == group.mapping?["name"]?.text }
                 || AWSTags(group)["eks:cluster-name"] == stack
             } + answers[2].filter { $0.mapping?["name"]?.text == stack }
           let sizes = parts.compactMap { $0.mapping?["size"]?.scalarText.flatMap { Int($0) } }

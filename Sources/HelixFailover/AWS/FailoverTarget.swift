@@ -40,23 +40,18 @@ package struct FailoverTarget: Sendable {
       hostKey: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA")
   }
 
-  /// - Throws: `Diagnostics` when the target's platform cannot restore an etcd snapshot.
-  package func requireEC2() throws(Diagnostics) {
-    guard target.platform != .ec2 else { return }
-    throw Diagnostics(
-      Diagnostic(
-        "helix-infra cannot fail over to target \(target.name.value)",
-        reason: "only targets with platform ec2 can restore an etcd snapshot",
-        remedy:
-          "follow the manual steps for \(target.platform.rawValue) in docs/guides/failover.md",
-        at: target.name.location))
+  /// The error for an EKS target that lacks the settings for a failover.
+  var notASite: Diagnostic {
+    Diagnostic(
+      "target \(target.name.value) has no \"restore\"",
+      reason: "a failover to EKS restores namespaces from a Velero backup",
+      remedy: "set restore and manifests; see docs/guides/eks.md", at: target.name.location)
   }
 
   /// The fact requests for the target's stack, machines and DNS record.
   package var stateRequests: [FactRequest] {
     let stack = StackState.fact(template.template, region: target.region.value).request
-    guard target.platform == .ec2 else { return [stack] }
-    return [stack] + machinesRequests + (record.map { [$0.current.request] } ?? [])
+    return [stack] + (target.platform == .ec2 ? machinesRequests : []) + (record.map { [$0.current.request] } ?? [])
   }
 
   private var record: DNSRecord? {
@@ -76,10 +71,11 @@ package struct FailoverTarget: Sendable {
     {
       problems.append(problem)
     }
-    guard let spec = inventory.cluster,
+    guard target.platform == .ec2, let spec = inventory.cluster,
       let cluster = try? K3sCluster(spec, inventory: inventory, managed: [])
     else { return problems }
     guard cluster.keysFromHosts.isEmpty else { return problems + [notInherited(cluster)] }
+    if case .folder = spec.k3s.artifacts, target.autoscale != nil { problems.append(noMirror) }
     let settings = cluster.serverSettings
     // k3s exits if the interface is missing. host-gw needs all nodes in one subnet, and the stack has two.
     if settings["flannel-iface"] != nil {
@@ -99,6 +95,14 @@ package struct FailoverTarget: Sendable {
       problems.append(problem)
     }
     return problems
+  }
+
+  var noMirror: Diagnostic {
+    Diagnostic(
+      "the elastic group of \(target.name.value) cannot install k3s from a directory on this machine",
+      reason: "cluster.yaml sets k3s.artifacts.folder, but its instances download k3s themselves",
+      remedy: "serve the directory over HTTP, and set k3s.artifacts.mirror to its URL instead",
+      at: target.name.location)
   }
 
   private func notInherited(_ cluster: K3sCluster) -> Diagnostic {
@@ -139,15 +143,19 @@ package struct FailoverTarget: Sendable {
     [account.request, machinesFact.request]
   }
 
-  private var account: Fact<String> { AWSAccount.fact(region: target.region.value) }
+  var account: Fact<String> { AWSAccount.fact(region: target.region.value) }
 
   var machinesFact: Fact<TargetMachines> { TargetMachines.fact(template) }
 
   package func machines(_ observation: Observation) throws(Diagnostic) -> TargetMachines {
+    try value(of: machinesFact, in: observation)
+  }
+
+  func value<Value>(of fact: Fact<Value>, in observation: Observation) throws(Diagnostic) -> Value {
     // The wrong account would list no machines, which would look like an absent cluster.
     let account = try account.value(in: observation, of: .aws)
     if let why = AWSAccount.refusal(account, wanted: template.spec.account) { throw why }
-    return try machinesFact.value(in: observation, of: .aws)
+    return try fact.value(in: observation, of: .aws)
   }
 }
 

@@ -19,6 +19,7 @@ struct MachineGroup: Resource {
   /// The stack that contains the group.
   let after: [ResourceAddress]
   let location: SourceLocation?
+  var hasServers = false
 
   var address: ResourceAddress { ResourceAddress(.provider("aws"), kind: "group", name: name) }
   private var owner: Fact<String> { AWSAccount.fact(region: region) }
@@ -38,21 +39,29 @@ struct MachineGroup: Resource {
       command: """
         \(ScriptLibrary.awsCLI(region: region))
         helix_aws autoscaling describe-auto-scaling-groups --auto-scaling-group-names \(name) \\
-          --query 'AutoScalingGroups[].DesiredCapacity' || exit
-        helix_aws \(machines("pending,running,stopping,stopped,shutting-down", "Reservations[].Instances[].State.Name"))
+          --query "AutoScalingGroups[].[DesiredCapacity, Instances[?HealthStatus=='Unhealthy'].InstanceId]" || exit
+        helix_aws \(machines("pending,running,stopping,stopped,shutting-down", "Reservations[].Instances[].[State.Name, InstanceId]"))
         """,
       parse: { (answer) throws(Diagnostic) in
         let answers = try AWSCommand.answers(answer, count: 2)
-        guard let wanted = answers[0].list?.first?.scalarText.flatMap({ Int($0) }) else {
-          return nil
-        }
-        return Machines(wanted: wanted, states: (answers[1].list ?? []).compactMap(\.text))
+        guard let group = answers[0].list?.first?.list,
+          let wanted = group.first?.scalarText.flatMap({ Int($0) })
+        else { return nil }
+        let listed = (answers[1].list ?? []).map { ($0.list ?? []).compactMap(\.text) }
+        // A stopped machine is unhealthy too, and a new one may not be listed yet.
+        let existing = listed.filter { $0.first != "shutting-down" }.compactMap(\.last)
+        let unhealthy = (group.last?.list ?? []).compactMap(\.text)
+        return Machines(
+          wanted: wanted, states: listed.compactMap(\.first),
+          lost: unhealthy.filter { !existing.contains($0) })
       }, summary: { $0.map { "\($0.wanted): \($0.states.joined(separator: " "))" } ?? "absent" })
   }
 
   private struct Machines: Sendable, Hashable {
     var wanted: Int
     var states: [String]
+    /// The terminated machines that the group still counts, because it replaces none by itself.
+    var lost: [String]
 
     var running: Int { states.count { $0 == "running" } }
   }
@@ -69,10 +78,13 @@ struct MachineGroup: Resource {
       guard now?.wanted != size || running != size else {
         return .unchanged(reason: "running instances: \(size)")
       }
+      let lost = now?.lost ?? []
+      // If all servers are lost, the failover restores a snapshot on new ones.
+      if hasServers, let first = lost.first, lost.count < size { return .refused(lostServer(first)) }
       return .change(
         change(
           running, size, "instances are needed to run the cluster",
-          [start(size), waitUntilRunning(size)])
+          lost.map(replace) + [start(size), waitUntilRunning(size)])
       )
     case .stop:
       guard let now, now.states.contains(where: { $0 != "stopped" }) else {
@@ -106,6 +118,27 @@ struct MachineGroup: Resource {
       ])
   }
 
+  private func replacement(of machine: String) -> String {
+    "aws autoscaling terminate-instance-in-auto-scaling-group --region \(region) --instance-id"
+      + " \(shellQuoted(machine)) --no-should-decrement-desired-capacity"
+  }
+
+  private func replace(_ machine: String) -> Instruction {
+    .run(
+      titled: "replace the terminated instance \(machine)",
+      "\(ScriptLibrary.awsCLI(region: region))\n\(replacement(of: machine))")
+  }
+
+  private func lostServer(_ machine: String) -> Diagnostic {
+    Diagnostic(
+      "server \(machine) of \(name) was terminated",
+      reason: "a new server can only join while the remaining ones have etcd's quorum, and nodes"
+        + " restart if it was the first, whose address is the cluster's endpoint",
+      remedy: "fail back; or, if the cluster is still running, launch a new server with this"
+        + " command and then resume the failover: \(replacement(of: machine))",
+      at: location.map { .source($0) })
+  }
+
   private func start(_ size: Int) -> Instruction {
     .run(
       titled: "start the instances of \(name)",
@@ -126,7 +159,8 @@ struct MachineGroup: Resource {
       titled: "terminate the instances of \(name)",
       """
       \(ScriptLibrary.awsCLI(region: region))
-      aws autoscaling set-desired-capacity --auto-scaling-group-name \(name) --desired-capacity 0
+      aws autoscaling update-auto-scaling-group --auto-scaling-group-name \(name) --min-size 0 &&
+        aws autoscaling set-desired-capacity --auto-scaling-group-name \(name) --desired-capacity 0
       """)
   }
 

@@ -18,7 +18,7 @@ extension OperatorPolicy {
   ]
 
   static let machineCommands: Permissions = [
-    .groups: ["autoscaling:SetDesiredCapacity", "autoscaling:SuspendProcesses"],
+    .groups: ["autoscaling:SetDesiredCapacity", "autoscaling:SuspendProcesses", "autoscaling:TerminateInstanceInAutoScalingGroup", "autoscaling:UpdateAutoScalingGroup"],
     .instances: [
       "ec2:CreateTags", "ec2:GetConsoleOutput", "ec2:StartInstances", "ec2:StopInstances",
     ],
@@ -111,9 +111,9 @@ extension OperatorPolicy {
         "s3:UntagResource",
       ]
     ],
-    // Failovers to EKS and ECS are manual, so the operator gets all actions on their clusters.
+    // The operator administers the EKS and ECS clusters, and gets all actions on them.
     "AWS::EKS::Cluster": [
-      .anyResource: ["eks:CreateCluster"], .eks: ["eks:*"], .roles: ["iam:PassRole"],
+      .anyResource: ["eks:CreateCluster", "eks:DescribeClusterVersions"], .eks: ["eks:*"], .roles: ["iam:PassRole"],
       .serviceRoles: ["iam:CreateServiceLinkedRole", "iam:GetRole"],
     ],
     "AWS::EKS::Nodegroup": [
@@ -121,12 +121,29 @@ extension OperatorPolicy {
       .serviceRoles: ["iam:CreateServiceLinkedRole", "iam:GetRole"],
       .viaCloudFormation: ["ec2:CreateTags", "ec2:DeleteTags"],
     ],
-    "AWS::ECS::Cluster": [.ecs: ["ecs:*"], .serviceRoles: ["iam:CreateServiceLinkedRole"]],
+    "AWS::EKS::PodIdentityAssociation": [.eks: ["eks:*"], .roles: ["iam:PassRole", "iam:Get*"]],
+    "AWS::SecretsManager::Secret": [
+      .joinScripts: [
+        "secretsmanager:CreateSecret", "secretsmanager:DeleteSecret", "secretsmanager:DescribeSecret",
+        "secretsmanager:PutSecretValue", "secretsmanager:TagResource", "secretsmanager:UpdateSecret",
+      ]
+    ],
+    "AWS::Logs::LogGroup": [.anyResource: ["logs:DescribeLogGroups"], .logs: ["logs:*"]],
+    "AWS::EC2::EIP": tagged("ec2:AllocateAddress", "ec2:DisassociateAddress", "ec2:ReleaseAddress"),
+    "AWS::ElasticLoadBalancingV2::LoadBalancer": balancing,
+    "AWS::ElasticLoadBalancingV2::TargetGroup": balancing,
+    "AWS::ElasticLoadBalancingV2::Listener": balancing,
+    "AWS::ECS::Cluster": [.anyResource: ["ecs:ListServices"], .ecs: ["ecs:*"], .serviceRoles: ["iam:CreateServiceLinkedRole"]],
     "AWS::ECS::TaskDefinition": [
       .anyResource: ["ecs:DeregisterTaskDefinition", "ecs:DescribeTaskDefinition"],
       .ecs: ["ecs:*"], .roles: ["iam:PassRole"],
     ],
     "AWS::ECS::Service": [.ecs: ["ecs:*"], .roles: ["iam:PassRole"]],
+  ]
+
+  /// CloudFormation generates the names of load balancers from a shortened stack name.
+  private static let balancing: Permissions = [
+    .viaCloudFormation: ["elasticloadbalancing:*"], .serviceRoles: ["iam:CreateServiceLinkedRole"],
   ]
 
   /// Returns the permissions for an EC2 resource to which CloudFormation copies the stack's tags.

@@ -21,6 +21,8 @@ package struct OperatorPolicy: Sendable {
     case serviceRoles = "ServiceRoles"
     case eks = "EKS"
     case ecs = "ECS"
+    case logs = "Logs"
+    case joinScripts = "JoinScripts"
     case buckets = "Buckets"
     case backupUser = "BackupUser"
     case snapshots = "Snapshots"
@@ -160,15 +162,17 @@ extension OperatorPolicy {
       return [arn("iam", "role/\(generated)"), arn("iam", "instance-profile/\(generated)")]
     case .serviceRoles:
       return linkedServices.map { arn("iam", "role/aws-service-role/\($0).amazonaws.com/*") }
-    case .eks: return ["cluster", "nodegroup"].map { arn("eks", "\($0)/\(names)") }
+    case .eks: return ["cluster", "nodegroup", "addon", "podidentityassociation", "access-entry"].map { arn("eks", "\($0)/\(names)") }
     case .ecs:
       let types = ["cluster", "service", "service-deployment", "task-definition"]
       return types.map { arn("ecs", "\($0)/\(names)") }
+    case .logs: return [arn("logs", "log-group:/ecs/\(names)")]
+    case .joinScripts: return [arn("secretsmanager", "secret:\(names)")]
     case .buckets: return spec.buckets.map { s3 + $0.value }
     case .backupUser: return [arn("iam", "user/\(StackTemplate.name(cluster, "backup"))")]
     case .snapshots: return [store, "\(store)/*"]
     case .clusterRecord:
-      let targets = spec.targets.filter { $0.platform == .ec2 }.map(\.name.value)
+      let targets = spec.targets.filter(\.isSite).map(\.name.value)
       return SiteSnapshots.prunedDirectories(of: cluster, targets: targets).map {
         "\(store)/\($0)/*"
       }
@@ -184,7 +188,7 @@ extension OperatorPolicy {
     var services: [String] = []
     if uses(.ec2) { services.append("autoscaling") }
     if uses(.eks) { services += ["eks", "eks-nodegroup"] }
-    if uses(.ecs) { services.append("ecs") }
+    if uses(.ecs) { services += ["ecs", "elasticloadbalancing"] }
     return services
   }
 
@@ -200,7 +204,7 @@ extension OperatorPolicy {
       return Self.test(
         "ForAllValues:StringEquals", "route53:ChangeResourceRecordSetsNormalizedRecordNames",
         records.map { Self.normalized($0.name) })
-    case .anyResource, .stacks, .groups, .images, .roles, .serviceRoles, .eks, .ecs, .buckets,
+    case .anyResource, .stacks, .groups, .images, .roles, .serviceRoles, .eks, .ecs, .logs, .joinScripts, .buckets,
       .backupUser, .snapshots, .clusterRecord:
       return nil
     }

@@ -23,6 +23,8 @@ struct StackTemplate: Sendable, Hashable {
   var name: String
   var description: String
   var resources: [Resource]
+  /// The value of the output `Addresses`; nil if the stack has no output.
+  var addresses: String?
 
   /// Returns a valid stack name: letters, digits and dashes, starting with a letter.
   static func name(_ cluster: String, _ part: String) -> String {
@@ -44,6 +46,7 @@ struct StackTemplate: Sendable, Hashable {
     Resources:
 
     """ + resources.map(text).joined(separator: "\n")
+      + (addresses.map { "\nOutputs:\n  Addresses:\n    Value: \($0)\n" } ?? "")
   }
 
   private func text(of resource: Resource) -> String {

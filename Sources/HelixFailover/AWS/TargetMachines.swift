@@ -46,6 +46,7 @@ package struct TargetMachine: Sendable, Hashable {
   package var isSetUp = false
   /// The error with which AWS denied reading its console; nil if it did not.
   var consoleDenial: Diagnostic?
+  var zone = ""
 }
 
 /// The running machines of a target: servers first, then agents, each in launch order.
@@ -128,7 +129,7 @@ package struct TargetMachines: Sendable, Hashable {
       let machine = TargetMachine(
         role: role, id: id, publicName: text("name"), publicAddress: text("address"), node: node,
         hostKey: key ?? printed.flatMap(hostKey), isSetUp: node != nil && key != nil,
-        consoleDenial: denied.flatMap { AWSCommand.failure(in: $0) })
+        consoleDenial: denied.flatMap { AWSCommand.failure(in: $0) }, zone: text("zone"))
       machines.append((text("started"), machine))
     }
     found.all = TargetMachine.Role.allCases.flatMap { role in

@@ -12,7 +12,7 @@ extension TargetOperation {
   var involvesHosts: Bool { false }
 }
 
-/// Updates the stack of a target and starts its machines.
+/// Updates the stack of a target and, for EC2, starts its fixed machines.
 struct StartMachines: TargetOperation {
   let target: FailoverTarget
 
@@ -53,7 +53,7 @@ struct StopMachines: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.groups { _ in .stop }
+    target.withElasticGroup(target.groups { _ in .stop })
   }
 }
 
@@ -64,7 +64,7 @@ struct TerminateMachines: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.groups { _ in .terminate }
+    target.withElasticGroup(target.groups { _ in .terminate })
   }
 }
 
@@ -84,14 +84,15 @@ struct CheckTarget: TargetOperation {
 struct SwitchTraffic: TargetOperation {
   let target: FailoverTarget
   let addresses: [String]
-  let isHome: Bool
+  /// The site that has these addresses.
+  let site: String
 
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
     let checks = target.checks(of: addresses)
     return checks
-      + target.trafficSwitch(to: addresses, isHome: isHome, after: checks.map(\.address))
+      + target.trafficSwitch(to: addresses, site: site, after: checks.map(\.address))
   }
 }
 
@@ -103,7 +104,7 @@ struct ResetTraffic: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.trafficSwitch(to: addresses, isHome: true, after: [])
+    target.trafficSwitch(to: addresses, site: ClusterRecord.home, after: [])
   }
 }
 
@@ -113,11 +114,22 @@ extension FailoverTarget {
     _ purpose: (Int) -> MachineGroup.Purpose
   ) -> [any Resource] {
     let sizes = [("servers", target.servers), ("agents", target.agents)]
-    return sizes.filter { $0.1 > 0 }.map { role, size in
-      MachineGroup(
-        name: template.group(role), region: target.region.value,
-        account: template.spec.account, purpose: purpose(size), after: after,
-        location: target.name.location)
+    return sizes.filter { $0.1 > 0 && target.platform == .ec2 }.map { role, size in
+      group(role, purpose(size), after: after)
     }
+  }
+
+  /// Adds the termination of the elastic group, which follows the servers with its autoscaler.
+  fileprivate func withElasticGroup(_ fixed: [any Resource]) -> [any Resource] {
+    guard target.autoscale != nil else { return fixed }
+    return fixed + [group(ElasticGroup.name, .terminate, after: fixed.map(\.address))]
+  }
+
+  private func group(
+    _ role: String, _ purpose: MachineGroup.Purpose, after: [ResourceAddress]
+  ) -> MachineGroup {
+    MachineGroup(
+      name: template.group(role), region: target.region.value, account: template.spec.account,
+      purpose: purpose, after: after, location: target.name.location, hasServers: role == "servers")
   }
 }

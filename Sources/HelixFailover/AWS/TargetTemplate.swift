@@ -21,18 +21,17 @@ struct TargetTemplate {
       }
     return StackTemplate(
       name: name, description: "The failover target \(target.name.value) of the cluster \(cluster)",
-      resources: resources)
+      resources: resources, addresses: target.platform == .ecs ? balancerAddresses : nil)
   }
 }
 
 // MARK: - Network
 
 extension TargetTemplate {
-  private var vpc: String { target.network.map { quoted($0.vpc) } ?? "!Ref Network" }
+  var vpc: String { target.network.map { quoted($0.vpc) } ?? "!Ref Network" }
 
-  private var subnets: String {
-    target.network.map { flowList($0.subnets) } ?? "[!Ref SubnetA, !Ref SubnetB]"
-  }
+  var subnetList: [String] { target.network?.subnets.map(quoted) ?? ["!Ref SubnetA", "!Ref SubnetB"] }
+  var subnets: String { "[\(subnetList.joined(separator: ", "))]" }
 
   private var network: [StackTemplate.Resource] {
     guard target.network == nil else { return [] }
@@ -91,7 +90,8 @@ extension TargetTemplate {
 
   private var firewall: [StackTemplate.Resource] {
     // AWS rejects duplicate rules.
-    let toEverybody = Set(target.ports).sorted().map { rule("CidrIp: 0.0.0.0/0", port: $0) }
+    let services = target.platform == .ecs ? target.services.compactMap(\.port) : []
+    let toEverybody = Set(target.ports + services).sorted().map { rule("CidrIp: 0.0.0.0/0", port: $0) }
     let toOperators = Set(spec.allowedNetworks).sorted().flatMap { network in
       let source =
         network.contains(":") ? "CidrIpv6: \(quoted(network))" : "CidrIp: \(quoted(network))"
@@ -122,80 +122,17 @@ extension TargetTemplate {
   }
 }
 
-// MARK: - EC2
+// MARK: - IAM
 
 extension TargetTemplate {
-  /// Whether the instance family has ARM processors: a1, or any with a "g" after the generation number.
-  var isARM: Bool {
-    let family = target.instanceType.value.prefix { $0 != "." }
-    return family == "a1" || family.drop { !$0.isNumber }.contains("g")
-  }
-
-  private var machines: [StackTemplate.Resource] {
-    let machine = isARM ? "arm64" : "amd64"
-    return role("MachineRole", service: "ec2.amazonaws.com", policies: snapshotPolicy) + [
-      .init(
-        "MachineProfile", "AWS::IAM::InstanceProfile",
-        properties: "Roles: [!Ref MachineRole]"),
-      .init(
-        "Machine", "AWS::EC2::LaunchTemplate",
-        properties: """
-          LaunchTemplateData:
-            # Debian 12, in its newest release whenever a machine starts.
-            ImageId: resolve:ssm:/aws/service/debian/release/12/latest/\(machine)
-            InstanceType: \(quoted(target.instanceType.value))
-            IamInstanceProfile: { Arn: !GetAtt MachineProfile.Arn }
-            SecurityGroupIds: [!GetAtt Firewall.GroupId]
-            # Pods are one hop further away, and get no credentials.
-            MetadataOptions: { HttpTokens: required, HttpPutResponseHopLimit: 1 }
-            BlockDeviceMappings:
-              - DeviceName: /dev/xvda
-                Ebs: { VolumeSize: \(target.diskSize), VolumeType: gp3, Encrypted: true }
-            UserData:
-              Fn::Base64: |
-                #cloud-config
-                users:
-                  - name: admin
-                    sudo: ALL=(ALL) NOPASSWD:ALL
-                    shell: /bin/bash
-                    ssh_authorized_keys: \(flowList(spec.authorizedKeys))
-          """),
-      group("Servers", "servers", size: target.servers),
-    ] + (target.agents == 0 ? [] : [group("Agents", "agents", size: target.agents)])
-  }
-
-  private func group(_ resource: String, _ role: String, size: Int) -> StackTemplate.Resource {
-    .init(
-      resource, "AWS::AutoScaling::AutoScalingGroup",
-      properties: """
-        AutoScalingGroupName: \(group(role))
-        # No DesiredCapacity: an update of the stack would set it, also while this site serves.
-        MinSize: "0"
-        MaxSize: "\(size)"
-        LaunchTemplate:
-          LaunchTemplateId: !Ref Machine
-          Version: !GetAtt Machine.LatestVersionNumber
-        VPCZoneIdentifier: \(subnets)
-        Tags: [{ Key: Name, Value: \(quoted(group(role))), PropagateAtLaunch: true }]
-        """)
-  }
-
-  /// The IAM policy that gives k3s access to snapshots if its configuration has no S3 keys.
-  private var snapshotPolicy: String {
-    target.snapshotBucket.map { bucket in
-      """
-      Policies:
-        - PolicyName: snapshots
-          PolicyDocument:
-      \(BucketTemplate.policy(on: [bucket.value]).indented(by: 6))
-      """
-    } ?? ""
-  }
-
-  private func role(
-    _ name: String, service: String, managed: [String] = [], policies: String = ""
+  func role(
+    _ name: String, service: String, actions: String = "sts:AssumeRole", managed: [String] = [],
+    policies: [(name: String, document: String)] = []
   ) -> [StackTemplate.Resource] {
     let arns = managed.map { "  - !Sub arn:${AWS::Partition}:iam::aws:policy/\($0)" }
+    let inline = policies.map {
+      "  - PolicyName: \($0.name)\n    PolicyDocument:\n\($0.document.indented(by: 6))"
+    }
     let parts = [
       """
       AssumeRolePolicyDocument:
@@ -203,8 +140,9 @@ extension TargetTemplate {
         Statement:
           - Effect: Allow
             Principal: { Service: \(service) }
-            Action: sts:AssumeRole
-      """, arns.isEmpty ? "" : (["ManagedPolicyArns:"] + arns).joined(separator: "\n"), policies,
+            Action: \(actions)
+      """, arns.isEmpty ? "" : (["ManagedPolicyArns:"] + arns).joined(separator: "\n"),
+      inline.isEmpty ? "" : (["Policies:"] + inline).joined(separator: "\n"),
     ]
     return [
       .init(
@@ -212,81 +150,28 @@ extension TargetTemplate {
         properties: parts.filter { !$0.isEmpty }.joined(separator: "\n"))
     ]
   }
-}
 
-// MARK: - EKS and ECS
-
-extension TargetTemplate {
-  private var eks: [StackTemplate.Resource] {
-    role("ClusterRole", service: "eks.amazonaws.com", managed: ["AmazonEKSClusterPolicy"])
-      + role(
-        "NodeRole", service: "ec2.amazonaws.com",
-        managed: [
-          "AmazonEKSWorkerNodePolicy", "AmazonEKS_CNI_Policy", "AmazonEC2ContainerRegistryReadOnly",
-        ]) + [
-        .init(
-          "Cluster", "AWS::EKS::Cluster",
-          properties: """
-            Name: \(name)
-            Version: \(quoted(target.version?.value ?? ""))
-            RoleArn: !GetAtt ClusterRole.Arn
-            ResourcesVpcConfig: { SubnetIds: \(subnets) }
-            """),
-        .init(
-          "Nodes", "AWS::EKS::Nodegroup",
-          properties: """
-            ClusterName: !Ref Cluster
-            NodeRole: !GetAtt NodeRole.Arn
-            Subnets: \(subnets)
-            InstanceTypes: \(flowList([target.instanceType.value]))
-            DiskSize: \(target.diskSize)
-            # A failover gives it its size: aws eks update-nodegroup-config.
-            ScalingConfig: { MinSize: 0, DesiredSize: 0, MaxSize: \(max(target.agents, 1)) }
-            """),
-      ]
+  /// Returns a policy document; each statement is given by its fields other than `Effect`.
+  func policy(_ statements: [String]) -> String {
+    "Version: \"2012-10-17\"\nStatement:\n"
+      + statements.map { "  - Effect: Allow\n\($0.indented(by: 4))" }.joined(separator: "\n")
   }
 
-  private var ecs: [StackTemplate.Resource] {
-    let execution = role(
-      "ExecutionRole", service: "ecs-tasks.amazonaws.com",
-      managed: ["service-role/AmazonECSTaskExecutionRolePolicy"])
-    return execution + [
-      .init("Cluster", "AWS::ECS::Cluster", properties: "ClusterName: \(name)")
-    ]
-      + target.services.flatMap { service in
-        let resource = StackTemplate.letters(of: service.name)
-        let ports = service.port.map { "\n    PortMappings: [{ ContainerPort: \($0) }]" } ?? ""
-        return [
-          StackTemplate.Resource(
-            "\(resource)Task", "AWS::ECS::TaskDefinition",
-            properties: """
-              Family: \(name)-\(service.name)
-              RequiresCompatibilities: [FARGATE]
-              NetworkMode: awsvpc
-              Cpu: "256"
-              Memory: "512"
-              ExecutionRoleArn: !GetAtt ExecutionRole.Arn
-              ContainerDefinitions:
-                - Name: \(quoted(service.name))
-                  Image: \(quoted(service.image))\(ports)
-              """),
-          StackTemplate.Resource(
-            "\(resource)Service", "AWS::ECS::Service",
-            properties: """
-              ServiceName: \(quoted(service.name))
-              Cluster: !Ref Cluster
-              TaskDefinition: !Ref \(resource)Task
-              LaunchType: FARGATE
-              # A failover gives it its size: aws ecs update-service --desired-count.
-              DesiredCount: 0
-              NetworkConfiguration:
-                AwsvpcConfiguration:
-                  AssignPublicIp: ENABLED
-                  Subnets: \(subnets)
-                  SecurityGroups: [!GetAtt Firewall.GroupId]
-              """),
-        ]
-      }
+  /// Returns the policy of cluster-autoscaler, whose changes `scope` limits to the elastic group.
+  ///
+  /// The actions are those in kubernetes/autoscaler cluster-autoscaler/cloudprovider/aws/README.md.
+  func autoscalerPolicy(scope: String) -> (name: String, document: String) {
+    let reads = [
+      "autoscaling:DescribeAutoScalingGroups", "autoscaling:DescribeAutoScalingInstances",
+      "autoscaling:DescribeLaunchConfigurations", "autoscaling:DescribeScalingActivities",
+      "autoscaling:DescribeTags", "ec2:DescribeImages", "ec2:DescribeInstanceTypes",
+      "ec2:DescribeLaunchTemplateVersions", "ec2:GetInstanceTypesFromInstanceRequirements",
+    ] + (target.platform == .eks ? ["eks:DescribeNodegroup"] : [])
+    let changes = ["autoscaling:SetDesiredCapacity", "autoscaling:TerminateInstanceInAutoScalingGroup"]
+    return (
+      "autoscaler",
+      policy(["Action: \(flowList(reads))\nResource: \"*\"", "Action: \(flowList(changes))\n\(scope)"])
+    )
   }
 }
 

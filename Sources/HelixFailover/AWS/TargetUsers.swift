@@ -22,7 +22,7 @@ extension FailoverTarget {
 
   /// Returns the resources that switch traffic to the addresses.
   func trafficSwitch(
-    to addresses: [String], isHome: Bool, after checks: [ResourceAddress]
+    to addresses: [String], site: String, after checks: [ResourceAddress]
   ) -> [any Resource] {
     switch target.dns {
     case nil: []
@@ -36,7 +36,7 @@ extension FailoverTarget {
       [
         TrafficCommand(
           target: target, command: command, addresses: addresses,
-          site: isHome ? "home" : target.name.value, after: checks)
+          site: site, after: checks)
       ]
     }
   }

@@ -13,7 +13,24 @@ extension FailoverSites {
 
   var restoresVolumes: Bool { target.target.restore != nil }
 
+  /// Lists the objects of any site.
+  private func objects(at name: String) async throws -> ClusterObjects {
+    if let eks = try eksSite(name) { return try await eks.objects() }
+    return try await loadSite(name).objects()
+  }
+
+  /// Returns the hosts for the phases at a site; those at EKS run on this machine and use none.
+  private func hosts(of name: String) throws -> Site { hasEtcd(name) ? try loadSite(name) : home }
+
+  func markOwnData(at name: String) async throws {
+    let site = try loadSite(name)
+    // An interrupted run may have restored a snapshot there.
+    guard let server = site.firstServer, try await site.restoreMark() != .unpaused else { return }
+    try await runner.apply(RestoreMark.change(to: .stopped, on: server), at: site)
+  }
+
   func awaitsRestore(at name: String) async throws -> Bool {
+    if let eks = try eksSite(name) { return try await eks.state().use != .restored }
     let site = try loadSite(name)
     do {
       return try await site.restoreMark() != nil
@@ -28,20 +45,20 @@ extension FailoverSites {
   func markRestore(at site: Site) async throws {
     guard let server = site.firstServer else { return }
     if try await site.restoreMark() != nil || restoresVolumes {
-      try await apply(
+      try await runner.apply(
         RestoreMark.change(to: restoresVolumes ? .unpaused : nil, on: server), at: site)
     }
   }
 
   func backUpVolumes(at name: String) async throws -> String {
-    let (site, restore) = (try loadSite(name), try requiredRestore())
+    let (site, restore) = (try hosts(of: name), try requiredRestore())
     let backup = "helix-final-\(Int(Date().timeIntervalSince1970))"
-    let objects = try await site.objects()
-    guard !objects.volumes(for: restore).isEmpty else { return backup }
+    let objects = try await objects(at: name)
+    guard !objects.volumes(for: restore).isEmpty || !restore.namespaces.isEmpty else { return backup }
     switch restore.method {
     case .velero:
-      try await apply(velero(objects).backup(named: backup), at: site)
-      try await requireCoverage(site.objects(), by: backup)
+      try await runner.apply(velero(objects).backup(named: backup), at: site)
+      try await requireCoverage(self.objects(at: name), by: backup)
     case .commands(_, let command):
       try await run(command, "take backup \(backup)", backup, objects, at: name)
     }
@@ -50,10 +67,15 @@ extension FailoverSites {
 
   func pauseWorkloads(at name: String) async throws {
     let site = try loadSite(name)
-    guard let server = site.firstServer, try await site.restoreMark() == .unpaused else { return }
-    if try await !site.isServed() { try await apply(RestoreMark.start(server), at: site) }
+    guard let mark = try await site.restoreMark(), mark != .paused else { return }
+    if try await !site.isServed() {
+      let servers = mark == .stopped ? site.servers : Array(site.servers.prefix(1))
+      for server in servers {
+        try await runner.apply(RestoreMark.start(server, isLast: server == servers.last), at: site)
+      }
+    }
     let pause = WorkloadPause(objects: try await site.objects())
-    try await apply(pause.first(for: requiredRestore()), at: site)
+    try await runner.apply(pause.first(for: requiredRestore()), at: site)
   }
 
   /// Pauses a drill's copy, unless its Velero would change the backups of production.
@@ -68,11 +90,11 @@ extension FailoverSites {
   }
 
   func selectBackup(at name: String, recorded wanted: String?) async throws -> String {
-    let (site, restore) = (try loadSite(name), try requiredRestore())
-    var objects = try await site.objects()
-    if restore.veleroSchedule != nil, !objects.volumes(for: restore).isEmpty {
-      try await apply(velero(objects).readiness(for: wanted), at: site)
-      objects = try await site.objects()
+    let (site, restore) = (try hosts(of: name), try requiredRestore())
+    var objects = try await objects(at: name)
+    if restore.veleroSchedule != nil, objects.api.isEKS || !objects.volumes(for: restore).isEmpty {
+      try await runner.apply(velero(objects).readiness(for: wanted), at: site)
+      objects = try await self.objects(at: name)
     }
     // Without volumes to restore, an earlier run may have recorded this name for Velero too.
     let isNewest = restore.veleroSchedule != nil && wanted == Self.latestBackup
@@ -82,6 +104,7 @@ extension FailoverSites {
   }
 
   func restoreVolumes(from backup: String, at name: String) async throws {
+    if let eks = try eksSite(name) { return try await eks.restore(backup, stopping: nil) }
     let (site, restore) = (try loadSite(name), try requiredRestore())
     let objects = try await site.objects()
     if !objects.volumes(for: restore).isEmpty {
@@ -96,7 +119,7 @@ extension FailoverSites {
       }
     }
     guard let server = site.firstServer else { return }
-    try await apply(RestoreMark.change(to: nil, on: server), at: site)
+    try await runner.apply(RestoreMark.change(to: nil, on: server), at: site)
   }
 
   func resumeWorkloads(at site: String) async throws {
@@ -104,13 +127,12 @@ extension FailoverSites {
   }
 
   func resumeWorkloads(_ scope: WorkloadPause.Scope, at name: String) async throws {
-    let site = try loadSite(name)
     // Without a restore, only a taint can be left, and the servers remove it themselves within a minute.
-    let objects = restoresVolumes ? try await site.objects() : try? await site.objects()
+    let objects = restoresVolumes ? try await objects(at: name) : try? await objects(at: name)
     guard let objects, let change = try WorkloadPause(objects: objects).resume(scope) else {
       return
     }
-    try await apply(change, at: site, skipsUnreachableHosts: true)
+    try await runner.apply(change, at: hosts(of: name), skipsUnreachableHosts: true)
   }
 
   private func restoreWithVelero(
@@ -121,13 +143,13 @@ extension FailoverSites {
       try velero(objects).canContinue(restoring: backup)
       && objects.interference(with: restore) == nil
     let current = continues ? objects : try await replaceClaims(objects, at: site)
-    try await apply(velero(current).restore(backup), at: site)
+    try await runner.apply(velero(current).restore(backup), at: site)
     let restored = try await site.objects()
     let phases = try velero(restored)
     if let failure = restored.interference(with: restore) ?? phases.failure(restoring: backup) {
       throw failure
     }
-    try await apply(phases.cleanup, at: site)
+    try await runner.apply(phases.cleanup, at: site)
   }
 
   /// Returns the objects after the replacement.
@@ -135,7 +157,7 @@ extension FailoverSites {
     -> ClusterObjects
   {
     let restore = try requiredRestore()
-    try await apply(objects.claimReplacement(for: restore), at: site)
+    try await runner.apply(objects.claimReplacement(for: restore), at: site)
     let kept = objects.volumes(for: restore).flatMap { volume in
       volume.volumes.map { (claim: "\(volume.claim)", place: $0.place) }
     }
@@ -151,7 +173,7 @@ extension FailoverSites {
     let kubeconfig = URL(filePath: "\(StateFolder.path)/kubeconfig-restore").absoluteURL.path
     try? FileManager.default.removeItem(atPath: kubeconfig)
     defer { try? FileManager.default.removeItem(atPath: kubeconfig) }
-    try await apply(
+    try await runner.apply(
       "fetch a kubeconfig for site \(name)", AdminKubeconfig(mergingInto: kubeconfig), at: site)
     let claims = objects.volumes(for: try requiredRestore()).map { "\($0.claim)" }
     let variables = [
@@ -162,7 +184,7 @@ extension FailoverSites {
       type: "volumes", title: title, host: .aws, fields: [FieldChange("command", after: command)],
       reason: "the command is configured in aws.yaml",
       instructions: [.run(titled: command, variables.joined() + command)], timeout: 86_400)
-    try await apply(change, at: site)
+    try await runner.apply(change, at: site)
   }
 
   /// A claim gets its volume when the first pod mounts it, so an unbound claim cannot have been restored.
@@ -196,12 +218,6 @@ extension FailoverSites {
   private func requiredRestore() throws -> AWSSpec.Restore {
     guard let restore = target.target.restore else { throw target.missingRestore }
     return restore
-  }
-
-  private func apply(
-    _ change: PhaseChange, at site: Site, skipsUnreachableHosts: Bool = false
-  ) async throws {
-    try await apply(change.title, change, at: site, skipsUnreachableHosts: skipsUnreachableHosts)
   }
 }
 

@@ -1,12 +1,11 @@
 import HelixApp
 import HelixK3s
 import HelixK3sOps
-import HelixLinode
 import HelixModel
 import HelixRun
 import HelixSpec
 
-/// Runs each phase of a move as one apply, without prompting: the user has approved the whole move.
+/// The phases of a move at the real sites.
 final class FailoverSites: ClusterSites {
   let home: Site
   /// The target named on the command line, whose checks, restore and DNS record are used.
@@ -15,9 +14,7 @@ final class FailoverSites: ClusterSites {
   private let choices: FailoverChoices
   private let snapshots: SiteSnapshots
   private let held: HeldRecord
-  private let parent: ApplyRun.Parent
-  private var completed: FailoverNotice.Phases = []
-  private var started: ContinuousClock.Instant
+  let runner: PhaseRunner
 
   init(_ failover: Failover, _ held: HeldRecord, started: ContinuousClock.Instant) throws {
     home = failover.home
@@ -26,59 +23,7 @@ final class FailoverSites: ClusterSites {
     ui = failover.ui
     snapshots = failover.snapshots
     self.held = held
-    self.started = started
-    parent = ApplyRun.Parent(
-      record: try RunRecord(), permit: { try await held.check() })
-  }
-
-  /// The completed phases and their durations, which add up to the time since the start.
-  var phases: FailoverNotice.Phases {
-    let elapsed = Int((ContinuousClock.now - started).components.seconds)
-    return completed + [("checks between phases", completed.reduce(elapsed) { $0 - $1.seconds })]
-  }
-
-  /// Applies an operation at a site; nil applies the role.
-  func apply(
-    _ title: String, _ operation: (any ClusterOperation)?, at site: Site,
-    role: RoleSpec = K3sRole.role, skipsUnreachableHosts: Bool = false
-  ) async throws {
-    ui.note("\n== \(title)\n")
-    let start = ContinuousClock.now
-    var run = ApplyRun("failover", operation, settings: home.settings, ui: ui)
-    run.settings.request.inventory = site.path
-    run.settings.request.playbooks = [role.name]
-    run.settings.autoApprove = true
-    // The check of the active site would refuse the move that changes it.
-    run.settings.catalogue.preflights = []
-    run.parent = parent
-    run.parent?.skipsUnreachableHosts = skipsUnreachableHosts
-    do {
-      try await run.run()
-    } catch {
-      // Reported now, because the cleanup after a failure prints its own plans.
-      guard let failure = Failure(classifying: error) else { throw error }
-      ui.report(failure.diagnostics)
-      throw Failure(failure.status)
-    }
-    completed.append((title, Int((ContinuousClock.now - start).components.seconds)))
-  }
-
-  /// Runs work that the move does not depend on, and reports its failure as a warning.
-  private func attempt(
-    _ summary: String, remedy: String, _ work: () async throws -> Void
-  ) async throws {
-    do {
-      try await work()
-    } catch {
-      guard let failure = Failure(classifying: error), failure.status != .interrupted else {
-        throw error
-      }
-      let reason = failure.diagnostics.first.map { $0.reason ?? $0.summary }
-      ui.report([
-        Diagnostic(
-          summary, reason: reason ?? "see the error above", remedy: remedy, severity: .warning)
-      ])
-    }
+    runner = try PhaseRunner(home.settings, ui, started: started) { try await held.check() }
   }
 
   func loadSite(_ site: String) throws -> Site {
@@ -89,23 +34,28 @@ final class FailoverSites: ClusterSites {
     try FailoverTarget(name, in: home.inventory)
   }
 
-  /// The names of the targets that can have machines.
-  var ec2Targets: [String] {
-    (home.inventory.aws?.targets ?? []).filter { $0.platform == .ec2 }.map(\.name.value)
+  /// The names of the targets that can be the active site.
+  var siteTargets: [String] { home.inventory.siteTargets.map(\.name.value) }
+
+  /// Returns nil for the primary site and for an EC2 target.
+  func eksSite(_ site: String) throws -> EKSSite? {
+    hasEtcd(site) ? nil : EKSSite(target: try failoverTarget(site), home: home, runner: runner)
   }
+
+  func hasEtcd(_ site: String) -> Bool { !home.inventory.isEKS(site) }
 
   private func startMachines(
     of site: String, for purpose: TargetHostsFile.Purpose
   ) async throws {
     let wereStopped = try await home.machines(of: site).stopped > 0
-    try await apply(
+    try await runner.apply(
       "start the instances of \(site)", StartMachines(target: failoverTarget(site)), at: home)
     var machines = try await home.machines(of: site).all
     if !machines.allSatisfy(\.isSetUp) {
-      try await apply(
+      try await runner.apply(
         "wait for the SSH host keys of \(site)", AwaitHostKeys(target: failoverTarget(site)),
         at: home)
-      try await apply(
+      try await runner.apply(
         "assign node names to the instances of \(site)", NameMachines(target: failoverTarget(site)),
         at: home)
       machines = try await home.machines(of: site).all
@@ -137,6 +87,7 @@ final class FailoverSites: ClusterSites {
   // MARK: - Steps of a move
 
   func prepare(_ site: String) async throws {
+    if let eks = try eksSite(site) { return try await eks.start() }
     guard site == ClusterRecord.home else {
       return try await startMachines(of: site, for: .failover)
     }
@@ -147,19 +98,20 @@ final class FailoverSites: ClusterSites {
   }
 
   func install(at site: String) async throws {
-    try await apply("install k3s at site \(site)", InstallFirstServer(), at: loadSite(site))
+    if let eks = try eksSite(site) { return try await eks.install() }
+    try await runner.apply("install k3s at site \(site)", InstallFirstServer(), at: loadSite(site))
   }
 
   func verify(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws {
     guard try !snapshots.requireUsable(snapshot) else { return }
-    try await apply(
+    try await runner.apply(
       "verify snapshot \(snapshot.name)", VerifySnapshot(snapshot: snapshot), at: loadSite(site))
   }
 
   func saveLastSnapshot(at site: String) async throws -> ClusterRecord.Snapshot {
     let before = try snapshots.newest(of: site)
     let name = site == ClusterRecord.home ? "failover" : "back"
-    try await apply(
+    try await runner.apply(
       "save a final snapshot", SaveSnapshot(name: name, copyDirectory: nil),
       at: loadSite(site))
     guard let newest = try snapshots.newest(of: site), newest != before,
@@ -179,14 +131,15 @@ final class FailoverSites: ClusterSites {
   }
 
   func stop(_ site: String, movedTo destination: String) async throws {
+    if let eks = try eksSite(site) { return try await eks.stop() }
     if site == ClusterRecord.home {
-      try await apply(
+      try await runner.apply(
         "stop k3s at the primary site",
         FenceSite(movedTo: destination, generation: held.record.number),
         at: home,
         skipsUnreachableHosts: true)
     } else {
-      try await apply(
+      try await runner.apply(
         "stop the instances of \(site)", StopMachines(target: failoverTarget(site)), at: home)
     }
   }
@@ -199,54 +152,31 @@ final class FailoverSites: ClusterSites {
     _ snapshot: ClusterRecord.Snapshot, at site: String, disablesScheduler: Bool
   ) async throws {
     try await markRestore(at: loadSite(site))
-    try await apply(
+    try await runner.apply(
       "restore snapshot \(snapshot.name)",
       RestoreSiteData(snapshot: snapshot, disablesScheduler: disablesScheduler), at: loadSite(site))
   }
 
   func start(_ site: String) async throws {
-    try await apply(
+    try await runner.apply(
       "allow k3s to start at site \(site)", FenceSite(movedTo: nil, generation: held.record.number),
       at: loadSite(site),
       skipsUnreachableHosts: true)
-    try await apply("start k3s", StartRestoredServer(), at: loadSite(site))
+    try await runner.apply("start k3s", StartRestoredServer(), at: loadSite(site))
   }
 
   func join(_ site: String) async throws {
-    try await apply(
+    try await runner.apply(
       "join the remaining nodes", nil, at: loadSite(site), skipsUnreachableHosts: true)
   }
 
-  func deletePoolMachines(runningAt target: String) async throws {
-    guard home.inventory.linode != nil else { return }
-    try await attempt(
-      "the instances of the Linode pools were not deleted, and are still billed",
-      remedy: "fix the cause, then run: helix-infra failover apply \(target)"
-    ) {
-      try await apply(
-        "delete the instances of the Linode pools", DeletePoolMachines(), at: loadSite(target),
-        skipsUnreachableHosts: true)
-    }
-  }
-
-  func resumePools() async throws {
-    guard home.inventory.linode != nil else { return }
-    try await attempt(
-      "the Linode pools were not resumed",
-      remedy: "fix the cause, then apply a playbook with the role \(LinodePoolRole.role.name)"
-    ) {
-      try await apply(
-        "resume the Linode pools", nil, at: home, role: LinodePoolRole.role,
-        skipsUnreachableHosts: true)
-    }
-  }
-
   func terminateMachines(except site: String) async throws {
-    for name in ec2Targets where name != site { try await terminateMachines(of: name) }
+    for name in siteTargets where name != site { try await terminateMachines(of: name) }
   }
 
   func terminateMachines(of name: String) async throws {
-    try await apply(
+    if let eks = try eksSite(name) { return try await eks.cleanUp() }
+    try await runner.apply(
       "terminate the instances of \(name)", TerminateMachines(target: failoverTarget(name)),
       at: home)
     home.hostsFile(of: name).remove()
@@ -254,28 +184,35 @@ final class FailoverSites: ClusterSites {
 
   /// Saves a snapshot after a failback, or the next failover would restore one from before the last.
   func completeFailback() async throws {
-    try await attempt(
+    // The newest backup is from EKS, and has only some namespaces.
+    if !hasEtcd(target.target.name.value) {
+      try await runner.attempt(
+        "no backup was taken after the failback", remedy: "take one from the schedule with velero"
+      ) { _ = try await backUpVolumes(at: ClusterRecord.home) }
+    }
+    try await runner.attempt(
       "no snapshot was saved after the failback", remedy: "save one: helix-infra etcd save"
     ) {
-      try await apply(
+      try await runner.apply(
         "save a snapshot", SaveSnapshot(name: "after-failback", copyDirectory: nil), at: home,
         skipsUnreachableHosts: true)
     }
-    try await attempt(
+    try await runner.attempt(
       "old snapshots of failovers and drills were not deleted",
       remedy: "allow s3:DeleteObject in the bucket, or delete them yourself"
-    ) { try snapshots.prune(targets: ec2Targets) }
+    ) { try snapshots.prune(targets: siteTargets) }
   }
 
   func drill(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws {
     // Clean up after an earlier drill.
     try await terminateMachines(except: ClusterRecord.home)
-    (completed, started) = ([], .now)
+    runner.restartTiming()
+    if let eks = try eksSite(site) { return try await drill(at: eks) }
     try await startMachines(of: site, for: .drill)
     try await verify(snapshot, at: site)
     try await restore(snapshot, at: site, disablesScheduler: true)
-    try await apply("start k3s", StartRestoredServer(), at: loadSite(site))
-    try await apply(
+    try await runner.apply("start k3s", StartRestoredServer(), at: loadSite(site))
+    try await runner.apply(
       "stop workloads that could affect production",
       IsolateCopy(
         others: target.target.quiet.map(\.value),
@@ -287,9 +224,24 @@ final class FailoverSites: ClusterSites {
       try await restoreVolumes(from: selectBackup(at: site, recorded: choices.backup), at: site)
       try await resumeWorkloads(.drill, at: site)
     }
-    try await apply(
+    try await runner.apply(
       "run health checks on the drill cluster",
-      CheckTarget(target: failoverTarget(site), addresses: addresses(of: site)),
+      CheckTarget(target: failoverTarget(site), addresses: home.addresses(of: failoverTarget(site))),
       at: home)
+  }
+
+  /// A drill cannot disable the scheduler of EKS, so it needs the primary site's workloads to know what to leave out.
+  private func drill(at eks: EKSSite) async throws {
+    let production = try await home.objects()
+    try await eks.start()
+    try await eks.install()
+    if let problem = try await eks.objects().veleroProblem(in: eks.veleroNamespace, for: .drill) {
+      throw problem
+    }
+    let backup = try await selectBackup(at: eks.name, recorded: choices.backup)
+    try await eks.restore(backup, stopping: eks.target.actors(among: production))
+    try await runner.apply(
+      "run health checks on the drill cluster",
+      CheckTarget(target: eks.target, addresses: home.addresses(of: eks.target)), at: home)
   }
 }

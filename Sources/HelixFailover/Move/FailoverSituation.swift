@@ -87,6 +87,7 @@ extension Failover {
         throw Failure(.refused, cannotBePlanned)
       }
     }
+    if let origin = try originAfterEKS(for: destination, situation) { return origin }
     if let name = choices.snapshot {
       guard name == record.snapshot?.name, let chosen = record.snapshot else {
         return .snapshot(try snapshots.named(name, of: [ClusterRecord.home] + file.targets))
@@ -119,6 +120,42 @@ extension Failover {
     {
       throw Failure(.refused, unreachableRefusal(record.place, situation, snapshot))
     }
+    return origin
+  }
+
+  /// Returns the origin of a failback from a restored EKS target; nil for any other move.
+  ///
+  /// - Throws: a `Failure` for a move between an EKS target and another target.
+  private func originAfterEKS(
+    for destination: String, _ situation: FailoverSituation
+  ) throws -> ClusterRecord.Origin? {
+    let (record, inventory) = (situation.record, home.inventory)
+    let away = [record.place, record.restore?.source, destination].compactMap(\.self).uniqued()
+      .filter { $0 != ClusterRecord.home }
+    if away.count > 1, away.contains(where: inventory.isEKS) {
+      throw Failure(
+        .refused,
+        Diagnostic(
+          "cannot move cluster \(cluster) from \(away[0]) to \(destination)",
+          reason: "an eks target has only some namespaces, and no etcd snapshot",
+          remedy: "fail back first: helix-infra failover back \(away[0])"))
+    }
+    guard inventory.isEKS(record.place), destination == ClusterRecord.home, !record.isRestorePending
+    else { return nil }
+    let state = choices.backup == nil ? situation.state : .down
+    if state != .running, choices.backup == nil, record.stage == .serving {
+      throw Failure(
+        .refused,
+        Diagnostic(
+          "active site \(record.place) has no running nodes", reason: "a final backup cannot be taken",
+          remedy: "to discard what was written after an existing backup, add --backup NAME; otherwise,"
+            + " start the nodes first: helix-infra failover apply \(record.place)"))
+    }
+    if let name = choices.snapshot {
+      return .volumes(isFinal: state == .running, try snapshots.named(name, of: [ClusterRecord.home]))
+    }
+    guard let origin = record.originAfterEKS(state, homeHasData: situation.survey.home.siteState != .gone)
+    else { throw noSnapshot(ClusterRecord.home) }
     return origin
   }
 

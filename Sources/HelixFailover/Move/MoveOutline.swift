@@ -46,7 +46,10 @@ extension Failover {
     to destination: String, _ situation: FailoverSituation, isPlanned: Bool
   ) async throws -> MoveOutline {
     let origin = try origin(for: destination, situation, isPlanned: isPlanned)
-    if case .snapshot(let snapshot) = origin { try snapshots.requireUsable(snapshot) }
+    switch origin {
+    case .snapshot(let snapshot), .volumes(_, let snapshot?): try snapshots.requireUsable(snapshot)
+    case .neverLeft, .ownData, .lastSnapshot, .volumes: break
+    }
     let volumes = try volumes(at: destination, situation.record, origin)
     let others = try situation.survey.evidence.targetsWithMachines
       .filter { $0 != destination && $0 != situation.record.drill }
@@ -67,8 +70,9 @@ extension Failover {
       case .ownData where !continuesRestore: .kept
       case .lastSnapshot where target.target.restore != nil: .finalBackup
       case .lastSnapshot: .left
+      case .volumes(isFinal: true, _): .finalBackup
       case .snapshot where target.target.restore == nil && record.restore == nil: .left
-      case .ownData, .snapshot: .backup(choices.backup ?? record.restore?.backup)
+      case .ownData, .snapshot, .volumes: .backup(choices.backup ?? record.restore?.backup)
       }
     if case .backup = volumes {
       guard target.target.restore != nil else { throw Failure(.refused, target.missingRestore) }

@@ -73,7 +73,7 @@ extension ClusterRecord {
           remedy: nextCommand.map { "resume the move: \($0)" }
             ?? (place == Self.home
               ? "omit --inventory to use the primary site"
-              : "add -i inventory/hosts-\(place).yaml to manage the active site, or fail"
+              : "to manage an ec2 target, add -i inventory/hosts-\(place).yaml; or fail"
                 + " back: helix-infra failover back \(place)")))
     }
     guard !isRestorePending else {

@@ -103,6 +103,10 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     /// A final snapshot, which the run saves at the active site.
     case lastSnapshot
     case snapshot(Snapshot)
+    /// Only the volumes of an EKS target, from a final or an existing backup.
+    ///
+    /// The primary site keeps its own etcd, or restores the snapshot if it has lost that data.
+    case volumes(isFinal: Bool, Snapshot?)
   }
 
   /// The observed state of a site.
@@ -111,6 +115,12 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     case down
     /// The site has no cluster data: its machines were deleted, or are new.
     case gone
+  }
+
+  /// Returns the source of the data for a failback from an EKS target that has been restored; nil if there is none.
+  package func originAfterEKS(_ state: SiteState, homeHasData: Bool) -> Origin? {
+    guard homeHasData || snapshot != nil else { return nil }
+    return .volumes(isFinal: state == .running, homeHasData ? nil : snapshot)
   }
 
   /// Returns the source of the data for a move; nil if the active site is down and has no snapshot.

@@ -197,7 +197,7 @@ struct ClusterRecordFile: ClusterRecordStore {
 extension ClusterRecordFile {
   /// Returns nil if the inventory is not configured for failovers with a cluster record.
   init?(_ inventory: Inventory, _ secrets: any SecretStore) throws(Diagnostics) {
-    let targets = (inventory.aws?.targets ?? []).filter { $0.platform == .ec2 }.map(\.name.value)
+    let targets = inventory.siteTargets.map(\.name.value)
     guard let aws = inventory.aws, aws.version >= 2, let spec = inventory.cluster, !targets.isEmpty,
       let bucket = try SnapshotBucket(spec, inventory)
     else { return nil }

@@ -6,7 +6,8 @@ helix_aws autoscaling describe-tags --query 'Tags[0].Value' \
   --filters "Name=auto-scaling-group,Values=$server_group" Name=key,Values=helix-infra || exit
 # One call lists all states: a machine that changed its state between two calls would be in neither.
 helix_machines helix_aws pending,running,stopping,stopped --query 'Reservations[].Instances[].{state: State.Name,
-  id: InstanceId, started: LaunchTime, name: PublicDnsName, address: PublicIpAddress, tags: Tags}' || exit
+  id: InstanceId, started: LaunchTime, name: PublicDnsName, address: PublicIpAddress, tags: Tags,
+  zone: Placement.AvailabilityZone}' || exit
 
 # Only Nitro instances support --latest, and EC2 keeps no console output for long (GetConsoleOutput). That is why the
 # host key is stored in a tag.

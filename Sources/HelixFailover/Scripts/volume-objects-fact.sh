@@ -1,4 +1,4 @@
-# Prints rows of volumes, claims, workloads, pods, nodes and Velero's objects; or `failed` and kubectl's error.
+# Prints rows of volumes, claims, workloads, pods, nodes, namespaces and Velero's objects; or `failed` and kubectl's error.
 
 # The JSONPath template that prints the rows.
 template=${template?}
@@ -10,7 +10,7 @@ list() {
   return 1
 }
 
-types=nodes,persistentvolumes,persistentvolumeclaims,deployments.apps,statefulsets.apps,daemonsets.apps
+types=nodes,namespaces,persistentvolumes,persistentvolumeclaims,deployments.apps,statefulsets.apps,daemonsets.apps
 types=$types,cronjobs.batch,jobs.batch,pods
 velero=$(list get crd schedules.velero.io --ignore-not-found -o name) || { printf '%s\n' "$velero"; exit 1; }
 if [ -n "$velero" ]; then

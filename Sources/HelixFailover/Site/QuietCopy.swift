@@ -27,7 +27,7 @@ struct QuietCopy: Resource {
 
   /// Substrings of the image names of workloads with external side effects: GitOps, DNS records, certificates, tunnels,
   /// machines, volumes, backups, upgrades and alerts.
-  private var actors: [String] {
+  static func actors(keepingVelero keepsVelero: Bool) -> [String] {
     WorkloadPause.gitOpsImages + (keepsVelero ? [] : ["velero"]) + [
       "external-dns", "cert-manager", "cloudflared", "tailscale", "cluster-autoscaler", "karpenter",
       "cloud-controller-manager", "csi-provisioner", "csi-attacher", "system-upgrade-controller",
@@ -40,7 +40,7 @@ struct QuietCopy: Resource {
       titled: "stop workloads with external side effects",
       renderScript(
         PackageResources.quiet_copy_sh,
-        ["actors": actors.joined(separator: "|"), "others": others.joined(separator: " ")],
+        ["actors": Self.actors(keepingVelero: keepsVelero).joined(separator: "|"), "others": others.joined(separator: " ")],
         using: [.kubectl]))
   }
 }

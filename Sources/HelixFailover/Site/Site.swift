@@ -59,7 +59,7 @@ struct Site {
 
   var firstServer: HostName? { servers.first }
 
-  private var servers: [HostName] { inventory.cluster?.k3s.servers ?? [] }
+  var servers: [HostName] { inventory.cluster?.k3s.servers ?? [] }
 
   /// Returns the mark of a pending restore; nil if there is none.
   ///
@@ -79,7 +79,7 @@ struct Site {
   func objects() async throws -> ClusterObjects {
     let observation = try await observe(servingRequests) { observation in
       guard let server = servingServer(in: observation) else { return [:] }
-      let request = ClusterObjects.fact(on: server).request
+      let request = ClusterObjects.fact(through: KubernetesAPI(server: server)).request
       return observation.answer(request.id, on: server) == nil ? [server: [request]] : [:]
     }
     guard let server = servingServer(in: observation) else {
@@ -88,7 +88,7 @@ struct Site {
         reason: "volumes and workloads are listed through the Kubernetes API",
         remedy: "find the cause: helix-infra status -i \(shellQuoted(path))")
     }
-    return try ClusterObjects.fact(on: server).value(in: observation, of: server)
+    return try ClusterObjects.fact(through: KubernetesAPI(server: server)).value(in: observation, of: server)
   }
 
   private var servingRequests: [HostName: [FactRequest]] {
@@ -117,7 +117,22 @@ struct Site {
 
   func machines(of target: String) async throws -> TargetMachines {
     let target = try FailoverTarget(target, in: inventory)
-    return try target.machines(await askAWS(target.machinesRequests))
+    guard target.target.platform == .ec2 else { return try await read(target.eksState, of: target).machines }
+    return try await read(target.machinesFact, of: target)
+  }
+
+  /// Reads a fact about a target, after checking the account.
+  func read<Value>(_ fact: Fact<Value>, of target: FailoverTarget) async throws -> Value {
+    try target.value(of: fact, in: await askAWS([target.account.request, fact.request]))
+  }
+}
+
+extension Inventory {
+  /// The targets that can be the active site.
+  var siteTargets: [AWSSpec.Target] { (aws?.targets ?? []).filter(\.isSite) }
+
+  func isEKS(_ site: String) -> Bool {
+    aws?.targets.contains { $0.name.value == site && $0.platform == .eks } ?? false
   }
 }
 

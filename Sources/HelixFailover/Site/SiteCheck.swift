@@ -121,7 +121,7 @@ extension SiteCheck {
     on hosts: [HostName], in inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {
     guard let spec = inventory.cluster, let aws = inventory.aws, aws.version >= 2,
-      aws.targets.contains(where: { $0.platform == .ec2 }),
+      aws.targets.contains(where: \.isSite),
       let bucket = try SnapshotBucket(spec, inventory), bucket.hasKeys
     else { return [] }
     return spec.k3s.servers.filter(hosts.contains).map {

@@ -8,6 +8,8 @@ package struct SiteSurvey {
   let targets: [String: StatusReport]
   /// The machines of each target; errors are thrown on use, so that one region's outage does not block other targets.
   let machines: [String: Result<TargetMachines, Diagnostic>]
+  /// The EKS targets that could be examined.
+  var clusters: [String: EKSState] = [:]
   package let evidence: RecordEvidence
   /// The record, or the reason why it cannot be trusted.
   let record: Result<ClusterRecord, Diagnostic>
@@ -17,12 +19,14 @@ package struct SiteSurvey {
   func machines(of target: String) throws(Diagnostic) -> TargetMachines {
     guard let found = machines[target] else {
       throw Diagnostic(
-        "aws.yaml has no ec2 target \"\(target)\"",
+        "aws.yaml has no site \"\(target)\"",
         remedy: "use \"home\" for the primary site, or one of these targets:"
           + " \(machines.keys.sorted().joined(separator: ", "))")
     }
     return try found.get()
   }
+
+  package func isEKS(_ site: String) -> Bool { clusters[site] != nil }
 
   /// Returns the status of a site's servers; nil for a target where none runs.
   func report(of site: String) -> StatusReport? {
@@ -32,6 +36,7 @@ package struct SiteSurvey {
   /// - Throws: a `Diagnostic` when the site has servers that could not be examined.
   func state(of site: String) throws(Diagnostic) -> ClusterRecord.SiteState {
     if let report = report(of: site) { return report.siteState }
+    if let cluster = clusters[site] { return cluster.siteState }
     let machines = try machines(of: site)
     for server in machines.all where server.role == .server { _ = try server.requiredHostKey() }
     // Stopped machines keep their data.
@@ -49,6 +54,9 @@ package struct SiteSurvey {
 
   /// Lists the Kubernetes objects of a site; nil if the cluster is not running there.
   func objects(at site: String, _ primary: Site) async throws -> ClusterObjects? {
+    if clusters[site]?.siteState == .running {
+      return try await primary.objects(at: FailoverTarget(site, in: primary.inventory))
+    }
     guard report(of: site)?.status == .running else { return nil }
     guard site != ClusterRecord.home else { return try await primary.objects() }
     let servers = try machines(of: site).all.filter { $0.role == .server }
@@ -57,8 +65,9 @@ package struct SiteSurvey {
 
   /// Returns the sites where k3s runs although the record names them neither as active nor for a drill.
   func straySites(by record: ClusterRecord) -> [String] {
-    ([ClusterRecord.home] + targets.keys.sorted()).filter { site in
-      site != record.place && site != record.drill && report(of: site)?.runsK3s == true
+    ([ClusterRecord.home] + machines.keys.sorted()).filter { site in
+      let runs = clusters[site].map { $0.use == .restored && $0.nodes > 0 } ?? report(of: site)?.runsK3s
+      return site != record.place && site != record.drill && runs == true
     }
   }
 
@@ -77,10 +86,18 @@ extension SiteSurvey {
     var generations = [seenAtHome]
     var machines: [String: Result<TargetMachines, Diagnostic>] = [:]
     var targets: [String: StatusReport] = [:]
+    var clusters: [String: EKSState] = [:]
     for target in file.targets {
       let found: TargetMachines
       do {
-        found = try await site.machines(of: target)
+        if site.inventory.isEKS(target) {
+          let eks = try FailoverTarget(target, in: site.inventory)
+          let state = try await site.read(eks.eksState, of: eks)
+          clusters[target] = state
+          found = state.machines
+        } else {
+          found = try await site.machines(of: target)
+        }
       } catch let why as Diagnostic {
         machines[target] = .failure(why)
         continue
@@ -106,7 +123,7 @@ extension SiteSurvey {
     case .newerFormat(let format): throw file.newer(format)
     }
     self.init(
-      home: home, targets: targets, machines: machines, evidence: evidence, record: record,
+      home: home, targets: targets, machines: machines, clusters: clusters, evidence: evidence, record: record,
       version: content.version)
   }
 

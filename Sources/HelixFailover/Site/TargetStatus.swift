@@ -10,12 +10,14 @@ package struct TargetStatus {
   package let target: FailoverTarget
   /// A description of the CloudFormation stack.
   package var stack = "unknown"
-  /// The number of running machines.
+  /// The number of running machines, or of the tasks that ECS services are scaled to.
   package var machines = 0
   /// The snapshot that a failover would restore.
   package var snapshot: ClusterRecord.Snapshot?
   /// Whether that snapshot has no token hash.
   package var isTokenUnproven = false
+  /// The time at which the last drill of an ECS target passed, in seconds since 1970.
+  var lastServiceDrill: Int?
   package var problems: [Diagnostic] = []
 
   private var location: Diagnostic.Place { .source(target.target.name.location) }
@@ -25,15 +27,22 @@ package struct TargetStatus {
   ) async throws -> TargetStatus {
     var status = TargetStatus(target: target)
     try await status.check { try await $0.checkStack(home) }
-    guard target.target.platform == .ec2, let cluster = home.inventory.cluster else {
+    guard target.target.isSite, let cluster = home.inventory.cluster else {
       return status
     }
     for secret in cluster.k3s.secrets {
       try await status.check { _ in _ = try home.secrets.value(of: secret) }
     }
     try await status.check { try $0.checkSnapshot(home, record, now: now) }
-    try await status.check { try await $0.checkLoginKey(home) }
-    try await status.check { try await $0.checkArtifact(cluster) }
+    if target.target.platform == .ec2 {
+      try await status.check { try await $0.checkLoginKey(home) }
+      try await status.check { try await $0.checkArtifact(cluster) }
+    }
+    status.problems += target.target.manifests.filter { !FileManager.default.fileExists(atPath: $0) }.map {
+      Diagnostic(
+        "the manifest \"\($0)\" does not exist", reason: "paths are relative to the working directory",
+        remedy: "correct manifests in aws.yaml", at: status.location)
+    }
     status.problems += OnSiteServices.warnings(home.inventory)
     return status
   }
@@ -56,9 +65,18 @@ package struct TargetStatus {
     let state = try target.state(observation)
     stack = state.description
     if let problem = state.problem { problems.append(problem) }
-    guard target.target.platform == .ec2 else { return }
     problems += try target.obstacles(home.inventory, observation)
-    machines = try target.machines(observation).all.count
+    switch target.target.platform {
+    case .ec2: machines = try target.machines(observation).all.count
+    case .eks:
+      machines = try await home.read(target.eksState, of: target).addresses.count
+      // An older CLI or a missing permission must not make the target look unready.
+      if let warning = try? await home.read(target.eksSupport, of: target) { problems.append(warning) }
+    case .ecs:
+      let services = try await home.read(target.ecsState, of: target)
+      (machines, lastServiceDrill) = (services.tasks, services.lastDrill)
+      problems += target.sharedPorts
+    }
   }
 
   private mutating func checkSnapshot(_ home: Site, _ record: ClusterRecord?, now: Int) throws {

@@ -29,18 +29,18 @@ extension ClusterObjects {
     let lines = replaced.map { "\($0.claim.namespace) \($0.claim.name) \($0.emptyClaim)\n" }
     let replace = StdinScript(
       "replace the claims",
-      script: renderScript(PackageResources.replace_claims_sh, using: [.kubectl]),
+      script: renderScript(PackageResources.replace_claims_sh, using: [api.kubectl]),
       input: TemplateText(lines.joined()))
-    var instructions = Instruction.patching(retained, titled: "retain the old volumes")
-    instructions += Instruction.patching(
+    var instructions = api.patching(retained, titled: "retain the old volumes")
+    instructions += api.patching(
       WorkloadPause(objects: self).remainingPatches(for: restore), titled: "pause workloads")
     instructions += jobs.map {
-      .kubectl(
+      api.run(
         ["-n", $0.name.namespace, "delete", $0.kind.type, $0.name.name, "--ignore-not-found"],
         titled: "delete Job \($0.name)")
     }
     return PhaseChange(
-      type: "claims", title: "replace the node-bound claims", host: server,
+      type: "claims", title: "replace the node-bound claims", host: api.host,
       fields: replaced.map {
         FieldChange("\($0.claim)", before: $0.volumes.first?.place, after: "a new, empty volume")
       } + jobs.map { FieldChange("Job \($0.name)", before: "unfinished") },

@@ -7,9 +7,13 @@ struct ClusterObjects: Sendable {
   /// The taint that a server sets when it detects a failover; see site-check.sh.
   static let movedTaint = "helix.infra/moved"
 
-  /// The server that listed them, and through which they are changed.
-  let server: HostName
+  /// The API that listed them, and through which they are changed.
+  let api: KubernetesAPI
+  /// The claims whose data is only at this site: the node-bound ones, or all at EKS.
   let volumes: [NodeVolume]
+  /// The UID of every claim.
+  let claims: [ObjectName: String]
+  let namespaces: [String]
   let pausable: [PausableObject]
   /// The nodes that have `movedTaint`.
   let taintedNodes: [String]
@@ -17,9 +21,9 @@ struct ClusterObjects: Sendable {
   /// The claims that a controller's pod mounts, other than those of Jobs and of a restore, with that controller.
   let mounts: [(claim: ObjectName, controller: String)]
 
-  private enum NodeColumn: String, ObjectColumn {
-    static let table = "node"
-    static let kinds = ["Node"]
+  private enum ClusterColumn: String, ObjectColumn {
+    static let table = "cluster"
+    static let kinds = ["Node", "Namespace"]
 
     case taints = ".spec.taints[*].key"
   }
@@ -36,37 +40,40 @@ struct ClusterObjects: Sendable {
 
   /// Whether a server's API is ready.
   static let isServed = Fact<Bool>(
-    "failover-api-ready", command: kubectlScript(["get", "--raw", "/readyz"]),
+    "failover-api-ready", command: "\(ScriptLibrary.kubectl)\nhelix_kubectl get --raw /readyz",
     parse: { (answer) throws(Diagnostic) in answer.status == 0 }, summary: { "\($0)" })
 
-  static func fact(on server: HostName) -> Fact<ClusterObjects> {
+  static func fact(through api: KubernetesAPI) -> Fact<ClusterObjects> {
     let template =
       ObjectRow<PersistentVolume.Column>.template + ObjectRow<NodeVolume.ClaimColumn>.template
-      + ObjectRow<PausableObject.Column>.template + ObjectRow<NodeColumn>.template
+      + ObjectRow<PausableObject.Column>.template + ObjectRow<ClusterColumn>.template
       + ObjectRow<PodColumn>.template + VeleroObjects.template
     return Fact<ClusterObjects>(
       "failover-objects",
       command: renderScript(
-        PackageResources.volume_objects_fact_sh, ["template": template], using: [.kubectl]),
-      parse: { (answer) throws(Diagnostic) in try ClusterObjects(answer, from: server) },
+        PackageResources.volume_objects_fact_sh, ["template": template], using: [api.kubectl]),
+      parse: { (answer) throws(Diagnostic) in try ClusterObjects(answer, from: api) },
       summary: { "\($0.volumes.count) node-bound volumes" })
   }
 
-  private init(_ answer: FactAnswer, from server: HostName) throws(Diagnostic) {
+  private init(_ answer: FactAnswer, from api: KubernetesAPI) throws(Diagnostic) {
     let output = answer.output
     guard answer.status == 0 else {
       throw Diagnostic(
         "cannot list the volumes and workloads of the cluster",
-        reason: FactLines(output)["failed"], remedy: "check the cluster: helix-infra status",
-        at: .host(server, address: nil))
+        reason: FactLines(output)["failed"], remedy: api.isEKS
+          ? "check that kubectl is installed, and that your IAM identity has access to the EKS cluster"
+          : "check the cluster: helix-infra status", at: .host(api.host, address: nil))
     }
-    self.server = server
+    self.api = api
     let persistent = try ObjectRow<PersistentVolume.Column>.all(in: output).map(
       PersistentVolume.init)
-    volumes = try NodeVolume.all(persistent, in: output)
+    volumes = try NodeVolume.all(persistent.filter { $0.isNodeBound || api.isEKS }, in: output)
+    claims = try ObjectRow<NodeVolume.ClaimColumn>.all(in: output).reduce(into: [:]) { $0[$1.name] = $1[.uid] }
     pausable = try ObjectRow<PausableObject.Column>.all(in: output).compactMap(PausableObject.init)
-    taintedNodes = try ObjectRow<NodeColumn>.all(in: output)
-      .filter { $0.words(.taints).contains(Self.movedTaint) }.map(\.name.name)
+    let rows = try ObjectRow<ClusterColumn>.all(in: output)
+    namespaces = rows.filter { $0.kind == "Namespace" }.map(\.name.name)
+    taintedNodes = rows.filter { $0.words(.taints).contains(Self.movedTaint) }.map(\.name.name)
     velero = try VeleroObjects(output)
     mounts = try ObjectRow<PodColumn>.all(in: output).filter { pod in
       pod[.deleted].isEmpty && !["", "Job", "PersistentVolumeClaim"].contains(pod[.ownerKinds])

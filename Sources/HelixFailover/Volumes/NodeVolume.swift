@@ -17,7 +17,7 @@ struct NodeVolume: Sendable {
   /// The bound volume, if any, followed by those that an earlier run has replaced.
   let volumes: [PersistentVolume]
 
-  /// Returns the node-bound claims, sorted by name.
+  /// Returns the claims of these volumes, sorted by name.
   static func all(_ volumes: [PersistentVolume], in output: String) throws(Diagnostic)
     -> [NodeVolume]
   {
@@ -25,7 +25,7 @@ struct NodeVolume: Sendable {
       first, _ in first
     }
     var found: [NodeVolume] = []
-    for (name, volumes) in Dictionary(grouping: volumes.filter(\.isNodeBound), by: \.claim) {
+    for (name, volumes) in Dictionary(grouping: volumes, by: \.claim) {
       let claim = claims[name]
       let bound = volumes.filter { $0.name == claim?[.volume] }
       let replaced = volumes.filter { $0.replacedClaim != nil && $0.name != claim?[.volume] }

@@ -17,6 +17,7 @@ struct PhaseChange: Resource, ClusterOperation {
   var timeout = 1800
   let leavesDrift = true
 
+  var involvesHosts: Bool { host != .aws }
   var address: ResourceAddress { ResourceAddress(.cluster, kind: type) }
   var requiredFacts: [FactQuery] { host == .aws ? [] : [FactQuery(RestoreMark.fact, on: host)] }
 
@@ -51,26 +52,6 @@ struct ObjectPatch {
     self.init(
       type: "persistentvolumes", name: ObjectName(namespace: "default", name: volume.name), patch)
   }
-}
-
-extension Instruction {
-  /// Returns the instruction that applies patches in order; none if there is no patch.
-  static func patching(_ patches: [ObjectPatch], titled title: String) -> [Instruction] {
-    guard !patches.isEmpty else { return [] }
-    let lines = patches.map { "\($0.type) \($0.name.namespace) \($0.name.name) \($0.json)\n" }
-    let script = renderScript(PackageResources.patch_objects_sh, using: [.kubectl])
-    return [.feed(StdinScript(title, script: script, input: TemplateText(lines.joined())))]
-  }
-
-  /// Returns the instruction that runs kubectl on a server.
-  static func kubectl(_ arguments: [String], titled title: String) -> Instruction {
-    .run(titled: title, kubectlScript(arguments))
-  }
-}
-
-/// Returns a script that runs kubectl on a server.
-func kubectlScript(_ arguments: [String]) -> String {
-  "\(ScriptLibrary.kubectl)\nhelix_kubectl \(arguments.map(shellQuoted).joined(separator: " "))"
 }
 
 extension ManifestValue {

@@ -1,4 +1,3 @@
-import HelixKubernetes
 import HelixModel
 import HelixPlan
 
@@ -8,6 +7,8 @@ import HelixPlan
 enum RestoreMark: String, Sendable {
   /// The scheduler is disabled, and no other node has joined.
   case unpaused
+  /// The site has kept its own etcd, so all servers have data and the scheduler is enabled.
+  case stopped
   case paused
 
   private static let path = "/var/lib/helix-infra/restore-pending"
@@ -36,15 +37,15 @@ enum RestoreMark: String, Sendable {
       instructions: [setting(mark)], timeout: 120)
   }
 
-  /// Returns the phase that starts the only server of a site that was stopped before its workloads were paused.
-  static func start(_ server: HostName) -> PhaseChange {
+  /// Returns the phase that starts k3s on a server; the last of the servers that etcd needs waits for the API.
+  static func start(_ server: HostName, isLast: Bool) -> PhaseChange {
     let isReady = Wait(
-      "the Kubernetes API on \(server) is ready",
-      script: kubectlScript(["get", "--raw", "/readyz"]), timeout: 600)
+      "the Kubernetes API on \(server) is ready", script: ClusterObjects.isServed.request.command,
+      timeout: 600)
     return PhaseChange(
       type: "volume-restore", title: "start k3s on \(server)", host: server,
       reason: "workloads are paused through the Kubernetes API",
-      instructions: [.run(script: "systemctl --no-block start k3s.service"), .wait(isReady)],
-      timeout: 120)
+      instructions: [.run(script: "systemctl --no-block start k3s.service")]
+        + (isLast ? [.wait(isReady)] : []), timeout: 120)
   }
 }

@@ -43,6 +43,7 @@ struct VeleroObjects: Sendable {
     let name: ObjectName
     let backup: String
     let phase: String
+    let namespaces: [String]
     /// The UIDs of the claims with a completed PodVolumeRestore.
     let restoredClaims: Set<String>
   }
@@ -57,7 +58,7 @@ struct VeleroObjects: Sendable {
   let locations: [Location]
   let backups: [Backup]
   let volumeBackups: [VolumeBackup]
-  /// The Restores that helix-infra has created since etcd was last restored.
+  /// The Restores that helix-infra has created for the current move or drill.
   let restores: [Restore]
 
   private enum Column: String, ObjectColumn {
@@ -81,6 +82,7 @@ struct VeleroObjects: Sendable {
     case claimUID = #".metadata.labels.velero\.io/pvc-uid"#
     case snapshot = ".status.snapshotID"
     case backup = ".spec.backupName"
+    case namespaces = ".spec.includedNamespaces[*]"
     case location = ".spec.storageLocation"
     case isStale = #".metadata.annotations.helix\.infra/stale"#
   }
@@ -116,35 +118,40 @@ struct VeleroObjects: Sendable {
       $0.name.name.hasPrefix(Self.restorePrefix) && $0[.isStale].isEmpty
     }.map { row in
       Restore(
-        name: row.name, backup: row[.backup], phase: row[.phase],
+        name: row.name, backup: row[.backup], phase: row[.phase], namespaces: row.words(.namespaces),
         restoredClaims: Set(completed.filter { $0[.owner] == row.name.name }.map { $0[.claimUID] }))
     }
   }
 
-  /// The instructions that invalidate what a restored etcd snapshot shows of Velero's work at the former site.
-  var resetOfSnapshotState: [Instruction] {
-    let unsynchronized = locations.map {
-      ObjectPatch(
-        type: "backupstoragelocations.velero.io", name: $0.name,
-        ["status": ["lastSyncedTime": .null]])
+  /// Returns the instructions that invalidate what a restored etcd snapshot shows of Velero's work at the former site.
+  func resetOfSnapshotState(_ api: KubernetesAPI) -> [Instruction] {
+    // Velero would mark such a backup as failed (pkg/cmd/server/server.go), although it may have completed after the
+    // snapshot. It imports only backups that it does not know.
+    let unfinished = backups.filter { $0.phase == "InProgress" }.map {
+      api.run(
+        ["-n", $0.name.namespace, "delete", "backups.velero.io", $0.name.name, "--ignore-not-found"],
+        titled: "forget the unfinished Backup \($0.name)")
     }
-    // Deleting a Restore would also delete its files in the bucket (pkg/controller/restore_controller.go).
-    let stale = restores.map {
+    return api.patching(expiryOfRestores, titled: "reset Velero's state") + unfinished
+  }
+
+  /// The patches that make Velero list the backups of each location at once.
+  var resynchronization: [ObjectPatch] {
+    locations.map {
+      ObjectPatch(
+        type: "backupstoragelocations.velero.io", name: $0.name, ["status": ["lastSyncedTime": .null]])
+    }
+  }
+
+  /// The patches that remove all Restores from `restores`.
+  ///
+  /// Deleting a Restore would also delete its files in the bucket (pkg/controller/restore_controller.go).
+  var expiryOfRestores: [ObjectPatch] {
+    restores.map {
       ObjectPatch(
         type: "restores.velero.io", name: $0.name,
         ["metadata": ["annotations": ["helix.infra/stale": "true"]]])
     }
-    // Velero would mark such a backup as failed (pkg/cmd/server/server.go), although it may have completed after the
-    // snapshot. It imports only backups that it does not know.
-    let unfinished = backups.filter { $0.phase == "InProgress" }.map {
-      Instruction.kubectl(
-        [
-          "-n", $0.name.namespace, "delete", "backups.velero.io", $0.name.name,
-          "--ignore-not-found",
-        ],
-        titled: "forget the unfinished Backup \($0.name)")
-    }
-    return Instruction.patching(unsynchronized + stale, titled: "reset Velero's state") + unfinished
   }
 
   /// Returns the completed backups of a schedule, the newest first.

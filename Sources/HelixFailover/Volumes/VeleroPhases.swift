@@ -32,10 +32,10 @@ struct VeleroPhases {
       ],
     ]
     return PhaseChange(
-      type: "backup", title: "take Velero backup \(name)", host: objects.server,
+      type: "backup", title: "take Velero backup \(name)", host: objects.api.host,
       fields: [FieldChange("Backup \(namespace)/\(name)", after: "schedule \(schedule.name)")],
       reason: "the volumes are restored from this backup",
-      instructions: [create(backup, "Backup \(name)")] + waits(for: "Backup", name))
+      instructions: [objects.api.apply(backup, titled: "create Backup \(name)")] + waits(for: "Backup", name))
   }
 
   /// Returns the phase that waits until Velero has imported the backups and can restore files.
@@ -52,7 +52,7 @@ struct VeleroPhases {
       Wait(
         "Velero's node agent runs on every ready node",
         script: renderScript(
-          PackageResources.velero_agents_ready_sh, ["namespace": namespace], using: [.kubectl]),
+          PackageResources.velero_agents_ready_sh, ["namespace": namespace], using: [objects.api.kubectl]),
         timeout: 900, interval: 2)
     ]
     // The snapshot may be older than the newest backup (pkg/controller/backup_sync_controller.go).
@@ -66,8 +66,10 @@ struct VeleroPhases {
           timeout: 900, interval: 2))
     }
     return PhaseChange(
-      type: "backup", title: "wait for Velero", host: objects.server,
-      reason: "Velero restores the volumes", instructions: waits.map(Instruction.wait))
+      type: "backup", title: "wait for Velero", host: objects.api.host,
+      reason: "Velero restores the volumes",
+      instructions: objects.api.patching(objects.velero.resynchronization, titled: "request a list of backups")
+        + waits.map(Instruction.wait))
   }
 
   /// The name of the Restore for the current claims; nil if one is missing.
@@ -104,11 +106,11 @@ struct VeleroPhases {
     let creations =
       existingRestore(of: backup) == nil
       ? [
-        create(restore.modifiers, "ConfigMap \(name)"), create(restore.manifest, "Restore \(name)"),
+        objects.api.apply(restore.modifiers, titled: "create ConfigMap \(name)"), objects.api.apply(restore.manifest, titled: "create Restore \(name)"),
       ]
       : []
     return PhaseChange(
-      type: "volumes", title: "restore Velero backup \(backup)", host: objects.server,
+      type: "volumes", title: "restore Velero backup \(backup)", host: objects.api.host,
       fields: volumes.map { FieldChange("\($0.claim)", after: "files of \(backup)") },
       reason: "the claims are empty", instructions: creations + waits(for: "Restore", name))
   }
@@ -138,22 +140,15 @@ struct VeleroPhases {
     let script = renderScript(
       PackageResources.velero_cleanup_sh,
       ["namespace": namespace, "label": VeleroRestore.label, "restore": restoreName ?? ""],
-      using: [.kubectl])
+      using: [objects.api.kubectl])
     return PhaseChange(
-      type: "volumes", title: "delete the pods of the restore", host: objects.server,
+      type: "volumes", title: "delete the pods of the restore", host: objects.api.host,
       reason: "the files are restored",
       instructions: [.run(titled: "delete the pods of the restore", script)])
   }
 
-  private func create(_ object: ManifestValue, _ title: String) -> Instruction {
-    .feed(
-      StdinScript(
-        "create \(title)", script: kubectlScript(["apply", "--server-side", "-f", "-"]),
-        input: TemplateText(object.json)))
-  }
-
   /// Returns the waits until Velero has accepted an object, and until it has ended; Velero has its own time limits.
-  private func waits(for kind: String, _ name: String) -> [Instruction] {
+  func waits(for kind: String, _ name: String) -> [Instruction] {
     let isFinal = "\(VeleroObjects.finalPhases.joined(separator: " | "))) ;; *) exit 1"
     return [
       Wait(
@@ -170,7 +165,7 @@ struct VeleroPhases {
     reading field: String, of kind: String, _ name: String, _ branches: String
   ) -> String {
     """
-    \(ScriptLibrary.kubectl)
+    \(objects.api.kubectl)
     value=$(helix_kubectl -n \(shellQuoted(namespace)) get \(kind.lowercased())s.velero.io \\
       \(shellQuoted(name)) -o 'jsonpath={.status.\(field)}') || exit
     case $value in \(branches) ;; esac

@@ -6,11 +6,9 @@ import HelixModel
 /// Velero restores files only through the pod that it has backed up, and cannot select pods by name. Resource modifiers
 /// therefore reduce each needed pod to Velero's own container, and disable all others. Source paths are those of
 /// vmware-tanzu/velero v1.18.1; see docs/decisions/0022.
-struct VeleroRestore {
+struct VeleroRestore: ModifierRules {
   /// The label of the pods and the ConfigMap that the restore leaves behind.
   static let label = "helix.infra/restore"
-  /// The name of all other pods; Velero creates the first in each namespace, and skips the rest as existing.
-  private static let skippedPod = "helix-restore-skipped"
 
   /// Velero's image has a named user, which the kubelet rejects under a pod's `runAsNonRoot` (velero-io/velero#9985).
   private static let securityContext: ManifestValue = [
@@ -46,15 +44,7 @@ struct VeleroRestore {
       .filter(\.hasFiles)
     let pods = Dictionary(grouping: wanted, by: \.pod).sorted { $0.key < $1.key }
     let rules = namespaces.flatMap(skippingRules) + pods.map { restoringRule(for: $0, $1) }
-    let document: ManifestValue = ["version": "v1", "resourceModifierRules": .list(rules)]
-    return [
-      "apiVersion": "v1", "kind": "ConfigMap",
-      "metadata": [
-        "name": .text(name), "namespace": .text(backup.namespace),
-        "labels": [Self.label: "modifiers"],
-      ],
-      "data": ["modifiers.yaml": .text(document.json)],
-    ]
+    return configMap(ObjectName(namespace: backup.namespace, name: name), rules)
   }
 
   /// Returns the rules that keep Velero from creating claims and from running pods in a namespace.
@@ -78,14 +68,7 @@ struct VeleroRestore {
         "conditions": ["groupResource": "pods", "namespaces": [.text(namespace)]],
         "mergePatches": [["patchData": .text(merged.json)]],
       ],
-      rule(
-        "pods", in: namespace,
-        [
-          set("/metadata/name", .text(Self.skippedPod)), set("/metadata/ownerReferences", [owner]),
-          set("/metadata/annotations", [:]), set("/metadata/finalizers", []),
-          set("/spec/ephemeralContainers", []),
-          set("/spec/schedulingGates", [["name": .text(Self.label)]]),
-        ]),
+      rule("pods", in: namespace, skipping + [set("/metadata/ownerReferences", [owner])]),
     ]
   }
 
@@ -109,7 +92,7 @@ struct VeleroRestore {
       ["name": .text(backup.volume), "mountPath": "/restores/\(backup.volume)"]
     }
     return rule(
-      "pods", in: pod.namespace, named: pod.name,
+      "pods", in: pod.namespace, matching: "^\(literal(pod.name))$",
       [
         set("/metadata/name", .text(pod.name)), set("/spec/schedulingGates", []),
         set("/metadata/labels/\(Self.label.replacing("/", with: "~1"))", "restoring"),
@@ -123,27 +106,5 @@ struct VeleroRestore {
         set("/spec/initContainers/0/volumeMounts", .list(mounts)),
         set("/spec/volumes", .list(claims + others)),
       ])
-  }
-
-  private func rule(
-    _ resource: String, in namespace: String, named name: String? = nil, _ patches: [ManifestValue]
-  ) -> ManifestValue {
-    let pattern = name.map { ManifestValue.text("^\($0.replacing(".", with: "[.]"))$") }
-    return [
-      "conditions": [
-        "groupResource": .text(resource), "namespaces": [.text(namespace)],
-        "resourceNameRegex": pattern ?? .absent,
-      ],
-      "patches": .list(patches),
-    ]
-  }
-
-  /// Velero takes each value as a string that contains JSON (internal/resourcemodifiers/json_patch.go).
-  private func set(_ path: String, _ value: ManifestValue) -> ManifestValue {
-    ["operation": "add", "path": .text(path), "value": .text(value.json)]
-  }
-
-  private func copy(_ source: String, to path: String) -> ManifestValue {
-    ["operation": "copy", "from": .text(source), "path": .text(path)]
   }
 }

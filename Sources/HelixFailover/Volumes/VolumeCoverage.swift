@@ -60,7 +60,7 @@ private struct CoverageCheck {
 
   func status(of volume: NodeVolume, in backup: VeleroObjects.Backup?) -> VolumeCoverage.Status {
     guard let restore = target.restore else { return .unconfigured }
-    guard !restore.excluded.contains("\(volume.claim)") else { return .excluded }
+    guard restore.includes(volume.claim) else { return .excluded }
     guard volume.volumes.contains(where: \.isProvisioned) else {
       return .uncovered("its volume was created manually, so a new claim would get none")
     }
@@ -85,7 +85,8 @@ private struct CoverageCheck {
   }
 
   func obstacle(_ backup: VeleroObjects.Backup?, wanted: String?) -> Diagnostic? {
-    guard let restore = target.restore, !objects.volumes(for: restore).isEmpty else { return nil }
+    guard let restore = target.restore, objects.api.isEKS || !objects.volumes(for: restore).isEmpty
+    else { return nil }
     if let schedule {
       if let problem = objects.veleroProblem(in: schedule.namespace, for: .restore) {
         return problem

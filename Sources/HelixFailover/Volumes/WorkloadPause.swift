@@ -17,12 +17,19 @@ struct WorkloadPause {
     let jobs = objects.pausable.filter { $0.kind == .job && !$0.isFinished && !$0.installsChart }
     let paused = (affected(by: restore) + jobs).filter { $0.pause != nil }
     return PhaseChange(
-      type: "pause", title: "pause workloads and backups", host: objects.server,
+      type: "pause", title: "pause workloads and backups", host: objects.api.host,
       fields: paused.map { FieldChange("\($0.kind.rawValue) \($0.name)", after: "paused") },
       reason: "the volumes are not restored yet",
-      instructions: Instruction.patching(
+      instructions: objects.api.patching(
         paused.compactMap(\.pause), titled: "pause workloads and backups")
-        + objects.velero.resetOfSnapshotState + [RestoreMark.setting(.paused)])
+        + objects.velero.resetOfSnapshotState(objects.api) + [RestoreMark.setting(.paused)])
+  }
+
+  /// The instructions that pause Velero's schedules, and make its locations read-only.
+  var backups: [Instruction] {
+    objects.api.patching(
+      objects.pausable.filter { $0.kind == .schedule || $0.kind == .location }.compactMap(\.pause),
+      titled: "pause backups")
   }
 
   /// Returns the patches that pause what has become active, or was added to aws.yaml, since the first pause.
@@ -73,16 +80,16 @@ struct WorkloadPause {
     for object in paused.reversed() {
       if let patch = try object.resume() { patches.append(patch) }
     }
-    var instructions = Instruction.patching(patches, titled: "resume workloads")
+    var instructions = objects.api.patching(patches, titled: "resume workloads")
     if !objects.taintedNodes.isEmpty {
       let taint = ClusterObjects.movedTaint
       // kubectl fails if a server's timer has just removed the taint.
-      let script = kubectlScript(["taint", "nodes"] + objects.taintedNodes + ["\(taint)-"])
+      let script = objects.api.script(["taint", "nodes"] + objects.taintedNodes + ["\(taint)-"])
       instructions.append(.run(titled: "remove the taint \(taint)", "\(script) || true"))
     }
     guard !instructions.isEmpty else { return nil }
     return PhaseChange(
-      type: "pause", title: "resume workloads", host: objects.server,
+      type: "pause", title: "resume workloads", host: objects.api.host,
       fields: paused.map { FieldChange("\($0.kind.rawValue) \($0.name)", before: "paused") }
         + objects.taintedNodes.map { FieldChange("Node \($0)", before: "tainted") },
       reason: "the site has the data of its workloads", instructions: instructions)
@@ -92,6 +99,12 @@ struct WorkloadPause {
 extension ClusterObjects {
   /// Returns the volumes that a restore replaces.
   func volumes(for restore: AWSSpec.Restore) -> [NodeVolume] {
-    volumes.filter { !restore.excluded.contains("\($0.claim)") }
+    volumes.filter { restore.includes($0.claim) }
+  }
+}
+
+extension AWSSpec.Restore {
+  func includes(_ claim: ObjectName) -> Bool {
+    !excluded.contains("\(claim)") && (namespaces.isEmpty || namespaces.contains(claim.namespace))
   }
 }

@@ -10,7 +10,8 @@ extension AWSDocument {
       + top.open("targets").entries.flatMap { entry -> [Diagnostic] in
         guard let fields = Fields(entry.value) else { return [] }
         return placeProblems(fields, of: entry, in: top) + platformProblems(fields, of: entry)
-          + bucketProblems(fields) + restoreProblems(fields)
+          + bucketProblems(fields) + restoreProblems(fields) + misplacedKeys(fields)
+          + autoscaleProblems(fields) + serviceProblems(fields)
       }
   }
 
@@ -110,7 +111,7 @@ extension AWSDocument {
           "target \"\(entry.key)\" has no version",
           reason:
             "EKS supports each Kubernetes minor version for a limited time, so you must choose one",
-          remedy: "add version: \"1.33\"", at: entry.keyLocation)
+          remedy: "add version: \"1.35\"", at: entry.keyLocation)
       ]
     }
     let parts = version.value.split(separator: ".", omittingEmptySubsequences: false)
@@ -118,7 +119,7 @@ extension AWSDocument {
       return [
         Diagnostic(
           "invalid Kubernetes minor version \"\(version.value)\"",
-          remedy: "use a quoted version such as \"1.33\"", at: version.location)
+          remedy: "use a quoted version such as \"1.35\"", at: version.location)
       ]
     }
     guard minor < 30 else { return [] }
@@ -129,37 +130,6 @@ extension AWSDocument {
         remedy: "use a newer version, or set platform: ec2 to run the k3s version in cluster.yaml",
         at: version.location)
     ]
-  }
-
-  private static func restoreProblems(_ target: Fields) -> [Diagnostic] {
-    guard let restore = target.fields("restore"),
-      let location = target.mapping.entry("restore")?.keyLocation
-    else { return [] }
-    var problems = (restore.texts("exclude") + restore.texts("pause")).filter { name in
-      let parts = name.value.split(separator: "/", omittingEmptySubsequences: false)
-      return parts.count != 2 || !parts.allSatisfy { DNSName.isSubdomain(String($0)) }
-    }.map {
-      Diagnostic(
-        "invalid object name \"\($0.value)\"", remedy: "write it as NAMESPACE/NAME",
-        at: $0.location)
-    }
-    let commands = ["command", "backup"].count { restore.text($0) != nil }
-    if commands != (restore.fields("velero") == nil ? 2 : 0) {
-      problems.append(
-        Diagnostic(
-          "\"restore\" needs either velero, or both command and backup",
-          reason: "a failback takes a final backup, and restores it in the same way",
-          remedy: "set restore: { velero: { schedule: daily } }, or see docs/guides/volumes.md",
-          at: location))
-    }
-    if let platform = target.text("platform"), platform.value != "ec2" {
-      problems.append(
-        Diagnostic(
-          "\"restore\" is not supported for an \(platform.value) target",
-          reason: "only an ec2 target can take over the cluster", remedy: "remove it", at: location)
-      )
-    }
-    return problems
   }
 
   private static func bucketProblems(_ target: Fields) -> [Diagnostic] {

@@ -40,10 +40,10 @@ enum AWSDocument {
     .required(
       "platform", .enumeration(AWSSpec.Platform.allCases.map(\.rawValue)),
       "The AWS service that the target uses. `ec2` restores the k3s cluster from an"
-        + " etcd snapshot. `eks` creates an EKS cluster that you restore with Velero."
-        + " `ecs` runs individual containers."),
+        + " etcd snapshot. `eks` restores some namespaces into an EKS cluster with Velero."
+        + " `ecs` runs stateless containers beside the cluster."),
     .optional(
-      "version", .text(example: "\"1.33\""),
+      "version", .text(example: "\"1.35\""),
       "The Kubernetes minor version of an `eks` target. It is required for `eks` and"
         + " not allowed for `ec2`."),
     .optional(
@@ -54,8 +54,8 @@ enum AWSDocument {
       default: .integer(AWSSpec.Target.defaultServers)),
     .optional(
       "agents", .integer(0...1000),
-      "The number of agents that an `ec2` target starts, or the maximum number of"
-        + " nodes of an `eks` target (at least 1).", default: .integer(AWSSpec.Target.defaultAgents)
+      "The number of agents that an `ec2` target starts, or the number of"
+        + " fixed nodes of an `eks` target (at least 1).", default: .integer(AWSSpec.Target.defaultAgents)
     ),
     .optional(
       "snapshot-bucket", .text(example: "helix-etcd"),
@@ -63,7 +63,7 @@ enum AWSDocument {
         + " target."),
     .optional(
       "velero-bucket", .text(example: "helix-velero"),
-      "The S3 bucket that contains the Velero backups."),
+      "The S3 bucket that contains the Velero backups. Velero at an `eks` target gets access to it."),
     .optional(
       "rpo", .duration,
       "The recovery point objective (RPO): the maximum age of the newest etcd"
@@ -119,7 +119,26 @@ enum AWSDocument {
       "How the data of node-bound volumes is restored in a failover, failback or drill."
         + " Set either `velero`, or `command` and `backup`. If unset, that data does not move."),
     .optional(
-      "services", .mapping(of: service), "The services that an `ecs` target runs, keyed by name."),
+      "autoscale",
+      .fields([
+        .optional(
+          "min", .integer(0...1000), "The minimum number of instances while the target is active.",
+          default: .integer(0)),
+        .required("max", .integer(1...1000), "The maximum number of instances."),
+      ]),
+      "An elastic group of agents for an `ec2` or `eks` target, which cluster-autoscaler"
+        + " sizes. Only pods that tolerate the taint `helix.infra/elastic` run there."),
+    .optional(
+      "manifests", .list(of: .text(example: "playbooks/eks")),
+      "The files and directories that kubectl applies to an `eks` target, in this order,"
+        + " before the restore. They must install Velero and its schedule. A file with"
+        + " `.sops.` in its name is decrypted first."),
+    .optional(
+      "storage-classes", .list(of: .text(example: "local-path")),
+      "The storage classes of the primary site that an `eks` target maps to EBS volumes.",
+      default: .list(of: AWSSpec.Target.defaultStorageClasses.map { .text($0) })),
+    .optional(
+      "services", .mapping(of: serviceSchema), "The services that an `ecs` target runs, keyed by name."),
   ])
 
   private static let restoreSchema = Schema.fields([
@@ -142,6 +161,9 @@ enum AWSDocument {
       "The command that saves the claims in `$HELIX_CLAIMS` as the backup `$HELIX_BACKUP`"
         + " before a planned failover or a failback. It runs in the same way as `command`."),
     .optional(
+      "namespaces", .list(of: .text(example: "shop")),
+      "The namespaces to restore. It is required for `eks` and not allowed for `ec2`."),
+    .optional(
       "exclude", .list(of: .text(example: "monitoring/prometheus-data")),
       "The node-bound claims, each as `NAMESPACE/NAME`, that are not restored."),
     .optional(
@@ -150,9 +172,29 @@ enum AWSDocument {
         + " stop during the restore, such as operators that create pods or claims."),
   ])
 
-  private static let service = Schema.fields([
+  private static let serviceSchema = Schema.fields([
     .required("image", .text(example: "nginx:1.27"), "The container image."),
     .optional("port", .integer(1...65_535), "The TCP port on which the container listens."),
+    .optional(
+      "public-port", .integer(1...65_535),
+      "The TCP port of the load balancer that leads to `port`. Defaults to `port`."),
+    .optional(
+      "count", .integer(1...5000), "The number of tasks during a failover.",
+      default: .integer(AWSSpec.Service.defaultCount)),
+    .optional(
+      "cpu", .integer(256...16_384), "The CPU units of a task; 1024 are one vCPU.",
+      default: .integer(AWSSpec.Service.defaultCPU)),
+    .optional(
+      "memory", .integer(512...122_880),
+      "The memory of a task in MiB. Fargate allows only certain amounts for each `cpu`.",
+      default: .integer(AWSSpec.Service.defaultMemory)),
+    .optional(
+      "environment", .mapping(of: .text(example: "production")),
+      "The environment variables of the container. They are visible in the template."),
+    .optional(
+      "secrets",
+      .mapping(of: .text(example: "arn:aws:ssm:eu-central-1:123456789012:parameter/db-password")),
+      "Environment variables that ECS reads from Secrets Manager or Parameter Store, by ARN."),
   ])
 
   static func spec(_ document: YAMLNode) -> AWSSpec? {
@@ -184,13 +226,12 @@ enum AWSDocument {
       target.dns = fields.fields("dns").flatMap(dns)
       target.quiet = fields.texts("quiet")
       target.restore = fields.fields("restore").flatMap(restore)
-      target.services = fields.open("services").entries.compactMap { entry in
-        guard let service = Fields(entry.value), let image = service.text("image") else {
-          return nil
-        }
-        return AWSSpec.Service(
-          name: entry.key, image: image.value, port: service.integer("port"))
+      target.autoscale = fields.fields("autoscale").flatMap(limits)
+      target.manifests = fields.texts("manifests").map(\.value)
+      if fields.mapping["storage-classes"] != nil {
+        target.storageClasses = fields.texts("storage-classes").map(\.value)
       }
+      target.services = fields.open("services").entries.compactMap(service(in:))
       return target
     }
     var spec = AWSSpec(targets: targets, account: top.text("account"))
@@ -213,9 +254,31 @@ enum AWSDocument {
     } else {
       return nil
     }
-    return AWSSpec.Restore(
+    var restore = AWSSpec.Restore(
       method, excluded: fields.texts("exclude").map(\.value),
       paused: fields.texts("pause").map(\.value))
+    restore.namespaces = fields.texts("namespaces").map(\.value)
+    return restore
+  }
+
+  private static func limits(_ fields: Fields) -> ClosedRange<Int>? {
+    let minimum = fields.integer("min") ?? 0
+    return fields.integer("max").flatMap { minimum <= $0 ? minimum...$0 : nil }
+  }
+
+  static func service(in entry: Mapping.Entry) -> AWSSpec.Service? {
+    guard let fields = Fields(entry.value), let image = fields.text("image") else { return nil }
+    func texts(_ key: String) -> [String: String] {
+      fields.open(key).entries.reduce(into: [:]) { $0[$1.key] = $1.value.scalarText }
+    }
+    var service = AWSSpec.Service(name: entry.key, image: image.value, port: fields.integer("port"))
+    service.publicPort = fields.integer("public-port")
+    service.count = fields.integer("count") ?? service.count
+    service.cpu = fields.integer("cpu") ?? service.cpu
+    service.memory = fields.integer("memory") ?? service.memory
+    service.environment = texts("environment")
+    service.secrets = texts("secrets")
+    return service
   }
 
   private static func dns(_ fields: Fields) -> AWSSpec.DNSRecord? {

@@ -58,6 +58,9 @@ extension K3sCluster {
     serverSettings = server
     agentSettings = agent
     self.hostSettings = hostSettings
+    providerIDs = inventory.hosts.reduce(into: [:]) {
+      $0[$1.name] = $1.variables["helix_provider_id"]?.text
+    }
     self.keysFromHosts = keysFromHosts
     let allHosts =
       spec.k3s.servers + spec.k3s.agents + inventory.lost.servers + inventory.lost.agents

@@ -40,6 +40,8 @@ package struct K3sCluster: Sendable {
   package var agentSettings: K3sSettings
   /// Per-host overrides from the `k3s_config` variable.
   var hostSettings: [HostName: K3sSettings] = [:]
+  /// The cloud's ID of each host that has `helix_provider_id` in the hosts file of a failover target.
+  var providerIDs: [HostName: String] = [:]
   /// The keys of `serverSettings` that come from `k3s_config`, sorted.
   package var keysFromHosts: [String] = []
   /// The node name of each host, including those that are marked as lost.
@@ -122,8 +124,10 @@ package struct K3sCluster: Sendable {
 
   /// Returns a node's declared settings, without those that depend on how it joins the cluster.
   package func settings(of host: HostName, _ role: K3sNodeRole) -> K3sSettings {
-    (role == .server ? serverSettings : agentSettings)
+    var settings = (role == .server ? serverSettings : agentSettings)
       .overlaid(by: hostSettings[host] ?? K3sSettings())
+    if let id = providerIDs[host] { settings.append(["provider-id=\(id)"], to: "kubelet-arg") }
+    return settings
   }
 
   /// Returns a node's declared data directory; a host that uses another one is refused.

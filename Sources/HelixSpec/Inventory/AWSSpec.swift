@@ -18,6 +18,7 @@ package struct AWSSpec: Sendable {
     package static let defaultAgents = 0
     package static let defaultDiskSize = 40
     package static let defaultPorts = [80, 443]
+    package static let defaultStorageClasses = ["local-path"]
 
     package var name: Located<String>
     package var region: Located<String>
@@ -47,8 +48,17 @@ package struct AWSSpec: Sendable {
     package var quiet: [Located<String>] = []
     /// How the data of node-bound volumes moves with the cluster; nil if it does not.
     package var restore: Restore?
+    /// The limits of the elastic group; nil if there is none.
+    package var autoscale: ClosedRange<Int>?
+    /// The files and directories that are applied to an EKS target before the restore.
+    package var manifests: [String] = []
+    /// The storage classes of the primary site that an EKS target provides with EBS.
+    package var storageClasses = Target.defaultStorageClasses
     /// What an ECS target runs.
     package var services: [Service] = []
+
+    /// Whether the target can become the active site.
+    package var isSite: Bool { platform == .ec2 || platform == .eks && restore != nil }
 
     package init(
       name: Located<String>, region: Located<String>, instanceType: Located<String>,
@@ -103,6 +113,8 @@ package struct AWSSpec: Sendable {
     package var excluded: [String]
     /// The `namespace/name` of further workloads to pause during the restore.
     package var paused: [String]
+    /// The namespaces that move to an EKS target; empty for the whole cluster.
+    package var namespaces: [String] = []
 
     package init(_ method: Method, excluded: [String] = [], paused: [String] = []) {
       self.method = method
@@ -113,9 +125,24 @@ package struct AWSSpec: Sendable {
 
   /// A container that ECS runs on Fargate.
   package struct Service: Sendable, Hashable {
+    package static let defaultCount = 1
+    package static let defaultCPU = 256
+    package static let defaultMemory = 512
+
     package var name: String
     package var image: String
     package var port: Int?
+    /// The port of the load balancer; nil for the container's.
+    package var publicPort: Int?
+    /// The number of tasks during a failover.
+    package var count = Service.defaultCount
+    /// In 1/1024 of a vCPU.
+    package var cpu = Service.defaultCPU
+    /// In MiB.
+    package var memory = Service.defaultMemory
+    package var environment: [String: String] = [:]
+    /// The ARN of the secret or parameter with each variable's value.
+    package var secrets: [String: String] = [:]
 
     package init(name: String, image: String, port: Int?) {
       self.name = name

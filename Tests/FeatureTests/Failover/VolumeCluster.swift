@@ -36,7 +36,7 @@ struct VolumeCluster {
 
   /// Lists the objects, without those of other tests.
   func objects() throws -> ClusterObjects {
-    let fact = ClusterObjects.fact(on: "master-1")
+    let fact = ClusterObjects.fact(through: KubernetesAPI(server: "master-1"))
     let listed = try api.server.perform(fact.request.command, stopping: false)
     let own = listed.output.split(separator: "\n").filter {
       $0.contains(namespace) || $0.hasPrefix("failed")

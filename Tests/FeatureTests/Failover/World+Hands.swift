@@ -93,20 +93,18 @@ extension World {
       try await world.step(held, "resume \(place)") { try $0.resume(at: place) }
     }
 
-    func deletePoolMachines(runningAt target: String) async throws {
-      try await world.step(held, "delete pools") { world in
-        if world.history.last?.place != target || world.history.last?.restore != nil {
-          world.forbid("pool machines are deleted while they may have the only copy of a volume")
+    func moveAutoscaling(to place: String) async throws {
+      try await world.step(held, "move autoscaling") { world in
+        if world.history.last?.place != place || world.history.last?.restore != nil {
+          world.forbid("pool machines change while they may have or get the only copy of a volume")
         }
       }
     }
 
-    func resumePools() async throws {
-      try await world.step(held, "resume pools") { world in
-        if world.history.last?.isRestorePending == true {
-          world.forbid("a volume could be restored on a pool machine")
-        }
-      }
+    func hasEtcd(_ place: String) -> Bool { place != world.eks }
+
+    func markOwnData(at place: String) async throws {
+      try await world.step(held, "mark \(place)") { try $0.markOwnData(at: place) }
     }
 
     func switchTraffic(to place: String) async throws {

@@ -48,8 +48,13 @@ extension World {
     return "final\(time)"
   }
 
+  func markOwnData(at name: String) throws {
+    try prepare(name)
+    if places[name]?.volumes.mark != .unpaused { places[name]?.volumes.mark = .stopped }
+  }
+
   func pause(at name: String) throws {
-    guard try volumes(at: name).mark == .unpaused else { return }
+    guard let mark = try volumes(at: name).mark, mark != .paused else { return }
     places[name]?.volumes.isPaused = true
     places[name]?.volumes.mark = .paused
   }

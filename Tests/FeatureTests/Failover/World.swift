@@ -56,6 +56,8 @@ actor World: ClusterRecordStore {
   /// The backups of volumes, the oldest first.
   var backups: [Backup] = []
   let restoresVolumes: Bool
+  /// The target that is an EKS cluster, if any.
+  let eks: String?
   private(set) var time = 1
   private var random: SeededGenerator
   private var depth = 0
@@ -76,7 +78,8 @@ actor World: ClusterRecordStore {
     func sleep(for duration: Duration) async throws { try await eager.sleep(for: duration) }
   }
 
-  init(seed: UInt64, enforcesConditions: Bool = true, restoresVolumes: Bool = false) {
+  init(seed: UInt64, enforcesConditions: Bool = true, restoresVolumes: Bool = false, eks: String? = nil) {
+    self.eks = eks
     self.restoresVolumes = restoresVolumes
     self.enforcesConditions = enforcesConditions
     random = SeededGenerator(seed: seed)

@@ -1,4 +1,4 @@
-# Makes a new Linode an agent of the cluster. cloud-init runs it at the first boot, and it reports on the console.
+# Makes a new cloud machine an agent of the cluster. cloud-init runs it at the first boot, and it reports on the console.
 #
 # JoinScript.swift puts three generated functions before it, because their files contain secrets or come from the k3s
 # role: `put_config` writes the token and config.yaml, `put_files` writes the unit and all other files, and
@@ -35,8 +35,8 @@ fetch() {
   else wget -q -O "$2" "$1"; fi
 }
 
-name=$(cloud-init query ds.meta_data.label)
-id=$(cloud-init query instance_id)
+# Sets `name` and `id` to the node's name and provider ID.
+. identity.sh
 hostname "$name" && echo "$name" >/etc/hostname
 put_config
 
@@ -44,7 +44,7 @@ put_config
 waited=0
 until answers "$server/cacerts" >/dev/null 2>&1; do
   [ $((waited % 60)) -ne 0 ] ||
-    say "$server does not answer. Does user-data in linode.yaml set up the way to it?"
+    say "$server does not answer; check the route to it, such as a VPN"
   [ $waited -lt 600 ] || break
   waited=$((waited + 5))
   sleep 5
@@ -60,7 +60,7 @@ fi
 put 0600 /etc/rancher/k3s/config.yaml.d/machine.yaml <<end
 node-name: $name$node_ip
 kubelet-arg+:
-  - provider-id=linode://$id
+  - provider-id=$id
 end
 
 while [ $# -gt 0 ]; do

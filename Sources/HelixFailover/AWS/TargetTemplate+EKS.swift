@@ -1,0 +1,128 @@
+import HelixSpec
+
+/// The cluster of an EKS target; without `restore`, only a control plane and an empty node group.
+extension TargetTemplate {
+  /// The name of the node group that receives traffic and has the volumes.
+  static let fixedNodes = "agents"
+
+  /// The number of its nodes while the target is in use.
+  var fixedNodeCount: Int { max(target.agents, 1) }
+
+  var eks: [StackTemplate.Resource] {
+    // Access entries let further operators in.
+    let access = target.isSite ? "\nAccessConfig: { AuthenticationMode: API_AND_CONFIG_MAP }" : ""
+    let cluster = StackTemplate.Resource(
+      "Cluster", "AWS::EKS::Cluster",
+      properties: """
+        Name: \(name)
+        Version: \(quoted(target.version?.value ?? ""))
+        RoleArn: !GetAtt ClusterRole.Arn
+        ResourcesVpcConfig: { SubnetIds: \(subnets) }\(access)
+        """)
+    let base =
+      role("ClusterRole", service: "eks.amazonaws.com", managed: ["AmazonEKSClusterPolicy"])
+      + role(
+        "NodeRole", service: "ec2.amazonaws.com",
+        managed: [
+          "AmazonEKSWorkerNodePolicy", "AmazonEKS_CNI_Policy", "AmazonEC2ContainerRegistryReadOnly",
+        ]) + [cluster]
+    guard target.isSite else { return base + [nodeGroup("Nodes", subnets, maximum: fixedNodeCount)] }
+    // An EBS volume is in one zone, where its node must return after the group was empty.
+    let fixed = nodeGroup(
+      "Nodes", "[\(subnetList.first ?? "")]", maximum: fixedNodeCount, named(Self.fixedNodes))
+    return base + [fixed] + ingress + storage + backupAccess + elasticNodes
+  }
+
+  private func named(_ group: String) -> String {
+    "\nNodegroupName: \(group)\nAmiType: AL2023_\(isARM ? "ARM_64" : "x86_64")_STANDARD"
+  }
+
+  private func nodeGroup(
+    _ resource: String, _ subnets: String, maximum: Int, _ further: String = ""
+  ) -> StackTemplate.Resource {
+    .init(
+      resource, "AWS::EKS::Nodegroup",
+      properties: """
+        ClusterName: !Ref Cluster
+        NodeRole: !GetAtt NodeRole.Arn
+        Subnets: \(subnets)
+        InstanceTypes: \(flowList([target.instanceType.value]))
+        DiskSize: \(target.diskSize)
+        # A failover gives it its size: aws eks update-nodegroup-config.
+        ScalingConfig: { MinSize: 0, DesiredSize: 0, MaxSize: \(maximum) }\(further)
+        """)
+  }
+
+  /// The rules that open the ports on the nodes, which have the cluster's security group.
+  private var ingress: [StackTemplate.Resource] {
+    Set(target.ports).sorted().map { port in
+      .init(
+        "Port\(port)", "AWS::EC2::SecurityGroupIngress",
+        properties: """
+          GroupId: !GetAtt Cluster.ClusterSecurityGroupId
+          IpProtocol: tcp
+          FromPort: \(port)
+          ToPort: \(port)
+          CidrIp: 0.0.0.0/0
+          """)
+    }
+  }
+
+  /// The role of the EBS CSI driver; a failover adds the driver, because it cannot become active without nodes.
+  private var storage: [StackTemplate.Resource] {
+    podRole(
+      "Storage", for: ["ebs-csi-controller-sa"], in: "kube-system",
+      managed: ["service-role/AmazonEBSCSIDriverPolicy"])
+  }
+
+  private var backupAccess: [StackTemplate.Resource] {
+    guard let bucket = target.veleroBucket, let schedule = target.restore?.veleroSchedule else {
+      return []
+    }
+    // The service accounts of `velero install` and of Velero's Helm chart.
+    return podRole(
+      "Velero", for: ["velero", "velero-server"], in: schedule.namespace,
+      policies: [("backups", BucketTemplate.policy(on: [bucket.value]))])
+  }
+
+  private var elasticNodes: [StackTemplate.Resource] {
+    guard let limits = target.autoscale else { return [] }
+    let marks = """
+
+      Labels: { \(ElasticGroup.key): "true" }
+      Taints: [{ Key: \(ElasticGroup.key), Value: "true", Effect: NO_SCHEDULE }]
+      """
+    // EKS puts these tags, and those for discovery, on the Auto Scaling group of each node group.
+    let scope = """
+      Resource: "*"
+      Condition:
+        StringEquals:
+          aws:ResourceTag/eks:cluster-name: \(name)
+          aws:ResourceTag/eks:nodegroup-name: \(ElasticGroup.name)
+      """
+    return [nodeGroup("ElasticNodes", subnets, maximum: limits.upperBound, named(ElasticGroup.name) + marks)]
+      + podRole(
+        "Autoscaler", for: [ElasticGroup.autoscaler], in: "kube-system",
+        policies: [autoscalerPolicy(scope: scope)])
+  }
+
+  /// Returns a role that the pods of some service accounts get through EKS Pod Identity.
+  private func podRole(
+    _ resource: String, for accounts: [String], in namespace: String, managed: [String] = [],
+    policies: [(name: String, document: String)] = []
+  ) -> [StackTemplate.Resource] {
+    role(
+      "\(resource)Role", service: "pods.eks.amazonaws.com",
+      actions: "[sts:AssumeRole, sts:TagSession]", managed: managed, policies: policies)
+      + accounts.map { account in
+        .init(
+          "\(StackTemplate.letters(of: account))Identity", "AWS::EKS::PodIdentityAssociation",
+          properties: """
+            ClusterName: !Ref Cluster
+            Namespace: \(quoted(namespace))
+            ServiceAccount: \(account)
+            RoleArn: !GetAtt \(resource)Role.Arn
+            """)
+      }
+  }
+}

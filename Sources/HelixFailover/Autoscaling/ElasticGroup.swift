@@ -1,0 +1,77 @@
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// A target's group of agents for stateless pods, which the upstream cluster-autoscaler sizes.
+struct ElasticGroup: Sendable {
+  /// The name of the node group, and the end of the Auto Scaling group's name.
+  static let name = "elastic"
+  /// The key of its nodes' label and taint; the taint keeps volumes off machines that can be deleted at any time.
+  static let key = "helix.infra/elastic"
+  /// The name of the autoscaler's objects, which must differ from those for Linode pools in the same etcd.
+  static let autoscaler = "cluster-autoscaler-aws"
+  /// The description of the join tokens.
+  static let tokenDescription = "helix-elastic-group"
+
+  let target: FailoverTarget
+  let minimum: Int
+
+  /// Returns nil if the target has no elastic group.
+  init?(_ target: FailoverTarget) {
+    guard let limits = target.target.autoscale else { return nil }
+    self.target = target
+    minimum = limits.lowerBound
+  }
+
+  /// Returns the tags by which cluster-autoscaler finds the groups of a cluster.
+  static func discoveryTags(of cluster: String) -> [String] {
+    ["k8s.io/cluster-autoscaler/enabled", "k8s.io/cluster-autoscaler/\(cluster)"]
+  }
+
+  /// Returns the autoscaler's objects for a Kubernetes minor version.
+  func autoscalerObjects(minor: Int) -> ManifestValue {
+    let spec = target.target
+    var objects = AutoscalerObjects(name: Self.autoscaler, minor: minor, location: spec.name.location)
+    objects.port = 8086
+    // EKS puts the discovery tags on the fixed node group too.
+    let tags =
+      Self.discoveryTags(of: target.template.name)
+      + (spec.platform == .eks ? ["eks:nodegroup-name=\(Self.name)"] : [])
+    objects.flags = [
+      "--cloud-provider=aws", "--node-group-auto-discovery=asg:tag=\(tags.joined(separator: ","))",
+      "--address=127.0.0.1:\(objects.port)", "--leader-elect-resource-name=\(Self.autoscaler)",
+      "--status-config-map-name=\(Self.autoscaler)-status",
+    ]
+    objects.containerFields = [("env", [["name": "AWS_REGION", "value": .text(spec.region.value)]])]
+    // On EC2, only the host network of a server has the credentials of its role. At EKS, the taint keeps the pod on a
+    // fixed node.
+    if spec.platform == .ec2 { objects.podFields = ControlPlanePods.placement }
+    let items = objects.all.map { ManifestValue.node(YAMLNode(.mapping($0.body), at: $0.location)) }
+    return ["apiVersion": "v1", "kind": "List", "items": .list(items)]
+  }
+
+  static func tokenDeletion(_ api: KubernetesAPI) -> Instruction {
+    .run(
+      titled: "delete earlier join tokens of the elastic group",
+      renderScript(
+        PackageResources.delete_elastic_tokens_sh, ["description": tokenDescription], using: [api.kubectl]))
+  }
+
+  /// Returns the phase that deletes the autoscaler and the join token; nil if the cluster has no autoscaler.
+  static func removal(from objects: ClusterObjects) -> PhaseChange? {
+    let own = ObjectName(namespace: AutoscalerObjects.namespace, name: autoscaler)
+    guard objects.pausable.contains(where: { $0.kind == .deployment && $0.name == own }) else { return nil }
+    // The Deployment is last, so that it shows whether an interrupted run has left anything.
+    let types = "rolebinding,role,clusterrolebinding,clusterrole,serviceaccount,deployment"
+    return PhaseChange(
+      type: "autoscaler", title: "delete the autoscaler of the former site", host: objects.api.host,
+      fields: [FieldChange("Deployment \(own)", before: "restored")],
+      reason: "this site has no elastic group",
+      instructions: [
+        tokenDeletion(objects.api),
+        objects.api.run(
+          ["-n", own.namespace, "delete", types, own.name, "--ignore-not-found"], titled: "delete \(own)"),
+      ])
+  }
+}

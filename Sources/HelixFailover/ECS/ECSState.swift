@@ -1,0 +1,60 @@
+import HelixModel
+import HelixPlan
+
+/// An ECS target as AWS reports it.
+struct ECSState: Sendable {
+  /// The tag with the command that uses the services and its run, such as `drill 1f3a`.
+  static let useTag = "helix-use"
+  /// The tag with the time at which the last drill passed.
+  static let drillTag = "helix-drill-passed"
+
+  /// Nil if the cluster does not exist.
+  var arn: String?
+  var use: String?
+  var lastDrill: Int?
+  /// The desired number of tasks of each service.
+  var sizes: [String: Int] = [:]
+  /// The addresses of the load balancer.
+  var addresses: [String] = []
+
+  var tasks: Int { sizes.values.reduce(0, +) }
+
+  /// Whether the services may be receiving traffic: a failover has started them, or a user has.
+  var mayServe: Bool { use.map { !$0.hasPrefix("drill ") } ?? (tasks > 0) }
+
+  static func fact(_ template: TargetTemplate) -> Fact<ECSState> {
+    Fact<ECSState>(
+      "aws-ecs:\(template.name)",
+      command: renderScript(
+        PackageResources.ecs_state_fact_sh, ["cluster": template.name],
+        using: [.awsCLI(region: template.target.region.value)]),
+      parse: { (answer) throws(Diagnostic) in
+        let answers = try AWSCommand.answers(answer, count: 3)
+        let tags = (answers[0].mapping?["tags"]?.list ?? []).compactMap(\.mapping)
+        func tag(_ key: String) -> String? { tags.first { $0["key"]?.text == key }?["value"]?.text }
+        var state = ECSState(
+          arn: answers[0].mapping?["arn"]?.text, use: tag(useTag), lastDrill: tag(drillTag).flatMap { Int($0) })
+        for service in (answers[1].list ?? []).compactMap(\.mapping) {
+          state.sizes[service["name"]?.text ?? ""] = service["size"]?.scalarText.flatMap { Int($0) }
+        }
+        state.addresses = words(of: answers[2].text ?? "").map { String($0) }
+        return state
+      }, summary: { "\($0.use ?? "unused"), \($0.tasks) tasks" })
+  }
+}
+
+extension FailoverTarget {
+  var ecsState: Fact<ECSState> { ECSState.fact(template) }
+
+  /// A warning for each service whose port of the load balancer leads to an earlier service.
+  var sharedPorts: [Diagnostic] {
+    target.services.compactMap { service in
+      guard let port = service.publicPort ?? service.port, let first = template.listeners[port], first != service.name
+      else { return nil }
+      return Diagnostic(
+        "service \(service.name) gets no traffic from the load balancer",
+        reason: "its port \(port) leads to service \(first)", remedy: "set another public-port",
+        at: target.name.location, severity: .warning)
+    }
+  }
+}

@@ -1,0 +1,53 @@
+import HelixModel
+
+/// The phases of the commands for an ECS target; after `claim`, each throws if a later command has claimed the target.
+package protocol TargetServices {
+  /// Returns whether the services may be receiving traffic.
+  func mayServe() async throws -> Bool
+  /// Records that this run uses the services.
+  func claim(for command: FailoverNotice.ServiceCommand) async throws
+  /// Scales the services up, and waits until they are stable.
+  func start() async throws
+  func check() async throws
+  /// Waits until the checks pass, and switches traffic to the services.
+  func switchToServices() async throws
+  /// Waits until the checks pass, and switches traffic to the active site.
+  func switchToCluster() async throws
+  /// Scales the services to 0, and removes the claim.
+  func stop(passedDrill: Bool) async throws
+}
+
+/// Starts stateless services beside the cluster, or stops them.
+///
+/// It neither reads nor holds the cluster record, so that it also works during a failover of the cluster.
+package struct ServiceMove<Services: TargetServices> {
+  private let services: Services
+
+  package init(_ services: Services) { self.services = services }
+
+  package func run(_ command: FailoverNotice.ServiceCommand) async throws {
+    if command == .drill, try await services.mayServe() {
+      throw Diagnostic(
+        "cannot run a drill while the services may be receiving traffic",
+        reason: "a drill ends by scaling them to 0", remedy: "fail back first")
+    }
+    try await services.claim(for: command)
+    switch command {
+    case .failover:
+      try await services.start()
+      try await services.switchToServices()
+    case .failback:
+      try await services.switchToCluster()
+      try await services.stop(passedDrill: false)
+    case .drill:
+      do {
+        try await services.start()
+        try await services.check()
+      } catch {
+        try await services.stop(passedDrill: false)
+        throw error
+      }
+      try await services.stop(passedDrill: true)
+    }
+  }
+}

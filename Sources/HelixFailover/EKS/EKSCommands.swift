@@ -1,0 +1,118 @@
+import Foundation
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+
+/// The instructions that change an EKS target outside its stack.
+struct EKSCommands {
+  let target: FailoverTarget
+
+  private var cluster: String { target.template.name }
+  private var awsCLI: ScriptLibrary { .awsCLI(region: target.target.region.value) }
+
+  /// A script that writes the kubeconfig, and prints `true` or the failure of `helix_aws`.
+  var kubeconfigScript: String {
+    """
+    \(awsCLI)
+    written=$(helix_aws eks update-kubeconfig --name \(cluster) --alias \(cluster) \\
+      --kubeconfig \(shellQuoted(URL(filePath: target.kubeconfig).absoluteURL.path))) && written=true
+    printf '%s\\n' "$written"
+    """
+  }
+
+  func setUse(_ use: EKSState.Use?, _ state: EKSState) -> Instruction {
+    let tag = EKSState.useTag
+    let call = use.map { "tag-resource --tags \(tag)=\($0.rawValue)" } ?? "untag-resource --tag-keys \(tag)"
+    return .run(
+      titled: "set the tag \(tag)", "\(awsCLI)\naws eks \(call) --resource-arn \(shellQuoted(state.arn ?? ""))")
+  }
+
+  func scale(_ group: String, to size: Int, isMinimum: Bool = false) -> Instruction {
+    .run(
+      titled: "scale node group \(group) to \(isMinimum ? "at least " : "")\(size)",
+      renderScript(
+        PackageResources.eks_scale_nodes_sh,
+        ["cluster": cluster, "group": group, "size": size, "is_minimum": isMinimum], using: [awsCLI]))
+  }
+
+  var startOfNodes: [Instruction] {
+    let size = target.template.fixedNodeCount
+    let ready = Wait(
+      "\(size) nodes of \(cluster) are ready",
+      script: """
+        \(target.api.kubectl)
+        states=$(helix_kubectl get nodes -l eks.amazonaws.com/nodegroup=\(TargetTemplate.fixedNodes) \\
+          -o 'jsonpath={range .items[*]}{.status.conditions[?(@.type=="Ready")].status}{"\\n"}{end}') || exit
+        [ "$(printf '%s\\n' "$states" | grep -cx True)" -ge \(size) ]
+        """, timeout: 900, interval: 5)
+    return [
+      scale(TargetTemplate.fixedNodes, to: size), instances(of: TargetTemplate.fixedNodes, "running", are: size),
+      .wait(ready),
+    ]
+  }
+
+  /// The fixed nodes are first, because their autoscaler would grow the elastic group again.
+  var stopOfNodes: [Instruction] {
+    [TargetTemplate.fixedNodes, ElasticGroup.name].flatMap {
+      [scale($0, to: 0), instances(of: $0, "pending,running", are: 0)]
+    }
+  }
+
+  private func instances(of group: String, _ states: String, are count: Int) -> Instruction {
+    .wait(
+      Wait.onEC2(
+        "node group \(group) of \(cluster) has \(count) instances",
+        script: """
+          \(awsCLI)
+          [ "$(aws ec2 describe-instances --filters Name=tag:eks:cluster-name,Values=\(cluster) \\
+            Name=tag:eks:nodegroup-name,Values=\(group) Name=instance-state-name,Values=\(states) \\
+            --query 'length(Reservations[].Instances[])')" = \(count) ]
+          """, timeout: 1800, interval: 5))
+  }
+
+  /// The add-ons in order: the EBS driver gets its role from the first.
+  var addons: [Instruction] {
+    ["eks-pod-identity-agent", "aws-ebs-csi-driver"].flatMap { addon -> [Instruction] in
+      // The CLI's waiter fails on DEGRADED, which is the status until the add-on's pods run on the new nodes.
+      let active = Wait.onEC2(
+        "add-on \(addon) is active",
+        script: """
+          \(awsCLI)
+          [ "$(aws eks describe-addon --cluster-name \(cluster) --addon-name \(addon) --query addon.status)" = '"ACTIVE"' ]
+          """, timeout: 900, interval: 5)
+      let script = renderScript(
+        PackageResources.eks_add_addon_sh, ["cluster": cluster, "addon": addon], using: [awsCLI])
+      return [.run(titled: "add \(addon)", script), .wait(active)]
+    }
+  }
+
+  /// An EBS class under the name of each class of the primary site, so that restored claims need no change.
+  ///
+  /// A class that exists is kept, because its provisioner and parameters are immutable.
+  var storageClasses: [Instruction] {
+    target.target.storageClasses.map { name in
+      let object: ManifestValue = [
+        "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": ["name": .text(name)],
+        "provisioner": "ebs.csi.aws.com", "volumeBindingMode": "WaitForFirstConsumer",
+        "allowVolumeExpansion": true, "parameters": ["type": "gp3", "encrypted": "true"],
+      ]
+      let script = """
+        \(target.api.kubectl)
+        found=$(helix_kubectl get storageclass \(shellQuoted(name)) --ignore-not-found -o name </dev/null)
+        [ -n "$found" ] || helix_kubectl create -f -
+        """
+      return .feed(StdinScript("create StorageClass \(name)", script: script, input: TemplateText(object.json)))
+    }
+  }
+
+  func manifests(inventory: String) -> [Instruction] {
+    target.target.manifests.map { path in
+      .run(
+        titled: "apply \(path)",
+        renderScript(
+          PackageResources.eks_apply_manifests_sh,
+          ["path": path, "program": Bundle.main.executablePath ?? "helix-infra", "inventory": inventory],
+          using: [target.api.kubectl]))
+    }
+  }
+}

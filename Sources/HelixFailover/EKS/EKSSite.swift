@@ -1,0 +1,153 @@
+import Foundation
+import HelixApp
+import HelixModel
+import HelixPlan
+import HelixRun
+import HelixSpec
+
+/// The phases of a move or a drill at an EKS target, which all run on this machine.
+struct EKSSite {
+  let target: FailoverTarget
+  let home: Site
+  let runner: PhaseRunner
+
+  var name: String { target.target.name.value }
+  var veleroNamespace: String { target.target.restore?.veleroSchedule?.namespace ?? "" }
+  private var commands: EKSCommands { EKSCommands(target: target) }
+
+  func state() async throws -> EKSState { try await home.read(target.eksState, of: target) }
+
+  func objects() async throws -> ClusterObjects { try await home.objects(at: target) }
+
+  private func apply(_ title: String, reason: String, _ instructions: [Instruction]) async throws {
+    guard !instructions.isEmpty else { return }
+    try await runner.apply(
+      PhaseChange(type: "eks", title: title, host: .aws, reason: reason, instructions: instructions), at: home)
+  }
+
+  /// Updates the stack, and starts the fixed nodes with the add-ons that need them.
+  func start() async throws {
+    // An update of a running node group would be deferred.
+    if try await state().nodes == 0 {
+      try await runner.apply("update the stack of \(name)", StartMachines(target: target), at: home)
+    }
+    // Nothing is billed before this machine has proved that it can reach the API.
+    _ = try await objects()
+    let state = try await state()
+    try await apply(
+      "start the nodes of \(name)", reason: "nodes are needed to run the workloads",
+      (state.use == nil ? [commands.setUse(.restoring, state)] : []) + commands.startOfNodes + commands.addons)
+  }
+
+  /// Applies the target's manifests, and keeps their Velero from writing to its locations.
+  ///
+  /// - Throws: a `Failure` if a namespace to restore exists already.
+  func install() async throws {
+    let existing = try await objects().namespaces
+    let leftovers = (target.target.restore?.namespaces ?? []).filter(existing.contains)
+    guard leftovers.isEmpty else { throw Failure(.refused, leftoversRefusal(leftovers)) }
+    try await apply(
+      "apply the manifests of \(name)", reason: "they install Velero",
+      commands.storageClasses + commands.manifests(inventory: home.path))
+    let objects = try await objects()
+    try await apply(
+      "pause the backups of \(name)", reason: "the namespaces are not restored yet",
+      WorkloadPause(objects: objects).backups)
+  }
+
+  private func leftoversRefusal(_ namespaces: [String]) -> Diagnostic {
+    Diagnostic(
+      "target \(name) already has the namespace \(namespaces.joined(separator: ", "))",
+      reason: "Velero skips existing objects and volumes, so the restore would keep their old data",
+      remedy: "remove the namespace from the target's manifests; if it is left from an earlier restore,"
+        + " save what you need and delete it, using the kubeconfig \(target.kubeconfig)",
+      at: target.target.name.location)
+  }
+
+  /// Restores and verifies the namespaces; a drill passes the workloads that must not run.
+  func restore(_ backup: String, stopping actors: [PausableObject]?) async throws {
+    func restore(_ objects: ClusterObjects) -> NamespaceRestore? {
+      target.target.restore.flatMap { NamespaceRestore(objects, $0, backup: backup, drillActors: actors) }
+    }
+    guard var current = restore(try await objects()) else { throw target.missingRestore }
+    // The site has not served traffic, so an earlier attempt has nothing that the backup lacks.
+    if !current.canContinue {
+      try await deleteRestoredNamespaces(current.objects)
+      current = restore(try await objects()) ?? current
+    }
+    try await runner.apply(current.change(at: Int(Date().timeIntervalSince1970)), at: home)
+    if let failure = (restore(try await objects()) ?? current).failure { throw failure }
+    try await apply(
+      "mark \(name) as restored", reason: "the restore is verified", [commands.setUse(.restored, state())])
+  }
+
+  /// Deletes only the namespaces that helix-infra has restored, and waits for their EBS volumes.
+  private func deleteRestoredNamespaces(_ objects: ClusterObjects) async throws {
+    let namespaces = objects.velero.restores.flatMap(\.namespaces).uniqued()
+    guard !namespaces.isEmpty else { return }
+    let api = objects.api
+    let deleted = Wait(
+      "the restored namespaces and their volumes are deleted",
+      script: renderScript(
+        PackageResources.eks_namespaces_deleted_sh, ["namespaces": namespaces.joined(separator: " ")],
+        using: [api.kubectl]), timeout: 1800, interval: 3)
+    // The EBS driver needs a node. The namespaces are deleted first, so that their pods do not start on it.
+    let deletion = api.run(
+      ["delete", "namespaces", "--ignore-not-found", "--wait=false"] + namespaces,
+      titled: "delete \(namespaces.joined(separator: ", "))")
+    try await apply(
+      "delete the restored namespaces at \(name)", reason: "the next restore must not find them",
+      WorkloadPause(objects: objects).backups + [deletion] + commands.startOfNodes + [.wait(deleted)]
+        + api.patching(objects.velero.expiryOfRestores, titled: "forget the restore"))
+  }
+
+  func startAutoscaling(_ group: ElasticGroup) async throws {
+    let minor = target.target.version?.value.split(separator: ".").last.flatMap { Int($0) } ?? 0
+    try await apply(
+      "start the elastic group", reason: "aws.yaml sets autoscale",
+      [
+        target.api.apply(group.autoscalerObjects(minor: minor), titled: "apply cluster-autoscaler"),
+        commands.scale(ElasticGroup.name, to: group.minimum, isMinimum: true),
+      ])
+  }
+
+  /// Terminates all nodes; the objects and the EBS volumes remain.
+  func stop() async throws {
+    try await apply("stop the nodes of \(name)", reason: "cluster must not run at this site", commands.stopOfNodes)
+  }
+
+  /// Deletes what a failover or a drill has restored, and terminates the nodes.
+  func cleanUp() async throws {
+    let state = try await state()
+    guard state.use != nil else { return }
+    do {
+      try await deleteRestoredNamespaces(objects())
+    } catch {
+      // The tag stays, so that the next run deletes the namespaces.
+      try await stop()
+      throw error
+    }
+    try await stop()
+    try await apply("mark \(name) as unused", reason: "it has no restored namespaces", [commands.setUse(nil, state)])
+  }
+}
+
+extension FailoverTarget {
+  /// The kubeconfig of an EKS target.
+  package var kubeconfig: String { "\(StateFolder.path)/kubeconfig-\(target.name.value)" }
+
+  var api: KubernetesAPI { KubernetesAPI(kubeconfig: URL(filePath: kubeconfig).absoluteURL.path) }
+}
+
+extension Site {
+  /// Writes the kubeconfig of an EKS target, and lists its objects.
+  func objects(at target: FailoverTarget) async throws -> ClusterObjects {
+    let writing = Fact<Bool>(
+      "aws-eks-kubeconfig", command: EKSCommands(target: target).kubeconfigScript,
+      parse: { (answer) throws(Diagnostic) in try AWSCommand.answers(answer, count: 1).isEmpty },
+      summary: { _ in "" })
+    _ = try await read(writing, of: target)
+    let fact = ClusterObjects.fact(through: target.api)
+    return try await fact.value(in: askAWS([fact.request]), of: .aws)
+  }
+}

@@ -1,0 +1,62 @@
+import HelixApp
+import HelixLinode
+import HelixModel
+
+/// The phase that moves autoscaling to the active site; the move does not depend on it.
+extension FailoverSites {
+  func moveAutoscaling(to site: String) async throws {
+    if hasEtcd(site) {
+      try await removeFormerAutoscaler(at: site)
+      try await site == ClusterRecord.home ? resumePools() : deletePoolMachines(runningAt: site)
+    }
+    guard site != ClusterRecord.home, let group = ElasticGroup(try failoverTarget(site)) else { return }
+    try await runner.attempt(
+      "the elastic group of \(site) was not started",
+      remedy: "fix the cause, then run: helix-infra failover apply \(site)"
+    ) {
+      if let eks = try eksSite(site) { return try await eks.startAutoscaling(group) }
+      try await runner.apply(
+        "start the elastic group", StartElasticAgents(group: group), at: loadSite(site),
+        skipsUnreachableHosts: true)
+    }
+  }
+
+  /// The autoscaler of an EC2 target and the join token of its elastic group move with etcd.
+  private func removeFormerAutoscaler(at name: String) async throws {
+    guard home.inventory.siteTargets.contains(where: { $0.platform == .ec2 && $0.autoscale != nil }),
+      try name == ClusterRecord.home || failoverTarget(name).target.autoscale == nil
+    else { return }
+    try await runner.attempt(
+      "the autoscaler and the join token of the former site were not deleted",
+      remedy: "delete the Deployment kube-system/\(ElasticGroup.autoscaler), and the token with k3s token delete"
+    ) {
+      let site = try loadSite(name)
+      guard let removal = try await ElasticGroup.removal(from: site.objects()) else { return }
+      try await runner.apply(removal, at: site, skipsUnreachableHosts: true)
+    }
+  }
+
+  private func deletePoolMachines(runningAt target: String) async throws {
+    guard home.inventory.linode != nil else { return }
+    try await runner.attempt(
+      "the instances of the Linode pools were not deleted, and are still billed",
+      remedy: "fix the cause, then run: helix-infra failover apply \(target)"
+    ) {
+      try await runner.apply(
+        "delete the instances of the Linode pools", DeletePoolMachines(), at: loadSite(target),
+        skipsUnreachableHosts: true)
+    }
+  }
+
+  private func resumePools() async throws {
+    guard home.inventory.linode != nil else { return }
+    try await runner.attempt(
+      "the Linode pools were not resumed",
+      remedy: "fix the cause, then apply a playbook with the role \(LinodePoolRole.role.name)"
+    ) {
+      try await runner.apply(
+        "resume the Linode pools", nil, at: home, role: LinodePoolRole.role,
+        skipsUnreachableHosts: true)
+    }
+  }
+}

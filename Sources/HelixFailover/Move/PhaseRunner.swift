@@ -1,0 +1,82 @@
+import HelixApp
+import HelixK3s
+import HelixModel
+import HelixRun
+import HelixSpec
+
+/// Runs each phase of a failover command as one apply, without prompting: the user has approved the whole command.
+final class PhaseRunner {
+  private let settings: RunSettings
+  let ui: any FailoverInterface
+  private let parent: ApplyRun.Parent
+  private var completed: FailoverNotice.Phases = []
+  private var started: ContinuousClock.Instant
+
+  /// `permit` runs before each step, and throws if another run has taken over.
+  init(
+    _ settings: RunSettings, _ ui: any FailoverInterface, started: ContinuousClock.Instant = .now,
+    permit: @escaping @Sendable () async throws -> Void
+  ) throws {
+    self.settings = settings
+    self.ui = ui
+    self.started = started
+    parent = ApplyRun.Parent(record: try RunRecord(), permit: permit)
+  }
+
+  /// Forgets the phases so far.
+  func restartTiming() { (completed, started) = ([], .now) }
+
+  /// The completed phases and their durations, which add up to the time since the start.
+  var phases: FailoverNotice.Phases {
+    let elapsed = Int((ContinuousClock.now - started).components.seconds)
+    return completed + [("checks between phases", completed.reduce(elapsed) { $0 - $1.seconds })]
+  }
+
+  /// Applies an operation at a site; nil applies the role.
+  func apply(
+    _ title: String, _ operation: (any ClusterOperation)?, at site: Site,
+    role: RoleSpec = K3sRole.role, skipsUnreachableHosts: Bool = false
+  ) async throws {
+    ui.note("\n== \(title)\n")
+    let start = ContinuousClock.now
+    var run = ApplyRun("failover", operation, settings: settings, ui: ui)
+    run.settings.request.inventory = site.path
+    run.settings.request.playbooks = [role.name]
+    run.settings.autoApprove = true
+    // The check of the active site would refuse the move that changes it.
+    run.settings.catalogue.preflights = []
+    run.parent = parent
+    run.parent?.skipsUnreachableHosts = skipsUnreachableHosts
+    do {
+      try await run.run()
+    } catch {
+      // Reported now, because the cleanup after a failure prints its own plans.
+      guard let failure = Failure(classifying: error) else { throw error }
+      ui.report(failure.diagnostics)
+      throw Failure(failure.status)
+    }
+    completed.append((title, Int((ContinuousClock.now - start).components.seconds)))
+  }
+
+  /// Runs work that the move does not depend on, and reports its failure as a warning.
+  func attempt(
+    _ summary: String, remedy: String, _ work: () async throws -> Void
+  ) async throws {
+    do {
+      try await work()
+    } catch {
+      guard let failure = Failure(classifying: error), failure.status != .interrupted else {
+        throw error
+      }
+      let reason = failure.diagnostics.first.map { $0.reason ?? $0.summary }
+      ui.report([
+        Diagnostic(
+          summary, reason: reason ?? "see the error above", remedy: remedy, severity: .warning)
+      ])
+    }
+  }
+
+  func apply(_ change: PhaseChange, at site: Site, skipsUnreachableHosts: Bool = false) async throws {
+    try await apply(change.title, change, at: site, skipsUnreachableHosts: skipsUnreachableHosts)
+  }
+}

@@ -1,0 +1,5 @@
+# Replaces kubectl.sh for an EKS cluster, whose API is reached from this machine.
+
+helix_kubeconfig=${helix_kubeconfig?}
+
+helix_kubectl() { kubectl --kubeconfig "$helix_kubeconfig" --request-timeout=60s "$@"; }

@@ -1,0 +1,181 @@
+package import HelixModel
+package import HelixSpec
+
+/// The Kubernetes objects of the upstream cluster-autoscaler, for any of its cloud providers.
+///
+/// The RBAC rules follow the upstream examples for all cloud providers (kubernetes/autoscaler,
+/// cluster-autoscaler/cloudprovider/*/examples).
+package struct AutoscalerObjects: Sendable {
+  package static let namespace = "kube-system"
+  /// The user and group of the container.
+  package static let user = 65534
+  private static let group = "rbac.authorization.k8s.io"
+  private static let read = ["get", "list", "watch"]
+
+  /// The latest cluster-autoscaler version for each Kubernetes minor version; the minor versions must match.
+  private static let releases = [
+    29: "v1.29.5", 30: "v1.30.7", 31: "v1.31.5", 32: "v1.32.7", 33: "v1.33.6", 34: "v1.34.5",
+    35: "v1.35.2", 36: "v1.36.1", 37: "v1.37.0",
+  ]
+
+  /// The name of all objects, and of the lease and the status ConfigMap that the flags must select.
+  private let name: String
+  /// The minor version of Kubernetes.
+  private let minor: Int
+  private let location: SourceLocation
+  /// The flags of the cloud provider.
+  package var flags: [String] = []
+  /// The port of the health check, which is on the host network.
+  package var port = 8085
+  /// Further fields of the pod, such as its placement, and of its container.
+  package var podFields: [(String, ManifestValue)] = []
+  package var containerFields: [(String, ManifestValue)] = []
+  /// The objects that the pod mounts.
+  package var configuration: [ManifestObject] = []
+
+  package init(name: String, minor: Int, location: SourceLocation) {
+    self.name = name
+    self.minor = minor
+    self.location = location
+  }
+
+  private var release: String {
+    let minors = Self.releases.keys.sorted()
+    return Self.releases[minors.last { $0 <= minor } ?? minors[0]] ?? ""
+  }
+
+  /// All objects, in dependency order.
+  package var all: [ManifestObject] {
+    [
+      ManifestValue.fields([]).object(
+        "v1", "ServiceAccount", name, in: namespace, at: location),
+      rules("ClusterRole", nil, clusterRules), binding("ClusterRoleBinding", "ClusterRole", nil),
+      rules("Role", namespace, namespaceRules), binding("RoleBinding", "Role", namespace),
+    ] + configuration + [deployment]
+  }
+
+  private var deployment: ManifestObject {
+    let labels: ManifestValue = ["app.kubernetes.io/name": .text(name)]
+    let spec: ManifestValue = [
+      "strategy": ["type": "Recreate"], "selector": ["matchLabels": labels],
+      "template": ["metadata": ["labels": labels], "spec": pod],
+    ]
+    return ManifestValue.fields([("spec", spec)]).object(
+      "apps/v1", "Deployment", name, in: namespace, at: location)
+  }
+
+  private var pod: ManifestValue {
+    let container: [(String, ManifestValue)] = [
+      ("name", "cluster-autoscaler"),
+      ("image", "registry.k8s.io/autoscaling/cluster-autoscaler:\(release)"),
+      ("command", .list(command.map { .text($0) })),
+      ("resources", ["requests": ["cpu": "50m", "memory": "100Mi"]]),
+      (
+        "securityContext",
+        [
+          "runAsNonRoot": true, "runAsUser": .number(Self.user),
+          "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
+          "seccompProfile": ["type": "RuntimeDefault"], "capabilities": ["drop": ["ALL"]],
+        ]
+      ),
+      (
+        "livenessProbe",
+        [
+          "httpGet": ["host": "127.0.0.1", "port": .number(port), "path": "/health-check"],
+          "initialDelaySeconds": 60, "failureThreshold": 5,
+        ]
+      ),
+    ]
+    let fields: [(String, ManifestValue)] = [
+      ("serviceAccountName", .text(name)), ("priorityClassName", "system-cluster-critical"),
+      ("hostNetwork", true), ("dnsPolicy", "ClusterFirstWithHostNet"),
+      ("containers", [.fields(container + containerFields)]),
+    ]
+    return .fields(fields + podFields)
+  }
+
+  /// The command line, which lets cluster-autoscaler delete an hourly billed machine whose pods can run elsewhere.
+  private var command: [String] {
+    ["./cluster-autoscaler"] + flags + [
+      "--enforce-node-group-min-size=true", "--skip-nodes-with-local-storage=false",
+      "--skip-nodes-with-system-pods=false", "--v=1",
+    ]
+  }
+}
+
+extension ControlPlanePods {
+  /// The fields of a pod that runs on a server.
+  package static var placement: [(String, ManifestValue)] {
+    [("affinity", affinity), ("tolerations", .list(tolerations))]
+  }
+}
+
+// MARK: - RBAC
+
+extension AutoscalerObjects {
+  private var clusterRules: [ManifestValue] {
+    [
+      rule("", ["events", "endpoints"], ["create", "patch"]),
+      rule("", ["endpoints"], ["get", "update"], names: [name]),
+      rule("", ["pods/eviction"], ["create"]), rule("", ["pods/status"], ["update"]),
+      rule("", ["nodes"], Self.read + ["update"]),
+      rule(
+        "",
+        [
+          "namespaces", "pods", "services", "replicationcontrollers", "persistentvolumeclaims",
+          "persistentvolumes",
+        ], Self.read),
+      rule("policy", ["poddisruptionbudgets"], Self.read),
+      rule("apps", ["statefulsets", "replicasets", "daemonsets"], Self.read),
+      rule("batch", ["jobs"], Self.read + ["patch"]),
+      rule(
+        "storage.k8s.io",
+        ["storageclasses", "csinodes", "csidrivers", "csistoragecapacities", "volumeattachments"],
+        Self.read),
+      rule("resource.k8s.io", ["deviceclasses", "resourceclaims", "resourceslices"], Self.read),
+      rule("coordination.k8s.io", ["leases"], ["create"]),
+      rule("coordination.k8s.io", ["leases"], ["get", "update"], names: [name]),
+    ]
+  }
+
+  private var namespaceRules: [ManifestValue] {
+    [
+      rule("", ["configmaps"], ["create", "list", "watch"]),
+      rule(
+        "", ["configmaps"], ["delete", "get", "update", "watch"],
+        names: ["\(name)-status", "cluster-autoscaler-priority-expander"]),
+    ]
+  }
+
+  private func rule(
+    _ group: String, _ resources: [String], _ verbs: [String], names: [String] = []
+  ) -> ManifestValue {
+    let texts = { (texts: [String]) in ManifestValue.list(texts.map { .text($0) }) }
+    return [
+      "apiGroups": [.text(group)], "resources": texts(resources), "verbs": texts(verbs),
+      "resourceNames": names.isEmpty ? .absent : texts(names),
+    ]
+  }
+
+  private func rules(
+    _ kind: String, _ namespace: String?, _ rules: [ManifestValue]
+  ) -> ManifestObject {
+    ManifestValue.fields([("rules", .list(rules))]).object(
+      "\(Self.group)/v1", kind, name, in: namespace, at: location)
+  }
+
+  private func binding(_ kind: String, _ role: String, _ namespace: String?) -> ManifestObject {
+    ManifestValue.fields([
+      ("roleRef", ["apiGroup": .text(Self.group), "kind": .text(role), "name": .text(name)]),
+      (
+        "subjects",
+        [
+          [
+            "kind": "ServiceAccount", "name": .text(name),
+            "namespace": .text(namespace),
+          ]
+        ]
+      ),
+    ]).object("\(Self.group)/v1", kind, name, in: namespace, at: location)
+  }
+}
