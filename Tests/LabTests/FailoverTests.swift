@@ -138,7 +138,8 @@ extension OnRealMachines {
       for file in files { try FileManager.default.removeItem(at: file) }
       try site.failover("connect")
       #expect(try String(contentsOf: files[0], encoding: .utf8).contains("pilot-light-server-1"))
-      #expect(try String(contentsOf: files[1], encoding: .utf8).contains("server: https://ec2-"))
+      #expect(
+        try String(contentsOf: files[1], encoding: .utf8).contains("server: https://10.77.0.23:"))
       #expect(try site.aws("s3", "cp", Self.recordKey, "-") == record)
     }
 
