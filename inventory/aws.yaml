@@ -14,9 +14,9 @@ targets:
     agents: 2
     snapshot-bucket: helix-example-etcd
     restore: { velero: { schedule: daily } }
-  warm-standby:                   # EKS, restored with Velero
+  warm-standby:                   # EKS; for a failover, add restore and manifests (docs/guides/eks.md)
     platform: eks
-    version: "1.33"
+    version: "1.35"
     instance-type: t3.large
     agents: 2
     velero-bucket: helix-example-velero

@@ -109,7 +109,8 @@ package struct ClusterMove<Sites: ClusterSites> {
       if isFinal { try await requireRestoredVolumes(after: record) }
       try await sites.prepare(destination)
       if snapshot != nil { try await sites.install(at: destination) }
-      let chosen = isFinal ? try await finalBackup(at: record.place) : backup ?? record.restore?.backup
+      let chosen =
+        isFinal ? try await finalBackup(at: record.place) : backup ?? record.restore?.backup
       try await transferData(to: destination, snapshot, chosen)
     }
     if sites.hasEtcd(destination) { try await startCluster(at: destination) }
@@ -217,7 +218,8 @@ package struct ClusterMove<Sites: ClusterSites> {
       try await sites.verify(kept, at: destination)
     }
     let source = record.isRestorePending ? record.restore?.source : former
-    let restore = sites.restoresVolumes ? ClusterRecord.Restore(backup: backup, source: source) : nil
+    let restore =
+      sites.restoresVolumes ? ClusterRecord.Restore(backup: backup, source: source) : nil
     try await held.change { [kept] in
       $0.stage = .moving
       // At EKS, the snapshot is only for a failback to a primary site that has lost its data.

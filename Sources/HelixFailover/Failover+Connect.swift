@@ -15,7 +15,8 @@ extension Failover {
       throw Diagnostics(
         Diagnostic(
           "failover is not set up",
-          reason: "it needs an ec2 or eks target and \"version: 2\" in aws.yaml, and snapshots in S3",
+          reason:
+            "it needs an ec2 or eks target and \"version: 2\" in aws.yaml, and snapshots in S3",
           remedy: "see docs/guides/failover.md"))
     }
     let survey = try await SiteSurvey(home, file)
@@ -23,7 +24,8 @@ extension Failover {
     if home.inventory.isEKS(active) {
       let target = try FailoverTarget(active, in: home.inventory)
       _ = try await home.objects(at: target)
-      return ui.show(.connectedToEKS(cluster: file.cluster, site: active, kubeconfig: target.kubeconfig))
+      return ui.show(
+        .connectedToEKS(cluster: file.cluster, site: active, kubeconfig: target.kubeconfig))
     }
     var hostsFile: String?
     if active != ClusterRecord.home {

@@ -48,9 +48,9 @@ package struct AutoscalerObjects: Sendable {
   package var all: [ManifestObject] {
     [
       ManifestValue.fields([]).object(
-        "v1", "ServiceAccount", name, in: namespace, at: location),
+        "v1", "ServiceAccount", name, in: Self.namespace, at: location),
       rules("ClusterRole", nil, clusterRules), binding("ClusterRoleBinding", "ClusterRole", nil),
-      rules("Role", namespace, namespaceRules), binding("RoleBinding", "Role", namespace),
+      rules("Role", Self.namespace, namespaceRules), binding("RoleBinding", "Role", Self.namespace),
     ] + configuration + [deployment]
   }
 
@@ -61,7 +61,7 @@ package struct AutoscalerObjects: Sendable {
       "template": ["metadata": ["labels": labels], "spec": pod],
     ]
     return ManifestValue.fields([("spec", spec)]).object(
-      "apps/v1", "Deployment", name, in: namespace, at: location)
+      "apps/v1", "Deployment", name, in: Self.namespace, at: location)
   }
 
   private var pod: ManifestValue {
@@ -172,7 +172,7 @@ extension AutoscalerObjects {
         [
           [
             "kind": "ServiceAccount", "name": .text(name),
-            "namespace": .text(namespace),
+            "namespace": .text(Self.namespace),
           ]
         ]
       ),

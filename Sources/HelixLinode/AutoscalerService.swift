@@ -124,7 +124,7 @@ extension AutoscalerService {
       var template = try pool.template(&facts)
       configured.append(pool.configuration(template))
       template.script.token = TemplateText(PoolSizes.joinTokenMark)
-      userData.append(secret(userDataPath(pool.pool), template.script.userData(of: pool)))
+      userData.append(secret(userDataPath(pool.pool), template.script.userData(of: pool.pool)))
     }
     let ca = try ClusterState.read(pools[0].api.cluster, &facts).identity
     let location = pools[0].pool.name.location

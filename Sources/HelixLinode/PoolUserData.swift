@@ -12,7 +12,8 @@ extension JoinScript {
   ) {
     let group = Group(
       pool.name, labels: pool.labels.merging([PoolSizes.label: pool.name.value]) { _, new in new },
-      taints: pool.taints, identity: PackageResources.linode_identity_sh, files: MetadataRules.files)
+      taints: pool.taints, identity: PackageResources.linode_identity_sh, files: MetadataRules.files
+    )
     self.init(cluster: cluster, group: group, mirror: mirror, installs: installs, token: token)
   }
 

@@ -6,6 +6,8 @@ import Testing
 struct FailoverLab {
   let lab: Lab
   let workingCopy: WorkingCopy
+  /// Further variables for Tests/AWS/aws.
+  var environment = ["LAB_SPARE": "worker-3 worker-4"]
   private let moto: Moto
   private var policy: URL { workingCopy.folder.appending(path: "policy.json") }
 
@@ -20,11 +22,10 @@ struct FailoverLab {
 
   /// Starts a program; helix-infra has only the permissions of the policy that it has printed.
   func begin(_ program: String, _ arguments: [String]) throws -> RunningProcess {
-    var environment = moto.environment
+    var environment = moto.environment.merging(environment) { $1 }
     environment["PATH"] = "\(repository.path)/Tests/AWS:\(environment["PATH"] ?? "")"
     environment["LAB_FOLDER"] = lab.folder.path
     environment["LAB_NAME"] = lab.name
-    environment["LAB_SPARE"] = "worker-3 worker-4"
     if program == helixInfra { environment["STRICT_AWS_POLICY"] = policy.path }
     return try workingCopy.begin(
       "/usr/bin/env", environment.map { "\($0.key)=\($0.value)" } + [program] + arguments)
@@ -49,7 +50,9 @@ struct FailoverLab {
   }
 
   /// Writes aws.yaml with further lines for the target.
-  func declareTarget(_ settings: [String]) throws {
+  func declareTarget(_ settings: [String], name: String = "pilot-light", platform: String = "ec2")
+    throws
+  {
     try aws("s3", "mb", "s3://backups")
     let zone = try aws(
       "route53", "create-hosted-zone", "--name", "example.org", "--caller-reference", "one",
@@ -65,8 +68,8 @@ struct FailoverLab {
       authorized-keys: ["\(key)"]
       allow: [10.77.0.0/24]
       targets:
-        pilot-light:
-          platform: ec2
+        \(name):
+          platform: \(platform)
           agents: 1
           snapshot-bucket: backups
           rpo: 1h

@@ -9,43 +9,6 @@ extension OnRealMachines {
     private let site: FailoverLab
     private var workingCopy: WorkingCopy { site.workingCopy }
 
-    private static let application = """
-      apiVersion: v1
-      kind: Namespace
-      metadata: { name: shop }
-      ---
-      apiVersion: v1
-      kind: Secret
-      metadata: { name: restic, namespace: shop }
-      stringData:
-        REPOSITORIES: s3:http://10.77.0.1:5000/backups/volumes
-        RESTIC_PASSWORD: lab
-        AWS_ACCESS_KEY_ID: lab
-        AWS_SECRET_ACCESS_KEY: lab
-      ---
-      apiVersion: v1
-      kind: PersistentVolumeClaim
-      metadata: { name: uploads, namespace: shop }
-      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Mi } } }
-      ---
-      apiVersion: apps/v1
-      kind: Deployment
-      metadata: { name: shop, namespace: shop }
-      spec:
-        selector: { matchLabels: { app: shop } }
-        template:
-          metadata: { labels: { app: shop } }
-          spec:
-            hostNetwork: true
-            terminationGracePeriodSeconds: 1
-            volumes: [{ name: data, persistentVolumeClaim: { claimName: uploads } }]
-            containers:
-              - name: shop
-                image: busybox:1
-                command: [httpd, -f, -p, "8080", -h, /data]
-                volumeMounts: [{ name: data, mountPath: /data }]
-      """
-
     init() throws {
       site = try FailoverLab()
       // With the file `fail`, the restore fails. With `hold`, it waits until that file is deleted.
@@ -66,15 +29,7 @@ extension OnRealMachines {
         "restore: { command: sh -e restore, backup: playbooks/restic/volumes backup }",
       ])
       try workingCopy.formCluster()
-      func text(_ path: String) throws -> String {
-        try String(contentsOf: repository.appending(path: path), encoding: .utf8)
-      }
-      let provisioner = Lab.isOfficialK3s ? "" : try text("Tests/Lab/local-path.yaml")
-      let all = [provisioner, Self.application, try text("playbooks/restic/cronjob.yaml")]
-        .joined(separator: "\n---\n")
-      try site.kubectl("master-1", "apply -f - <<'END_OF_MANIFESTS'\n\(all)\nEND_OF_MANIFESTS")
-      try site.kubectl("master-1", "-n shop rollout status deployment/shop --timeout=600s")
-      try order("before", on: "master-1")
+      try site.deployShop([try FailoverLab.text(of: "playbooks/restic/cronjob.yaml")])
       try site.kubectl("master-1", "-n shop create job nightly --from cronjob/restic-uploads")
       try site.kubectl(
         "master-1", "-n shop wait --for=condition=Complete job/nightly --timeout=600s")
@@ -82,18 +37,7 @@ extension OnRealMachines {
       try #require(saved.status == 0, "\(saved.all)")
     }
 
-    private func order(_ text: String, on server: String) throws {
-      try site.kubectl(
-        server, "-n shop exec deployment/shop -- sh -c 'echo \(text) >>/data/orders'")
-    }
-
     private func file(_ name: String) -> URL { workingCopy.folder.appending(path: name) }
-
-    /// Returns what the application answered to the last health check, and deletes that answer.
-    private func takeAnswer() throws -> String {
-      defer { try? FileManager.default.removeItem(at: file("answer")) }
-      return try String(contentsOf: file("answer"), encoding: .utf8)
-    }
 
     private func instances() throws -> String {
       try site.aws(
@@ -112,10 +56,10 @@ extension OnRealMachines {
     func lostSite() throws {
       for host in workingCopy.hosts { try site.lab.lab("kill", host) }
       let moved = try site.failover("apply", "--auto-approve", "pilot-light")
-      #expect(try takeAnswer() == "before\n")
+      #expect(try site.takeAnswer() == "before\n")
       #expect(moved.output.contains(":/var/lib/rancher/k3s/storage/pvc-"), "\(moved.all)")
       #expect(try pausedState(on: "worker-3") == "1 false")
-      try order("during", on: "worker-3")
+      try site.order("during", on: "worker-3")
 
       for host in workingCopy.hosts { try site.lab.lab("start", host) }
       try workingCopy.write("", to: "hold")
@@ -135,7 +79,7 @@ extension OnRealMachines {
       #expect(applied.status == 4 && applied.errors.contains("not been restored"), "\(applied.all)")
 
       try site.failover("back", "--auto-approve", "pilot-light")
-      #expect(try takeAnswer() == "before\nduring\n")
+      #expect(try site.takeAnswer() == "before\nduring\n")
       #expect(try instances() == "" && site.record == "203.0.113.7")
       #expect(try pausedState(on: "master-1") == "1 false")
       site.expectNoDeniedRequest()
@@ -145,7 +89,7 @@ extension OnRealMachines {
     func failedRestore() throws {
       let drill = try site.failover("drill", "--auto-approve", "pilot-light")
       #expect(drill.output.contains("volumes   1 bound to nodes"), "\(drill.all)")
-      #expect(try takeAnswer() == "before\n")
+      #expect(try site.takeAnswer() == "before\n")
       let status = try site.failover("status")
       #expect(status.output.contains("shop/uploads"), "\(status.all)")
 
@@ -159,7 +103,7 @@ extension OnRealMachines {
 
       // The restore would fail at the primary site too.
       try site.failover("back", "--auto-approve", "pilot-light")
-      #expect(try takeAnswer() == "before\n")
+      #expect(try site.takeAnswer() == "before\n")
       #expect(try instances() == "")
       site.expectNoDeniedRequest()
     }

@@ -58,7 +58,9 @@ extension FailoverText {
     let (name, isHome) = (spec.name.value, move.destination == ClusterRecord.home)
     let namespaces = (spec.restore?.namespaces ?? []).joined(separator: ", ")
     var steps: [String?] = [
-      isHome ? nil : "start \(counted(max(spec.agents, 1), "node")) of type \(spec.instanceType.value) in \(spec.region.value)"
+      isHome
+        ? nil
+        : "start \(counted(max(spec.agents, 1), "node")) of type \(spec.instanceType.value) in \(spec.region.value)"
     ]
     let backup: String
     switch move.volumes {
@@ -70,9 +72,12 @@ extension FailoverText {
     case .finalBackup:
       backup = "the final backup"
       steps.append(
-        "take a final backup at \(situation.record.place) while pods still run; data written after it will be lost")
+        "take a final backup at \(situation.record.place) while pods still run; data written after it will be lost"
+      )
     case .backup(let chosen):
-      backup = (chosen.map { "backup \(printable($0))" } ?? "the newest backup") + "; data written after it will be lost"
+      backup =
+        (chosen.map { "backup \(printable($0))" } ?? "the newest backup")
+        + "; data written after it will be lost"
     }
     if situation.record.place != move.destination { steps.append(stopping(situation)) }
     guard isHome else {
@@ -81,7 +86,8 @@ extension FailoverText {
     var etcd = "resume the primary site with its own etcd"
     switch move.origin {
     case .snapshot(let snapshot), .volumes(_, let snapshot?):
-      etcd = "restore snapshot \(snapshot.name) at the primary site, without the volumes of other namespaces"
+      etcd =
+        "restore snapshot \(snapshot.name) at the primary site, without the volumes of other namespaces"
     case .neverLeft, .ownData, .lastSnapshot, .volumes: break
     }
     return steps + [
@@ -91,8 +97,11 @@ extension FailoverText {
   }
 
   /// Returns the steps of a command for an ECS target.
-  func outline(_ spec: AWSSpec.Target, _ command: FailoverNotice.ServiceCommand, site: String) -> String {
-    let services = spec.services.map { "\($0.name) (\(counted($0.count, "task")))" }.joined(separator: ", ")
+  func outline(_ spec: AWSSpec.Target, _ command: FailoverNotice.ServiceCommand, site: String)
+    -> String
+  {
+    let services = spec.services.map { "\($0.name) (\(counted($0.count, "task")))" }.joined(
+      separator: ", ")
     let start = "start \(services) in \(spec.region.value), and wait until the services are stable"
     let stop = "scale the services of \(spec.name.value) to 0"
     let steps: [String?] =
@@ -147,7 +156,8 @@ extension FailoverText {
     }
     steps += move.formerRecords.map { "point the DNS record of \($0) at the primary site" }
     if let limits = spec.autoscale, !isHome {
-      steps.append("start cluster-autoscaler for \(limits.lowerBound) to \(limits.upperBound) elastic agents")
+      steps.append(
+        "start cluster-autoscaler for \(limits.lowerBound) to \(limits.upperBound) elastic agents")
     }
     steps += [checks(of: spec), users(of: spec, at: move.destination)]
     for other in survey.evidence.targetsWithMachines where other != move.destination {

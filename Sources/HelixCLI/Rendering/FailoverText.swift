@@ -92,7 +92,8 @@ struct FailoverText {
     switch spec.platform {
     case .ec2: lines.append(("instances", "\(status.machines) of \(spec.servers + spec.agents)"))
     case .eks: lines.append(("instances", "\(status.machines) of \(max(spec.agents, 1))"))
-    case .ecs: lines.append(("tasks", "\(status.machines) of \(spec.services.reduce(0) { $0 + $1.count })"))
+    case .ecs:
+      lines.append(("tasks", "\(status.machines) of \(spec.services.reduce(0) { $0 + $1.count })"))
     }
     if let snapshot = status.snapshot {
       let limit = spec.recoveryPoint.map { ", at most \(span($0)) allowed" } ?? ""
@@ -154,10 +155,12 @@ extension FailoverText {
     case .volumes(let coverage): volumes(coverage)
     case .keptVolumes(let volumes): keptVolumes(volumes)
     case .recordHeld(let run): holder(run)
-    case .serviceOutline(let target, let command, let site): outline(target.target, command, site: site)
+    case .serviceOutline(let target, let command, let site):
+      outline(target.target, command, site: site)
     case .servicesMoved(let target, .failover, let phases):
       end("The services of \(target) are running. The active site is unchanged.", phases)
-    case .servicesMoved(let target, .failback, let phases): end("The services of \(target) are stopped.", phases)
+    case .servicesMoved(let target, .failback, let phases):
+      end("The services of \(target) are stopped.", phases)
     case .servicesMoved(let target, .drill, let phases):
       end("A failover to \(target) would have taken this long.", phases)
     case .connectedToEKS(let cluster, let site, let kubeconfig):

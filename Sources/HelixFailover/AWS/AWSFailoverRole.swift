@@ -37,10 +37,13 @@ package enum AWSFailoverRole: BuiltInRole {
   }
 
   private static func isScaledUp(_ template: TargetTemplate) -> Fact<Bool>? {
-    func fact<State>(_ state: Fact<State>, _ test: @escaping @Sendable (State) -> Bool) -> Fact<Bool> {
+    func fact<State>(_ state: Fact<State>, _ test: @escaping @Sendable (State) -> Bool) -> Fact<
+      Bool
+    > {
       Fact<Bool>(
         state.request.id.rawValue, command: state.request.command,
-        parse: { (answer) throws(Diagnostic) in test(try state.parse(answer)) }, summary: { "\($0)" })
+        parse: { (answer) throws(Diagnostic) in test(try state.parse(answer)) },
+        summary: { "\($0)" })
     }
     return switch template.target.platform {
     case .ec2: nil

@@ -58,7 +58,8 @@ struct CloudStack: Resource {
         return .deferred(
           Diagnostic(
             "cannot update stack \(template.name) while its target is in use",
-            reason: "CloudFormation would scale \(resized.map(\.resource).joined(separator: ", ")) to 0",
+            reason:
+              "CloudFormation would scale \(resized.map(\.resource).joined(separator: ", ")) to 0",
             remedy: "run apply again after the failback"))
       }
       let replaced = changes.filter(\.isReplaced).map(\.resource)
@@ -155,7 +156,9 @@ struct FormerStacks: Resource {
           // EKS nodes are in groups with this tag; an ECS cluster has the name of its stack.
           let parts =
             answers[1].filter { group in
-              ["servers", "agents", ElasticGroup.name].contains { "\(stack)-\($0)" == group.mapping?["name"]?.text }
+              ["servers", "agents", ElasticGroup.name].contains {
+                "\(stack)-\($0)" == group.mapping?["name"]?.text
+              }
                 || AWSTags(group)["eks:cluster-name"] == stack
             } + answers[2].filter { $0.mapping?["name"]?.text == stack }
           let sizes = parts.compactMap { $0.mapping?["size"]?.scalarText.flatMap { Int($0) } }

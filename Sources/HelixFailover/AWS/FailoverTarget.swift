@@ -51,7 +51,8 @@ package struct FailoverTarget: Sendable {
   /// The fact requests for the target's stack, machines and DNS record.
   package var stateRequests: [FactRequest] {
     let stack = StackState.fact(template.template, region: target.region.value).request
-    return [stack] + (target.platform == .ec2 ? machinesRequests : []) + (record.map { [$0.current.request] } ?? [])
+    return [stack] + (target.platform == .ec2 ? machinesRequests : [])
+      + (record.map { [$0.current.request] } ?? [])
   }
 
   private var record: DNSRecord? {

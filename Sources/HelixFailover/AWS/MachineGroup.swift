@@ -39,21 +39,26 @@ struct MachineGroup: Resource {
       command: """
         \(ScriptLibrary.awsCLI(region: region))
         helix_aws autoscaling describe-auto-scaling-groups --auto-scaling-group-names \(name) \\
-          --query "AutoScalingGroups[].[DesiredCapacity, Instances[?HealthStatus=='Unhealthy'].InstanceId]" || exit
-        helix_aws \(machines("pending,running,stopping,stopped,shutting-down", "Reservations[].Instances[].[State.Name, InstanceId]"))
+          --query "AutoScalingGroups[].[DesiredCapacity, Instances[?LifecycleState=='InService'].[HealthStatus, InstanceId]]" || exit
+        helix_aws \(machines("pending,running,stopping,stopped,shutting-down,terminated", "Reservations[].Instances[].[State.Name, InstanceId]"))
         """,
       parse: { (answer) throws(Diagnostic) in
         let answers = try AWSCommand.answers(answer, count: 2)
         guard let group = answers[0].list?.first?.list,
           let wanted = group.first?.scalarText.flatMap({ Int($0) })
         else { return nil }
-        let listed = (answers[1].list ?? []).map { ($0.list ?? []).compactMap(\.text) }
-        // A stopped machine is unhealthy too, and a new one may not be listed yet.
-        let existing = listed.filter { $0.first != "shutting-down" }.compactMap(\.last)
-        let unhealthy = (group.last?.list ?? []).compactMap(\.text)
+        func pairs(_ node: YAMLNode?) -> [(state: String, id: String)] {
+          (node?.list ?? []).map { ($0.list?.first?.text ?? "", $0.list?.last?.text ?? "") }
+        }
+        let listed = pairs(answers[1])
+        // EC2 lists neither a machine that is very new nor one that was terminated an hour ago.
+        let lost = pairs(group.last).filter { health, id in
+          listed.first { $0.id == id }.map { ["shutting-down", "terminated"].contains($0.state) }
+            ?? (health == "Unhealthy")
+        }
         return Machines(
-          wanted: wanted, states: listed.compactMap(\.first),
-          lost: unhealthy.filter { !existing.contains($0) })
+          wanted: wanted, states: listed.map(\.state).filter { $0 != "terminated" },
+          lost: lost.map(\.id))
       }, summary: { $0.map { "\($0.wanted): \($0.states.joined(separator: " "))" } ?? "absent" })
   }
 
@@ -80,7 +85,9 @@ struct MachineGroup: Resource {
       }
       let lost = now?.lost ?? []
       // If all servers are lost, the failover restores a snapshot on new ones.
-      if hasServers, let first = lost.first, lost.count < size { return .refused(lostServer(first)) }
+      if hasServers, let first = lost.first, lost.count < size {
+        return .refused(lostServer(first))
+      }
       return .change(
         change(
           running, size, "instances are needed to run the cluster",

@@ -18,7 +18,10 @@ extension OperatorPolicy {
   ]
 
   static let machineCommands: Permissions = [
-    .groups: ["autoscaling:SetDesiredCapacity", "autoscaling:SuspendProcesses", "autoscaling:TerminateInstanceInAutoScalingGroup", "autoscaling:UpdateAutoScalingGroup"],
+    .groups: [
+      "autoscaling:SetDesiredCapacity", "autoscaling:SuspendProcesses",
+      "autoscaling:TerminateInstanceInAutoScalingGroup", "autoscaling:UpdateAutoScalingGroup",
+    ],
     .instances: [
       "ec2:CreateTags", "ec2:GetConsoleOutput", "ec2:StartInstances", "ec2:StopInstances",
     ],
@@ -113,7 +116,8 @@ extension OperatorPolicy {
     ],
     // The operator administers the EKS and ECS clusters, and gets all actions on them.
     "AWS::EKS::Cluster": [
-      .anyResource: ["eks:CreateCluster", "eks:DescribeClusterVersions"], .eks: ["eks:*"], .roles: ["iam:PassRole"],
+      .anyResource: ["eks:CreateCluster", "eks:DescribeClusterVersions"], .eks: ["eks:*"],
+      .roles: ["iam:PassRole"],
       .serviceRoles: ["iam:CreateServiceLinkedRole", "iam:GetRole"],
     ],
     "AWS::EKS::Nodegroup": [
@@ -124,8 +128,10 @@ extension OperatorPolicy {
     "AWS::EKS::PodIdentityAssociation": [.eks: ["eks:*"], .roles: ["iam:PassRole", "iam:Get*"]],
     "AWS::SecretsManager::Secret": [
       .joinScripts: [
-        "secretsmanager:CreateSecret", "secretsmanager:DeleteSecret", "secretsmanager:DescribeSecret",
-        "secretsmanager:PutSecretValue", "secretsmanager:TagResource", "secretsmanager:UpdateSecret",
+        "secretsmanager:CreateSecret", "secretsmanager:DeleteSecret",
+        "secretsmanager:DescribeSecret",
+        "secretsmanager:PutSecretValue", "secretsmanager:TagResource",
+        "secretsmanager:UpdateSecret",
       ]
     ],
     "AWS::Logs::LogGroup": [.anyResource: ["logs:DescribeLogGroups"], .logs: ["logs:*"]],
@@ -133,7 +139,10 @@ extension OperatorPolicy {
     "AWS::ElasticLoadBalancingV2::LoadBalancer": balancing,
     "AWS::ElasticLoadBalancingV2::TargetGroup": balancing,
     "AWS::ElasticLoadBalancingV2::Listener": balancing,
-    "AWS::ECS::Cluster": [.anyResource: ["ecs:ListServices"], .ecs: ["ecs:*"], .serviceRoles: ["iam:CreateServiceLinkedRole"]],
+    "AWS::ECS::Cluster": [
+      .anyResource: ["ecs:ListServices"], .ecs: ["ecs:*"],
+      .serviceRoles: ["iam:CreateServiceLinkedRole"],
+    ],
     "AWS::ECS::TaskDefinition": [
       .anyResource: ["ecs:DeregisterTaskDefinition", "ecs:DescribeTaskDefinition"],
       .ecs: ["ecs:*"], .roles: ["iam:PassRole"],

@@ -162,7 +162,10 @@ extension OperatorPolicy {
       return [arn("iam", "role/\(generated)"), arn("iam", "instance-profile/\(generated)")]
     case .serviceRoles:
       return linkedServices.map { arn("iam", "role/aws-service-role/\($0).amazonaws.com/*") }
-    case .eks: return ["cluster", "nodegroup", "addon", "podidentityassociation", "access-entry"].map { arn("eks", "\($0)/\(names)") }
+    case .eks:
+      return ["cluster", "nodegroup", "addon", "podidentityassociation", "access-entry"].map {
+        arn("eks", "\($0)/\(names)")
+      }
     case .ecs:
       let types = ["cluster", "service", "service-deployment", "task-definition"]
       return types.map { arn("ecs", "\($0)/\(names)") }
@@ -204,7 +207,8 @@ extension OperatorPolicy {
       return Self.test(
         "ForAllValues:StringEquals", "route53:ChangeResourceRecordSetsNormalizedRecordNames",
         records.map { Self.normalized($0.name) })
-    case .anyResource, .stacks, .groups, .images, .roles, .serviceRoles, .eks, .ecs, .logs, .joinScripts, .buckets,
+    case .anyResource, .stacks, .groups, .images, .roles, .serviceRoles, .eks, .ecs, .logs,
+      .joinScripts, .buckets,
       .backupUser, .snapshots, .clusterRecord:
       return nil
     }

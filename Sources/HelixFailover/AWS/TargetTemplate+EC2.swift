@@ -1,3 +1,4 @@
+import HelixModel
 import HelixSpec
 
 /// The machines of an EC2 target.
@@ -12,7 +13,8 @@ extension TargetTemplate {
   var joinSecret: String { "\(name)-join" }
 
   var machines: [StackTemplate.Resource] {
-    let snapshots = target.snapshotBucket.map { [("snapshots", BucketTemplate.policy(on: [$0.value]))] } ?? []
+    let snapshots =
+      target.snapshotBucket.map { [("snapshots", BucketTemplate.policy(on: [$0.value]))] } ?? []
     var resources = launchTemplate("Machine", policies: snapshots)
     if let limits = target.autoscale {
       let scope =
@@ -22,9 +24,12 @@ extension TargetTemplate {
       resources += elasticMachines(maximum: limits.upperBound)
     }
     resources.append(
-      group("Servers", "servers", size: target.servers, from: target.autoscale == nil ? "Machine" : "Server"))
+      group(
+        "Servers", "servers", size: target.servers,
+        from: target.autoscale == nil ? "Machine" : "Server"))
     return resources
-      + (target.agents == 0 ? [] : [group("Agents", "agents", size: target.agents, from: "Machine")])
+      + (target.agents == 0
+        ? [] : [group("Agents", "agents", size: target.agents, from: "Machine")])
   }
 
   private func elasticMachines(maximum: Int) -> [StackTemplate.Resource] {
@@ -36,7 +41,8 @@ extension TargetTemplate {
         """)
     let read = policy(["Action: secretsmanager:GetSecretValue\nResource: !Ref JoinScript"])
     let join = renderScript(
-      PackageResources.aws_fetch_join_script_sh, ["region": target.region.value, "secret": joinSecret])
+      PackageResources.aws_fetch_join_script_sh,
+      ["region": target.region.value, "secret": joinSecret])
     // cluster-autoscaler builds the template node of an empty group from these tags.
     let node = "k8s.io/cluster-autoscaler/node-template"
     let tags =
@@ -45,7 +51,8 @@ extension TargetTemplate {
         ("\(node)/taint/\(ElasticGroup.key)", "true:NoSchedule"),
       ]
     return [secret]
-      + launchTemplate("Elastic", policies: [("join", read)], config: "\nruncmd:\n  - |\n\(join.indented(by: 4))")
+      + launchTemplate(
+        "Elastic", policies: [("join", read)], config: "\nruncmd:\n  - |\n\(join.indented(by: 4))")
       + [group("ElasticAgents", ElasticGroup.name, size: maximum, from: "Elastic", tags: tags)]
   }
 
@@ -90,7 +97,9 @@ extension TargetTemplate {
     _ resource: String, _ role: String, size: Int, from template: String,
     tags: [(String, String)] = []
   ) -> StackTemplate.Resource {
-    let further = tags.map { ", { Key: \(quoted($0)), Value: \(quoted($1)), PropagateAtLaunch: false }" }
+    let further = tags.map {
+      ", { Key: \(quoted($0)), Value: \(quoted($1)), PropagateAtLaunch: false }"
+    }
     return .init(
       resource, "AWS::AutoScaling::AutoScalingGroup",
       properties: """

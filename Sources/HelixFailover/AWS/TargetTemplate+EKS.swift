@@ -1,8 +1,10 @@
+import HelixModel
+import HelixPlan
 import HelixSpec
 
 /// The cluster of an EKS target; without `restore`, only a control plane and an empty node group.
 extension TargetTemplate {
-  /// The name of the node group that receives traffic and has the volumes.
+  /// The start of the name of the node group that receives traffic and has the volumes.
   static let fixedNodes = "agents"
 
   /// The number of its nodes while the target is in use.
@@ -26,15 +28,24 @@ extension TargetTemplate {
         managed: [
           "AmazonEKSWorkerNodePolicy", "AmazonEKS_CNI_Policy", "AmazonEC2ContainerRegistryReadOnly",
         ]) + [cluster]
-    guard target.isSite else { return base + [nodeGroup("Nodes", subnets, maximum: fixedNodeCount)] }
+    guard target.isSite else {
+      return base + [nodeGroup("Nodes", subnets, maximum: fixedNodeCount)]
+    }
     // An EBS volume is in one zone, where its node must return after the group was empty.
     let fixed = nodeGroup(
       "Nodes", "[\(subnetList.first ?? "")]", maximum: fixedNodeCount, named(Self.fixedNodes))
     return base + [fixed] + ingress + storage + backupAccess + elasticNodes
   }
 
+  /// Returns the name of a node group, which changes with every setting that replaces the group.
+  ///
+  /// CloudFormation cannot replace a resource under the same name.
+  func nodeGroupName(_ group: String) -> String {
+    "\(group)-\(shortDigest("\(target.instanceType.value) \(target.diskSize) \(subnets)").prefix(8))"
+  }
+
   private func named(_ group: String) -> String {
-    "\nNodegroupName: \(group)\nAmiType: AL2023_\(isARM ? "ARM_64" : "x86_64")_STANDARD"
+    "\nNodegroupName: \(nodeGroupName(group))\nAmiType: AL2023_\(isARM ? "ARM_64" : "x86_64")_STANDARD"
   }
 
   private func nodeGroup(
@@ -98,9 +109,12 @@ extension TargetTemplate {
       Condition:
         StringEquals:
           aws:ResourceTag/eks:cluster-name: \(name)
-          aws:ResourceTag/eks:nodegroup-name: \(ElasticGroup.name)
+          aws:ResourceTag/eks:nodegroup-name: \(nodeGroupName(ElasticGroup.name))
       """
-    return [nodeGroup("ElasticNodes", subnets, maximum: limits.upperBound, named(ElasticGroup.name) + marks)]
+    return [
+      nodeGroup(
+        "ElasticNodes", subnets, maximum: limits.upperBound, named(ElasticGroup.name) + marks)
+    ]
       + podRole(
         "Autoscaler", for: [ElasticGroup.autoscaler], in: "kube-system",
         policies: [autoscalerPolicy(scope: scope)])

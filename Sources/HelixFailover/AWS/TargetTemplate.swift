@@ -30,7 +30,9 @@ struct TargetTemplate {
 extension TargetTemplate {
   var vpc: String { target.network.map { quoted($0.vpc) } ?? "!Ref Network" }
 
-  var subnetList: [String] { target.network?.subnets.map(quoted) ?? ["!Ref SubnetA", "!Ref SubnetB"] }
+  var subnetList: [String] {
+    target.network?.subnets.map(quoted) ?? ["!Ref SubnetA", "!Ref SubnetB"]
+  }
   var subnets: String { "[\(subnetList.joined(separator: ", "))]" }
 
   private var network: [StackTemplate.Resource] {
@@ -91,7 +93,9 @@ extension TargetTemplate {
   private var firewall: [StackTemplate.Resource] {
     // AWS rejects duplicate rules.
     let services = target.platform == .ecs ? target.services.compactMap(\.port) : []
-    let toEverybody = Set(target.ports + services).sorted().map { rule("CidrIp: 0.0.0.0/0", port: $0) }
+    let toEverybody = Set(target.ports + services).sorted().map {
+      rule("CidrIp: 0.0.0.0/0", port: $0)
+    }
     let toOperators = Set(spec.allowedNetworks).sorted().flatMap { network in
       let source =
         network.contains(":") ? "CidrIpv6: \(quoted(network))" : "CidrIp: \(quoted(network))"
@@ -161,16 +165,21 @@ extension TargetTemplate {
   ///
   /// The actions are those in kubernetes/autoscaler cluster-autoscaler/cloudprovider/aws/README.md.
   func autoscalerPolicy(scope: String) -> (name: String, document: String) {
-    let reads = [
-      "autoscaling:DescribeAutoScalingGroups", "autoscaling:DescribeAutoScalingInstances",
-      "autoscaling:DescribeLaunchConfigurations", "autoscaling:DescribeScalingActivities",
-      "autoscaling:DescribeTags", "ec2:DescribeImages", "ec2:DescribeInstanceTypes",
-      "ec2:DescribeLaunchTemplateVersions", "ec2:GetInstanceTypesFromInstanceRequirements",
-    ] + (target.platform == .eks ? ["eks:DescribeNodegroup"] : [])
-    let changes = ["autoscaling:SetDesiredCapacity", "autoscaling:TerminateInstanceInAutoScalingGroup"]
+    let reads =
+      [
+        "autoscaling:DescribeAutoScalingGroups", "autoscaling:DescribeAutoScalingInstances",
+        "autoscaling:DescribeLaunchConfigurations", "autoscaling:DescribeScalingActivities",
+        "autoscaling:DescribeTags", "ec2:DescribeImages", "ec2:DescribeInstanceTypes",
+        "ec2:DescribeLaunchTemplateVersions", "ec2:GetInstanceTypesFromInstanceRequirements",
+      ] + (target.platform == .eks ? ["eks:DescribeNodegroup"] : [])
+    let changes = [
+      "autoscaling:SetDesiredCapacity", "autoscaling:TerminateInstanceInAutoScalingGroup",
+    ]
     return (
       "autoscaler",
-      policy(["Action: \(flowList(reads))\nResource: \"*\"", "Action: \(flowList(changes))\n\(scope)"])
+      policy([
+        "Action: \(flowList(reads))\nResource: \"*\"", "Action: \(flowList(changes))\n\(scope)",
+      ])
     )
   }
 }

@@ -12,7 +12,9 @@ struct StartElasticAgents: ClusterOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    guard case .mirror(let mirror) = spec.k3s.artifacts else { throw Diagnostics(group.target.noMirror) }
+    guard case .mirror(let mirror) = spec.k3s.artifacts else {
+      throw Diagnostics(group.target.noMirror)
+    }
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
     return [ElasticAgents(group: group, api: ClusterAPI(cluster: cluster), mirror: mirror)]
   }
@@ -46,30 +48,40 @@ struct ElasticAgents: Resource {
     case .available(let host), .starting(let host): server = host
     }
     let artifacts = artifacts(&facts)
-    let script = joinScript(try JoinScript.installs(of: artifacts, in: cluster, group: ElasticGroup.name, facts))
+    let script = joinScript(
+      try JoinScript.installs(of: artifacts, in: cluster, group: ElasticGroup.name, facts))
     let kubernetes = KubernetesAPI(server: server)
     // The autoscaler comes first: the next site deletes the token only if it finds the autoscaler.
     let join = step(
       "token", "start cluster-autoscaler, and create a join token on \(server)", on: server,
       [
         kubernetes.apply(
-          group.autoscalerObjects(minor: cluster.version.value.minor), titled: "apply cluster-autoscaler"),
+          group.autoscalerObjects(minor: cluster.version.value.minor),
+          titled: "apply cluster-autoscaler"),
         ElasticGroup.tokenDeletion(kubernetes),
         .learn(
           Self.token,
-          script: "\(K3sPaths.binary) token create --ttl 0 --description \(ElasticGroup.tokenDescription) | tail -n 1"),
+          script:
+            "\(K3sPaths.binary) token create --ttl 0 --description \(ElasticGroup.tokenDescription) | tail -n 1"
+        ),
       ], timeout: 300)
     let cleanups = cluster.servers.map(\.host).filter { facts.isReachable($0) }.map {
-      step("timer-\($0)", "install the timer that deletes lost elastic nodes on \($0)", on: $0, timer)
+      step(
+        "timer-\($0)", "install the timer that deletes lost elastic nodes on \($0)", on: $0, timer)
     }
     return .change(
       ResourceChange(
         .update,
-        fields: [FieldChange(template.group(ElasticGroup.name), after: "at least \(group.minimum) instances")],
+        fields: [
+          FieldChange(
+            template.group(ElasticGroup.name), after: "at least \(group.minimum) instances")
+        ],
         reason: "aws.yaml sets autoscale",
         steps: cleanups + [
           join,
-          step("script", "store the join script in Secrets Manager", on: .aws, after: [join.id], publication(script)),
+          step(
+            "script", "store the join script in Secrets Manager", on: .aws, after: [join.id],
+            publication(script)),
         ]))
   }
 
@@ -77,7 +89,8 @@ struct ElasticAgents: Resource {
     JoinScript(
       cluster: cluster,
       group: JoinScript.Group(
-        Located(ElasticGroup.name, at: template.target.name.location), labels: [ElasticGroup.key: "true"],
+        Located(ElasticGroup.name, at: template.target.name.location),
+        labels: [ElasticGroup.key: "true"],
         taints: ["\(ElasticGroup.key)=true:NoSchedule"], identity: PackageResources.aws_identity_sh),
       mirror: mirror, installs: installs, token: "\(learned: Self.token)")
   }
@@ -106,7 +119,10 @@ struct ElasticAgents: Resource {
     let description = "[Unit]\nDescription=Deletes the nodes of terminated elastic instances\n\n"
     let files = [
       (path, script + "\n"),
-      ("/etc/systemd/system/\(Self.unit).service", "\(description)[Service]\nType=oneshot\nExecStart=/bin/sh \(path)\n"),
+      (
+        "/etc/systemd/system/\(Self.unit).service",
+        "\(description)[Service]\nType=oneshot\nExecStart=/bin/sh \(path)\n"
+      ),
       (
         "/etc/systemd/system/\(Self.unit).timer",
         "\(description)[Timer]\nOnCalendar=minutely\n\n[Install]\nWantedBy=timers.target\n"

@@ -5,7 +5,7 @@ import HelixSpec
 
 /// A target's group of agents for stateless pods, which the upstream cluster-autoscaler sizes.
 struct ElasticGroup: Sendable {
-  /// The name of the node group, and the end of the Auto Scaling group's name.
+  /// The start of the node group's name, and the end of the Auto Scaling group's name.
   static let name = "elastic"
   /// The key of its nodes' label and taint; the taint keeps volumes off machines that can be deleted at any time.
   static let key = "helix.infra/elastic"
@@ -32,18 +32,22 @@ struct ElasticGroup: Sendable {
   /// Returns the autoscaler's objects for a Kubernetes minor version.
   func autoscalerObjects(minor: Int) -> ManifestValue {
     let spec = target.target
-    var objects = AutoscalerObjects(name: Self.autoscaler, minor: minor, location: spec.name.location)
+    var objects = AutoscalerObjects(
+      name: Self.autoscaler, minor: minor, location: spec.name.location)
     objects.port = 8086
     // EKS puts the discovery tags on the fixed node group too.
     let tags =
       Self.discoveryTags(of: target.template.name)
-      + (spec.platform == .eks ? ["eks:nodegroup-name=\(Self.name)"] : [])
+      + (spec.platform == .eks
+        ? ["eks:nodegroup-name=\(target.template.nodeGroupName(Self.name))"] : [])
     objects.flags = [
       "--cloud-provider=aws", "--node-group-auto-discovery=asg:tag=\(tags.joined(separator: ","))",
       "--address=127.0.0.1:\(objects.port)", "--leader-elect-resource-name=\(Self.autoscaler)",
       "--status-config-map-name=\(Self.autoscaler)-status",
     ]
-    objects.containerFields = [("env", [["name": "AWS_REGION", "value": .text(spec.region.value)]])]
+    objects.containerFields = [
+      ("env", [["name": "AWS_REGION", "value": .text(spec.region.value)]])
+    ]
     // On EC2, only the host network of a server has the credentials of its role. At EKS, the taint keeps the pod on a
     // fixed node.
     if spec.platform == .ec2 { objects.podFields = ControlPlanePods.placement }
@@ -55,13 +59,16 @@ struct ElasticGroup: Sendable {
     .run(
       titled: "delete earlier join tokens of the elastic group",
       renderScript(
-        PackageResources.delete_elastic_tokens_sh, ["description": tokenDescription], using: [api.kubectl]))
+        PackageResources.delete_elastic_tokens_sh, ["description": tokenDescription],
+        using: [api.kubectl]))
   }
 
   /// Returns the phase that deletes the autoscaler and the join token; nil if the cluster has no autoscaler.
   static func removal(from objects: ClusterObjects) -> PhaseChange? {
     let own = ObjectName(namespace: AutoscalerObjects.namespace, name: autoscaler)
-    guard objects.pausable.contains(where: { $0.kind == .deployment && $0.name == own }) else { return nil }
+    guard objects.pausable.contains(where: { $0.kind == .deployment && $0.name == own }) else {
+      return nil
+    }
     // The Deployment is last, so that it shows whether an interrupted run has left anything.
     let types = "rolebinding,role,clusterrolebinding,clusterrole,serviceaccount,deployment"
     return PhaseChange(
@@ -71,7 +78,8 @@ struct ElasticGroup: Sendable {
       instructions: [
         tokenDeletion(objects.api),
         objects.api.run(
-          ["-n", own.namespace, "delete", types, own.name, "--ignore-not-found"], titled: "delete \(own)"),
+          ["-n", own.namespace, "delete", types, own.name, "--ignore-not-found"],
+          titled: "delete \(own)"),
       ])
   }
 }

@@ -33,7 +33,8 @@ struct ECSState: Sendable {
         let tags = (answers[0].mapping?["tags"]?.list ?? []).compactMap(\.mapping)
         func tag(_ key: String) -> String? { tags.first { $0["key"]?.text == key }?["value"]?.text }
         var state = ECSState(
-          arn: answers[0].mapping?["arn"]?.text, use: tag(useTag), lastDrill: tag(drillTag).flatMap { Int($0) })
+          arn: answers[0].mapping?["arn"]?.text, use: tag(useTag),
+          lastDrill: tag(drillTag).flatMap { Int($0) })
         for service in (answers[1].list ?? []).compactMap(\.mapping) {
           state.sizes[service["name"]?.text ?? ""] = service["size"]?.scalarText.flatMap { Int($0) }
         }
@@ -49,7 +50,8 @@ extension FailoverTarget {
   /// A warning for each service whose port of the load balancer leads to an earlier service.
   var sharedPorts: [Diagnostic] {
     target.services.compactMap { service in
-      guard let port = service.publicPort ?? service.port, let first = template.listeners[port], first != service.name
+      guard let port = service.publicPort ?? service.port, let first = template.listeners[port],
+        first != service.name
       else { return nil }
       return Diagnostic(
         "service \(service.name) gets no traffic from the load balancer",

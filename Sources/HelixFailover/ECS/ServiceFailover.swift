@@ -13,7 +13,9 @@ struct ServiceFailover: TargetFailover {
 
   private var name: String { target.target.name.value }
 
-  init(_ home: Site, _ target: FailoverTarget, _ choices: FailoverChoices, _ ui: any FailoverInterface) throws {
+  init(
+    _ home: Site, _ target: FailoverTarget, _ choices: FailoverChoices, _ ui: any FailoverInterface
+  ) throws {
     self.home = home
     self.target = target
     self.ui = ui
@@ -21,13 +23,15 @@ struct ServiceFailover: TargetFailover {
       throw Diagnostics(
         Diagnostic(
           "--snapshot, --backup and --place do not apply to target \(name)",
-          reason: "an ecs target restores no data, and does not change the active site", remedy: "omit them"))
+          reason: "an ecs target restores no data, and does not change the active site",
+          remedy: "omit them"))
     }
     guard target.target.dns == nil || !target.template.listeners.isEmpty else {
       throw Diagnostics(
         Diagnostic(
           "target \(name) sets dns, but none of its services has a port",
-          remedy: "add the port on which a container listens, or remove dns", at: target.target.name.location))
+          remedy: "add the port on which a container listens, or remove dns",
+          at: target.target.name.location))
     }
   }
 
@@ -39,7 +43,9 @@ struct ServiceFailover: TargetFailover {
   }
 
   func move(to destination: String, isPlanned: Bool) async throws {
-    guard destination == ClusterRecord.home else { return try await run(.failover, "Start the services of \(name)?") }
+    guard destination == ClusterRecord.home else {
+      return try await run(.failover, "Start the services of \(name)?")
+    }
     guard try await home.read(target.ecsState, of: target).mayServe else {
       throw Failure(
         .refused,
@@ -47,7 +53,8 @@ struct ServiceFailover: TargetFailover {
           "the services of \(name) are not in use", reason: "there is nothing to fail back",
           remedy: "check the target: helix-infra failover status \(name)"))
     }
-    try await run(.failback, "Switch traffic back, and stop the services of \(name)?", to: trafficSite())
+    try await run(
+      .failback, "Switch traffic back, and stop the services of \(name)?", to: trafficSite())
   }
 
   func drill() async throws {
@@ -56,8 +63,10 @@ struct ServiceFailover: TargetFailover {
 
   /// Returns the active target if it uses the same DNS record; nil if the traffic belongs at the primary site.
   private func trafficSite() async throws -> FailoverTarget? {
-    let sharing = try home.inventory.siteTargets.map { try FailoverTarget($0.name.value, in: home.inventory) }
-      .filter { target.target.dns != nil && !target.hasDNSRecord(otherThanThatOf: $0) }
+    let sharing = try home.inventory.siteTargets.map {
+      try FailoverTarget($0.name.value, in: home.inventory)
+    }
+    .filter { target.target.dns != nil && !target.hasDNSRecord(otherThanThatOf: $0) }
     guard !sharing.isEmpty else { return nil }
     let active = try await ClusterRecordFile(home.inventory, home.secrets)?.read()?.record.place
     return sharing.first { $0.target.name.value == active }
@@ -91,7 +100,10 @@ private struct ECSServices: TargetServices {
   private var cluster: String { target.template.name }
   private var awsCLI: ScriptLibrary { .awsCLI(region: target.target.region.value) }
 
-  init(_ home: Site, _ target: FailoverTarget, activeTarget: FailoverTarget?, _ ui: any FailoverInterface) throws {
+  init(
+    _ home: Site, _ target: FailoverTarget, activeTarget: FailoverTarget?,
+    _ ui: any FailoverInterface
+  ) throws {
     self.home = home
     self.target = target
     self.activeTarget = activeTarget
@@ -108,21 +120,26 @@ private struct ECSServices: TargetServices {
   private func state() async throws -> ECSState { try await home.read(target.ecsState, of: target) }
 
   private func change(_ title: String, _ instructions: [Instruction]) -> PhaseChange {
-    PhaseChange(type: "services", title: title, host: .aws, reason: "requested", instructions: instructions)
+    PhaseChange(
+      type: "services", title: title, host: .aws, reason: "requested", instructions: instructions)
   }
 
-  private func ecs(_ title: String, _ call: String) -> Instruction { .run(titled: title, "\(awsCLI)\naws ecs \(call)") }
+  private func ecs(_ title: String, _ call: String) -> Instruction {
+    .run(titled: title, "\(awsCLI)\naws ecs \(call)")
+  }
 
   private func tag(_ key: String, _ value: String, _ state: ECSState) -> Instruction {
     ecs(
       "set the tag \(key)",
-      "tag-resource --resource-arn \(shellQuoted(state.arn ?? "")) --tags \(shellQuoted("key=\(key),value=\(value)"))")
+      "tag-resource --resource-arn \(shellQuoted(state.arn ?? "")) --tags \(shellQuoted("key=\(key),value=\(value)"))"
+    )
   }
 
   private func scale(_ service: String, to size: Int) -> Instruction {
     ecs(
       "scale service \(service) to \(size)",
-      "update-service --cluster \(cluster) --service \(shellQuoted(service)) --desired-count \(size) >/dev/null")
+      "update-service --cluster \(cluster) --service \(shellQuoted(service)) --desired-count \(size) >/dev/null"
+    )
   }
 
   /// The condition of botocore's waiter ServicesStable, whose ten minutes are too short to drain a load balancer.
@@ -142,19 +159,25 @@ private struct ECSServices: TargetServices {
   func claim(for command: FailoverNotice.ServiceCommand) async throws {
     // An update of running services would be deferred.
     if command != .failback, try await state().tasks == 0 {
-      try await unclaimed.apply("update the stack of \(name)", StartMachines(target: target), at: home)
+      try await unclaimed.apply(
+        "update the stack of \(name)", StartMachines(target: target), at: home)
     }
     let state = try await state()
     // A failover may have begun while the stack was being updated.
-    guard command != .drill || !state.mayServe else { throw Diagnostic("a failover to \(name) has begun") }
+    guard command != .drill || !state.mayServe else {
+      throw Diagnostic("a failover to \(name) has begun")
+    }
     let claim = tag(ECSState.useTag, "\(command.rawValue) \(run)", state)
-    try await unclaimed.apply(change("claim \(name) for this \(command.rawValue)", [claim]), at: home)
+    try await unclaimed.apply(
+      change("claim \(name) for this \(command.rawValue)", [claim]), at: home)
   }
 
   func start() async throws {
     let services = target.target.services
     try await runner.apply(
-      change("start the services of \(name)", services.map { scale($0.name, to: $0.count) } + services.map { stable($0.name) }),
+      change(
+        "start the services of \(name)",
+        services.map { scale($0.name, to: $0.count) } + services.map { stable($0.name) }),
       at: home)
   }
 
@@ -174,18 +197,22 @@ private struct ECSServices: TargetServices {
 
   private func switchTraffic(to site: String, _ addresses: [String]) async throws {
     try await runner.apply(
-      "switch traffic to \(site)", SwitchTraffic(target: target, addresses: addresses, site: site), at: home)
+      "switch traffic to \(site)", SwitchTraffic(target: target, addresses: addresses, site: site),
+      at: home)
   }
 
   func stop(passedDrill: Bool) async throws {
     let state = try await state()
     // The services that exist, which may differ from aws.yaml by now.
     var instructions = state.sizes.keys.sorted().map { scale($0, to: 0) }
-    if passedDrill { instructions.append(tag(ECSState.drillTag, "\(Int(Date().timeIntervalSince1970))", state)) }
+    if passedDrill {
+      instructions.append(tag(ECSState.drillTag, "\(Int(Date().timeIntervalSince1970))", state))
+    }
     instructions.append(
       ecs(
         "remove the tag \(ECSState.useTag)",
-        "untag-resource --resource-arn \(shellQuoted(state.arn ?? "")) --tag-keys \(ECSState.useTag)"))
+        "untag-resource --resource-arn \(shellQuoted(state.arn ?? "")) --tag-keys \(ECSState.useTag)"
+      ))
     try await runner.apply(change("stop the services of \(name)", instructions), at: home)
   }
 }

@@ -22,9 +22,11 @@ struct EKSCommands {
 
   func setUse(_ use: EKSState.Use?, _ state: EKSState) -> Instruction {
     let tag = EKSState.useTag
-    let call = use.map { "tag-resource --tags \(tag)=\($0.rawValue)" } ?? "untag-resource --tag-keys \(tag)"
+    let call =
+      use.map { "tag-resource --tags \(tag)=\($0.rawValue)" } ?? "untag-resource --tag-keys \(tag)"
     return .run(
-      titled: "set the tag \(tag)", "\(awsCLI)\naws eks \(call) --resource-arn \(shellQuoted(state.arn ?? ""))")
+      titled: "set the tag \(tag)",
+      "\(awsCLI)\naws eks \(call) --resource-arn \(shellQuoted(state.arn ?? ""))")
   }
 
   func scale(_ group: String, to size: Int, isMinimum: Bool = false) -> Instruction {
@@ -32,7 +34,8 @@ struct EKSCommands {
       titled: "scale node group \(group) to \(isMinimum ? "at least " : "")\(size)",
       renderScript(
         PackageResources.eks_scale_nodes_sh,
-        ["cluster": cluster, "group": group, "size": size, "is_minimum": isMinimum], using: [awsCLI]))
+        ["cluster": cluster, "group": group, "size": size, "is_minimum": isMinimum], using: [awsCLI]
+      ))
   }
 
   var startOfNodes: [Instruction] {
@@ -41,12 +44,13 @@ struct EKSCommands {
       "\(size) nodes of \(cluster) are ready",
       script: """
         \(target.api.kubectl)
-        states=$(helix_kubectl get nodes -l eks.amazonaws.com/nodegroup=\(TargetTemplate.fixedNodes) \\
+        states=$(helix_kubectl get nodes -l '!\(ElasticGroup.key)' \\
           -o 'jsonpath={range .items[*]}{.status.conditions[?(@.type=="Ready")].status}{"\\n"}{end}') || exit
         [ "$(printf '%s\\n' "$states" | grep -cx True)" -ge \(size) ]
         """, timeout: 900, interval: 5)
     return [
-      scale(TargetTemplate.fixedNodes, to: size), instances(of: TargetTemplate.fixedNodes, "running", are: size),
+      scale(TargetTemplate.fixedNodes, to: size),
+      instances(of: TargetTemplate.fixedNodes, "running", are: size),
       .wait(ready),
     ]
   }
@@ -65,7 +69,7 @@ struct EKSCommands {
         script: """
           \(awsCLI)
           [ "$(aws ec2 describe-instances --filters Name=tag:eks:cluster-name,Values=\(cluster) \\
-            Name=tag:eks:nodegroup-name,Values=\(group) Name=instance-state-name,Values=\(states) \\
+            'Name=tag:eks:nodegroup-name,Values=\(group)-*' Name=instance-state-name,Values=\(states) \\
             --query 'length(Reservations[].Instances[])')" = \(count) ]
           """, timeout: 1800, interval: 5))
   }
@@ -92,7 +96,8 @@ struct EKSCommands {
   var storageClasses: [Instruction] {
     target.target.storageClasses.map { name in
       let object: ManifestValue = [
-        "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": ["name": .text(name)],
+        "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
+        "metadata": ["name": .text(name)],
         "provisioner": "ebs.csi.aws.com", "volumeBindingMode": "WaitForFirstConsumer",
         "allowVolumeExpansion": true, "parameters": ["type": "gp3", "encrypted": "true"],
       ]
@@ -101,7 +106,9 @@ struct EKSCommands {
         found=$(helix_kubectl get storageclass \(shellQuoted(name)) --ignore-not-found -o name </dev/null)
         [ -n "$found" ] || helix_kubectl create -f -
         """
-      return .feed(StdinScript("create StorageClass \(name)", script: script, input: TemplateText(object.json)))
+      return .feed(
+        StdinScript("create StorageClass \(name)", script: script, input: TemplateText(object.json))
+      )
     }
   }
 
@@ -111,7 +118,10 @@ struct EKSCommands {
         titled: "apply \(path)",
         renderScript(
           PackageResources.eks_apply_manifests_sh,
-          ["path": path, "program": Bundle.main.executablePath ?? "helix-infra", "inventory": inventory],
+          [
+            "path": path, "program": Bundle.main.executablePath ?? "helix-infra",
+            "inventory": inventory,
+          ],
           using: [target.api.kubectl]))
     }
   }

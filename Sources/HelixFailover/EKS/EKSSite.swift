@@ -22,34 +22,40 @@ struct EKSSite {
   private func apply(_ title: String, reason: String, _ instructions: [Instruction]) async throws {
     guard !instructions.isEmpty else { return }
     try await runner.apply(
-      PhaseChange(type: "eks", title: title, host: .aws, reason: reason, instructions: instructions), at: home)
+      PhaseChange(
+        type: "eks", title: title, host: .aws, reason: reason, instructions: instructions), at: home
+    )
   }
 
   /// Updates the stack, and starts the fixed nodes with the add-ons that need them.
-  func start() async throws {
+  ///
+  /// - Throws: a `Failure` if a namespace to restore exists already, unless the site resumes with its own data.
+  func start(resuming: Bool) async throws {
     // An update of a running node group would be deferred.
     if try await state().nodes == 0 {
       try await runner.apply("update the stack of \(name)", StartMachines(target: target), at: home)
     }
     // Nothing is billed before this machine has proved that it can reach the API.
-    _ = try await objects()
+    let existing = try await objects().namespaces
+    let leftovers = (target.target.restore?.namespaces ?? []).filter(existing.contains)
+    guard resuming || leftovers.isEmpty else {
+      throw Failure(.refused, leftoversRefusal(leftovers))
+    }
     let state = try await state()
     try await apply(
       "start the nodes of \(name)", reason: "nodes are needed to run the workloads",
-      (state.use == nil ? [commands.setUse(.restoring, state)] : []) + commands.startOfNodes + commands.addons)
+      (state.use == nil ? [commands.setUse(.restoring, state)] : []) + commands.startOfNodes
+        + commands.addons)
   }
 
   /// Applies the target's manifests, and keeps their Velero from writing to its locations.
-  ///
-  /// - Throws: a `Failure` if a namespace to restore exists already.
   func install() async throws {
-    let existing = try await objects().namespaces
-    let leftovers = (target.target.restore?.namespaces ?? []).filter(existing.contains)
-    guard leftovers.isEmpty else { throw Failure(.refused, leftoversRefusal(leftovers)) }
     try await apply(
       "apply the manifests of \(name)", reason: "they install Velero",
       commands.storageClasses + commands.manifests(inventory: home.path))
     let objects = try await objects()
+    let created = (target.target.restore?.namespaces ?? []).filter(objects.namespaces.contains)
+    guard created.isEmpty else { throw Failure(.refused, leftoversRefusal(created)) }
     try await apply(
       "pause the backups of \(name)", reason: "the namespaces are not restored yet",
       WorkloadPause(objects: objects).backups)
@@ -59,7 +65,8 @@ struct EKSSite {
     Diagnostic(
       "target \(name) already has the namespace \(namespaces.joined(separator: ", "))",
       reason: "Velero skips existing objects and volumes, so the restore would keep their old data",
-      remedy: "remove the namespace from the target's manifests; if it is left from an earlier restore,"
+      remedy:
+        "remove the namespace from the target's manifests; if it is left from an earlier restore,"
         + " save what you need and delete it, using the kubeconfig \(target.kubeconfig)",
       at: target.target.name.location)
   }
@@ -67,7 +74,9 @@ struct EKSSite {
   /// Restores and verifies the namespaces; a drill passes the workloads that must not run.
   func restore(_ backup: String, stopping actors: [PausableObject]?) async throws {
     func restore(_ objects: ClusterObjects) -> NamespaceRestore? {
-      target.target.restore.flatMap { NamespaceRestore(objects, $0, backup: backup, drillActors: actors) }
+      target.target.restore.flatMap {
+        NamespaceRestore(objects, $0, backup: backup, drillActors: actors)
+      }
     }
     guard var current = restore(try await objects()) else { throw target.missingRestore }
     // The site has not served traffic, so an earlier attempt has nothing that the backup lacks.
@@ -78,7 +87,8 @@ struct EKSSite {
     try await runner.apply(current.change(at: Int(Date().timeIntervalSince1970)), at: home)
     if let failure = (restore(try await objects()) ?? current).failure { throw failure }
     try await apply(
-      "mark \(name) as restored", reason: "the restore is verified", [commands.setUse(.restored, state())])
+      "mark \(name) as restored", reason: "the restore is verified",
+      [commands.setUse(.restored, state())])
   }
 
   /// Deletes only the namespaces that helix-infra has restored, and waits for their EBS volumes.
@@ -89,7 +99,8 @@ struct EKSSite {
     let deleted = Wait(
       "the restored namespaces and their volumes are deleted",
       script: renderScript(
-        PackageResources.eks_namespaces_deleted_sh, ["namespaces": namespaces.joined(separator: " ")],
+        PackageResources.eks_namespaces_deleted_sh,
+        ["namespaces": namespaces.joined(separator: " ")],
         using: [api.kubectl]), timeout: 1800, interval: 3)
     // The EBS driver needs a node. The namespaces are deleted first, so that their pods do not start on it.
     let deletion = api.run(
@@ -97,7 +108,9 @@ struct EKSSite {
       titled: "delete \(namespaces.joined(separator: ", "))")
     try await apply(
       "delete the restored namespaces at \(name)", reason: "the next restore must not find them",
-      WorkloadPause(objects: objects).backups + [deletion] + commands.startOfNodes + [.wait(deleted)]
+      WorkloadPause(objects: objects).backups + [deletion] + commands.startOfNodes + [
+        .wait(deleted)
+      ]
         + api.patching(objects.velero.expiryOfRestores, titled: "forget the restore"))
   }
 
@@ -113,7 +126,9 @@ struct EKSSite {
 
   /// Terminates all nodes; the objects and the EBS volumes remain.
   func stop() async throws {
-    try await apply("stop the nodes of \(name)", reason: "cluster must not run at this site", commands.stopOfNodes)
+    try await apply(
+      "stop the nodes of \(name)", reason: "cluster must not run at this site", commands.stopOfNodes
+    )
   }
 
   /// Deletes what a failover or a drill has restored, and terminates the nodes.
@@ -128,7 +143,9 @@ struct EKSSite {
       throw error
     }
     try await stop()
-    try await apply("mark \(name) as unused", reason: "it has no restored namespaces", [commands.setUse(nil, state)])
+    try await apply(
+      "mark \(name) as unused", reason: "it has no restored namespaces",
+      [commands.setUse(nil, state)])
   }
 }
 

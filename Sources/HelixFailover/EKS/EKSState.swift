@@ -19,7 +19,9 @@ struct EKSState: Sendable {
   /// The public addresses of the running fixed nodes.
   var addresses: [String] = []
 
-  var siteState: ClusterRecord.SiteState { use == nil ? .gone : addresses.isEmpty ? .down : .running }
+  var siteState: ClusterRecord.SiteState {
+    use == nil ? .gone : addresses.isEmpty ? .down : .running
+  }
 
   /// The same for the checks of the cluster record, to which a cluster in use counts as having machines.
   var machines: TargetMachines { TargetMachines(stage: nil, all: [], stopped: use == nil ? 0 : 1) }
@@ -34,7 +36,8 @@ struct EKSState: Sendable {
         let answers = try AWSCommand.answers(answer, count: 2)
         let (cluster, instances) = (answers[0].mapping, answers[1].list ?? [])
         let fixed = instances.filter {
-          AWSTags($0)["eks:nodegroup-name"] == TargetTemplate.fixedNodes && $0.mapping?["state"]?.text == "running"
+          AWSTags($0)["eks:nodegroup-name"]?.hasPrefix(TargetTemplate.fixedNodes) == true
+            && $0.mapping?["state"]?.text == "running"
         }
         // An unknown value must not look like an unused cluster.
         let use = cluster?["tags"]?.mapping?[useTag]?.text.map { Use(rawValue: $0) ?? .restoring }
@@ -64,11 +67,13 @@ extension FailoverTarget {
         guard let version, !status.hasPrefix("standard") else { return nil }
         let isExtended = status.hasPrefix("extended")
         return Diagnostic(
-          "Kubernetes \(version.value) is " + (isExtended ? "out of standard support at EKS" : "not supported by EKS"),
+          "Kubernetes \(version.value) is "
+            + (isExtended ? "out of standard support at EKS" : "not supported by EKS"),
           reason: isExtended
             ? "extended support costs more, and ends with an automatic upgrade"
             : "EKS creates no cluster of this version",
-          remedy: "set a version in standard support; upgrade an existing cluster by one minor version at a time",
+          remedy:
+            "set a version in standard support; upgrade an existing cluster by one minor version at a time",
           at: version.location, severity: .warning)
       }, summary: { $0?.summary ?? "supported" })
   }

@@ -12,7 +12,10 @@ struct NamespaceRestore: ModifierRules {
   /// The workloads that a drill must not run; nil for a failover.
   private let drillActors: [PausableObject]?
 
-  init?(_ objects: ClusterObjects, _ settings: AWSSpec.Restore, backup: String, drillActors: [PausableObject]?) {
+  init?(
+    _ objects: ClusterObjects, _ settings: AWSSpec.Restore, backup: String,
+    drillActors: [PausableObject]?
+  ) {
     guard let schedule = settings.veleroSchedule else { return nil }
     self.objects = objects
     self.settings = settings
@@ -22,7 +25,9 @@ struct NamespaceRestore: ModifierRules {
   }
 
   private var existing: VeleroObjects.Restore? {
-    objects.velero.restores.first { $0.backup == backup.name && $0.namespaces == settings.namespaces }
+    objects.velero.restores.first {
+      $0.backup == backup.name && $0.namespaces == settings.namespaces
+    }
   }
 
   /// Whether an earlier run's Restore is still running or has succeeded.
@@ -32,7 +37,9 @@ struct NamespaceRestore: ModifierRules {
 
   /// Returns the phase that creates the Restore, unless it exists, and waits for its end.
   func change(at time: Int) -> PhaseChange {
-    let name = existing?.name ?? ObjectName(namespace: backup.namespace, name: "\(VeleroObjects.restorePrefix)\(time)")
+    let name =
+      existing?.name
+      ?? ObjectName(namespace: backup.namespace, name: "\(VeleroObjects.restorePrefix)\(time)")
     let isDrill = drillActors != nil
     let manifest: ManifestValue = [
       "apiVersion": "velero.io/v1", "kind": "Restore",
@@ -46,12 +53,19 @@ struct NamespaceRestore: ModifierRules {
     ]
     let api = objects.api
     var creations = [api.apply(manifest, titled: "create Restore \(name)")]
-    if isDrill { creations.insert(api.apply(configMap(name, drillRules), titled: "create ConfigMap \(name)"), at: 0) }
-    let waits = VeleroPhases(objects: objects, schedule: schedule, volumes: []).waits(for: "Restore", name.name)
+    if isDrill {
+      creations.insert(
+        api.apply(configMap(name, drillRules), titled: "create ConfigMap \(name)"), at: 0)
+    }
+    let waits = VeleroPhases(objects: objects, schedule: schedule, volumes: []).waits(
+      for: "Restore", name.name)
     return PhaseChange(
       type: "namespaces", title: "restore Velero backup \(backup.name)", host: api.host,
-      fields: settings.namespaces.map { FieldChange("Namespace \($0)", after: "objects and files of \(backup.name)") },
-      reason: "aws.yaml lists these namespaces", instructions: (existing == nil ? creations : []) + waits)
+      fields: settings.namespaces.map {
+        FieldChange("Namespace \($0)", after: "objects and files of \(backup.name)")
+      },
+      reason: "aws.yaml lists these namespaces",
+      instructions: (existing == nil ? creations : []) + waits)
   }
 
   /// The rules that stop the pods of Jobs, which Velero restores without their Job, and those of the actors.
@@ -63,7 +77,9 @@ struct NamespaceRestore: ModifierRules {
   /// Returns the rules for a workload, and for the objects that Kubernetes has named after it.
   private func rules(stopping workload: PausableObject) -> [ManifestValue] {
     func named(_ resource: String, _ suffix: String, _ patches: [ManifestValue]) -> ManifestValue {
-      rule(resource, in: workload.name.namespace, matching: "^\(literal(workload.name.name))\(suffix)$", patches)
+      rule(
+        resource, in: workload.name.namespace,
+        matching: "^\(literal(workload.name.name))\(suffix)$", patches)
     }
     let scaledDown = [set("/spec/replicas", 0)]
     let (hash, random) = ("-[a-z0-9]{5,10}", "-[a-z0-9]{5}")
@@ -73,7 +89,8 @@ struct NamespaceRestore: ModifierRules {
         named(workload.kind.type, "", scaledDown), named("replicasets.apps", hash, scaledDown),
         named("pods", hash + random, skipping),
       ]
-    case .statefulSet: return [named(workload.kind.type, "", scaledDown), named("pods", "-[0-9]+", skipping)]
+    case .statefulSet:
+      return [named(workload.kind.type, "", scaledDown), named("pods", "-[0-9]+", skipping)]
     case .daemonSet:
       let nowhere = [set("/spec/template/spec/nodeSelector", ["helix.infra/drill": "none"])]
       return [named(workload.kind.type, "", nowhere), named("pods", random, skipping)]
@@ -86,7 +103,8 @@ struct NamespaceRestore: ModifierRules {
     guard let reason = incompleteness else { return nil }
     return Diagnostic(
       "Velero did not restore backup \(backup.name) completely", reason: reason,
-      remedy: "find the cause with the target's kubeconfig: velero restore describe --details --namespace"
+      remedy:
+        "find the cause with the target's kubeconfig: velero restore describe --details --namespace"
         + " \(shellQuoted(backup.namespace)) \(existing?.name.name ?? "")")
   }
 
@@ -98,7 +116,8 @@ struct NamespaceRestore: ModifierRules {
       return "the backup has no namespace \(missing)"
     }
     let empty = objects.claims.filter { claim, uid in
-      guard settings.includes(claim), drillActors?.contains(where: { $0.mounts(claim) }) != true else { return false }
+      guard settings.includes(claim), drillActors?.contains(where: { $0.mounts(claim) }) != true
+      else { return false }
       guard let saved = objects.velero.volumeBackup(of: claim, in: backup) else { return true }
       return saved.hasFiles && !existing.restoredClaims.contains(uid)
     }

@@ -9,7 +9,9 @@ extension FailoverSites {
       try await removeFormerAutoscaler(at: site)
       try await site == ClusterRecord.home ? resumePools() : deletePoolMachines(runningAt: site)
     }
-    guard site != ClusterRecord.home, let group = ElasticGroup(try failoverTarget(site)) else { return }
+    guard site != ClusterRecord.home, let group = ElasticGroup(try failoverTarget(site)) else {
+      return
+    }
     try await runner.attempt(
       "the elastic group of \(site) was not started",
       remedy: "fix the cause, then run: helix-infra failover apply \(site)"
@@ -23,12 +25,14 @@ extension FailoverSites {
 
   /// The autoscaler of an EC2 target and the join token of its elastic group move with etcd.
   private func removeFormerAutoscaler(at name: String) async throws {
-    guard home.inventory.siteTargets.contains(where: { $0.platform == .ec2 && $0.autoscale != nil }),
+    guard
+      home.inventory.siteTargets.contains(where: { $0.platform == .ec2 && $0.autoscale != nil }),
       try name == ClusterRecord.home || failoverTarget(name).target.autoscale == nil
     else { return }
     try await runner.attempt(
       "the autoscaler and the join token of the former site were not deleted",
-      remedy: "delete the Deployment kube-system/\(ElasticGroup.autoscaler), and the token with k3s token delete"
+      remedy:
+        "delete the Deployment kube-system/\(ElasticGroup.autoscaler), and the token with k3s token delete"
     ) {
       let site = try loadSite(name)
       guard let removal = try await ElasticGroup.removal(from: site.objects()) else { return }

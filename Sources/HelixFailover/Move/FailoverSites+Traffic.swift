@@ -32,7 +32,9 @@ extension FailoverSites {
 extension Site {
   /// Returns the addresses that receive a target's traffic: those of the fixed agents, or else of the servers.
   func addresses(of target: FailoverTarget) async throws -> [String] {
-    guard target.target.platform == .ec2 else { return try await read(target.eksState, of: target).addresses }
+    guard target.target.platform == .ec2 else {
+      return try await read(target.eksState, of: target).addresses
+    }
     let machines = try await machines(of: target.target.name.value).all
     let agents = machines.filter { $0.role == .agent }
     return (agents.isEmpty ? machines : agents).map(\.publicAddress)

@@ -54,7 +54,9 @@ extension FailoverSites {
     let (site, restore) = (try hosts(of: name), try requiredRestore())
     let backup = "helix-final-\(Int(Date().timeIntervalSince1970))"
     let objects = try await objects(at: name)
-    guard !objects.volumes(for: restore).isEmpty || !restore.namespaces.isEmpty else { return backup }
+    guard !objects.volumes(for: restore).isEmpty || !restore.namespaces.isEmpty else {
+      return backup
+    }
     switch restore.method {
     case .velero:
       try await runner.apply(velero(objects).backup(named: backup), at: site)

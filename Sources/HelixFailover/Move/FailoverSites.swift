@@ -87,7 +87,10 @@ final class FailoverSites: ClusterSites {
   // MARK: - Steps of a move
 
   func prepare(_ site: String) async throws {
-    if let eks = try eksSite(site) { return try await eks.start() }
+    if let eks = try eksSite(site) {
+      let record = await held.record
+      return try await eks.start(resuming: [record.place, record.restore?.source].contains(site))
+    }
     guard site == ClusterRecord.home else {
       return try await startMachines(of: site, for: .failover)
     }
@@ -226,14 +229,15 @@ final class FailoverSites: ClusterSites {
     }
     try await runner.apply(
       "run health checks on the drill cluster",
-      CheckTarget(target: failoverTarget(site), addresses: home.addresses(of: failoverTarget(site))),
+      CheckTarget(
+        target: failoverTarget(site), addresses: home.addresses(of: failoverTarget(site))),
       at: home)
   }
 
   /// A drill cannot disable the scheduler of EKS, so it needs the primary site's workloads to know what to leave out.
   private func drill(at eks: EKSSite) async throws {
     let production = try await home.objects()
-    try await eks.start()
+    try await eks.start(resuming: false)
     try await eks.install()
     if let problem = try await eks.objects().veleroProblem(in: eks.veleroNamespace, for: .drill) {
       throw problem

@@ -147,14 +147,19 @@ extension Failover {
       throw Failure(
         .refused,
         Diagnostic(
-          "active site \(record.place) has no running nodes", reason: "a final backup cannot be taken",
-          remedy: "to discard what was written after an existing backup, add --backup NAME; otherwise,"
+          "active site \(record.place) has no running nodes",
+          reason: "a final backup cannot be taken",
+          remedy:
+            "to discard what was written after an existing backup, add --backup NAME; otherwise,"
             + " start the nodes first: helix-infra failover apply \(record.place)"))
     }
     if let name = choices.snapshot {
-      return .volumes(isFinal: state == .running, try snapshots.named(name, of: [ClusterRecord.home]))
+      return .volumes(
+        isFinal: state == .running, try snapshots.named(name, of: [ClusterRecord.home]))
     }
-    guard let origin = record.originAfterEKS(state, homeHasData: situation.survey.home.siteState != .gone)
+    guard
+      let origin = record.originAfterEKS(
+        state, homeHasData: situation.survey.home.siteState != .gone)
     else { throw noSnapshot(ClusterRecord.home) }
     return origin
   }

@@ -76,7 +76,8 @@ final class PhaseRunner {
     }
   }
 
-  func apply(_ change: PhaseChange, at site: Site, skipsUnreachableHosts: Bool = false) async throws {
+  func apply(_ change: PhaseChange, at site: Site, skipsUnreachableHosts: Bool = false) async throws
+  {
     try await apply(change.title, change, at: site, skipsUnreachableHosts: skipsUnreachableHosts)
   }
 }

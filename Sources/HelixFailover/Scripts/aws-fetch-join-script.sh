@@ -10,5 +10,5 @@ umask 077
 until aws secretsmanager get-secret-value --region "$region" --secret-id "$secret" \
   --query SecretString --output text >/run/helix-join; do sleep 5; done
 umask 022
+trap 'rm -f /run/helix-join' EXIT
 sh /run/helix-join
-rm -f /run/helix-join

@@ -1,6 +1,7 @@
 # Sets the minimum and desired size of an EKS node group, if it exists. Prints the aws CLI's output.
 
 cluster=${cluster?}
+# The start of its name.
 group=${group?}
 size=${size?}
 # True to keep a desired size that is greater.
@@ -8,15 +9,17 @@ is_minimum=${is_minimum?}
 
 set -e
 . aws-cli.sh
-set -- --cluster-name "$cluster" --nodegroup-name "$group"
+name=$(aws eks list-nodegroups --cluster-name "$cluster" --output text --query "nodegroups[?starts_with(@, '$group-')]")
+if [ -z "$name" ]; then
+  [ "$size" != 0 ] || exit 0
+  echo "cluster $cluster has no node group $group; apply the playbook that creates its stack" >&2
+  exit 1
+fi
+set -- --cluster-name "$cluster" --nodegroup-name "$name"
 # EKS refuses an update during another one. The CLI's waiter would also wait for a degraded group.
 while
-  state=$(helix_aws eks describe-nodegroup "$@" --output text \
-    --query 'nodegroup.[status, scalingConfig.minSize, scalingConfig.desiredSize]') || {
-    case $size/$state in 0/*ResourceNotFoundException*) exit 0 ;; esac
-    helix_report "$state"
-    exit 1
-  }
+  state=$(aws eks describe-nodegroup "$@" --output text \
+    --query 'nodegroup.[status, scalingConfig.minSize, scalingConfig.desiredSize]') || exit
   case $state in CREATING* | UPDATING*) true ;; *) false ;; esac
 do sleep 3; done
 read -r _ minimum desired <<END

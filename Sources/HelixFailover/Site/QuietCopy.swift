@@ -40,7 +40,10 @@ struct QuietCopy: Resource {
       titled: "stop workloads with external side effects",
       renderScript(
         PackageResources.quiet_copy_sh,
-        ["actors": Self.actors(keepingVelero: keepsVelero).joined(separator: "|"), "others": others.joined(separator: " ")],
+        [
+          "actors": Self.actors(keepingVelero: keepsVelero).joined(separator: "|"),
+          "others": others.joined(separator: " "),
+        ],
         using: [.kubectl]))
   }
 }

@@ -88,7 +88,8 @@ struct Site {
         reason: "volumes and workloads are listed through the Kubernetes API",
         remedy: "find the cause: helix-infra status -i \(shellQuoted(path))")
     }
-    return try ClusterObjects.fact(through: KubernetesAPI(server: server)).value(in: observation, of: server)
+    return try ClusterObjects.fact(through: KubernetesAPI(server: server)).value(
+      in: observation, of: server)
   }
 
   private var servingRequests: [HostName: [FactRequest]] {
@@ -117,7 +118,9 @@ struct Site {
 
   func machines(of target: String) async throws -> TargetMachines {
     let target = try FailoverTarget(target, in: inventory)
-    guard target.target.platform == .ec2 else { return try await read(target.eksState, of: target).machines }
+    guard target.target.platform == .ec2 else {
+      return try await read(target.eksState, of: target).machines
+    }
     return try await read(target.machinesFact, of: target)
   }
 

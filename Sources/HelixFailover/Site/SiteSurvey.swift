@@ -66,7 +66,8 @@ package struct SiteSurvey {
   /// Returns the sites where k3s runs although the record names them neither as active nor for a drill.
   func straySites(by record: ClusterRecord) -> [String] {
     ([ClusterRecord.home] + machines.keys.sorted()).filter { site in
-      let runs = clusters[site].map { $0.use == .restored && $0.nodes > 0 } ?? report(of: site)?.runsK3s
+      let runs =
+        clusters[site].map { $0.use == .restored && $0.nodes > 0 } ?? report(of: site)?.runsK3s
       return site != record.place && site != record.drill && runs == true
     }
   }
@@ -123,7 +124,8 @@ extension SiteSurvey {
     case .newerFormat(let format): throw file.newer(format)
     }
     self.init(
-      home: home, targets: targets, machines: machines, clusters: clusters, evidence: evidence, record: record,
+      home: home, targets: targets, machines: machines, clusters: clusters, evidence: evidence,
+      record: record,
       version: content.version)
   }
 

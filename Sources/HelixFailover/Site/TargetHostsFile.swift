@@ -46,21 +46,25 @@ struct TargetHostsFile {
   func text(_ machines: [TargetMachine], for purpose: Purpose) throws -> String {
     guard let cluster = inventory.cluster else { throw Diagnostics([]) }
     let named = machines.map { (name: $0.node ?? $0.id, machine: $0) }
-    let autoscales = inventory.siteTargets.contains { $0.name.value == target && $0.autoscale != nil }
+    let autoscales = inventory.siteTargets.contains {
+      $0.name.value == target && $0.autoscale != nil
+    }
     let hosts = try named.map { name, machine in
       // Before 1.32, cluster-autoscaler fails on any node whose provider ID is not that of an instance.
-      let providerID = autoscales ? "      helix_provider_id: \(yamlText("aws:///\(machine.zone)/\(machine.id)"))\n" : ""
+      let providerID =
+        autoscales
+        ? "      helix_provider_id: \(yamlText("aws:///\(machine.zone)/\(machine.id)"))\n" : ""
       // Override the primary site's connection settings, which do not apply to these machines.
       return """
-          \(yamlText(name)):
-            ansible_host: \(yamlText(machine.publicName))
-            ansible_port: 22
-            ansible_user: admin
-            ansible_become: true
-            ansible_ssh_common_args: ""
-            host_key: \(yamlText(try machine.requiredHostKey()))
+            \(yamlText(name)):
+              ansible_host: \(yamlText(machine.publicName))
+              ansible_port: 22
+              ansible_user: admin
+              ansible_become: true
+              ansible_ssh_common_args: ""
+              host_key: \(yamlText(try machine.requiredHostKey()))
 
-      """ + providerID
+        """ + providerID
     }
     let groups = [(TargetMachine.Role.server, cluster.k3s.servers), (.agent, cluster.k3s.agents)]
       .flatMap { role, hosts in common(hosts).map { (group: $0, role: role) } }

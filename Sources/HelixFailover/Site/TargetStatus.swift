@@ -38,9 +38,12 @@ package struct TargetStatus {
       try await status.check { try await $0.checkLoginKey(home) }
       try await status.check { try await $0.checkArtifact(cluster) }
     }
-    status.problems += target.target.manifests.filter { !FileManager.default.fileExists(atPath: $0) }.map {
+    status.problems += target.target.manifests.filter {
+      !FileManager.default.fileExists(atPath: $0)
+    }.map {
       Diagnostic(
-        "the manifest \"\($0)\" does not exist", reason: "paths are relative to the working directory",
+        "the manifest \"\($0)\" does not exist",
+        reason: "paths are relative to the working directory",
         remedy: "correct manifests in aws.yaml", at: status.location)
     }
     status.problems += OnSiteServices.warnings(home.inventory)
@@ -71,7 +74,9 @@ package struct TargetStatus {
     case .eks:
       machines = try await home.read(target.eksState, of: target).addresses.count
       // An older CLI or a missing permission must not make the target look unready.
-      if let warning = try? await home.read(target.eksSupport, of: target) { problems.append(warning) }
+      if let warning = try? await home.read(target.eksSupport, of: target) {
+        problems.append(warning)
+      }
     case .ecs:
       let services = try await home.read(target.ecsState, of: target)
       (machines, lastServiceDrill) = (services.tasks, services.lastDrill)

@@ -61,7 +61,8 @@ struct ClusterObjects: Sendable {
     guard answer.status == 0 else {
       throw Diagnostic(
         "cannot list the volumes and workloads of the cluster",
-        reason: FactLines(output)["failed"], remedy: api.isEKS
+        reason: FactLines(output)["failed"],
+        remedy: api.isEKS
           ? "check that kubectl is installed, and that your IAM identity has access to the EKS cluster"
           : "check the cluster: helix-infra status", at: .host(api.host, address: nil))
     }
@@ -69,7 +70,9 @@ struct ClusterObjects: Sendable {
     let persistent = try ObjectRow<PersistentVolume.Column>.all(in: output).map(
       PersistentVolume.init)
     volumes = try NodeVolume.all(persistent.filter { $0.isNodeBound || api.isEKS }, in: output)
-    claims = try ObjectRow<NodeVolume.ClaimColumn>.all(in: output).reduce(into: [:]) { $0[$1.name] = $1[.uid] }
+    claims = try ObjectRow<NodeVolume.ClaimColumn>.all(in: output).reduce(into: [:]) {
+      $0[$1.name] = $1[.uid]
+    }
     pausable = try ObjectRow<PausableObject.Column>.all(in: output).compactMap(PausableObject.init)
     let rows = try ObjectRow<ClusterColumn>.all(in: output)
     namespaces = rows.filter { $0.kind == "Namespace" }.map(\.name.name)

@@ -118,7 +118,8 @@ struct VeleroObjects: Sendable {
       $0.name.name.hasPrefix(Self.restorePrefix) && $0[.isStale].isEmpty
     }.map { row in
       Restore(
-        name: row.name, backup: row[.backup], phase: row[.phase], namespaces: row.words(.namespaces),
+        name: row.name, backup: row[.backup], phase: row[.phase],
+        namespaces: row.words(.namespaces),
         restoredClaims: Set(completed.filter { $0[.owner] == row.name.name }.map { $0[.claimUID] }))
     }
   }
@@ -129,7 +130,10 @@ struct VeleroObjects: Sendable {
     // snapshot. It imports only backups that it does not know.
     let unfinished = backups.filter { $0.phase == "InProgress" }.map {
       api.run(
-        ["-n", $0.name.namespace, "delete", "backups.velero.io", $0.name.name, "--ignore-not-found"],
+        [
+          "-n", $0.name.namespace, "delete", "backups.velero.io", $0.name.name,
+          "--ignore-not-found",
+        ],
         titled: "forget the unfinished Backup \($0.name)")
     }
     return api.patching(expiryOfRestores, titled: "reset Velero's state") + unfinished
@@ -139,7 +143,8 @@ struct VeleroObjects: Sendable {
   var resynchronization: [ObjectPatch] {
     locations.map {
       ObjectPatch(
-        type: "backupstoragelocations.velero.io", name: $0.name, ["status": ["lastSyncedTime": .null]])
+        type: "backupstoragelocations.velero.io", name: $0.name,
+        ["status": ["lastSyncedTime": .null]])
     }
   }
 

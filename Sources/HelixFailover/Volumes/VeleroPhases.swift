@@ -35,7 +35,8 @@ struct VeleroPhases {
       type: "backup", title: "take Velero backup \(name)", host: objects.api.host,
       fields: [FieldChange("Backup \(namespace)/\(name)", after: "schedule \(schedule.name)")],
       reason: "the volumes are restored from this backup",
-      instructions: [objects.api.apply(backup, titled: "create Backup \(name)")] + waits(for: "Backup", name))
+      instructions: [objects.api.apply(backup, titled: "create Backup \(name)")]
+        + waits(for: "Backup", name))
   }
 
   /// Returns the phase that waits until Velero has imported the backups and can restore files.
@@ -52,7 +53,8 @@ struct VeleroPhases {
       Wait(
         "Velero's node agent runs on every ready node",
         script: renderScript(
-          PackageResources.velero_agents_ready_sh, ["namespace": namespace], using: [objects.api.kubectl]),
+          PackageResources.velero_agents_ready_sh, ["namespace": namespace],
+          using: [objects.api.kubectl]),
         timeout: 900, interval: 2)
     ]
     // The snapshot may be older than the newest backup (pkg/controller/backup_sync_controller.go).
@@ -68,7 +70,8 @@ struct VeleroPhases {
     return PhaseChange(
       type: "backup", title: "wait for Velero", host: objects.api.host,
       reason: "Velero restores the volumes",
-      instructions: objects.api.patching(objects.velero.resynchronization, titled: "request a list of backups")
+      instructions: objects.api.patching(
+        objects.velero.resynchronization, titled: "request a list of backups")
         + waits.map(Instruction.wait))
   }
 
@@ -106,7 +109,8 @@ struct VeleroPhases {
     let creations =
       existingRestore(of: backup) == nil
       ? [
-        objects.api.apply(restore.modifiers, titled: "create ConfigMap \(name)"), objects.api.apply(restore.manifest, titled: "create Restore \(name)"),
+        objects.api.apply(restore.modifiers, titled: "create ConfigMap \(name)"),
+        objects.api.apply(restore.manifest, titled: "create Restore \(name)"),
       ]
       : []
     return PhaseChange(

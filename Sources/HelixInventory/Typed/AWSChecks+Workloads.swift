@@ -47,7 +47,8 @@ extension AWSDocument {
     }
     let own = velero.text("namespace")?.value ?? AWSSpec.Restore.defaultVeleroNamespace
     return namespaces.filter {
-      !DNSName.isLabel($0.value) || $0.value.hasPrefix("kube-") || ["default", own].contains($0.value)
+      !DNSName.isLabel($0.value) || $0.value.hasPrefix("kube-")
+        || ["default", own].contains($0.value)
     }.map {
       Diagnostic(
         "namespace \"\($0.value)\" cannot be restored at an eks target",
@@ -69,18 +70,20 @@ extension AWSDocument {
     return keys.compactMap(target.mapping.entry).map {
       Diagnostic(
         "\"\($0.key)\" is not supported for an \(platform.rawValue) target"
-          + (platform == .eks ? " without \"restore\"" : ""), remedy: "remove it", at: $0.keyLocation)
+          + (platform == .eks ? " without \"restore\"" : ""), remedy: "remove it",
+        at: $0.keyLocation)
     }
   }
 
   static func autoscaleProblems(_ target: Fields) -> [Diagnostic] {
     guard let limits = target.fields("autoscale"), let minimum = limits.integer("min"),
+      let location = limits.mapping["min"]?.location,
       let maximum = limits.integer("max"), minimum > maximum
     else { return [] }
     return [
       Diagnostic(
         "autoscale.min is greater than autoscale.max", remedy: "set min to at most \(maximum)",
-        at: limits.text("min")?.location)
+        at: location)
     ]
   }
 

@@ -55,7 +55,8 @@ enum AWSDocument {
     .optional(
       "agents", .integer(0...1000),
       "The number of agents that an `ec2` target starts, or the number of"
-        + " fixed nodes of an `eks` target (at least 1).", default: .integer(AWSSpec.Target.defaultAgents)
+        + " fixed nodes of an `eks` target (at least 1).",
+      default: .integer(AWSSpec.Target.defaultAgents)
     ),
     .optional(
       "snapshot-bucket", .text(example: "helix-etcd"),
@@ -63,7 +64,8 @@ enum AWSDocument {
         + " target."),
     .optional(
       "velero-bucket", .text(example: "helix-velero"),
-      "The S3 bucket that contains the Velero backups. Velero at an `eks` target gets access to it."),
+      "The S3 bucket that contains the Velero backups. Velero at an `eks` target gets access to it."
+    ),
     .optional(
       "rpo", .duration,
       "The recovery point objective (RPO): the maximum age of the newest etcd"
@@ -138,7 +140,8 @@ enum AWSDocument {
       "The storage classes of the primary site that an `eks` target maps to EBS volumes.",
       default: .list(of: AWSSpec.Target.defaultStorageClasses.map { .text($0) })),
     .optional(
-      "services", .mapping(of: serviceSchema), "The services that an `ecs` target runs, keyed by name."),
+      "services", .mapping(of: serviceSchema),
+      "The services that an `ecs` target runs, keyed by name."),
   ])
 
   private static let restoreSchema = Schema.fields([

@@ -1,6 +1,6 @@
 package import HelixModel
 package import HelixPlan
-package import HelixSpec
+import HelixSpec
 
 /// The script with which a new cloud machine joins the cluster at its first boot.
 ///

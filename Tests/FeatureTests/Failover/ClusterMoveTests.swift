@@ -13,7 +13,8 @@ struct ClusterMoveTests {
     arguments: 0..<tries(2000))
   func anyOrder(_ seed: Int) async throws {
     let world = World(
-      seed: UInt64(seed), enforcesConditions: seed % 4 != 0, restoresVolumes: seed % 3 != 0)
+      seed: UInt64(seed), enforcesConditions: seed % 4 != 0, restoresVolumes: seed % 3 != 0,
+      eks: seed % 3 == 2 ? "b" : nil)
     for _ in 0..<6 { await world.somebodyActs() }
     // Whoever goes on after that brings it where it is wanted, from whatever was left.
     await world.calm()
@@ -23,7 +24,9 @@ struct ClusterMoveTests {
     if await world.awaitsRestore(at: world.record?.place ?? home) {
       try? await world.bring(to: world.record?.place ?? home)
     }
-    for destination in [await world.record?.place ?? home, "a", home, "b", home] {
+    for destination in [await world.record?.place ?? home] + (seed % 3 == 2 ? [home] : []) + [
+      "a", home, "b", home,
+    ] {
       try await world.bring(to: destination)
       let (serving, run) = (await world.serving, await world.record?.run)
       guard serving == [destination], run == nil else {

@@ -48,6 +48,16 @@ extension World {
     return "final\(time)"
   }
 
+  /// Starts the nodes, on which the pods of restored namespaces run at once.
+  func startEKS(_ name: String) throws {
+    guard var place = places[name] else { return }
+    let isOwn = [history.last?.place, history.last?.restore?.source].contains(name)
+    guard isOwn || place.volumes.data == nil else { throw Refusal() }
+    if !place.hasMachines { place.volumes = Volumes(isPaused: true, mark: .paused) }
+    (place.hasMachines, place.isPaused, place.runs) = (true, false, place.volumes.data != nil)
+    places[name] = place
+  }
+
   func markOwnData(at name: String) throws {
     try prepare(name)
     if places[name]?.volumes.mark != .unpaused { places[name]?.volumes.mark = .stopped }
@@ -76,6 +86,10 @@ extension World {
       forbid("\(backup) is older than \(final.name)")
     }
     places[name]?.volumes.data = data
+    guard name == eks else { return }
+    places[name]?.data = time
+    places[name]?.runs = true
+    places[name]?.hasServed = true
   }
 
   func resume(at name: String) throws {

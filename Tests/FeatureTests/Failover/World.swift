@@ -78,7 +78,9 @@ actor World: ClusterRecordStore {
     func sleep(for duration: Duration) async throws { try await eager.sleep(for: duration) }
   }
 
-  init(seed: UInt64, enforcesConditions: Bool = true, restoresVolumes: Bool = false, eks: String? = nil) {
+  init(
+    seed: UInt64, enforcesConditions: Bool = true, restoresVolumes: Bool = false, eks: String? = nil
+  ) {
     self.eks = eks
     self.restoresVolumes = restoresVolumes
     self.enforcesConditions = enforcesConditions
@@ -164,18 +166,22 @@ actor World: ClusterRecordStore {
   private func tick() {
     time += 1
     let home = ClusterRecord.home
-    for (name, var place) in places where name == home ? place.isOn : place.runs && !place.isCopy {
+    for (name, var place) in places
+    where name == home ? place.isOn : place.runs && !place.isCopy && name != eks {
       readRecord(&place, at: name)
       places[name] = place
     }
     for (name, place) in places.sorted(by: { $0.key < $1.key }) where place.runs {
       places[name]?.data = time
       // As k3s does by its schedule.
-      if !place.isCopy, place.reads, time % 5 == 0 { save(at: name) }
+      if !place.isCopy, place.reads, name != eks, time % 5 == 0 { save(at: name) }
       if restoresVolumes { runWorkloads(at: name) }
     }
     let all = serving.filter { $0 != home || places[home]?.reads == true && !isDamaged }
-    if all.count > 1 { forbid("\(all) serve") }
+    // EKS starts its nodes again before a primary site whose restore has failed is stopped.
+    let isReturning =
+      eks != nil && history.last?.restore?.source == eks && history.last?.place == home
+    if all.count > 1, !isReturning { forbid("\(all) serve") }
   }
 
   var serving: [String] {
@@ -232,6 +238,9 @@ actor World: ClusterRecordStore {
 
   func state(of name: String) -> ClusterRecord.SiteState {
     guard let place = places[name] else { return .gone }
+    if name == eks {
+      return !place.hasMachines ? .gone : place.isPaused || place.isCopy ? .down : .running
+    }
     if !place.hasMachines || place.data == nil { return .gone }
     return place.isOn && place.isReachable && place.runs && !place.isCopy ? .running : .down
   }
@@ -281,8 +290,16 @@ actor World: ClusterRecordStore {
     let present = seen.record
     let newest = snapshots.filter { $0.from == present.place }.max { $0.saved < $1.saved }
     let fallbackHasData = present.fallbackSite.map { places[$0]?.data != nil } ?? false
-    let origin = present.origin(
-      for: destination, state(of: present.place), newest: newest, fallbackHasData: fallbackHasData)
+    let (home, active) = (ClusterRecord.home, state(of: present.place))
+    var origin = present.origin(
+      for: destination, active, newest: newest, fallbackHasData: fallbackHasData)
+    // As in `Failover.originAfterEKS`.
+    let away = Set([present.place, present.restore?.source, destination]).subtracting([home, nil])
+    if let eks, away.count > 1, away.contains(eks) { return }
+    if present.place == eks, destination == home, !present.isRestorePending {
+      guard active == .running || present.stage == .moving else { return }
+      origin = present.originAfterEKS(active, homeHasData: places[home]?.data != nil)
+    }
     guard let origin else { return }
     let held = try await take(seen) { $0.destination = destination }
     tell("run \(runs) brings it to \(destination) from \(origin)")
@@ -342,6 +359,7 @@ actor World: ClusterRecordStore {
   // MARK: - What steps do
 
   func prepare(_ name: String) throws {
+    guard name != eks else { return try startEKS(name) }
     guard name != ClusterRecord.home else {
       guard let home = places[name], home.isOn, home.isReachable else { throw Refusal() }
       return

@@ -57,7 +57,8 @@ struct NodeAddressTests {
       cluster: try K3sCluster(
         try #require(declared.inventory.cluster), inventory: declared.inventory, managed: []),
       pool: declared.pools[0], mirror: "", installs: [], token: "token")
-    #expect(script.userData(of: declared.pools[0]).shown.contains("\nsets_node_ip=\(setting.isEmpty)\n"))
+    #expect(
+      script.userData(of: declared.pools[0]).shown.contains("\nsets_node_ip=\(setting.isEmpty)\n"))
   }
 
   @Test(

@@ -1,0 +1,143 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  /// A k3s cluster on master-4 is the API behind moto's EKS, and Tests/Velero plays Velero in both clusters.
+  @Suite("failover to EKS", .long)
+  struct FailoverEKSTests {
+    private var site: FailoverLab
+    private let velero: [RunningProcess]
+    private let eks: WorkingCopy
+    private var workingCopy: WorkingCopy { site.workingCopy }
+
+    private static let mailer = """
+      apiVersion: apps/v1
+      kind: Deployment
+      metadata: { name: mailer, namespace: shop }
+      spec:
+        selector: { matchLabels: { app: mailer } }
+        template:
+          metadata: { labels: { app: mailer } }
+          spec:
+            terminationGracePeriodSeconds: 1
+            containers: [{ name: mailer, image: "busybox:1", command: [sleep, "86400"] }]
+      """
+
+    init() throws {
+      site = try FailoverLab()
+      let home = site.workingCopy
+      // The lab's endpoint leads to any server, also to that of the other cluster.
+      try home.editClusterFile { $0 = $0.replacing("10.77.0.10", with: "10.77.0.11") }
+      try home.formCluster()
+      eks = try Self.formEKS(site)
+      site.environment["EKS_KUBECONFIG"] =
+        eks.folder.appending(path: ".helix-infra/kubeconfig").path
+      for (path, name) in [
+        ("Tests/FeatureTests/Fixtures/velero-fields.yaml", "1"), ("Tests/Velero/install.yaml", "2"),
+      ] {
+        try home.write(try FailoverLab.text(of: path), to: "eks/\(name).yaml")
+        try site.apply([try FailoverLab.text(of: path)], on: "master-1")
+        try site.kubectl("master-1", "wait --for=condition=Established crd --all --timeout=600s")
+      }
+      try home.write(
+        """
+        case $HELIX_ADDRESS in 203.0.113.7) set -- .helix-infra/kubeconfig ;; *) set -- .helix-infra/kubeconfig-warm ;; esac
+        kubectl --kubeconfig "$1" -n shop get deployments -o 'jsonpath={.items[*].spec.replicas}: ' >answer
+        kubectl --kubeconfig "$1" -n shop exec deployment/shop -- cat /data/orders >>answer
+        """, to: "check")
+      try site.declareTarget(
+        [
+          "version: '1.33'", "velero-bucket: backups", "manifests: [eks/1.yaml, eks/2.yaml]",
+          "restore: { velero: { schedule: daily }, namespaces: [shop] }", "autoscale: { max: 2 }",
+          "quiet: [shop/mailer]", "checks: [sh -e check]",
+        ], name: "warm", platform: "eks")
+      velero = try [home, eks].map {
+        try home.begin(
+          repository.appending(path: "Tests/Velero/server").path,
+          [
+            home.folder.appending(path: "bucket").path,
+            $0.folder.appending(path: ".helix-infra/kubeconfig").path,
+          ])
+      }
+    }
+
+    private static func formEKS(_ site: FailoverLab) throws -> WorkingCopy {
+      let eks = try WorkingCopy(site.lab)
+      try eks.write(
+        """
+        k3s_cluster:
+          vars: { packages: [sudo] }
+          children: { master: { hosts: { master-4: { ansible_host: 10.77.0.14 } } }, worker: {} }
+        """, to: "inventory/hosts.yaml")
+      try eks.editClusterFile {
+        $0 = $0.replacing("cluster: helix", with: "cluster: eks").replacing(
+          "10.77.0.10", with: "10.77.0.14"
+        )
+        .replacing("  agents: worker\n", with: "")
+      }
+      try site.lab.install(["master-4"])
+      try eks.apply()
+      try site.apply([try FailoverLab.provisioner], on: "master-4")
+      return eks
+    }
+
+    private func namespaces() throws -> String {
+      try site.kubectl("master-4", "get namespace shop --ignore-not-found")
+    }
+
+    private func nodeGroupSize() throws -> String {
+      let cluster = "--cluster-name=helix-helix-warm"
+      let group = try site.aws(
+        "eks", "list-nodegroups", cluster, "--output", "text", "--query",
+        "nodegroups[?starts_with(@, 'agents')]")
+      return try site.aws(
+        "eks", "describe-nodegroup", cluster, "--nodegroup-name", group, "--query",
+        "nodegroup.scalingConfig.desiredSize")
+    }
+
+    @Test("a drill, a failover and a failback move a namespace with its data")
+    func moved() throws {
+      defer { for server in velero { server.signal(SIGTERM) } }
+      try site.deployShop([Self.mailer])
+      try site.apply(
+        [
+          """
+          apiVersion: velero.io/v1
+          kind: Backup
+          metadata: { name: nightly, namespace: velero, labels: { velero.io/schedule-name: daily } }
+          spec: { defaultVolumesToFsBackup: true }
+          """
+        ], on: "master-1")
+      try site.kubectl(
+        "master-1",
+        "-n velero wait '--for=jsonpath={.status.phase}=Completed' backups.velero.io/nightly --timeout=600s"
+      )
+      try #require(try workingCopy.helix("etcd", "save", "--auto-approve").status == 0)
+
+      let drill = try site.failover("drill", "--auto-approve", "warm")
+      #expect(drill.errors.contains("out of standard support"), "\(drill.all)")
+      #expect(try site.takeAnswer() == "0 1: before\n", "the mailer must not run in a drill")
+      #expect(try namespaces() == "" && nodeGroupSize() == "0" && site.record == "")
+
+      try site.kubectl("master-4", "create namespace shop")
+      let refused = try site.failover("apply", "--planned", "--auto-approve", "warm", status: 4)
+      #expect(refused.errors.contains("already has the namespace shop"), "\(refused.all)")
+      try site.kubectl("master-4", "delete namespace shop")
+
+      try site.order("late", on: "master-1")
+      try site.failover("apply", "--planned", "--auto-approve", "warm")
+      #expect(try site.takeAnswer() == "1 1: before\nlate\n")
+      #expect(try site.lab.inside("master-1", "systemctl is-active k3s").output == "inactive\n")
+      #expect(try nodeGroupSize() == "1" && !["", "203.0.113.7"].contains(site.record))
+      try site.kubectl("master-4", "-n kube-system get deployment cluster-autoscaler-aws")
+      try site.order("during", on: "master-4")
+
+      let back = try site.failover("back", "--auto-approve", "warm")
+      #expect(back.output.contains("changed at warm do not return"), "\(back.all)")
+      #expect(try site.takeAnswer() == "1 1: before\nlate\nduring\n")
+      #expect(try namespaces() == "" && nodeGroupSize() == "0" && site.record == "203.0.113.7")
+      site.expectNoDeniedRequest()
+    }
+  }
+}

@@ -1,0 +1,78 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  /// cluster-autoscaler cannot be installed, so the test raises the group's size as it would.
+  @Suite("the elastic group of an EC2 target", .long)
+  struct FailoverElasticTests {
+    private static let group = "helix-helix-pilot-light"
+    private var site: FailoverLab
+
+    init() throws {
+      site = try FailoverLab()
+      site.environment["LAB_SPARE"] = "worker-3 worker-4 worker-2"
+    }
+
+    private func instance(of group: String) throws -> String {
+      try site.aws(
+        "autoscaling", "describe-auto-scaling-groups", "--auto-scaling-group-names",
+        "\(Self.group)-\(group)",
+        "--query", "AutoScalingGroups[].Instances[].InstanceId", "--output", "text")
+    }
+
+    private func node(_ name: String, _ fields: String) throws -> String {
+      try site.kubectl("worker-3", "get node \(name) -o 'jsonpath=\(fields)'")
+    }
+
+    @Test(
+      "a new instance joins by itself, a lost agent is replaced, and the failback removes the token"
+    )
+    func elastic() throws {
+      try site.declareTarget(["autoscale: { min: 0, max: 2 }"])
+      try site.workingCopy.formCluster()
+      try site.failover("apply", "--planned", "--auto-approve", "pilot-light")
+      try site.kubectl("worker-3", "-n kube-system get deployment cluster-autoscaler-aws")
+      let server = try instance(of: "servers")
+      #expect(
+        try node("pilot-light-server-1", "{.spec.providerID}").wholeMatch(
+          of: Regex("aws:///eu-.+/\(server)")) != nil)
+
+      try site.aws(
+        "autoscaling", "set-desired-capacity", "--auto-scaling-group-name", "\(Self.group)-elastic",
+        "--desired-capacity", "1")
+      let elastic = try instance(of: "elastic")
+      _ = try site.lab.inside(
+        "worker-3",
+        "timeout 600 sh -c 'until k3s kubectl wait --for=condition=Ready node/\(elastic); do sleep 2; done'"
+      )
+      let fields =
+        #"{.status.conditions[?(@.type=="Ready")].status} {.spec.taints[?(@.value=="true")].key} {.spec.providerID}"#
+      #expect(
+        try node(elastic, fields).wholeMatch(
+          of: Regex("True helix.infra/elastic aws:///eu-.+/\(elastic)")) != nil)
+      let userData = try String(
+        contentsOf: site.lab.folder.appending(path: "cloud/worker-2/user-data"), encoding: .utf8)
+      #expect(userData.contains("get-secret-value") && !userData.contains("K10"))
+      let cleanup = try site.lab.inside("worker-3", "systemctl start helix-elastic-nodes")
+      #expect(
+        try cleanup.status == 0 && node(elastic, "{.metadata.name}") == elastic, "\(cleanup.all)")
+
+      let lost = try instance(of: "agents")
+      try site.aws("ec2", "terminate-instances", "--instance-ids", lost)
+      _ = try site.lab.inside(
+        "worker-3",
+        "k3s kubectl wait --for=condition=Ready=Unknown node/pilot-light-agent-1 --timeout=600s")
+      try site.failover("apply", "--auto-approve", "pilot-light")
+      let agent = try instance(of: "agents")
+      #expect(
+        try agent != lost && node("pilot-light-agent-1", "{.spec.providerID}").hasSuffix(agent))
+
+      try site.failover("back", "--auto-approve", "pilot-light")
+      #expect(try instance(of: "elastic") == "")
+      let left = try site.kubectl("master-1", "-n kube-system get deployments,secrets -o name")
+      #expect(!left.contains("autoscaler") && !left.contains("bootstrap-token"), "\(left)")
+      site.expectNoDeniedRequest()
+    }
+  }
+}
