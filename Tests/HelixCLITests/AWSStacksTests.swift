@@ -280,7 +280,11 @@ struct AWSStacksTests {
       "  pilot-light: { platform: ec2, snapshot-bucket: a-bucket, instance-type: t4g.small,"
         + " network: { vpc: vpc-0a1b2c3d, subnets: [subnet-0a1b2c3d] }, ports: [] }",
       "  pilot-light: { platform: eks, version: \"1.33\" }",
-      "  pilot-light: { platform: ecs, services: { status-page: { image: \"nginx:1.27\", port: 80 } } }",
+      Self.pilotLight.replacing(" }", with: ", autoscale: { max: 6 } }"),
+      "  pilot-light: { platform: eks, version: \"1.35\", velero-bucket: a-bucket, autoscale: { max: 6 },"
+        + " restore: { velero: { schedule: daily }, namespaces: [shop] } }",
+      "  pilot-light: { platform: ecs, services: { worker: { image: a }, status-page: { image: b, port: 80,"
+        + " environment: { A: \"it's\" }, secrets: { B: \"arn:aws:ssm:eu-central-1:123456789012:parameter/b\" } } } }",
     ]
     let files = try targets.enumerated().map { number, target in
       try declare(target)

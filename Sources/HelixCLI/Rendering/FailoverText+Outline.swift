@@ -92,6 +92,7 @@ extension FailoverText {
     }
     return steps + [
       "\(etcd); objects that were created or changed at \(name) do not return",
+      "leave the data of new claims, and of claims that are network volumes at the primary site, only in the backup",
       "pause workloads, replace the node-bound volumes in \(namespaces) with \(backup)",
     ]
   }
@@ -150,7 +151,7 @@ extension FailoverText {
         isHome
           ? "resume \(pools) as linode.yaml declares them"
           : spec.platform == .eks
-            ? "leave the instances of \(pools) running and billed; only a k3s cluster can identify them"
+            ? "leave the instances of \(pools) running with their pods, and billed; delete them yourself"
             : "delete the instances of \(pools), including the volumes on their disks, and pause the pools"
       )
     }

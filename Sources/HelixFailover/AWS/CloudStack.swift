@@ -31,7 +31,7 @@ struct CloudStack: Resource {
     if let why = AWSAccount.refusal(try facts.read(owner, on: .aws), wanted: account) {
       return .refused(why)
     }
-    if let machines, case .changed = try facts.read(state, on: .aws) {
+    if let machines, case .changed(let changes) = try facts.read(state, on: .aws) {
       // A smaller group also terminates stopped machines, whose disks may have the cluster's data.
       let sizes = try facts.read(TargetMachines.fact(machines), on: .aws).sizes
       let (servers, agents) = (machines.target.servers, machines.target.agents)
@@ -41,6 +41,15 @@ struct CloudStack: Resource {
             "cannot update stack \(template.name): it has more instances than aws.yaml specifies",
             reason: "shrinking its Auto Scaling groups would terminate instances",
             remedy: "run apply again when the cluster is back at its primary site"))
+      }
+      if !sizes.isEmpty,
+        changes.contains(where: { $0.resource == "ServerProfile" && $0.action != "Modify" })
+      {
+        return .deferred(
+          Diagnostic(
+            "cannot add or remove autoscale while stack \(template.name) has instances",
+            reason: "running servers keep the IAM role that they were started with",
+            remedy: "revert that change in aws.yaml until the cluster is back at its primary site"))
       }
     }
     switch try facts.read(state, on: .aws) {

@@ -121,8 +121,8 @@ extension FailoverTarget {
 
   /// Adds the termination of the elastic group, which follows the servers with its autoscaler.
   fileprivate func withElasticGroup(_ fixed: [any Resource]) -> [any Resource] {
-    guard target.autoscale != nil else { return fixed }
-    return fixed + [group(ElasticGroup.name, .terminate, after: fixed.map(\.address))]
+    // The group may exist although aws.yaml no longer has it.
+    fixed + [group(ElasticGroup.name, .terminate, after: fixed.map(\.address))]
   }
 
   private func group(

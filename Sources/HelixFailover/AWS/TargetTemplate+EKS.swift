@@ -37,11 +37,14 @@ extension TargetTemplate {
     return base + [fixed] + ingress + storage + backupAccess + elasticNodes
   }
 
-  /// Returns the name of a node group, which changes with every setting that replaces the group.
+  /// Returns the name of a node group, which changes with every setting that needs new nodes.
   ///
   /// CloudFormation cannot replace a resource under the same name.
-  func nodeGroupName(_ group: String) -> String {
-    "\(group)-\(shortDigest("\(target.instanceType.value) \(target.diskSize) \(subnets)").prefix(8))"
+  private func nodeGroupName(_ group: String) -> String {
+    let settings = [
+      target.instanceType.value, "\(target.diskSize)", subnets, target.version?.value ?? "",
+    ]
+    return "\(group)-\(shortDigest(settings.joined(separator: " ")).prefix(8))"
   }
 
   private func named(_ group: String) -> String {

@@ -35,11 +35,8 @@ struct ElasticGroup: Sendable {
     var objects = AutoscalerObjects(
       name: Self.autoscaler, minor: minor, location: spec.name.location)
     objects.port = 8086
-    // EKS puts the discovery tags on the fixed node group too.
-    let tags =
-      Self.discoveryTags(of: target.template.name)
-      + (spec.platform == .eks
-        ? ["eks:nodegroup-name=\(target.template.nodeGroupName(Self.name))"] : [])
+    // EKS puts these tags on the fixed node group too, whose minimum is its maximum.
+    let tags = Self.discoveryTags(of: target.template.name)
     objects.flags = [
       "--cloud-provider=aws", "--node-group-auto-discovery=asg:tag=\(tags.joined(separator: ","))",
       "--address=127.0.0.1:\(objects.port)", "--leader-elect-resource-name=\(Self.autoscaler)",

@@ -61,15 +61,23 @@ struct ServiceFailover: TargetFailover {
     try await run(.drill, "Start the services of \(name), and stop them after the drill?")
   }
 
-  /// Returns the active target if it uses the same DNS record; nil if the traffic belongs at the primary site.
+  /// Returns the active target if it uses the same DNS record, or nil for the primary site; warns if that is not serving.
   private func trafficSite() async throws -> FailoverTarget? {
-    let sharing = try home.inventory.siteTargets.map {
-      try FailoverTarget($0.name.value, in: home.inventory)
+    guard target.target.dns != nil,
+      let record = try await ClusterRecordFile(home.inventory, home.secrets)?.read()?.record
+    else { return nil }
+    let active = try? FailoverTarget(record.place, in: home.inventory)
+    let site = active.flatMap { target.hasDNSRecord(otherThanThatOf: $0) ? nil : $0 }
+    let name = site?.target.name.value ?? ClusterRecord.home
+    if record.place != name || record.stage != .serving || record.isRestorePending {
+      ui.report([
+        Diagnostic(
+          "traffic would go to site \(name), where cluster \(record.cluster) is not serving",
+          reason: "the cluster is at site \(record.place), or is being moved",
+          remedy: "complete the move or the failback of the cluster first", severity: .warning)
+      ])
     }
-    .filter { target.target.dns != nil && !target.hasDNSRecord(otherThanThatOf: $0) }
-    guard !sharing.isEmpty else { return nil }
-    let active = try await ClusterRecordFile(home.inventory, home.secrets)?.read()?.record.place
-    return sharing.first { $0.target.name.value == active }
+    return site
   }
 
   private func run(

@@ -29,17 +29,19 @@ struct EKSCommands {
       "\(awsCLI)\naws eks \(call) --resource-arn \(shellQuoted(state.arn ?? ""))")
   }
 
-  func scale(_ group: String, to size: Int, isMinimum: Bool = false) -> Instruction {
+  /// Returns the instruction that empties a node group, or else sets its minimum size.
+  func scale(_ group: String, to size: Int?) -> Instruction {
     .run(
-      titled: "scale node group \(group) to \(isMinimum ? "at least " : "")\(size)",
+      titled: "scale node group \(group) to \(size.map { "at least \($0)" } ?? "0")",
       renderScript(
         PackageResources.eks_scale_nodes_sh,
-        ["cluster": cluster, "group": group, "size": size, "is_minimum": isMinimum], using: [awsCLI]
+        ["cluster": cluster, "group": group, "size": size ?? 0, "is_minimum": size != nil],
+        using: [awsCLI]
       ))
   }
 
-  var startOfNodes: [Instruction] {
-    let size = target.template.fixedNodeCount
+  /// Returns the instructions that start at least so many fixed nodes.
+  func startOfNodes(_ size: Int) -> [Instruction] {
     let ready = Wait(
       "\(size) nodes of \(cluster) are ready",
       script: """
@@ -58,7 +60,7 @@ struct EKSCommands {
   /// The fixed nodes are first, because their autoscaler would grow the elastic group again.
   var stopOfNodes: [Instruction] {
     [TargetTemplate.fixedNodes, ElasticGroup.name].flatMap {
-      [scale($0, to: 0), instances(of: $0, "pending,running", are: 0)]
+      [scale($0, to: nil), instances(of: $0, "pending,running", are: 0)]
     }
   }
 
@@ -70,7 +72,7 @@ struct EKSCommands {
           \(awsCLI)
           [ "$(aws ec2 describe-instances --filters Name=tag:eks:cluster-name,Values=\(cluster) \\
             'Name=tag:eks:nodegroup-name,Values=\(group)-*' Name=instance-state-name,Values=\(states) \\
-            --query 'length(Reservations[].Instances[])')" = \(count) ]
+            --query 'length(Reservations[].Instances[])')" \(count == 0 ? "=" : "-ge") \(count) ]
           """, timeout: 1800, interval: 5))
   }
 

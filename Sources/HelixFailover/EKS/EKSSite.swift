@@ -1,5 +1,6 @@
 import Foundation
 import HelixApp
+import HelixKubernetes
 import HelixModel
 import HelixPlan
 import HelixRun
@@ -36,16 +37,21 @@ struct EKSSite {
       try await runner.apply("update the stack of \(name)", StartMachines(target: target), at: home)
     }
     // Nothing is billed before this machine has proved that it can reach the API.
-    let existing = try await objects().namespaces
-    let leftovers = (target.target.restore?.namespaces ?? []).filter(existing.contains)
+    let objects = try await objects()
+    let leftovers = (target.target.restore?.namespaces ?? []).filter(objects.namespaces.contains)
     guard resuming || leftovers.isEmpty else {
       throw Failure(.refused, leftoversRefusal(leftovers))
     }
     let state = try await state()
+    // A running group keeps its size, because its stack is not updated to a changed `agents`.
+    let count = target.template.fixedNodeCount
+    let size = state.nodes == 0 ? count : max(1, min(count, state.fixedNodes))
+    // Velero starts with the nodes, and an overdue schedule would back up the empty cluster.
+    var instructions = resuming ? [] : WorkloadPause(objects: objects).backups
+    if state.use == nil { instructions.append(commands.setUse(.restoring, state)) }
     try await apply(
       "start the nodes of \(name)", reason: "nodes are needed to run the workloads",
-      (state.use == nil ? [commands.setUse(.restoring, state)] : []) + commands.startOfNodes
-        + commands.addons)
+      instructions + commands.startOfNodes(size) + commands.addons)
   }
 
   /// Applies the target's manifests, and keeps their Velero from writing to its locations.
@@ -80,8 +86,10 @@ struct EKSSite {
     }
     guard var current = restore(try await objects()) else { throw target.missingRestore }
     // The site has not served traffic, so an earlier attempt has nothing that the backup lacks.
-    if !current.canContinue {
+    if !current.canContinue, !current.objects.velero.restores.isEmpty {
       try await deleteRestoredNamespaces(current.objects)
+      // The operator may have corrected the manifests.
+      try await install()
       current = restore(try await objects()) ?? current
     }
     try await runner.apply(current.change(at: Int(Date().timeIntervalSince1970)), at: home)
@@ -106,12 +114,11 @@ struct EKSSite {
     let deletion = api.run(
       ["delete", "namespaces", "--ignore-not-found", "--wait=false"] + namespaces,
       titled: "delete \(namespaces.joined(separator: ", "))")
+    var instructions = WorkloadPause(objects: objects).backups + [deletion]
+    instructions += commands.startOfNodes(1) + [.wait(deleted)]
+    instructions += api.patching(objects.velero.expiryOfRestores, titled: "forget the restore")
     try await apply(
-      "delete the restored namespaces at \(name)", reason: "the next restore must not find them",
-      WorkloadPause(objects: objects).backups + [deletion] + commands.startOfNodes + [
-        .wait(deleted)
-      ]
-        + api.patching(objects.velero.expiryOfRestores, titled: "forget the restore"))
+      "delete the restored namespaces at \(name)", reason: "the next restore must not find them", instructions)
   }
 
   func startAutoscaling(_ group: ElasticGroup) async throws {
@@ -120,7 +127,7 @@ struct EKSSite {
       "start the elastic group", reason: "aws.yaml sets autoscale",
       [
         target.api.apply(group.autoscalerObjects(minor: minor), titled: "apply cluster-autoscaler"),
-        commands.scale(ElasticGroup.name, to: group.minimum, isMinimum: true),
+        commands.scale(ElasticGroup.name, to: group.minimum),
       ])
   }
 
@@ -136,7 +143,18 @@ struct EKSSite {
     let state = try await state()
     guard state.use != nil else { return }
     do {
-      try await deleteRestoredNamespaces(objects())
+      let objects = try await objects()
+      let autoscaler = ObjectName(
+        namespace: AutoscalerObjects.namespace, name: ElasticGroup.autoscaler)
+      if objects.pausable.contains(where: { $0.name == autoscaler }) {
+        let deletion = [
+          "-n", autoscaler.namespace, "delete", "deployment", autoscaler.name, "--ignore-not-found",
+        ]
+        try await apply(
+          "delete the autoscaler of \(name)", reason: "it must not run in a drill",
+          [objects.api.run(deletion, titled: "delete \(autoscaler)")])
+      }
+      try await deleteRestoredNamespaces(objects)
     } catch {
       // The tag stays, so that the next run deletes the namespaces.
       try await stop()

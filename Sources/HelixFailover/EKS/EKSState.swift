@@ -16,6 +16,8 @@ struct EKSState: Sendable {
   var use: Use?
   /// The number of pending and running instances in all node groups.
   var nodes = 0
+  /// The number of those in the fixed group.
+  var fixedNodes = 0
   /// The public addresses of the running fixed nodes.
   var addresses: [String] = []
 
@@ -37,13 +39,14 @@ struct EKSState: Sendable {
         let (cluster, instances) = (answers[0].mapping, answers[1].list ?? [])
         let fixed = instances.filter {
           AWSTags($0)["eks:nodegroup-name"]?.hasPrefix(TargetTemplate.fixedNodes) == true
-            && $0.mapping?["state"]?.text == "running"
         }
+        let running = fixed.filter { $0.mapping?["state"]?.text == "running" }
         // An unknown value must not look like an unused cluster.
         let use = cluster?["tags"]?.mapping?[useTag]?.text.map { Use(rawValue: $0) ?? .restoring }
         return EKSState(
           arn: cluster?["arn"]?.text, use: use, nodes: instances.count,
-          addresses: fixed.compactMap { $0.mapping?["address"]?.text }.sorted())
+          fixedNodes: fixed.count,
+          addresses: running.compactMap { $0.mapping?["address"]?.text }.sorted())
       }, summary: { "\($0.use?.rawValue ?? "unused"), \($0.nodes) nodes" })
   }
 }

@@ -139,3 +139,41 @@ extension FailoverTarget {
     }
   }
 }
+
+extension ClusterObjects {
+  /// Returns an error if a move from this site to or from an EKS target would not take all of its namespaces along.
+  func obstacleToNamespaces(of target: AWSSpec.Target, in backup: String?) -> Diagnostic? {
+    guard let restore = target.restore, let schedule = restore.veleroSchedule,
+      !restore.namespaces.isEmpty
+    else { return nil }
+    let location = target.name.location
+    if api.isEKS,
+      let dropped = velero.restores.flatMap(\.namespaces).first(where: {
+        !restore.namespaces.contains($0)
+      })
+    {
+      return Diagnostic(
+        "namespace \(dropped) was restored at \(target.name.value), but aws.yaml no longer lists it",
+        reason: "the failback would delete it without restoring its volumes",
+        remedy: "add it to restore.namespaces until the failback is complete", at: location)
+    }
+    if let missing = restore.namespaces.first(where: { !namespaces.contains($0) }), !api.isEKS {
+      return Diagnostic(
+        "namespace \"\(missing)\" does not exist",
+        remedy: suggestion(for: missing, among: namespaces) ?? "remove it from restore.namespaces",
+        at: location)
+    }
+    guard let backup else { return nil }
+    let source = ObjectName(namespace: schedule.namespace, name: backup)
+    let unsaved = claims.keys.filter {
+      restore.includes($0) && velero.volumeBackup(of: $0, in: source) == nil
+    }
+    guard !unsaved.isEmpty else { return nil }
+    return Diagnostic(
+      "backup \(backup) has no files of \(unsaved.sorted().map(\.description).joined(separator: ", "))",
+      reason:
+        "every claim in the namespaces is restored from its files, also that of a network volume",
+      remedy: "fix the cause; see docs/guides/volumes.md; or list the claims under restore.exclude",
+      at: location)
+  }
+}

@@ -25,10 +25,9 @@ extension FailoverSites {
 
   /// The autoscaler of an EC2 target and the join token of its elastic group move with etcd.
   private func removeFormerAutoscaler(at name: String) async throws {
-    guard
-      home.inventory.siteTargets.contains(where: { $0.platform == .ec2 && $0.autoscale != nil }),
-      try name == ClusterRecord.home || failoverTarget(name).target.autoscale == nil
-    else { return }
+    guard try name == ClusterRecord.home || failoverTarget(name).target.autoscale == nil else {
+      return
+    }
     try await runner.attempt(
       "the autoscaler and the join token of the former site were not deleted",
       remedy:

@@ -60,7 +60,9 @@ extension FailoverSites {
     switch restore.method {
     case .velero:
       try await runner.apply(velero(objects).backup(named: backup), at: site)
-      try await requireCoverage(self.objects(at: name), by: backup)
+      let saved = try await self.objects(at: name)
+      try requireCoverage(saved, by: backup)
+      if let obstacle = saved.obstacleToNamespaces(of: target.target, in: backup) { throw obstacle }
     case .commands(_, let command):
       try await run(command, "take backup \(backup)", backup, objects, at: name)
     }

@@ -105,7 +105,11 @@ extension Failover {
       return VolumeCoverage(objects, target.target, backup: nil)
     }
     let coverage = VolumeCoverage(objects, target.target, backup: name)
-    if let obstacle = coverage.obstacle { throw Failure(.refused, obstacle) }
+    if let obstacle = coverage.obstacle
+      ?? objects.obstacleToNamespaces(of: target.target, in: coverage.backup?.name)
+    {
+      throw Failure(.refused, obstacle)
+    }
     return coverage
   }
 }

@@ -27,5 +27,10 @@ $state
 END
 wanted=$size
 if $is_minimum && [ "$desired" -gt "$size" ]; then wanted=$desired; fi
-[ "$minimum $desired" = "$size $wanted" ] ||
-  aws eks update-nodegroup-config "$@" --scaling-config "minSize=$size,desiredSize=$wanted"
+set -- "$@" --scaling-config "minSize=$size,desiredSize=$wanted"
+if [ "$minimum $desired" != "$size $wanted" ]; then
+  aws eks update-nodegroup-config "$@"
+elif ! $is_minimum; then
+  # cluster-autoscaler resizes the Auto Scaling group, and EKS may not report that size yet.
+  aws eks update-nodegroup-config "$@" || true
+fi

@@ -11,7 +11,7 @@ struct ClusterObjects: Sendable {
   let api: KubernetesAPI
   /// The claims whose data is only at this site: the node-bound ones, or all at EKS.
   let volumes: [NodeVolume]
-  /// The UID of every claim.
+  /// The UID of every claim, other than those of ephemeral volumes.
   let claims: [ObjectName: String]
   let namespaces: [String]
   let pausable: [PausableObject]
@@ -70,7 +70,9 @@ struct ClusterObjects: Sendable {
     let persistent = try ObjectRow<PersistentVolume.Column>.all(in: output).map(
       PersistentVolume.init)
     volumes = try NodeVolume.all(persistent.filter { $0.isNodeBound || api.isEKS }, in: output)
-    claims = try ObjectRow<NodeVolume.ClaimColumn>.all(in: output).reduce(into: [:]) {
+    claims = try ObjectRow<NodeVolume.ClaimColumn>.all(in: output).filter {
+      $0[.ownerKinds] != "Pod"
+    }.reduce(into: [:]) {
       $0[$1.name] = $1[.uid]
     }
     pausable = try ObjectRow<PausableObject.Column>.all(in: output).compactMap(PausableObject.init)

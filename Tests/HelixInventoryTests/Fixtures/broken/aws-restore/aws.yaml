@@ -4,3 +4,15 @@ targets:
   both: { platform: ec2, snapshot-bucket: etcd, restore: { velero: { schedule: a }, command: b, backup: c } }
   names: { platform: ec2, snapshot-bucket: etcd, restore: { velero: { schedule: a }, exclude: [data] } }
   containers: { platform: ecs, restore: { velero: { schedule: a } } }
+  whole: { platform: eks, version: "1.35", restore: { velero: { schedule: a } } }
+  system: { platform: eks, version: "1.35", restore: { velero: { schedule: a }, namespaces: [kube-system] } }
+  limits: { platform: ec2, snapshot-bucket: etcd, autoscale: { min: 3, max: 2 }, manifests: [a] }
+  tasks:
+    platform: ecs
+    services:
+      page:
+        image: a
+        memory: 4096
+        public-port: 80
+        secrets:
+          KEY: hunter2
