@@ -118,7 +118,8 @@ struct EKSSite {
     instructions += commands.startOfNodes(1) + [.wait(deleted)]
     instructions += api.patching(objects.velero.expiryOfRestores, titled: "forget the restore")
     try await apply(
-      "delete the restored namespaces at \(name)", reason: "the next restore must not find them", instructions)
+      "delete the restored namespaces at \(name)", reason: "the next restore must not find them",
+      instructions)
   }
 
   func startAutoscaling(_ group: ElasticGroup) async throws {
