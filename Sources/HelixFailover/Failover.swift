@@ -160,7 +160,7 @@ package struct Failover: TargetFailover {
     }
     _ = try await holding(
       repair.replacement, "Make \(site) the active site of cluster \(cluster)?",
-      confirming: repair.confirmationReason
+      repairing: repair
     ) { _ in
     } _: { move, _ in
       try await move.completeRepair(stopping: repair.sitesToStop, target: name)
@@ -173,11 +173,13 @@ package struct Failover: TargetFailover {
   ///
   /// `--auto-approve` is ignored if there is a reason to confirm, or if the store cannot exclude a second operator.
   private func approve(
-    _ question: String, confirming reason: Diagnostic?
+    _ question: String, _ repair: RecordRepair?
   ) async throws -> ClusterRecordFile {
     let conditions = try await file.probeConditionalWrites()
-    var reasons = [reason, conditions == .enforced ? nil : file.unenforcedConditions]
-      .compactMap(\.self)
+    var reasons = [
+      repair?.confirmationReason, conditions == .enforced ? nil : file.unenforcedConditions,
+    ]
+    .compactMap(\.self)
     guard reasons.isEmpty || ui.canAsk else {
       for index in reasons.indices { reasons[index].severity = .error }
       throw Failure(.refused, reasons)
@@ -185,6 +187,10 @@ package struct Failover: TargetFailover {
     ui.report(reasons)
     if !settings.autoApprove || !reasons.isEmpty {
       try await ui.awaitApproval(of: question, typing: name, otherwise: "use --auto-approve")
+      // A conditional write does not notice a later record that was deleted or rolled back in the meantime.
+      if repair == nil, case .failure(let problem) = try await SiteSurvey(home, file).record {
+        throw Failure(.refused, problem)
+      }
     }
     var store = file
     store.sendsConditions = conditions != .rejected
@@ -193,7 +199,7 @@ package struct Failover: TargetFailover {
 
   /// Asks for approval, acquires the record in the version that the operator has seen, and runs `work`.
   private func holding(
-    _ stored: StoredRecord, _ question: String, confirming reason: Diagnostic? = nil,
+    _ stored: StoredRecord, _ question: String, repairing repair: RecordRepair? = nil,
     _ edit: @Sendable (inout ClusterRecord) -> Void,
     _ work: (ClusterMove<FailoverSites>, FailoverSites) async throws -> Void
   ) async throws -> FailoverNotice.Phases {
@@ -201,7 +207,7 @@ package struct Failover: TargetFailover {
       ui.show(.recordHeld(by: run))
       if settings.autoApprove, !choices.takeOver { throw Failure(.locked, heldRefusal(by: run)) }
     }
-    let store = try await approve(question, confirming: reason)
+    let store = try await approve(question, repair)
     let started = ContinuousClock.now
     let held = try await HeldRecord(taking: stored, for: .here("failover"), store, edit)
     let isDrill = await held.record.drill == name

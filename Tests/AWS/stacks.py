@@ -11,6 +11,7 @@ from moto.backends import get_backend
 from moto.cloudformation import models, parsing
 from moto.cloudformation.exceptions import UnformattedGetAttTemplateException, ValidationError
 from moto.core.utils import pascal_to_camelcase, remap_nested_keys
+from moto.ec2.models.subnets import Subnet
 from moto.eks.models import EKSBackend
 
 # The types that are modified when a resource that they refer to gets a new revision.
@@ -288,6 +289,13 @@ def update_group(
     return group
 
 
+def create_subnet(name, source, *place, _moto=Subnet.create_from_cloudformation_json, **more):
+    """Apply MapPublicIpOnLaunch, which moto ignores."""
+    subnet = _moto(name, source, *place, **more)
+    subnet.map_public_ip_on_launch = source["Properties"].get("MapPublicIpOnLaunch", False)
+    return subnet
+
+
 def update_resource(name, source, resources, *, _moto=parsing.parse_and_update_resource, **place):
     """Keep a resource whose type moto cannot modify; moto forgets it."""
     return _moto(name, source, resources, **place) or resources[name]
@@ -347,5 +355,6 @@ def install() -> None:
     parsing.parse_and_update_resource = update_resource
     parsing.ResourceMap.build_resource_diff = differences
     models.ChangeSet.apply = apply
+    Subnet.create_from_cloudformation_json = staticmethod(create_subnet)
     EKSBackend.update_nodegroup_config = update_nodegroup
     FakeAutoScalingGroup.update_from_cloudformation_json = staticmethod(update_group)

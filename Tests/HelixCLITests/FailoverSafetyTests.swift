@@ -108,6 +108,21 @@ struct FailoverSafetyTests {
     #expect(try project.record().place == "dublin")
   }
 
+  @Test("refuses if a later record was rolled back during the approval")
+  func rollbackDuringApproval() throws {
+    try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
+    let marker = FailoverProject.recordAddress.replacing("record.json", with: "generations/1000")
+    let path = try storeWithoutConditions(
+      """
+      case "$*" in *probe*--if-match*)
+        \(FailoverProject.policyVariable)= aws s3 cp --quiet inventory/aws.yaml \(marker) ;;
+      esac
+      """)
+    let shown = try approveInTerminal(["failover", "back", "dublin"], path: path)
+    #expect(shown.contains("generation 1000 has already been seen"), "\(shown)")
+    #expect(try project.record().destination == "dublin")
+  }
+
   @Test(
     "writes the record without conditions to a store that rejects them",
     .enabled(if: isLongRun, "needs HELIX_TESTS=long"))

@@ -29,7 +29,8 @@ extension OnRealMachines {
       let home = site.workingCopy
       // The lab's endpoint leads to any server, also to that of the other cluster.
       try home.editClusterFile { $0 = $0.replacing("10.77.0.10", with: "10.77.0.11") }
-      try home.formCluster()
+      try site.lab.install(home.hosts + ["master-4"])
+      try home.apply()
       eks = try Self.formEKS(site)
       site.environment["EKS_KUBECONFIG"] =
         eks.folder.appending(path: ".helix-infra/kubeconfig").path
@@ -76,7 +77,6 @@ extension OnRealMachines {
         )
         .replacing("  agents: worker\n", with: "")
       }
-      try site.lab.install(["master-4"])
       try eks.apply()
       try site.apply([try FailoverLab.provisioner], on: "master-4")
       return eks

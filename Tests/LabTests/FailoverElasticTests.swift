@@ -31,7 +31,8 @@ extension OnRealMachines {
     func elastic() throws {
       try site.declareTarget(["autoscale: { min: 0, max: 2 }"])
       try site.workingCopy.formCluster()
-      try site.failover("apply", "--planned", "--auto-approve", "pilot-light")
+      let moved = try site.failover("apply", "--planned", "--auto-approve", "pilot-light")
+      try #require(!moved.errors.contains("was not started"), "\(moved.all)")
       try site.kubectl("worker-3", "-n kube-system get deployment cluster-autoscaler-aws")
       let server = try instance(of: "servers")
       #expect(

@@ -96,9 +96,10 @@ struct ElasticAgents: Resource {
   }
 
   private func publication(_ script: JoinScript) -> [Instruction] {
+    // The script's own stdin is a socket, which cannot be opened by name.
     let store = """
       \(awsCLI)
-      aws secretsmanager put-secret-value --secret-id \(template.joinSecret) --secret-string file:///dev/stdin
+      cat | aws secretsmanager put-secret-value --secret-id \(template.joinSecret) --secret-string file:///dev/stdin
       """
     // A higher minimum also raises the desired capacity (botocore's description of UpdateAutoScalingGroup).
     let resize = """

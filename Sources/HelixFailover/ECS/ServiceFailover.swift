@@ -97,12 +97,9 @@ struct ServiceFailover: TargetFailover {
 /// The phases of `ServiceMove` at AWS.
 private struct ECSServices: TargetServices {
   let runner: PhaseRunner
-  /// Runs the phases that precede the claim.
-  private let unclaimed: PhaseRunner
   private let home: Site
   private let target: FailoverTarget
   private let activeTarget: FailoverTarget?
-  private let run = UUID().uuidString.prefix(8).lowercased()
 
   private var name: String { target.target.name.value }
   private var cluster: String { target.template.name }
@@ -115,14 +112,7 @@ private struct ECSServices: TargetServices {
     self.home = home
     self.target = target
     self.activeTarget = activeTarget
-    unclaimed = try PhaseRunner(home.settings, ui) {}
-    runner = try PhaseRunner(home.settings, ui) { [run] in
-      let use = try await home.read(target.ecsState, of: target).use
-      guard use?.hasSuffix(" \(run)") != true else { return }
-      throw Diagnostic(
-        "another failover command has taken over target \(target.target.name.value)",
-        remedy: "check the target: helix-infra failover status")
-    }
+    runner = try PhaseRunner(home.settings, ui)
   }
 
   private func state() async throws -> ECSState { try await home.read(target.ecsState, of: target) }
@@ -167,7 +157,7 @@ private struct ECSServices: TargetServices {
   func claim(for command: FailoverNotice.ServiceCommand) async throws {
     // An update of running services would be deferred.
     if command != .failback, try await state().tasks == 0 {
-      try await unclaimed.apply(
+      try await runner.apply(
         "update the stack of \(name)", StartMachines(target: target), at: home)
     }
     let state = try await state()
@@ -175,9 +165,16 @@ private struct ECSServices: TargetServices {
     guard command != .drill || !state.mayServe else {
       throw Diagnostic("a failover to \(name) has begun")
     }
-    let claim = tag(ECSState.useTag, "\(command.rawValue) \(run)", state)
-    try await unclaimed.apply(
-      change("claim \(name) for this \(command.rawValue)", [claim]), at: home)
+    let use = "\(command.rawValue) \(UUID().uuidString.prefix(8).lowercased())"
+    try await runner.apply(
+      change("claim \(name) for this \(command.rawValue)", [tag(ECSState.useTag, use, state)]),
+      at: home)
+    runner.permit = { [home, target, name] in
+      guard try await home.read(target.ecsState, of: target).use != use else { return }
+      throw Diagnostic(
+        "another failover command has taken over target \(name)",
+        remedy: "check the target: helix-infra failover status")
+    }
   }
 
   func start() async throws {

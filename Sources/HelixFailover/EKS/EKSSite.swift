@@ -114,7 +114,9 @@ struct EKSSite {
     let deletion = api.run(
       ["delete", "namespaces", "--ignore-not-found", "--wait=false"] + namespaces,
       titled: "delete \(namespaces.joined(separator: ", "))")
-    var instructions = WorkloadPause(objects: objects).backups + [deletion]
+    // A repaired record must not take a cluster without its namespaces for a restored one.
+    var instructions = [commands.setUse(.restoring, try await state())]
+    instructions += WorkloadPause(objects: objects).backups + [deletion]
     instructions += commands.startOfNodes(1) + [.wait(deleted)]
     instructions += api.patching(objects.velero.expiryOfRestores, titled: "forget the restore")
     try await apply(

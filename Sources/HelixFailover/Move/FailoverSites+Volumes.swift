@@ -161,6 +161,10 @@ extension FailoverSites {
     -> ClusterObjects
   {
     let restore = try requiredRestore()
+    // An earlier attempt may have removed the mark.
+    if let server = site.firstServer, try await site.restoreMark() == nil {
+      try await runner.apply(RestoreMark.change(to: .paused, on: server), at: site)
+    }
     try await runner.apply(objects.claimReplacement(for: restore), at: site)
     let kept = objects.volumes(for: restore).flatMap { volume in
       volume.volumes.map { (claim: "\(volume.claim)", place: $0.place) }

@@ -23,7 +23,8 @@ final class FailoverSites: ClusterSites {
     ui = failover.ui
     snapshots = failover.snapshots
     self.held = held
-    runner = try PhaseRunner(home.settings, ui, started: started) { try await held.check() }
+    runner = try PhaseRunner(home.settings, ui, started: started)
+    runner.permit = { try await held.check() }
   }
 
   func loadSite(_ site: String) throws -> Site {

@@ -8,19 +8,19 @@ import HelixSpec
 final class PhaseRunner {
   private let settings: RunSettings
   let ui: any FailoverInterface
-  private let parent: ApplyRun.Parent
+  private let record: RunRecord
   private var completed: FailoverNotice.Phases = []
   private var started: ContinuousClock.Instant
+  /// Runs before each step, and throws if another run has taken over.
+  var permit: @Sendable () async throws -> Void = {}
 
-  /// `permit` runs before each step, and throws if another run has taken over.
   init(
-    _ settings: RunSettings, _ ui: any FailoverInterface, started: ContinuousClock.Instant = .now,
-    permit: @escaping @Sendable () async throws -> Void
+    _ settings: RunSettings, _ ui: any FailoverInterface, started: ContinuousClock.Instant = .now
   ) throws {
     self.settings = settings
     self.ui = ui
     self.started = started
-    parent = ApplyRun.Parent(record: try RunRecord(), permit: permit)
+    record = try RunRecord()
   }
 
   /// Forgets the phases so far.
@@ -45,7 +45,7 @@ final class PhaseRunner {
     run.settings.autoApprove = true
     // The check of the active site would refuse the move that changes it.
     run.settings.catalogue.preflights = []
-    run.parent = parent
+    run.parent = ApplyRun.Parent(record: record, permit: permit)
     run.parent?.skipsUnreachableHosts = skipsUnreachableHosts
     do {
       try await run.run()

@@ -27,9 +27,9 @@ struct ClusterMoveTests {
     for destination in [await world.record?.place ?? home] + (seed % 3 == 2 ? [home] : []) + [
       "a", home, "b", home,
     ] {
-      try await world.bring(to: destination)
+      let hasMoved = (try? await world.bring(to: destination)) != nil
       let (serving, run) = (await world.serving, await world.record?.run)
-      guard serving == [destination], run == nil else {
+      guard hasMoved, serving == [destination], run == nil else {
         Issue.record("\(await world.story.joined(separator: "\n"))")
         return
       }

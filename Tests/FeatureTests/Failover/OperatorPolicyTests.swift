@@ -25,6 +25,10 @@ struct OperatorPolicyTests {
       spec.targets[index].dns = .route53(
         zone: "Z0123456789ABCDEFGHIJ", name: "app.example.org", home: ["203.0.113.7"])
       spec.targets[index].services = [AWSSpec.Service(name: "web", image: "web:1", port: 80)]
+      guard spec.targets[index].platform != .ecs else { continue }
+      spec.targets[index].autoscale = 0...2
+      spec.targets[index].veleroBucket = Located("example-backups-2", at: Self.place)
+      spec.targets[index].restore = AWSSpec.Restore(.velero(schedule: "daily", namespace: "velero"))
     }
     spec.buckets = (1...buckets).map { Located("example-backups-\($0)", at: Self.place) }
     return OperatorPolicy(spec: spec, cluster: "production", snapshotBucket: "example-backups-1")

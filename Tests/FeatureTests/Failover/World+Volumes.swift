@@ -72,6 +72,7 @@ extension World {
   func replaceClaims(at name: String) throws {
     let volumes = try volumes(at: name)
     if volumes.isServing { forbid("the claims at \(name) are replaced while workloads write") }
+    places[name]?.volumes.mark = volumes.mark ?? .paused
     places[name]?.volumes.data = nil
   }
 

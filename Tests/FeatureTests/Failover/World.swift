@@ -256,6 +256,7 @@ actor World: ClusterRecordStore {
     _ seen: StoredRecord, _ edit: @Sendable (inout ClusterRecord) -> Void
   ) async throws -> HeldRecord {
     await interleave()
+    guard trusted != nil else { throw Refusal() }
     runs += 1
     return try await HeldRecord(taking: seen, for: .named("\(runs)"), self, clock: clock, edit)
   }
