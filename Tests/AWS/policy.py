@@ -21,6 +21,7 @@ from botocore.exceptions import ClientError
 ACCOUNT = "123456789012"
 # The operations whose action has another name.
 ACTIONS = {
+    "elbv2:DescribeTargetHealth": "elasticloadbalancing:DescribeTargetHealth",
     "s3:CompleteMultipartUpload": "s3:PutObject",
     "s3:CopyObject": "s3:PutObject",
     "s3:CreateMultipartUpload": "s3:PutObject",

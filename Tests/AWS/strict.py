@@ -20,7 +20,7 @@ import strict_eks
 from botocore.exceptions import ClientError
 
 STATE_CODES = {"pending": 0, "running": 16, "shutting-down": 32, "stopping": 64, "stopped": 80}
-SERVICES = {"ecs": strict_ecs, "eks": strict_eks}
+SERVICES = {"ecs": strict_ecs, "eks": strict_eks, "elbv2": strict_ecs}
 
 
 def views(*states: str) -> list[dict]:
@@ -55,6 +55,8 @@ class Call:
         # The state in which each instance of a node group was last found.
         self.nodes = state.setdefault("nodes", {})
         self.addons = state.setdefault("addons", {})
+        # The number of tasks in each target group.
+        self.targets = state.setdefault("targets", {})
 
     def moto(self, operation: str | None = None, **request: object) -> dict:
         """Send this call to moto, or another one."""

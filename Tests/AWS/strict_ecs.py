@@ -1,4 +1,4 @@
-"""Delays and refusals of ECS. Each function replaces moto's response to the operation of its name."""
+"""Delays and refusals of ECS and its load balancers. Each function replaces moto's response to the operation of its name."""
 
 
 def _with_tasks(service: dict, running: int) -> dict:
@@ -44,7 +44,17 @@ def UpdateService(call) -> dict:
     running = call.next_view(before["serviceArn"]).get("running", before["desiredCount"])
     service = call.moto()["service"]
     call.delayed[before["serviceArn"]] = [{"running": running}] * 3
+    for group in (one["targetGroupArn"] for one in service.get("loadBalancers", [])):
+        call.targets[group] = service["desiredCount"]
+        call.delayed[group] = [{"State": "initial"}] * 2
     return {"service": _with_tasks(service, running)}
+
+
+def DescribeTargetHealth(call) -> dict:
+    """Report the tasks of an updated service as `initial` twice (botocore, TargetHealth.Reason)."""
+    group = call.request["TargetGroupArn"]
+    health = call.next_view(group) or {"State": "healthy"}
+    return {"TargetHealthDescriptions": [{"TargetHealth": health}] * call.targets.get(group, 0)}
 
 
 def ListServices(call) -> dict:

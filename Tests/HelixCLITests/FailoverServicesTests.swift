@@ -70,6 +70,12 @@ struct FailoverServicesTests {
     try helix("failover", "apply", "front")
     let addresses = words(project.folder.text(of: "checked"))
     #expect(try addresses.count == 2 && state() == (["2"], addresses))
+    let group = try project.aws(
+      "ecs", "describe-services", "--cluster", "helix-home-front", "--services", "page", "--query",
+      "services[0].loadBalancers[0].targetGroupArn", "--output", "text")
+    let health = try project.aws(
+      "elbv2", "describe-target-health", "--target-group-arn", words(group).joined())
+    #expect(health.contains("healthy"), "DNS was switched before the tasks received traffic")
 
     #expect(
       try helix("failover", "drill", "front", status: 1).errors.contains("may be receiving traffic")

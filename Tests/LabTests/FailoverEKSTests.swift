@@ -22,6 +22,11 @@ extension OnRealMachines {
           spec:
             terminationGracePeriodSeconds: 1
             containers: [{ name: mailer, image: "busybox:1", command: [sleep, "86400"] }]
+      ---
+      apiVersion: v1
+      kind: Service
+      metadata: { name: mailer, namespace: shop }
+      spec: { selector: { app: mailer }, ports: [{ port: 25 }] }
       """
 
     init() throws {
@@ -131,6 +136,9 @@ extension OnRealMachines {
       #expect(try site.lab.inside("master-1", "systemctl is-active k3s").output == "inactive\n")
       #expect(try nodeGroupSize() == "1" && !["", "203.0.113.7"].contains(site.record))
       try site.kubectl("master-4", "-n kube-system get deployment cluster-autoscaler-aws")
+      #expect(
+        try site.kubectl("master-4", "-n shop get service mailer -o yaml").contains(
+          "aws-load-balancer-internal"))
       try site.order("during", on: "master-4")
 
       let back = try site.failover("back", "--auto-approve", "warm")

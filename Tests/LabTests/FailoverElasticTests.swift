@@ -52,9 +52,13 @@ extension OnRealMachines {
       #expect(
         try node(elastic, fields).wholeMatch(
           of: Regex("True helix.infra/elastic aws:///eu-.+/\(elastic)")) != nil)
-      let userData = try String(
-        contentsOf: site.lab.folder.appending(path: "cloud/worker-2/user-data"), encoding: .utf8)
-      #expect(userData.contains("get-secret-value") && !userData.contains("K10"))
+      let userData = try site.lab.inside("worker-2", "cat /var/lib/cloud/instance/cloud-config.txt")
+        .output
+      let script = try site.aws(
+        "secretsmanager", "get-secret-value", "--secret-id", "\(Self.group)-join")
+      #expect(
+        script.contains("K10") && userData.contains("get-secret-value") && !userData.contains("K10")
+      )
       let cleanup = try site.lab.inside("worker-3", "systemctl start helix-elastic-nodes")
       #expect(
         try cleanup.status == 0 && node(elastic, "{.metadata.name}") == elastic, "\(cleanup.all)")

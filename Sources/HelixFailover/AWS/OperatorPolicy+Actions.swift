@@ -126,21 +126,15 @@ extension OperatorPolicy {
       .viaCloudFormation: ["ec2:CreateTags", "ec2:DeleteTags"],
     ],
     "AWS::EKS::PodIdentityAssociation": [.eks: ["eks:*"], .roles: ["iam:PassRole", "iam:Get*"]],
-    "AWS::SecretsManager::Secret": [
-      .joinScripts: [
-        "secretsmanager:CreateSecret", "secretsmanager:DeleteSecret",
-        "secretsmanager:DescribeSecret",
-        "secretsmanager:PutSecretValue", "secretsmanager:TagResource",
-        "secretsmanager:UpdateSecret",
-      ]
-    ],
+    "AWS::SecretsManager::Secret": [.joinScripts: ["secretsmanager:*"]],
     "AWS::Logs::LogGroup": [.anyResource: ["logs:DescribeLogGroups"], .logs: ["logs:*"]],
     "AWS::EC2::EIP": tagged("ec2:AllocateAddress", "ec2:DisassociateAddress", "ec2:ReleaseAddress"),
     "AWS::ElasticLoadBalancingV2::LoadBalancer": balancing,
     "AWS::ElasticLoadBalancingV2::TargetGroup": balancing,
     "AWS::ElasticLoadBalancingV2::Listener": balancing,
     "AWS::ECS::Cluster": [
-      .anyResource: ["ecs:ListServices"], .ecs: ["ecs:*"],
+      .anyResource: ["ecs:ListServices", "elasticloadbalancing:DescribeTargetHealth"],
+      .ecs: ["ecs:*"],
       .serviceRoles: ["iam:CreateServiceLinkedRole"],
     ],
     "AWS::ECS::TaskDefinition": [

@@ -161,7 +161,10 @@ extension OperatorPolicy {
       let generated = "\(StackTemplate.name(cluster, "").prefix(25))*"
       return [arn("iam", "role/\(generated)"), arn("iam", "instance-profile/\(generated)")]
     case .serviceRoles:
+      // EKS reads its role as the caller, and a role that does not exist yet has no path
+      // (terraform-aws-modules/terraform-aws-eks#823).
       return linkedServices.map { arn("iam", "role/aws-service-role/\($0).amazonaws.com/*") }
+        + (uses(.eks) ? [arn("iam", "role/AWSServiceRoleForAmazonEKS*")] : [])
     case .eks:
       return ["cluster", "nodegroup", "addon", "podidentityassociation", "access-entry"].map {
         arn("eks", "\($0)/\(names)")

@@ -49,6 +49,7 @@ extension TargetTemplate {
       ElasticGroup.discoveryTags(of: name).map { ($0, "true") } + [
         ("\(node)/label/\(ElasticGroup.key)", "true"),
         ("\(node)/taint/\(ElasticGroup.key)", "true:NoSchedule"),
+        ("\(node)/resources/ephemeral-storage", "\(target.diskSize * 8 / 10)Gi"),
       ]
     return [secret]
       + launchTemplate(

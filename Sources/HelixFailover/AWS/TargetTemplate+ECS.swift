@@ -116,10 +116,13 @@ extension TargetTemplate {
     guard let port = service.port, listeners[service.publicPort ?? port] == service.name else {
       return [own]
     }
+    // CloudFormation creates a renamed resource before it deletes the old one, and a port has only one listener.
+    let listener = "Listener\(service.publicPort ?? port)"
     // ECS rejects a target group that has no load balancer yet.
-    own.attributes = ["DependsOn: \(resource)Listener"]
+    own.attributes = ["DependsOn: \(listener)"]
     own.properties += """
 
+      HealthCheckGracePeriodSeconds: 300
       LoadBalancers:
         - { ContainerName: \(quoted(service.name)), ContainerPort: \(port), TargetGroupArn: !Ref \(resource)Targets }
       """
@@ -128,7 +131,7 @@ extension TargetTemplate {
         "\(resource)Targets", "AWS::ElasticLoadBalancingV2::TargetGroup",
         properties: "TargetType: ip\nProtocol: TCP\nPort: \(port)\nVpcId: \(vpc)"),
       .init(
-        "\(resource)Listener", "AWS::ElasticLoadBalancingV2::Listener",
+        listener, "AWS::ElasticLoadBalancingV2::Listener",
         properties: """
           LoadBalancerArn: !Ref Balancer
           Protocol: TCP

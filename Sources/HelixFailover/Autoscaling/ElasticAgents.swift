@@ -102,10 +102,12 @@ struct ElasticAgents: Resource {
       cat | aws secretsmanager put-secret-value --secret-id \(template.joinSecret) --secret-string file:///dev/stdin
       """
     // A higher minimum also raises the desired capacity (botocore's description of UpdateAutoScalingGroup).
+    // AZRebalance would terminate nodes without draining them (kubernetes/autoscaler#1744).
     let resize = """
       \(awsCLI)
-      aws autoscaling update-auto-scaling-group --auto-scaling-group-name \(template.group(ElasticGroup.name)) \\
-        --min-size \(group.minimum)
+      set -- --auto-scaling-group-name \(template.group(ElasticGroup.name))
+      aws autoscaling suspend-processes "$@" --scaling-processes AZRebalance &&
+        aws autoscaling update-auto-scaling-group "$@" --min-size \(group.minimum)
       """
     return [
       .feed(StdinScript("store the join script", script: store, input: script.script)),

@@ -80,3 +80,21 @@ struct ElasticGroup: Sendable {
       ])
   }
 }
+
+extension ClusterObjects {
+  /// Returns an error if Velero's node agent would not run on the elastic nodes of a target.
+  func nodeAgentProblem(for target: AWSSpec.Target) -> Diagnostic? {
+    guard target.autoscale != nil, let schedule = target.restore?.veleroSchedule else { return nil }
+    let name = ObjectName(namespace: schedule.namespace, name: "node-agent")
+    guard let agent = pausable.first(where: { $0.kind == .daemonSet && $0.name == name }),
+      !agent.toleratedKeys.contains(where: ["", ElasticGroup.key].contains)
+    else { return nil }
+    // vmware-tanzu/velero pkg/podvolume/backupper.go, `BackupPodVolumes`
+    return Diagnostic(
+      "DaemonSet \(name) does not tolerate the taint \(ElasticGroup.key)",
+      reason:
+        "a pod with an emptyDir on an elastic node would fail every backup, also the final one of a failback",
+      remedy: "give the node agent the toleration { key: \(ElasticGroup.key), operator: Exists }",
+      at: target.name.location)
+  }
+}

@@ -140,16 +140,13 @@ private struct ECSServices: TargetServices {
     )
   }
 
-  /// The condition of botocore's waiter ServicesStable, whose ten minutes are too short to drain a load balancer.
   private func stable(_ service: String) -> Instruction {
     .wait(
       Wait.onEC2(
         "service \(service) is stable",
-        script: """
-          \(awsCLI)
-          [ "$(aws ecs describe-services --cluster \(cluster) --services \(shellQuoted(service)) \\
-            --query 'services[0].[length(deployments) == `1` && runningCount == desiredCount] | [0]')" = true ]
-          """, timeout: 1200, interval: 3))
+        script: renderScript(
+          PackageResources.ecs_service_stable_sh, ["cluster": cluster, "service": service],
+          using: [awsCLI]), timeout: 1200, interval: 3))
   }
 
   func mayServe() async throws -> Bool { try await state().mayServe }

@@ -29,19 +29,32 @@ struct EKSCommands {
       "\(awsCLI)\naws eks \(call) --resource-arn \(shellQuoted(state.arn ?? ""))")
   }
 
-  /// Returns the instruction that empties a node group, or else sets its minimum size.
-  func scale(_ group: String, to size: Int?) -> Instruction {
-    .run(
-      titled: "scale node group \(group) to \(size.map { "at least \($0)" } ?? "0")",
-      renderScript(
-        PackageResources.eks_scale_nodes_sh,
-        ["cluster": cluster, "group": group, "size": size ?? 0, "is_minimum": size != nil],
-        using: [awsCLI]
-      ))
+  /// The size of a node group.
+  enum Size: CustomStringConvertible {
+    case off
+    /// Its maximum, which also becomes its minimum, so that cluster-autoscaler removes no node.
+    case full
+    case atLeast(Int)
+
+    var description: String {
+      switch self {
+      case .off: "off"
+      case .full: "full"
+      case .atLeast(let count): "\(count)"
+      }
+    }
   }
 
-  /// Returns the instructions that start at least so many fixed nodes.
-  func startOfNodes(_ size: Int) -> [Instruction] {
+  func scale(_ group: String, to size: Size) -> Instruction {
+    .run(
+      titled: "set the size of node group \(group) to \(size)",
+      renderScript(
+        PackageResources.eks_scale_nodes_sh,
+        ["cluster": cluster, "group": group, "size": size.description], using: [awsCLI]))
+  }
+
+  /// Returns the instructions that start the fixed nodes, and wait for so many of them.
+  func startOfNodes(awaiting size: Int) -> [Instruction] {
     let ready = Wait(
       "\(size) nodes of \(cluster) are ready",
       script: """
@@ -51,7 +64,7 @@ struct EKSCommands {
         [ "$(printf '%s\\n' "$states" | grep -cx True)" -ge \(size) ]
         """, timeout: 900, interval: 5)
     return [
-      scale(TargetTemplate.fixedNodes, to: size),
+      scale(TargetTemplate.fixedNodes, to: .full),
       instances(of: TargetTemplate.fixedNodes, "running", are: size),
       .wait(ready),
     ]
@@ -60,7 +73,7 @@ struct EKSCommands {
   /// The fixed nodes are first, because their autoscaler would grow the elastic group again.
   var stopOfNodes: [Instruction] {
     [TargetTemplate.fixedNodes, ElasticGroup.name].flatMap {
-      [scale($0, to: nil), instances(of: $0, "pending,running", are: 0)]
+      [scale($0, to: .off), instances(of: $0, "pending,running", are: 0)]
     }
   }
 
@@ -96,10 +109,12 @@ struct EKSCommands {
   ///
   /// A class that exists is kept, because its provisioner and parameters are immutable.
   var storageClasses: [Instruction] {
-    target.target.storageClasses.map { name in
+    let names = target.target.storageClasses
+    return names.map { name in
+      let marks: ManifestValue = ["storageclass.kubernetes.io/is-default-class": "true"]
       let object: ManifestValue = [
         "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
-        "metadata": ["name": .text(name)],
+        "metadata": ["name": .text(name), "annotations": name == names.first ? marks : .absent],
         "provisioner": "ebs.csi.aws.com", "volumeBindingMode": "WaitForFirstConsumer",
         "allowVolumeExpansion": true, "parameters": ["type": "gp3", "encrypted": "true"],
       ]

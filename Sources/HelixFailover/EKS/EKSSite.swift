@@ -51,7 +51,7 @@ struct EKSSite {
     if state.use == nil { instructions.append(commands.setUse(.restoring, state)) }
     try await apply(
       "start the nodes of \(name)", reason: "nodes are needed to run the workloads",
-      instructions + commands.startOfNodes(size) + commands.addons)
+      instructions + commands.startOfNodes(awaiting: size) + commands.addons)
   }
 
   /// Applies the target's manifests, and keeps their Velero from writing to its locations.
@@ -62,6 +62,9 @@ struct EKSSite {
     let objects = try await objects()
     let created = (target.target.restore?.namespaces ?? []).filter(objects.namespaces.contains)
     guard created.isEmpty else { throw Failure(.refused, leftoversRefusal(created)) }
+    if let problem = objects.nodeAgentProblem(for: target.target) {
+      throw Failure(.refused, problem)
+    }
     try await apply(
       "pause the backups of \(name)", reason: "the namespaces are not restored yet",
       WorkloadPause(objects: objects).backups)
@@ -117,7 +120,7 @@ struct EKSSite {
     // A repaired record must not take a cluster without its namespaces for a restored one.
     var instructions = [commands.setUse(.restoring, try await state())]
     instructions += WorkloadPause(objects: objects).backups + [deletion]
-    instructions += commands.startOfNodes(1) + [.wait(deleted)]
+    instructions += commands.startOfNodes(awaiting: 1) + [.wait(deleted)]
     instructions += api.patching(objects.velero.expiryOfRestores, titled: "forget the restore")
     try await apply(
       "delete the restored namespaces at \(name)", reason: "the next restore must not find them",
@@ -130,7 +133,7 @@ struct EKSSite {
       "start the elastic group", reason: "aws.yaml sets autoscale",
       [
         target.api.apply(group.autoscalerObjects(minor: minor), titled: "apply cluster-autoscaler"),
-        commands.scale(ElasticGroup.name, to: group.minimum),
+        commands.scale(ElasticGroup.name, to: .atLeast(group.minimum)),
       ])
   }
 
@@ -146,18 +149,7 @@ struct EKSSite {
     let state = try await state()
     guard state.use != nil else { return }
     do {
-      let objects = try await objects()
-      let autoscaler = ObjectName(
-        namespace: AutoscalerObjects.namespace, name: ElasticGroup.autoscaler)
-      if objects.pausable.contains(where: { $0.name == autoscaler }) {
-        let deletion = [
-          "-n", autoscaler.namespace, "delete", "deployment", autoscaler.name, "--ignore-not-found",
-        ]
-        try await apply(
-          "delete the autoscaler of \(name)", reason: "it must not run in a drill",
-          [objects.api.run(deletion, titled: "delete \(autoscaler)")])
-      }
-      try await deleteRestoredNamespaces(objects)
+      try await deleteRestoredNamespaces(objects())
     } catch {
       // The tag stays, so that the next run deletes the namespaces.
       try await stop()

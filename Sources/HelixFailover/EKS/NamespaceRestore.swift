@@ -48,15 +48,15 @@ struct NamespaceRestore: ModifierRules {
         "backupName": .text(backup.name),
         "includedNamespaces": .list(settings.namespaces.map(ManifestValue.text)),
         "excludedResources": isDrill ? ["jobs.batch", "cronjobs.batch"] : .absent,
-        "resourceModifier": isDrill ? ["kind": "configmap", "name": .text(name.name)] : .absent,
+        "resourceModifier": ["kind": "configmap", "name": .text(name.name)],
       ],
     ]
     let api = objects.api
-    var creations = [api.apply(manifest, titled: "create Restore \(name)")]
-    if isDrill {
-      creations.insert(
-        api.apply(configMap(name, drillRules), titled: "create ConfigMap \(name)"), at: 0)
-    }
+    let rules = [internalBalancers] + (isDrill ? drillRules : [])
+    let creations = [
+      api.apply(configMap(name, rules), titled: "create ConfigMap \(name)"),
+      api.apply(manifest, titled: "create Restore \(name)"),
+    ]
     let waits = VeleroPhases(objects: objects, schedule: schedule, volumes: []).waits(
       for: "Restore", name.name)
     return PhaseChange(
@@ -66,6 +66,20 @@ struct NamespaceRestore: ModifierRules {
       },
       reason: "aws.yaml lists these namespaces",
       instructions: (existing == nil ? creations : []) + waits)
+  }
+
+  /// The rule that keeps Services off the internet.
+  ///
+  /// Velero keeps the type LoadBalancer (pkg/restore/actions/service_action.go), for which EKS creates a public load
+  /// balancer by default. At the primary site, such a Service may be reachable only from the local network.
+  private var internalBalancers: ManifestValue {
+    let patch: ManifestValue = [
+      "metadata": ["annotations": ["service.beta.kubernetes.io/aws-load-balancer-internal": "true"]]
+    ]
+    return [
+      "conditions": ["groupResource": "services"],
+      "mergePatches": [["patchData": .text(patch.json)]],
+    ]
   }
 
   /// The rules that stop the pods of Jobs, which Velero restores without their Job, and those of the actors.
@@ -115,11 +129,11 @@ struct NamespaceRestore: ModifierRules {
     if let missing = settings.namespaces.first(where: { !objects.namespaces.contains($0) }) {
       return "the backup has no namespace \(missing)"
     }
-    let empty = objects.claims.filter { claim, uid in
+    let empty = objects.claims.filter { claim, details in
       guard settings.includes(claim), drillActors?.contains(where: { $0.mounts(claim) }) != true
       else { return false }
       guard let saved = objects.velero.volumeBackup(of: claim, in: backup) else { return true }
-      return saved.hasFiles && !existing.restoredClaims.contains(uid)
+      return saved.hasFiles && !existing.restoredClaims.contains(details.uid)
     }
     return empty.isEmpty
       ? nil
@@ -137,43 +151,5 @@ extension FailoverTarget {
         && (target.quiet.contains { $0.value == "\(object.name)" }
           || object.images.contains { image in images.contains { image.contains($0) } })
     }
-  }
-}
-
-extension ClusterObjects {
-  /// Returns an error if a move from this site to or from an EKS target would not take all of its namespaces along.
-  func obstacleToNamespaces(of target: AWSSpec.Target, in backup: String?) -> Diagnostic? {
-    guard let restore = target.restore, let schedule = restore.veleroSchedule,
-      !restore.namespaces.isEmpty
-    else { return nil }
-    let location = target.name.location
-    if api.isEKS,
-      let dropped = velero.restores.flatMap(\.namespaces).first(where: {
-        !restore.namespaces.contains($0)
-      })
-    {
-      return Diagnostic(
-        "namespace \(dropped) was restored at \(target.name.value), but aws.yaml no longer lists it",
-        reason: "the failback would delete it without restoring its volumes",
-        remedy: "add it to restore.namespaces until the failback is complete", at: location)
-    }
-    if let missing = restore.namespaces.first(where: { !namespaces.contains($0) }), !api.isEKS {
-      return Diagnostic(
-        "namespace \"\(missing)\" does not exist",
-        remedy: suggestion(for: missing, among: namespaces) ?? "remove it from restore.namespaces",
-        at: location)
-    }
-    guard let backup else { return nil }
-    let source = ObjectName(namespace: schedule.namespace, name: backup)
-    let unsaved = claims.keys.filter {
-      restore.includes($0) && velero.volumeBackup(of: $0, in: source) == nil
-    }
-    guard !unsaved.isEmpty else { return nil }
-    return Diagnostic(
-      "backup \(backup) has no files of \(unsaved.sorted().map(\.description).joined(separator: ", "))",
-      reason:
-        "every claim in the namespaces is restored from its files, also that of a network volume",
-      remedy: "fix the cause; see docs/guides/volumes.md; or list the claims under restore.exclude",
-      at: location)
   }
 }

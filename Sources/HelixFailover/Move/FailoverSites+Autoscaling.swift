@@ -9,12 +9,14 @@ extension FailoverSites {
       try await removeFormerAutoscaler(at: site)
       try await site == ClusterRecord.home ? resumePools() : deletePoolMachines(runningAt: site)
     }
-    guard site != ClusterRecord.home, let group = ElasticGroup(try failoverTarget(site)) else {
-      return
-    }
+    if site != ClusterRecord.home { try await startElasticGroup(at: site) }
+  }
+
+  func startElasticGroup(at site: String) async throws {
+    guard let group = ElasticGroup(try failoverTarget(site)) else { return }
     try await runner.attempt(
       "the elastic group of \(site) was not started",
-      remedy: "fix the cause, then run: helix-infra failover apply \(site)"
+      remedy: "fix the cause, then run the same command again"
     ) {
       if let eks = try eksSite(site) { return try await eks.startAutoscaling(group) }
       try await runner.apply(

@@ -108,7 +108,9 @@ extension FailoverSites {
   }
 
   func restoreVolumes(from backup: String, at name: String) async throws {
-    if let eks = try eksSite(name) { return try await eks.restore(backup, stopping: nil) }
+    if let eks = try eksSite(name) {
+      return try await restoreNamespaces(backup, at: eks, stopping: nil)
+    }
     let (site, restore) = (try loadSite(name), try requiredRestore())
     let objects = try await site.objects()
     if !objects.volumes(for: restore).isEmpty {
@@ -124,6 +126,15 @@ extension FailoverSites {
     }
     guard let server = site.firstServer else { return }
     try await runner.apply(RestoreMark.change(to: nil, on: server), at: site)
+  }
+
+  /// Velero waits for every restored pod with a volume to be scheduled (pkg/podvolume/restorer.go), also for those that
+  /// need an elastic node.
+  func restoreNamespaces(_ backup: String, at eks: EKSSite, stopping actors: [PausableObject]?)
+    async throws
+  {
+    try await startElasticGroup(at: eks.name)
+    try await eks.restore(backup, stopping: actors)
   }
 
   func resumeWorkloads(at site: String) async throws {

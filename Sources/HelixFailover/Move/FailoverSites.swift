@@ -244,7 +244,7 @@ final class FailoverSites: ClusterSites {
       throw problem
     }
     let backup = try await selectBackup(at: eks.name, recorded: choices.backup)
-    try await eks.restore(backup, stopping: eks.target.actors(among: production))
+    try await restoreNamespaces(backup, at: eks, stopping: eks.target.actors(among: production))
     try await runner.apply(
       "run health checks on the drill cluster",
       CheckTarget(target: eks.target, addresses: home.addresses(of: eks.target)), at: home)

@@ -11,6 +11,7 @@ ready='.status.conditions[?(@.type=="Ready")]'
 nodes=$(helix_kubectl get nodes -l "$label" \
   -o "jsonpath={range .items[*]}{.metadata.name} {$ready.status} {$ready.lastTransitionTime}{\"\\n\"}{end}")
 printf '%s\n' "$nodes" | while read -r node status since; do
-  [ "$status" = Unknown ] && [ "$(date -d "$since" +%s)" -lt $(($(date +%s) - 300)) ] || continue
+  [ "$status" = Unknown ] || continue
+  [ "$(date -d "$since" +%s)" -lt $(($(date +%s) - 300)) ] || continue
   helix_kubectl delete node "$node" --ignore-not-found --wait=false
 done

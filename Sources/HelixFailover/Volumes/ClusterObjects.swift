@@ -11,8 +11,8 @@ struct ClusterObjects: Sendable {
   let api: KubernetesAPI
   /// The claims whose data is only at this site: the node-bound ones, or all at EKS.
   let volumes: [NodeVolume]
-  /// The UID of every claim, other than those of ephemeral volumes.
-  let claims: [ObjectName: String]
+  /// Every claim, other than those of ephemeral volumes.
+  let claims: [ObjectName: Claim]
   let namespaces: [String]
   let pausable: [PausableObject]
   /// The nodes that have `movedTaint`.
@@ -20,6 +20,26 @@ struct ClusterObjects: Sendable {
   let velero: VeleroObjects
   /// The claims that a controller's pod mounts, other than those of Jobs and of a restore, with that controller.
   let mounts: [(claim: ObjectName, controller: String)]
+
+  struct Claim: Sendable {
+    let uid: String
+    let storageClass: String
+    /// The requested size; nil for a quantity with a suffix other than those for kilobytes to terabytes.
+    let bytes: Double?
+
+    fileprivate init(_ row: ObjectRow<NodeVolume.ClaimColumn>) {
+      uid = row[.uid]
+      storageClass = row[.storageClass]
+      let units: [Substring: Double] = [
+        "": 1, "k": 1e3, "M": 1e6, "G": 1e9, "T": 1e12, "Ki": 0x1p10, "Mi": 0x1p20, "Gi": 0x1p30,
+        "Ti": 0x1p40,
+      ]
+      let digits = row[.size].prefix { $0.isNumber }
+      bytes = Double(digits).flatMap { count in
+        units[row[.size].dropFirst(digits.count)].map { $0 * count }
+      }
+    }
+  }
 
   private enum ClusterColumn: String, ObjectColumn {
     static let table = "cluster"
@@ -73,7 +93,7 @@ struct ClusterObjects: Sendable {
     claims = try ObjectRow<NodeVolume.ClaimColumn>.all(in: output).filter {
       $0[.ownerKinds] != "Pod"
     }.reduce(into: [:]) {
-      $0[$1.name] = $1[.uid]
+      $0[$1.name] = Claim($1)
     }
     pausable = try ObjectRow<PausableObject.Column>.all(in: output).compactMap(PausableObject.init)
     let rows = try ObjectRow<ClusterColumn>.all(in: output)

@@ -53,6 +53,8 @@ struct NodeVolume: Sendable {
     case ownerKinds = ".metadata.ownerReferences[*].kind"
     case spec = ".spec"
     case volume = ".spec.volumeName"
+    case storageClass = ".spec.storageClassName"
+    case size = ".spec.resources.requests.storage"
   }
 
   /// The annotations with which Kubernetes binds a claim (k8s.io/component-helpers storage/volume/pv_helpers.go).

@@ -37,6 +37,7 @@ struct PausableObject: Sendable {
     case paused = ".spec.paused"
     case accessMode = ".spec.accessMode"
     case images = ".spec.template.spec.containers[*].image"
+    case tolerations = ".spec.template.spec.tolerations"
     case claims = ".spec.template.spec.volumes[*].persistentVolumeClaim.claimName"
     case claimTemplates = ".spec.volumeClaimTemplates[*].metadata.name"
     case conditions = #".status.conditions[?(@.status=="True")].type"#
@@ -51,6 +52,8 @@ struct PausableObject: Sendable {
   /// Whether it is a Job that installs a HelmChart of k3s.
   let installsChart: Bool
   let isFinished: Bool
+  /// The keys of the NoSchedule taints that its pods tolerate; an empty key matches all.
+  let toleratedKeys: [String]
   private let claims: [String]
   private let claimTemplates: [String]
   /// The changes to `spec` that pause it and that resume it; nil if it is not active.
@@ -65,6 +68,8 @@ struct PausableObject: Sendable {
     installsChart = !row[.chart].isEmpty
     isFinished =
       kind == .job && row.words(.conditions).contains(where: ["Complete", "Failed"].contains)
+    toleratedKeys = ((try? row.json(.tolerations))?.list ?? []).compactMap(\.mapping)
+      .filter { $0["effect"]?.text ?? "NoSchedule" == "NoSchedule" }.map { $0["key"]?.text ?? "" }
     claims = row.words(.claims)
     claimTemplates = row.words(.claimTemplates)
     specs = Self.specs(kind, row)

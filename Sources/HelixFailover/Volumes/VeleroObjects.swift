@@ -37,6 +37,7 @@ struct VeleroObjects: Sendable {
     let isCompleted: Bool
     /// False for an empty volume, which gets no snapshot and no PodVolumeRestore (pkg/podvolume/util.go).
     let hasFiles: Bool
+    let bytes: Int
   }
 
   struct Restore: Sendable {
@@ -81,6 +82,7 @@ struct VeleroObjects: Sendable {
     case claimName = #".metadata.annotations.velero\.io/pvc-name"#
     case claimUID = #".metadata.labels.velero\.io/pvc-uid"#
     case snapshot = ".status.snapshotID"
+    case bytes = ".status.progress.totalBytes"
     case backup = ".spec.backupName"
     case namespaces = ".spec.includedNamespaces[*]"
     case location = ".spec.storageLocation"
@@ -111,7 +113,8 @@ struct VeleroObjects: Sendable {
         pod: ObjectName(namespace: row[.podNamespace], name: row[.podName]), volume: row[.volume],
         claim: row[.claimName].isEmpty
           ? nil : ObjectName(namespace: row[.podNamespace], name: row[.claimName]),
-        isCompleted: row[.phase] == "Completed", hasFiles: !row[.snapshot].isEmpty)
+        isCompleted: row[.phase] == "Completed", hasFiles: !row[.snapshot].isEmpty,
+        bytes: Int(row[.bytes]) ?? 0)
     }
     let completed = rows["PodVolumeRestore", default: []].filter { $0[.phase] == "Completed" }
     restores = rows["Restore", default: []].filter {

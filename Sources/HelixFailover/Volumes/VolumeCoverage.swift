@@ -40,7 +40,10 @@ package struct VolumeCoverage: Sendable {
     }
     backup = selected.map { ($0.name.name, $0.started) }
     obstacle = check.obstacle(selected, wanted: wanted)
-    warnings = check.unknownWorkloads
+    // An EKS target has a Velero of its own.
+    var agent = target.platform == .ec2 ? objects.nodeAgentProblem(for: target) : nil
+    agent?.severity = .warning
+    warnings = check.unknownWorkloads + [agent].compactMap(\.self)
   }
 }
 

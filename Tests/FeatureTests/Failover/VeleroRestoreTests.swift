@@ -109,6 +109,48 @@ struct VeleroRestoreTests {
         == "Velero 1.15 is too old for a drill")
   }
 
+  @Test("refuses namespaces whose claims would not work on EBS")
+  func claimsAtEKS() throws {
+    var restore = restore
+    restore.namespaces = [cluster.namespace]
+    var target = cluster.target(restore)
+    func obstacle(_ objects: ClusterObjects) -> String? {
+      objects.obstacleToNamespaces(of: target, in: "monday")?.summary
+    }
+    try backup("monday", day: 1, Array(Self.complete.prefix(2)))
+    #expect(try obstacle(cluster.objects()) == nil)
+    let saved = try cluster.get(
+      "podvolumebackups.velero.io", #"{.items[?(@.spec.volume=="files")].metadata.name}"#)
+    try cluster.api.kubectl(
+      #"patch podvolumebackups.velero.io \#(saved) --type merge -p '{"status":{"progress":{"totalBytes":1073741825}}}'"#
+    )
+    let objects = try cluster.objects()
+    #expect(obstacle(objects)?.hasSuffix("/uploads do not fit into the claim's size") == true)
+    target.storageClasses = ["fast"]
+    #expect(obstacle(objects)?.contains(#"has the storage class "local-path""#) == true)
+  }
+
+  @Test("warns if the node agent would not run on elastic nodes")
+  func nodeAgent() throws {
+    var target = cluster.target(restore)
+    target.autoscale = 0...1
+    for (toleration, warnings) in [("effect: NoExecute", 1), ("key: helix.infra/elastic", 0)] {
+      try cluster.api.kubectl(
+        "apply -f -",
+        input: """
+          apiVersion: apps/v1
+          kind: DaemonSet
+          metadata: { name: node-agent }
+          spec:
+            selector: { matchLabels: { a: b } }
+            template:
+              metadata: { labels: { a: b } }
+              spec: { containers: [{ name: a, image: b }], tolerations: [{ \(toleration), operator: Exists }] }
+          """)
+      #expect(try VolumeCoverage(cluster.objects(), target, backup: nil).warnings.count == warnings)
+    }
+  }
+
   @Test("takes the final backup with the schedule's template, and waits for its end")
   func finalBackup() throws {
     let change = try phases().backup(named: "final")

@@ -109,6 +109,7 @@ spec:
               type: object
               properties:
                 phase: { type: string }
+                progress: { type: object, properties: { totalBytes: { type: integer, format: int64 } } }
                 snapshotID: { type: string }
 ---
 apiVersion: apiextensions.k8s.io/v1

@@ -1,0 +1,75 @@
+import HelixModel
+import HelixSpec
+
+/// The checks that namespaces can move to or from an EKS target.
+extension ClusterObjects {
+  /// Returns an error if a move from this site to or from an EKS target would not take all of its namespaces along.
+  func obstacleToNamespaces(of target: AWSSpec.Target, in backup: String?) -> Diagnostic? {
+    guard let restore = target.restore, let schedule = restore.veleroSchedule,
+      !restore.namespaces.isEmpty
+    else { return nil }
+    let location = target.name.location
+    if api.isEKS,
+      let dropped = velero.restores.flatMap(\.namespaces).first(where: {
+        !restore.namespaces.contains($0)
+      })
+    {
+      return Diagnostic(
+        "namespace \(dropped) was restored at \(target.name.value), but aws.yaml no longer lists it",
+        reason: "the failback would delete it without restoring its volumes",
+        remedy: "add it to restore.namespaces until the failback is complete", at: location)
+    }
+    if let missing = restore.namespaces.first(where: { !namespaces.contains($0) }), !api.isEKS {
+      return Diagnostic(
+        "namespace \"\(missing)\" does not exist",
+        remedy: suggestion(for: missing, among: namespaces) ?? "remove it from restore.namespaces",
+        at: location)
+    }
+    if !api.isEKS, let obstacle = unmappedClasses(target, restore) { return obstacle }
+    guard let backup else { return nil }
+    let source = ObjectName(namespace: schedule.namespace, name: backup)
+    let unsaved = claims.keys.filter {
+      restore.includes($0) && velero.volumeBackup(of: $0, in: source) == nil
+    }
+    guard !unsaved.isEmpty else {
+      return api.isEKS ? nil : oversizedClaims(target, restore, source)
+    }
+    return Diagnostic(
+      "backup \(backup) has no files of \(unsaved.sorted().map(\.description).joined(separator: ", "))",
+      reason:
+        "every claim in the namespaces is restored from its files, also that of a network volume",
+      remedy: "fix the cause; see docs/guides/volumes.md; or list the claims under restore.exclude",
+      at: location)
+  }
+
+  private func unmappedClasses(_ target: AWSSpec.Target, _ restore: AWSSpec.Restore) -> Diagnostic?
+  {
+    let unmapped = claims.filter {
+      restore.namespaces.contains($0.key.namespace)
+        && !target.storageClasses.contains($0.value.storageClass)
+    }
+    guard let (name, claim) = unmapped.min(by: { $0.key < $1.key }) else { return nil }
+    return Diagnostic(
+      "claim \(name) has the storage class \"\(claim.storageClass)\", which \(target.name.value) does not have",
+      reason: "the claim would get no volume at EKS, and the restore would wait for it",
+      remedy: "add the class to storage-classes", at: target.name.location)
+  }
+
+  /// local-path ignores the size of a claim, and the EBS driver rounds it up to GiB.
+  private func oversizedClaims(
+    _ target: AWSSpec.Target, _ restore: AWSSpec.Restore, _ backup: ObjectName
+  ) -> Diagnostic? {
+    let gibibyte = Double(1 << 30)
+    let oversized = claims.filter { name, claim in
+      guard restore.includes(name), let size = claim.bytes,
+        let saved = velero.volumeBackup(of: name, in: backup)
+      else { return false }
+      return Double(saved.bytes) > (size / gibibyte).rounded(.up) * gibibyte
+    }
+    guard !oversized.isEmpty else { return nil }
+    return Diagnostic(
+      "the files of \(oversized.keys.sorted().map(\.description).joined(separator: ", ")) do not fit into the claim's size",
+      reason: "an EBS volume has only the size that its claim requests",
+      remedy: "copy the files to a larger claim", at: target.name.location)
+  }
+}
