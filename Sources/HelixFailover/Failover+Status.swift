@@ -39,8 +39,10 @@ extension Failover {
       var status = try await TargetStatus.read(target, at: home, record, now: now)
       let volumes = objects.map { VolumeCoverage($0, target.target, backup: nil) }
       if target.target.isSite {
-        status.problems +=
-          shared + [volumes?.obstacle].compactMap(\.self) + (volumes?.warnings ?? [])
+        let obstacle =
+          volumes?.obstacle
+          ?? objects?.obstacleToNamespaces(of: target.target, in: volumes?.backup?.name)
+        status.problems += shared + [obstacle].compactMap(\.self) + (volumes?.warnings ?? [])
       }
       let lastDrill = record?.passedDrills?[target.target.name.value] ?? status.lastServiceDrill
       ui.show(.targetStatus(status, volumes: volumes, lastDrill: lastDrill))

@@ -122,6 +122,7 @@ package struct Failover: TargetFailover {
       throw noSnapshot(situation.record.place)
     }
     try snapshots.requireUsable(snapshot)
+    try requireManifests()
     // A drill deletes the machines of every target.
     if let unlisted = situation.survey.unlistedTargets.first { throw unlisted.reason }
     // A drill also reports the problems that would only appear at the end of a failover.

@@ -27,7 +27,7 @@ package enum FailoverNotice {
   case activeSite(ClusterRecord)
   /// The steps of a command for an ECS target; `site` gets the traffic in a failback.
   case serviceOutline(FailoverTarget, ServiceCommand, site: String)
-  case servicesMoved(target: String, ServiceCommand, Phases)
+  case servicesMoved(target: String, ServiceCommand, addresses: [String], Phases)
   case connectedToEKS(cluster: String, site: String, kubeconfig: String)
   case targetStatus(TargetStatus, volumes: VolumeCoverage?, lastDrill: Int?)
   case repairOutline(RecordRepair)

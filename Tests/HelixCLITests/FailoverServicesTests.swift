@@ -20,7 +20,7 @@ struct FailoverServicesTests {
     try declare(image: "nginx:1.27")
   }
 
-  private func declare(image: String) throws {
+  private func declare(image: String, check: String = #"echo "$HELIX_ADDRESSES" >checked"#) throws {
     _ = try project.folder.write(
       """
       region: eu-central-1
@@ -29,7 +29,7 @@ struct FailoverServicesTests {
           platform: ecs
           services:
             page: { image: "\(image)", port: 8080, public-port: 80, count: 2, environment: { NOTE: "it's: down" } }
-          checks: ['echo "$HELIX_ADDRESSES" >checked']
+          checks: ['\(check)']
           dns: { zone: \(zone), name: app.example.org, home: [203.0.113.7] }
       """, to: "inventory/aws.yaml")
     try project.writePolicy()
@@ -78,15 +78,31 @@ struct FailoverServicesTests {
     #expect(health.contains("healthy"), "DNS was switched before the tasks received traffic")
 
     #expect(
-      try helix("failover", "drill", "front", status: 1).errors.contains("may be receiving traffic")
+      try helix("failover", "drill", "front", status: 4).errors.contains("may be receiving traffic")
     )
     try declare(image: "nginx:1.28")
     let applied = try project.helix("apply", "--auto-approve")
     #expect(applied.all.contains("would scale PageService to 0"), "\(applied.all)")
     #expect(try state() == (["2"], addresses))
+    if isLongRun {
+      #expect(
+        try helix("failover", "apply", "front").errors.contains("keep their earlier settings"))
+    }
 
     try helix("failover", "back", "front")
     #expect(try state() == (["0"], ["203.0.113.7"]))
     #expect(try project.aws("s3", "ls", "s3://backups") == "", "the cluster record was written")
+  }
+
+  @Test("a signal stops a drill in a later phase, and the drill stops its tasks")
+  func interruptedDrill() throws {
+    try declare(
+      image: "nginx:1.27", check: "[ -e sent ] || { touch sent; kill -INT $(cat pid); }; false")
+    let ran = try run(
+      "/bin/sh",
+      ["-c", #"echo $$ >pid; exec "$0" failover drill front --auto-approve"#, helixInfra],
+      in: URL(filePath: project.folder.path), environment: project.environment)
+    #expect(ran.status == 130, "\(ran.all)")
+    #expect(try state() == (["0"], []))
   }
 }

@@ -10,6 +10,12 @@ package final class StopSignals {
   private let sources: [any DispatchSourceSignal]
   private let target: Target
 
+  /// The handlers that an earlier instance has removed.
+  ///
+  /// On Linux, libdispatch installs its handler only for a signal's first source in the process
+  /// (src/event/event_epoll.c, `_dispatch_muxnote_create`), and a failover has one instance for each phase.
+  private static let removedHandlers = Mutex<[Int32: sigaction]>([:])
+
   /// The stop request that currently receives signals.
   private final class Target: Sendable {
     private let stop: Mutex<StopRequest>
@@ -29,7 +35,11 @@ package final class StopSignals {
     let target = Target(stop)
     self.target = target
     sources = numbers.map { number in
-      signal(number, SIG_IGN)
+      if var handler = Self.removedHandlers.withLock({ $0[number] }) {
+        sigaction(number, &handler, nil)
+      } else {
+        signal(number, SIG_IGN)
+      }
       let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
       source.setEventHandler { target.request() }
       source.resume()
@@ -43,7 +53,12 @@ package final class StopSignals {
   /// Restores the default signal handlers.
   package func end() {
     for source in sources { source.cancel() }
-    for number in numbers { signal(number, SIG_DFL) }
+    for number in numbers {
+      var handler = sigaction()
+      sigaction(number, nil, &handler)
+      Self.removedHandlers.withLock { [handler] in $0[number] = handler }
+      signal(number, SIG_DFL)
+    }
   }
 }
 

@@ -170,6 +170,9 @@ struct FailoverDrillCommand: AsyncParsableCommand {
       production: Flux, Argo CD, external-dns, tunnels, autoscalers, backups, all Jobs and \
       CronJobs, and the Deployments listed under `quiet` in aws.yaml.
 
+      At an eks target, the drill restores and deletes only the listed namespaces. At an ecs \
+      target, it starts the services, runs the checks and stops the services.
+
       Does not accept --limit, --target, --tags or --skip-tags.
 
       Examples:
@@ -200,6 +203,9 @@ struct FailoverBackCommand: AsyncParsableCommand {
       hosts in the inventory, switches traffic to the primary site, and deletes the target's \
       instances. If the cluster has not started at the target, or its volumes are not restored \
       yet, the primary site resumes with its own data instead.
+
+      From an eks target, only the volumes return; the primary site resumes with its own etcd. \
+      From an ecs target, the failback only switches traffic and stops the services.
 
       All servers at the primary site must be reachable; they may be new hosts. If the failback \
       is interrupted or fails, run it again from any machine to resume.

@@ -81,7 +81,9 @@ extension FailoverText {
     }
     if situation.record.place != move.destination { steps.append(stopping(situation)) }
     guard isHome else {
-      return steps + ["restore only the namespaces \(namespaces) at \(name), from \(backup)"]
+      return steps + [
+        autoscaling(spec), "restore only the namespaces \(namespaces) at \(name), from \(backup)",
+      ]
     }
     var etcd = "resume the primary site with its own etcd"
     switch move.origin {
@@ -112,6 +114,12 @@ extension FailoverText {
       case .drill: [start, checks(of: spec), stop]
       }
     return numbered(steps) + "  The active site does not change, and nothing is stopped there.\n"
+  }
+
+  private func autoscaling(_ spec: AWSSpec.Target) -> String? {
+    spec.autoscale.map {
+      "start cluster-autoscaler for \($0.lowerBound) to \($0.upperBound) elastic agents"
+    }
   }
 
   private func checks(of spec: AWSSpec.Target) -> String? {
@@ -156,10 +164,7 @@ extension FailoverText {
       )
     }
     steps += move.formerRecords.map { "point the DNS record of \($0) at the primary site" }
-    if let limits = spec.autoscale, !isHome {
-      steps.append(
-        "start cluster-autoscaler for \(limits.lowerBound) to \(limits.upperBound) elastic agents")
-    }
+    if spec.platform == .ec2, !isHome { steps.append(autoscaling(spec)) }
     steps += [checks(of: spec), users(of: spec, at: move.destination)]
     for other in survey.evidence.targetsWithMachines where other != move.destination {
       steps.append(

@@ -95,6 +95,7 @@ struct FailoverText {
     case .ecs:
       lines.append(("tasks", "\(status.machines) of \(spec.services.reduce(0) { $0 + $1.count })"))
     }
+    lines += section("addresses", status.addresses)
     if let snapshot = status.snapshot {
       let limit = spec.recoveryPoint.map { ", at most \(span($0)) allowed" } ?? ""
       lines.append(("snapshot", "\(snapshot.name), \(span(age(of: snapshot))) old\(limit)"))
@@ -126,7 +127,7 @@ struct FailoverText {
   private func drillStopped(at target: String, _ status: ExitStatus, isCleanedUp: Bool) -> String {
     "The drill at \(target) \(status == .interrupted ? "was interrupted" : "failed"). "
       + (isCleanedUp
-        ? "Its instances were deleted.\n"
+        ? "None of its instances are left.\n"
         : "Its instances may still be running; the next drill deletes them.\n")
   }
 
@@ -157,11 +158,13 @@ extension FailoverText {
     case .recordHeld(let run): holder(run)
     case .serviceOutline(let target, let command, let site):
       outline(target.target, command, site: site)
-    case .servicesMoved(let target, .failover, let phases):
-      end("The services of \(target) are running. The active site is unchanged.", phases)
-    case .servicesMoved(let target, .failback, let phases):
+    case .servicesMoved(let target, .failover, let addresses, let phases):
+      end(
+        "The services of \(target) are running\(addresses.isEmpty ? "" : " at ")\(addresses.joined(separator: " and ")). The active site is unchanged.",
+        phases)
+    case .servicesMoved(let target, .failback, _, let phases):
       end("The services of \(target) are stopped.", phases)
-    case .servicesMoved(let target, .drill, let phases):
+    case .servicesMoved(let target, .drill, _, let phases):
       end("A failover to \(target) would have taken this long.", phases)
     case .connectedToEKS(let cluster, let site, let kubeconfig):
       "The active site of \(cluster) is \(site). To manage it, set KUBECONFIG=\(kubeconfig)\n"

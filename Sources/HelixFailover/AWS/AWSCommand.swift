@@ -74,6 +74,10 @@ enum AWSCommand {
         remedy:
           "renew the credentials; with SSO, run: aws sso login --profile \(shellQuoted(profile))")
     }
+    if mentions("NoSuchHostedZone") {
+      return Diagnostic(
+        "the hosted zone does not exist", reason: message, remedy: "correct dns.zone in aws.yaml")
+    }
     if mentions("AccessDenied", "not authorized", "UnauthorizedOperation") {
       return Diagnostic(
         "AWS denied \(call) for profile \(profile)", reason: message, remedy: denialRemedy)

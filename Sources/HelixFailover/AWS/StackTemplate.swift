@@ -1,4 +1,5 @@
 import HelixModel
+import HelixSpec
 
 /// A readable CloudFormation template that can be edited and deployed without helix-infra.
 struct StackTemplate: Sendable, Hashable {
@@ -30,12 +31,6 @@ struct StackTemplate: Sendable, Hashable {
   static func name(_ cluster: String, _ part: String) -> String {
     let text = "helix-\(cluster)-\(part)"
     return String(text.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" }.prefix(128))
-  }
-
-  /// Converts a name to a logical ID: letters and digits, with each word capitalized.
-  static func letters(of name: String) -> String {
-    name.split { !$0.isASCII || !($0.isLetter || $0.isNumber) }
-      .map { $0.prefix(1).uppercased() + $0.dropFirst() }.joined()
   }
 
   /// The template in YAML.
@@ -78,7 +73,7 @@ struct BucketTemplate {
   var template: StackTemplate {
     let stores = buckets.map { bucket in
       StackTemplate.Resource(
-        "Bucket\(StackTemplate.letters(of: bucket))", "AWS::S3::Bucket",
+        "Bucket\(AWSSpec.logicalID(of: bucket))", "AWS::S3::Bucket",
         "DeletionPolicy: RetainExceptOnCreate",
         "UpdateReplacePolicy: Retain",
         properties: """

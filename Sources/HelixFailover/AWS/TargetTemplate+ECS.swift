@@ -76,7 +76,7 @@ extension TargetTemplate {
       + variables("Environment", "Value", service.environment)
       + variables("Secrets", "ValueFrom", service.secrets)
     return .init(
-      "\(StackTemplate.letters(of: service.name))Task", "AWS::ECS::TaskDefinition",
+      "\(AWSSpec.logicalID(of: service.name))Task", "AWS::ECS::TaskDefinition",
       properties: """
         Family: \(name)-\(service.name)
         RequiresCompatibilities: [FARGATE]
@@ -97,7 +97,7 @@ extension TargetTemplate {
   }
 
   private func service(_ service: AWSSpec.Service) -> [StackTemplate.Resource] {
-    let resource = StackTemplate.letters(of: service.name)
+    let resource = AWSSpec.logicalID(of: service.name)
     var own = StackTemplate.Resource(
       "\(resource)Service", "AWS::ECS::Service",
       properties: """

@@ -133,7 +133,7 @@ extension TargetTemplate {
       actions: "[sts:AssumeRole, sts:TagSession]", managed: managed, policies: policies)
       + accounts.map { account in
         .init(
-          "\(StackTemplate.letters(of: account))Identity", "AWS::EKS::PodIdentityAssociation",
+          "\(AWSSpec.logicalID(of: account))Identity", "AWS::EKS::PodIdentityAssociation",
           properties: """
             ClusterName: !Ref Cluster
             Namespace: \(quoted(namespace))

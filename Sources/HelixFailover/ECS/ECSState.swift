@@ -8,6 +8,10 @@ struct ECSState: Sendable {
   /// The tag with the time at which the last drill passed.
   static let drillTag = "helix-drill-passed"
 
+  static let drillRefusal = Diagnostic(
+    "cannot run a drill while the services may be receiving traffic",
+    reason: "a drill ends by scaling them to 0", remedy: "fail back first")
+
   /// Nil if the cluster does not exist.
   var arn: String?
   var use: String?
@@ -46,6 +50,16 @@ struct ECSState: Sendable {
 
 extension FailoverTarget {
   var ecsState: Fact<ECSState> { ECSState.fact(template) }
+
+  /// Returns a diagnostic if a drill has started the services and has not stopped them.
+  func unfinishedDrill(_ state: ECSState, _ severity: Diagnostic.Severity) -> Diagnostic? {
+    guard state.use != nil, !state.mayServe else { return nil }
+    return Diagnostic(
+      "a drill at \(target.name.value) is running or was interrupted",
+      reason: "its tasks are billed until it ends",
+      remedy: "if it was interrupted, complete it: helix-infra failover drill \(target.name.value)",
+      severity: severity)
+  }
 
   /// A warning for each service whose port of the load balancer leads to an earlier service.
   var sharedPorts: [Diagnostic] {

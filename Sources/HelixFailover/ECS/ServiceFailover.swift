@@ -39,6 +39,7 @@ struct ServiceFailover: TargetFailover {
     let plan = try await home.machinesPlan(of: target, ui)
     ui.show(.machinesPlan(plan))
     ui.show(.serviceOutline(target, .failover, site: name))
+    ui.report(target.sharedPorts)
     guard plan.refusals.isEmpty else { throw Failure(.refused) }
   }
 
@@ -46,18 +47,26 @@ struct ServiceFailover: TargetFailover {
     guard destination == ClusterRecord.home else {
       return try await run(.failover, "Start the services of \(name)?")
     }
-    guard try await home.read(target.ecsState, of: target).mayServe else {
+    let state = try await home.read(target.ecsState, of: target)
+    guard state.mayServe else {
       throw Failure(
         .refused,
-        Diagnostic(
-          "the services of \(name) are not in use", reason: "there is nothing to fail back",
-          remedy: "check the target: helix-infra failover status \(name)"))
+        target.unfinishedDrill(state, .error)
+          ?? Diagnostic(
+            "the services of \(name) are not in use", reason: "there is nothing to fail back",
+            remedy: "check the target: helix-infra failover status \(name)"))
     }
     try await run(
       .failback, "Switch traffic back, and stop the services of \(name)?", to: trafficSite())
   }
 
   func drill() async throws {
+    if try await home.read(target.ecsState, of: target).mayServe {
+      throw Failure(.refused, ECSState.drillRefusal)
+    }
+    // A drill does not switch traffic, so nothing else would find a wrong DNS record.
+    let obstacles = try target.obstacles(home.inventory, await home.askAWS(target.stateRequests))
+    guard obstacles.isEmpty else { throw Failure(.refused, obstacles) }
     try await run(.drill, "Start the services of \(name), and stop them after the drill?")
   }
 
@@ -90,7 +99,8 @@ struct ServiceFailover: TargetFailover {
     }
     let services = try ECSServices(home, target, activeTarget: site, ui)
     try await ServiceMove(services).run(command)
-    ui.show(.servicesMoved(target: name, command, services.runner.phases))
+    let addresses = (try? await home.read(target.ecsState, of: target).addresses) ?? []
+    ui.show(.servicesMoved(target: name, command, addresses: addresses, services.runner.phases))
   }
 }
 
@@ -151,12 +161,32 @@ private struct ECSServices: TargetServices {
 
   func mayServe() async throws -> Bool { try await state().mayServe }
 
-  func claim(for command: FailoverNotice.ServiceCommand) async throws {
-    // An update of running services would be deferred.
-    if command != .failback, try await state().tasks == 0 {
-      try await runner.apply(
+  /// Updates the stack, unless that would scale running services to 0.
+  private func updateStack() async throws {
+    let state = try await state()
+    guard state.tasks > 0 else {
+      return try await runner.apply(
         "update the stack of \(name)", StartMachines(target: target), at: home)
     }
+    let reason = "the stack of \(name) is not updated while its tasks run"
+    if let new = target.target.services.first(where: { state.sizes[$0.name] == nil }) {
+      throw Failure(
+        .refused,
+        Diagnostic(
+          "service \(new.name) does not exist yet", reason: reason,
+          remedy: "revert that change in aws.yaml until the services are stopped",
+          at: target.target.name.location))
+    }
+    guard try target.state(await home.askAWS(target.stateRequests)).problem != nil else { return }
+    runner.ui.report([
+      Diagnostic(
+        "the services keep their earlier settings", reason: reason,
+        remedy: "the next failover or drill applies the changes in aws.yaml", severity: .warning)
+    ])
+  }
+
+  func claim(for command: FailoverNotice.ServiceCommand) async throws {
+    if command != .failback { try await updateStack() }
     let state = try await state()
     // A failover may have begun while the stack was being updated.
     guard command != .drill || !state.mayServe else {

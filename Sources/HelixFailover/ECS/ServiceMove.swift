@@ -26,11 +26,7 @@ package struct ServiceMove<Services: TargetServices> {
   package init(_ services: Services) { self.services = services }
 
   package func run(_ command: FailoverNotice.ServiceCommand) async throws {
-    if command == .drill, try await services.mayServe() {
-      throw Diagnostic(
-        "cannot run a drill while the services may be receiving traffic",
-        reason: "a drill ends by scaling them to 0", remedy: "fail back first")
-    }
+    if command == .drill, try await services.mayServe() { throw ECSState.drillRefusal }
     try await services.claim(for: command)
     switch command {
     case .failover:

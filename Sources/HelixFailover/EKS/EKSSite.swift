@@ -166,6 +166,15 @@ extension FailoverTarget {
   /// The kubeconfig of an EKS target.
   package var kubeconfig: String { "\(StateFolder.path)/kubeconfig-\(target.name.value)" }
 
+  var missingManifests: [Diagnostic] {
+    target.manifests.filter { !FileManager.default.fileExists(atPath: $0) }.map {
+      Diagnostic(
+        "the manifest \"\($0)\" does not exist",
+        reason: "paths are relative to the working directory",
+        remedy: "correct manifests in aws.yaml", at: target.name.location)
+    }
+  }
+
   var api: KubernetesAPI { KubernetesAPI(kubeconfig: URL(filePath: kubeconfig).absoluteURL.path) }
 }
 

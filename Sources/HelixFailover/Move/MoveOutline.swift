@@ -50,6 +50,7 @@ extension Failover {
     case .snapshot(let snapshot), .volumes(_, let snapshot?): try snapshots.requireUsable(snapshot)
     case .neverLeft, .ownData, .lastSnapshot, .volumes: break
     }
+    if destination != ClusterRecord.home, origin != .ownData { try requireManifests() }
     let volumes = try volumes(at: destination, situation.record, origin)
     let others = try situation.survey.evidence.targetsWithMachines
       .filter { $0 != destination && $0 != situation.record.drill }
@@ -80,6 +81,10 @@ extension Failover {
       throw Failure(.refused, unusedBackup)
     }
     return volumes
+  }
+
+  func requireManifests() throws {
+    guard target.missingManifests.isEmpty else { throw Failure(.refused, target.missingManifests) }
   }
 
   var unusedBackup: Diagnostic {

@@ -12,6 +12,8 @@ package struct TargetStatus {
   package var stack = "unknown"
   /// The number of running machines, or of the tasks that ECS services are scaled to.
   package var machines = 0
+  /// The addresses of an ECS target's load balancer.
+  package var addresses: [String] = []
   /// The snapshot that a failover would restore.
   package var snapshot: ClusterRecord.Snapshot?
   /// Whether that snapshot has no token hash.
@@ -38,15 +40,7 @@ package struct TargetStatus {
       try await status.check { try await $0.checkLoginKey(home) }
       try await status.check { try await $0.checkArtifact(cluster) }
     }
-    status.problems += target.target.manifests.filter {
-      !FileManager.default.fileExists(atPath: $0)
-    }.map {
-      Diagnostic(
-        "the manifest \"\($0)\" does not exist",
-        reason: "paths are relative to the working directory",
-        remedy: "correct manifests in aws.yaml", at: status.location)
-    }
-    status.problems += OnSiteServices.warnings(home.inventory)
+    status.problems += target.missingManifests + OnSiteServices.warnings(home.inventory)
     return status
   }
 
@@ -80,7 +74,9 @@ package struct TargetStatus {
     case .ecs:
       let services = try await home.read(target.ecsState, of: target)
       (machines, lastServiceDrill) = (services.tasks, services.lastDrill)
-      problems += target.sharedPorts
+      addresses = services.addresses
+      problems +=
+        target.sharedPorts + [target.unfinishedDrill(services, .warning)].compactMap(\.self)
     }
   }
 

@@ -97,10 +97,26 @@ extension AWSDocument {
     stride(from: first, through: last, by: step).map { $0 * 1024 }
   }
 
+  static func storageClassProblems(_ target: Fields) -> [Diagnostic] {
+    target.texts("storage-classes").filter { !DNSName.isSubdomain($0.value) }.map {
+      Diagnostic(
+        "invalid storage class name \"\($0.value)\"", remedy: "use a name such as local-path",
+        at: $0.location)
+    }
+  }
+
   static func serviceProblems(_ target: Fields) -> [Diagnostic] {
     var problems: [Diagnostic] = []
+    var names: [String: String] = [:]
     for entry in target.open("services").entries {
       guard let service = service(in: entry), let fields = Fields(entry.value) else { continue }
+      if let other = names.updateValue(service.name, forKey: AWSSpec.logicalID(of: service.name)) {
+        problems.append(
+          Diagnostic(
+            "the service names \"\(other)\" and \"\(service.name)\" differ only in dashes",
+            reason: "their resources would have the same name in the CloudFormation template",
+            remedy: "rename one of them", at: entry.keyLocation))
+      }
       if fargateSizes[service.cpu]?.contains(service.memory) != true {
         let (key, values) =
           fargateSizes[service.cpu].map { ("memory", $0) } ?? ("cpu", fargateSizes.keys.sorted())
@@ -116,18 +132,41 @@ extension AWSDocument {
             "service \"\(service.name)\" has a public-port but no port",
             remedy: "add the port on which the container listens", at: port.location))
       }
-      for secret in fields.open("secrets").entries {
-        let parts = (secret.value.scalarText ?? "").split(separator: ":")
-        guard parts.count < 6 || parts[0] != "arn" || !["ssm", "secretsmanager"].contains(parts[2])
-        else { continue }
-        // The value may be the secret itself, so only its key is quoted.
-        problems.append(
-          Diagnostic(
-            "secret \"\(secret.key)\" is not the ARN of a secret or a parameter",
-            remedy: "store the value in Secrets Manager or Parameter Store, and write its ARN here",
-            at: entry.keyLocation))
-      }
+      problems += variableProblems(fields, at: entry.keyLocation)
     }
     return problems
+  }
+
+  private static func variableProblems(_ service: Fields, at location: SourceLocation)
+    -> [Diagnostic]
+  {
+    let (environment, secrets) = (service.open("environment"), service.open("secrets"))
+    let invalid = (environment.entries + secrets.entries).filter {
+      $0.key.isEmpty || $0.key.contains("=") || $0.value.scalarText == nil
+    }
+    let repeated = environment.entries.filter { secrets[$0.key] != nil }
+    // A wildcard would become part of the role's policy.
+    let unresolvable = secrets.entries.filter {
+      let parts = ($0.value.scalarText ?? "").split(separator: ":")
+      return parts.count < 6 || parts[0] != "arn" || !["ssm", "secretsmanager"].contains(parts[2])
+        || parts.joined().contains(where: "*?".contains)
+    }
+    // A value may be a secret, so no diagnostic points at its line.
+    return invalid.map {
+      Diagnostic(
+        "invalid variable \"\($0.key)\"",
+        remedy: "write it as NAME: VALUE, with a string as its value", at: location)
+    }
+      + repeated.map {
+        Diagnostic(
+          "variable \"\($0.key)\" is under both environment and secrets",
+          remedy: "remove one of them", at: location)
+      }
+      + unresolvable.map {
+        Diagnostic(
+          "secret \"\($0.key)\" is not the ARN of a secret or a parameter",
+          remedy: "store the value in Secrets Manager or Parameter Store, and write its ARN here",
+          at: location)
+      }
   }
 }

@@ -11,7 +11,7 @@ extension AWSDocument {
         guard let fields = Fields(entry.value) else { return [] }
         return placeProblems(fields, of: entry, in: top) + platformProblems(fields, of: entry)
           + bucketProblems(fields) + restoreProblems(fields) + misplacedKeys(fields)
-          + autoscaleProblems(fields) + serviceProblems(fields)
+          + autoscaleProblems(fields) + storageClassProblems(fields) + serviceProblems(fields)
       }
   }
 

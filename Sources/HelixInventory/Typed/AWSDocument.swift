@@ -192,7 +192,7 @@ enum AWSDocument {
       "The memory of a task in MiB. Fargate allows only certain amounts for each `cpu`.",
       default: .integer(AWSSpec.Service.defaultMemory)),
     .optional(
-      "environment", .mapping(of: .text(example: "production")),
+      "environment", .open,
       "The environment variables of the container. They are visible in the template."),
     .optional(
       "secrets",

@@ -170,3 +170,11 @@ package struct AWSSpec: Sendable {
     self.account = account
   }
 }
+
+extension AWSSpec {
+  /// Converts a name to a logical ID of CloudFormation: letters and digits, with each word capitalized.
+  package static func logicalID(of name: String) -> String {
+    name.split { !$0.isASCII || !($0.isLetter || $0.isNumber) }
+      .map { $0.prefix(1).uppercased() + $0.dropFirst() }.joined()
+  }
+}

@@ -8,7 +8,7 @@ import Testing
 
 /// Runs the scripts of a target with an aws CLI that denies one request.
 @Suite("denied AWS requests")
-struct DeniedRequestTests {
+struct DeniedRequestTests: AWSShell {
   private static let region = "eu-central-1"
   private static let policyCommand = "helix-infra failover policy"
   private let folder: ScratchFolder
@@ -51,23 +51,8 @@ struct DeniedRequestTests {
       """, "aws")
   }
 
-  private func shell(_ script: String) throws -> ProcessResult {
+  func shell(_ script: String) throws -> ProcessResult {
     try run(script: script, environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
-  }
-
-  private func answer(_ request: FactRequest) throws -> FactAnswer {
-    let ran = try shell(request.command)
-    return FactAnswer(status: Int(ran.status), output: ran.output)
-  }
-
-  private func compare(_ resource: some Resource) throws -> ComparisonOutcome {
-    let answers = try resource.requiredFacts.map { ($0.request.id, try answer($0.request)) }
-    let hosts: [HostName: Observation.HostAnswers] = [
-      .aws: .answered(Dictionary(uniqueKeysWithValues: answers))
-    ]
-    var facts = FactReader(
-      observation: Observation(hosts: hosts), fingerprints: PlainFingerprints())
-    return try resource.compare(&facts)
   }
 
   private func instructions(of resource: some Resource) throws -> [Instruction] {

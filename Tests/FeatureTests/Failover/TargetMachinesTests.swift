@@ -12,7 +12,7 @@ import Testing
 @Suite(
   "machines and records of a target at AWS",
   .enabled(if: isLongRun && ProcessInfo.processInfo.environment["HELIX_ORACLES"] != nil))
-struct TargetMachinesTests {
+struct TargetMachinesTests: AWSShell {
   private static let region = "eu-central-1"
   private let folder: ScratchFolder
   private let moto: Moto
@@ -51,7 +51,9 @@ struct TargetMachinesTests {
       after: [], location: nil)
   }
 
-  private func shell(_ script: String, input: String = "") throws -> ProcessResult {
+  func shell(_ script: String) throws -> ProcessResult { try shell(script, input: "") }
+
+  private func shell(_ script: String, input: String) throws -> ProcessResult {
     var environment = Moto.environment(home: folder.path, moto)
     environment["STRICT_AWS_POLICY"] = folder.file("policy.json")
     let ran = try run("/bin/sh", ["-c", script], input: input, environment: environment)
@@ -70,21 +72,6 @@ struct TargetMachinesTests {
   private func poll(_ script: String) throws {
     let isMet = try (1...20).contains { _ in try shell(script).status == 0 }
     try #require(isMet, "\(script)")
-  }
-
-  private func answer(_ request: FactRequest) throws -> FactAnswer {
-    let ran = try shell(request.command)
-    return FactAnswer(status: Int(ran.status), output: ran.output)
-  }
-
-  private func compare(_ resource: some Resource) throws -> ComparisonOutcome {
-    let answers = try resource.requiredFacts.map { ($0.request.id, try answer($0.request)) }
-    let hosts: [HostName: Observation.HostAnswers] = [
-      .aws: .answered(Dictionary(uniqueKeysWithValues: answers))
-    ]
-    var facts = FactReader(
-      observation: Observation(hosts: hosts), fingerprints: PlainFingerprints())
-    return try resource.compare(&facts)
   }
 
   /// Plans a resource and runs its steps; without `waits`, the run is interrupted at the first wait.

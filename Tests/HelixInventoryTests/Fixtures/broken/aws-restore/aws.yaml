@@ -5,7 +5,7 @@ targets:
   names: { platform: ec2, snapshot-bucket: etcd, restore: { velero: { schedule: a }, exclude: [data] } }
   containers: { platform: ecs, restore: { velero: { schedule: a } } }
   whole: { platform: eks, version: "1.35", restore: { velero: { schedule: a } } }
-  system: { platform: eks, version: "1.35", restore: { velero: { schedule: a }, namespaces: [kube-system] } }
+  system: { platform: eks, version: "1.35", restore: { velero: { schedule: a }, namespaces: [kube-system] }, storage-classes: [A b] }
   limits: { platform: ec2, snapshot-bucket: etcd, autoscale: { min: 3, max: 2 }, manifests: [a] }
   tasks:
     platform: ecs
@@ -16,3 +16,8 @@ targets:
         public-port: 80
         secrets:
           KEY: hunter2
+      web-1: { image: a, environment: { EMPTY: "", "A=": b, LIST: [a] } }
+      web1:
+        image: a
+        environment: { KEY: a }
+        secrets: { KEY: "arn:aws:ssm:eu-central-1:123456789012:parameter/*" }

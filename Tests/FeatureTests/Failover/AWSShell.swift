@@ -1,0 +1,27 @@
+import HelixModel
+import HelixPlan
+import TestSupport
+
+@testable import HelixFailover
+
+/// A shell with an `aws` command, in which a test reads facts.
+protocol AWSShell {
+  func shell(_ script: String) throws -> ProcessResult
+}
+
+extension AWSShell {
+  func answer(_ request: FactRequest) throws -> FactAnswer {
+    let ran = try shell(request.command)
+    return FactAnswer(status: Int(ran.status), output: ran.output)
+  }
+
+  func compare(_ resource: some Resource) throws -> ComparisonOutcome {
+    let answers = try resource.requiredFacts.map { ($0.request.id, try answer($0.request)) }
+    let hosts: [HostName: Observation.HostAnswers] = [
+      .aws: .answered(Dictionary(uniqueKeysWithValues: answers))
+    ]
+    var facts = FactReader(
+      observation: Observation(hosts: hosts), fingerprints: PlainFingerprints())
+    return try resource.compare(&facts)
+  }
+}
