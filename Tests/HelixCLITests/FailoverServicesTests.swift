@@ -97,7 +97,7 @@ struct FailoverServicesTests {
   @Test("a signal stops a drill in a later phase, and the drill stops its tasks")
   func interruptedDrill() throws {
     try declare(
-      image: "nginx:1.27", check: "[ -e sent ] || { touch sent; kill -INT $(cat pid); }; false")
+      image: "nginx:1.27", check: "kill -INT $(cat pid); false")
     let ran = try run(
       "/bin/sh",
       ["-c", #"echo $$ >pid; exec "$0" failover drill front --auto-approve"#, helixInfra],
