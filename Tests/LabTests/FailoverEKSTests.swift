@@ -101,9 +101,7 @@ extension OnRealMachines {
         "nodegroup.scalingConfig.desiredSize")
     }
 
-    @Test("a drill, a failover and a failback move a namespace with its data")
-    func moved() throws {
-      defer { for server in velero { server.signal(SIGTERM) } }
+    private func backUpShop() throws {
       try site.deployShop([Self.mailer])
       try site.apply(
         [
@@ -119,7 +117,12 @@ extension OnRealMachines {
         "-n velero wait '--for=jsonpath={.status.phase}=Completed' backups.velero.io/nightly --timeout=600s"
       )
       try #require(try workingCopy.helix("etcd", "save", "--auto-approve").status == 0)
+    }
 
+    @Test("a drill, a failover and a failback move a namespace with its data")
+    func moved() throws {
+      defer { for server in velero { server.signal(SIGTERM) } }
+      try backUpShop()
       let drill = try site.failover("drill", "--auto-approve", "warm")
       #expect(drill.errors.contains("out of standard support"), "\(drill.all)")
       #expect(try site.takeAnswer() == "0 1: before\n", "the mailer must not run in a drill")
@@ -145,6 +148,43 @@ extension OnRealMachines {
       #expect(back.output.contains("changed at warm do not return"), "\(back.all)")
       #expect(try site.takeAnswer() == "1 1: before\nlate\nduring\n")
       #expect(try namespaces() == "" && nodeGroupSize() == "0" && site.record == "203.0.113.7")
+      site.expectNoDeniedRequest()
+    }
+
+    @Test(
+      "fails over from a lost site, repeats a failed restore, and keeps the nodes through a changed template"
+    )
+    func lostSite() throws {
+      defer { for server in velero { server.signal(SIGTERM) } }
+      try backUpShop()
+      for host in workingCopy.hosts { try site.lab.lab("kill", host) }
+
+      let files = ["snapshots", "hidden"].map { workingCopy.folder.appending(path: "bucket/\($0)") }
+      try FileManager.default.moveItem(at: files[0], to: files[1])
+      let failed = try site.failover("apply", "--auto-approve", "warm", status: 1)
+      #expect(
+        try failed.errors.contains("did not restore backup nightly") && site.record == "",
+        "\(failed.all)")
+      try FileManager.default.moveItem(at: files[1], to: files[0])
+      try site.failover("apply", "--auto-approve", "warm")
+      #expect(try site.takeAnswer() == "1 1: before\n")
+
+      let file = workingCopy.folder.appending(path: "inventory/aws.yaml")
+      let text = try String(contentsOf: file, encoding: .utf8)
+      try workingCopy.write(
+        text.replacing("agents: 1", with: "agents: 2"), to: "inventory/aws.yaml")
+      let applied = try site.begin(
+        helixInfra, ["apply", "--auto-approve", "playbooks/failover.yaml"]
+      ).finish()
+      #expect(
+        try applied.all.contains("would scale Nodes to 0") && nodeGroupSize() == "1",
+        "\(applied.all)")
+
+      try site.order("during", on: "master-4")
+      try site.failover("apply", "--auto-approve", "warm")
+      #expect(
+        try site.takeAnswer() == "1 1: before\nduring\n",
+        "a repeated failover must not restore again")
       site.expectNoDeniedRequest()
     }
   }

@@ -140,6 +140,23 @@ struct TargetMachinesTests: AWSShell {
     Issue.record("the smaller group would terminate a stopped server")
   }
 
+  @Test("refuses to replace one of two servers, and prints a command that does")
+  func terminatedServer() throws {
+    let lost = try startServers()[1].id
+    let aws = "STRICT_AWS_POLICY= aws --region \(Self.region)"
+    try succeed("\(aws) ec2 terminate-instances --instance-ids \(lost)")
+    var servers = group(.run(2))
+    servers.hasServers = true
+    guard case .refused(let why) = try compare(servers) else {
+      Issue.record("a new server cannot join without quorum")
+      return
+    }
+    #expect(why.summary.hasPrefix("server \(lost) "))
+    try succeed(String(try #require(why.remedy?.split(separator: ": ").last)))
+    try apply(servers)
+    #expect(try machines().all.map(\.id).count { $0 != lost } == 2)
+  }
+
   @Test("stops a machine that is still pending")
   func stopPending() throws {
     try apply(stack())
