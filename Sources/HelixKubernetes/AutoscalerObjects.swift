@@ -30,6 +30,7 @@ package struct AutoscalerObjects: Sendable {
   /// Further fields of the pod, such as its placement, and of its container.
   package var podFields: [(String, ManifestValue)] = []
   package var containerFields: [(String, ManifestValue)] = []
+  package var volumes = ManifestValue.absent
   /// The objects that the pod mounts.
   package var configuration: [ManifestObject] = []
 
@@ -89,9 +90,11 @@ package struct AutoscalerObjects: Sendable {
     let fields: [(String, ManifestValue)] = [
       ("serviceAccountName", .text(name)), ("priorityClassName", "system-cluster-critical"),
       ("hostNetwork", true), ("dnsPolicy", "ClusterFirstWithHostNet"),
-      ("containers", [.fields(container + containerFields)]),
     ]
-    return .fields(fields + podFields)
+    let contents: [(String, ManifestValue)] = [
+      ("containers", [.fields(container + containerFields)]), ("volumes", volumes),
+    ]
+    return .fields(fields + podFields + contents)
   }
 
   /// The command line, which lets cluster-autoscaler delete an hourly billed machine whose pods can run elsewhere.

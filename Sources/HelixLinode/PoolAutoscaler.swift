@@ -25,12 +25,12 @@ struct PoolAutoscaler {
       ["configMap": ["name": .text(Self.configMap)]],
       ["secret": ["name": .text(AutoscalerCertificate.name)]],
     ]
-    let files: [(String, ManifestValue)] = [
-      // This group owns the files in the volumes, which are not world-readable.
-      ("securityContext", ["fsGroup": .number(AutoscalerObjects.user)]),
-      ("volumes", [["name": "config", "projected": ["defaultMode": 0o440, "sources": sources]]]),
+    objects.volumes = [
+      ["name": "config", "projected": ["defaultMode": 0o440, "sources": sources]]
     ]
-    objects.podFields = ControlPlanePods.placement + files
+    // This group owns the files in the volumes, which are not world-readable.
+    let owner: ManifestValue = ["fsGroup": .number(AutoscalerObjects.user)]
+    objects.podFields = ControlPlanePods.placement + [("securityContext", owner)]
     objects.containerFields = [
       ("volumeMounts", [["name": "config", "mountPath": .text(Self.configPath), "readOnly": true]])
     ]
