@@ -38,7 +38,9 @@ struct FailoverReadinessTests {
     #expect(!project.folder.text(of: "policy.json").contains("s3:"))
   }
 
-  @Test("warns once about each service that appears to be at the primary site")
+  @Test(
+    "warns once about each service that appears to be at the primary site",
+    .enabled(if: isLongRun, "needs HELIX_TESTS=long"))
   func onSiteServices() throws {
     let url: String = try #require(project.environment["AWS_ENDPOINT_URL"])
     let address = url.replacing("http://", with: "")

@@ -108,7 +108,9 @@ struct FailoverSafetyTests {
     #expect(try project.record().place == "dublin")
   }
 
-  @Test("refuses if a later record was rolled back during the approval")
+  @Test(
+    "refuses if a later record was rolled back during the approval",
+    .enabled(if: isLongRun, "needs HELIX_TESTS=long"))
   func rollbackDuringApproval() throws {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
     let marker = FailoverProject.recordAddress.replacing("record.json", with: "generations/1000")

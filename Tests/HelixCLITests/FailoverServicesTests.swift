@@ -94,7 +94,9 @@ struct FailoverServicesTests {
     #expect(try project.aws("s3", "ls", "s3://backups") == "", "the cluster record was written")
   }
 
-  @Test("a signal stops a drill in a later phase, and the drill stops its tasks")
+  @Test(
+    "a signal stops a drill in a later phase, and the drill stops its tasks",
+    .enabled(if: isLongRun, "needs HELIX_TESTS=long"))
   func interruptedDrill() throws {
     try declare(
       image: "nginx:1.27", check: "kill -INT $(cat pid); false")
