@@ -186,8 +186,8 @@ extension FailoverText {
     _ snapshot: ClusterRecord.Snapshot, _ situation: FailoverSituation
   ) -> String {
     let all = (situation.others + [situation.newest].compactMap(\.self)).uniqued()
-    let younger = all.filter { $0.saved > snapshot.saved }
-    let others = younger.map {
+    let newer = all.filter { $0.saved > snapshot.saved }
+    let others = newer.map {
       "; \($0.from) has a newer snapshot, \($0.name), \(span(age(of: $0))) old"
     }
     return "saved at \(snapshot.from) \(span(age(of: snapshot))) ago\(others.joined())"

@@ -65,7 +65,7 @@ struct MachineGroup: Resource {
   private struct Machines: Sendable, Hashable {
     var wanted: Int
     var states: [String]
-    /// The terminated machines that the group still counts, because it replaces none by itself.
+    /// The terminated machines that the group still counts, because automatic replacement is suspended.
     var lost: [String]
 
     var running: Int { states.count { $0 == "running" } }
