@@ -60,6 +60,33 @@ struct ConnectionTests {
       ])
   }
 
+  @Test(
+    "settings that disable host key checking are ignored with a warning",
+    arguments: [
+      "ansible_ssh_common_args: -o StrictHostKeyChecking=no",
+      "ansible_ssh_extra_args: -oUserKnownHostsFile=/dev/null -o 'stricthostkeychecking OFF'",
+      #"ansible_ssh_args: -o 'StrictHostKeyChecking="no"'"#,
+      "ansible_ssh_args: -o UserKnownHostsFile=/dev/null",
+      "ansible_host_key_checking: false", "ansible_ssh_host_key_checking: no",
+    ])
+  func uncheckedHostKeys(yaml: String) throws {
+    let document = try #require(try YAMLReader.readOne(yaml, file: "h.yaml"))
+    var reader = ConnectionReader(host: "web-1", variables: try #require(document.mapping))
+    let connection = reader.connection()
+    #expect(connection == Connection(address: "web-1"))
+    #expect(reader.problems.isEmpty)
+    #expect(reader.warnings.map(\.reason) == ["helix-infra always checks host keys"])
+  }
+
+  @Test(
+    "an inventory can trust only the global known_hosts file",
+    arguments: ["StrictHostKeyChecking=yes", "GlobalKnownHostsFile=known"])
+  func onlyGlobalKnownHosts(option: String) throws {
+    let (connection, _) = try connection(
+      "ansible_ssh_args: -o \(option)\nansible_ssh_extra_args: -o UserKnownHostsFile=/dev/null")
+    #expect(connection.sshArguments.map(\.value) == ["-o", "UserKnownHostsFile=/dev/null"])
+  }
+
   @Test("passwords, become settings, a pinned host key and the transport are read")
   func trust() throws {
     let (connection, problems) = try connection(

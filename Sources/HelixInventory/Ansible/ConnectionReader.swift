@@ -140,14 +140,18 @@ struct ConnectionReader {
     }
     for name in ["ansible_host_key_checking", "ansible_ssh_host_key_checking"] {
       guard boolean(name) == false, let entry = entry([name]) else { continue }
-      problems.append(
-        Diagnostic(
-          "\(name) cannot be disabled",
-          reason:
-            "without host key checking, a man-in-the-middle attacker could steal the cluster token",
-          remedy: "remove it, and run once with --accept-new-host-keys",
-          at: entry.value.location))
+      warnAboutIgnored([name], at: entry.value.location)
     }
+  }
+
+  private mutating func warnAboutIgnored(_ settings: [String], at location: SourceLocation) {
+    guard !settings.isEmpty else { return }
+    warnings.append(
+      Diagnostic(
+        "\(settings.joined(separator: " and ")) \(settings.count > 1 ? "are" : "is") ignored",
+        reason: "helix-infra always checks host keys",
+        remedy: "remove it, and run once with --accept-new-host-keys", at: location,
+        severity: .warning))
   }
 
   private mutating func warnAboutMisspelt() {
@@ -165,6 +169,17 @@ struct ConnectionReader {
 
   // MARK: - Arguments of ssh
 
+  /// Whether `UserKnownHostsFile=/dev/null` is there to trust only the global file, and so must apply.
+  private var restrictsKnownHosts: Bool {
+    let options = ["ansible_ssh_args", "ansible_ssh_common_args", "ansible_ssh_extra_args"]
+      .compactMap { entry([$0])?.value.scalarText }
+      .flatMap { SSHOption.options(in: ShellWords.split($0) ?? []) }
+    return options.contains {
+      $0.value(of: "stricthostkeychecking") == "yes"
+        || !["/dev/null", "none"].contains($0.value(of: "globalknownhostsfile") ?? "none")
+    }
+  }
+
   private mutating func arguments(_ name: String) -> [Located<String>] {
     guard let entry = entry([name]), let text = plainText(entry) else { return [] }
     guard let words = ShellWords.split(text) else {
@@ -176,16 +191,10 @@ struct ConnectionReader {
     }
     let options = SSHOption.options(in: words)
     let isDefault = variables.entry(name)?.value.value ?? .null == .null
-    let unchecked = isDefault ? options.filter(\.leavesHostKeysUnchecked) : []
-    if !unchecked.isEmpty {
-      warnings.append(
-        Diagnostic(
-          "\(unchecked.map { $0.arguments[1] }.joined(separator: " and "))"
-            + " \(unchecked.count > 1 ? "are" : "is") ignored",
-          reason: "helix-infra always checks host keys",
-          remedy: "remove it, and run once with --accept-new-host-keys",
-          at: entry.value.location, severity: .warning))
+    let unchecked = options.filter {
+      $0.disablesHostKeyChecking || $0.discardsKnownHosts && (isDefault || !restrictsKnownHosts)
     }
+    warnAboutIgnored(unchecked.map { $0.arguments[1] }, at: entry.value.location)
     return options.filter { !unchecked.contains($0) }.flatMap(\.arguments).map {
       Located($0, at: entry.value.location)
     }
@@ -232,15 +241,17 @@ enum SSHOption: Hashable {
       value: (rest.first == "=" ? rest.dropFirst() : rest).trimmingBlanks)
   }
 
-  /// Whether the host's key would not be checked, or not kept.
-  var leavesHostKeysUnchecked: Bool {
-    guard case .setting(let key, let value) = self else { return false }
-    return switch key.lowercased() {
-    case "stricthostkeychecking": ["no", "off", "false"].contains(value.lowercased())
-    case "userknownhostsfile": value == "/dev/null"
-    default: false
-    }
+  /// Returns the unquoted, lower-case value if this is the setting with the lower-case name.
+  func value(of name: String) -> String? {
+    guard case .setting(let key, let value) = self, key.lowercased() == name else { return nil }
+    return ShellWords.split(value)?.joined(separator: " ").lowercased()
   }
+
+  var disablesHostKeyChecking: Bool {
+    ["no", "off", "false"].contains(value(of: "stricthostkeychecking") ?? "")
+  }
+
+  var discardsKnownHosts: Bool { value(of: "userknownhostsfile") == "/dev/null" }
 }
 
 /// The login user, privilege escalation and the host key.

@@ -1,5 +1,0 @@
-all:
-  vars:
-    ansible_ssh_host_key_checking: false
-  hosts:
-    web-1:
