@@ -5,7 +5,7 @@ import HelixSpec
 extension AWSDocument {
   static func restoreProblems(_ target: Fields) -> [Diagnostic] {
     guard let restore = target.fields("restore"),
-      let location = target.mapping.entry("restore")?.keyLocation
+      let location = target.entry("restore")?.keyLocation
     else { return [] }
     var problems = (restore.texts("exclude") + restore.texts("pause")).filter { name in
       let parts = name.value.split(separator: "/", omittingEmptySubsequences: false)
@@ -67,7 +67,7 @@ extension AWSDocument {
       case .eks: target.fields("restore") == nil ? ["autoscale"] : []
       case .ecs: ["restore", "autoscale", "manifests", "storage-classes"]
       }
-    return keys.compactMap(target.mapping.entry).map {
+    return keys.compactMap(target.entry).map {
       Diagnostic(
         "\"\($0.key)\" is not supported for an \(platform.rawValue) target"
           + (platform == .eks ? " without \"restore\"" : ""), remedy: "remove it",

@@ -222,7 +222,7 @@ enum AWSDocument {
         AWSSpec.Network(
           vpc: network.text("vpc")?.value ?? "", subnets: network.texts("subnets").map(\.value))
       }
-      if fields.mapping["ports"] != nil {
+      if fields["ports"] != nil {
         target.ports = fields.texts("ports").compactMap { Int($0.value) }
       }
       target.checks = fields.texts("checks")
@@ -231,7 +231,7 @@ enum AWSDocument {
       target.restore = fields.fields("restore").flatMap(restore)
       target.autoscale = fields.fields("autoscale").flatMap(limits)
       target.manifests = fields.texts("manifests").map(\.value)
-      if fields.mapping["storage-classes"] != nil {
+      if fields["storage-classes"] != nil {
         target.storageClasses = fields.texts("storage-classes").map(\.value)
       }
       target.services = fields.open("services").entries.compactMap(service(in:))

@@ -216,7 +216,7 @@ enum ClusterDocument {
     case true: []
     case false: nil
     case nil:
-      artifacts?.mapping["images"].map { _ in artifacts?.texts("images").map(\.value) ?? [] }
+      artifacts?["images"].map { _ in artifacts?.texts("images").map(\.value) ?? [] }
     }
   }
 
@@ -277,7 +277,7 @@ enum OSUpdateDocument {
       spec.reboot = reboot
     }
     spec.concurrency = fields.integer("concurrency") ?? spec.concurrency
-    if fields.mapping["drain"] != nil { spec.drain = UpgradeDocument.drain(fields) }
+    if fields["drain"] != nil { spec.drain = UpgradeDocument.drain(fields) }
     return spec
   }
 }

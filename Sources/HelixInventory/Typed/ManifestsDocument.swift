@@ -78,7 +78,10 @@ enum ManifestsDocument {
   static func problems(_ part: Fields) -> [Diagnostic] {
     var problems: [Diagnostic] = []
     let phases = (part.mapping["phases"]?.list ?? []).compactMap(Fields.init)
-    if (part.mapping["files"] == nil) == (part.mapping["phases"] == nil) {
+    // Released versions accept an empty `phases` on its own.
+    let hasPhases =
+      part["phases"] != nil || part.mapping["phases"] != nil && part.mapping["files"] == nil
+    if (part["files"] != nil) == hasPhases {
       problems.append(
         Diagnostic(
           "manifests must set exactly one of \"files\" and \"phases\"",

@@ -125,14 +125,12 @@ enum RolloutDocument {
   }
 
   private static func nodes(_ part: Fields, _ key: String) -> [YAMLNode] {
-    part.mapping[key].map { $0.list ?? [$0] } ?? []
+    part[key].map { $0.list ?? [$0] } ?? []
   }
 
   /// Returns an error if the file has both names; a key without a value counts as absent.
   static func nameConflict(_ top: Fields) -> Diagnostic? {
-    guard let new = top.mapping.entry("rollout"), new.value.value != .null,
-      let old = top.mapping.entry("turns"), old.value.value != .null
-    else { return nil }
+    guard let new = top.entry("rollout"), let old = top.entry("turns") else { return nil }
     return Diagnostic(
       "\"rollout\" and \"turns\" cannot both be set",
       reason: "\"turns\" is the old name of \"rollout\", which is set at \(new.keyLocation)",

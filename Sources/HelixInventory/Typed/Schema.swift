@@ -146,10 +146,15 @@ struct Fields {
     location = node.location
   }
 
+  /// Returns the entry of a key; one without a value counts as absent.
+  func entry(_ key: String) -> Mapping.Entry? {
+    mapping.entry(key).flatMap { $0.value.value == .null ? nil : $0 }
+  }
+
+  subscript(key: String) -> YAMLNode? { entry(key)?.value }
+
   func text(_ key: String) -> Located<String>? {
-    guard let node = mapping[key], let text = node.scalarText, node.value != .null,
-      !text.isEmpty
-    else { return nil }
+    guard let node = self[key], let text = node.scalarText, !text.isEmpty else { return nil }
     return Located(text, at: node.location)
   }
 
@@ -175,7 +180,7 @@ struct Fields {
 
   /// The texts of a list, or the one text that stands in its stead.
   func texts(_ key: String) -> [Located<String>] {
-    let node = mapping[key]
+    let node = self[key]
     return (node?.list ?? node.map { [$0] } ?? []).compactMap { element in
       element.scalarText.map { Located($0, at: element.location) }
     }

@@ -128,7 +128,7 @@ struct UpgradeChecks {
 
   /// A job of the servers that waits for the servers waits for itself.
   private mutating func refusePrepare(_ plan: Fields) {
-    guard !goesOverSSH, let entry = plan.mapping.entry("prepare") else { return }
+    guard !goesOverSSH, let entry = plan.entry("prepare") else { return }
     problems.append(
       Diagnostic(
         "\"prepare\" is not supported for servers",
@@ -152,7 +152,7 @@ struct UpgradeChecks {
     }
     guard goesOverSSH else { return }
     for key in ["exclusive", "prepare", "tolerations", "window"] {
-      guard let entry = plan.mapping.entry(key) else { continue }
+      guard let entry = plan.entry(key) else { continue }
       warnings.append(
         Diagnostic(
           "\"\(key)\" has no effect with the ssh strategy",
