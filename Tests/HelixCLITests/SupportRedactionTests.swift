@@ -37,8 +37,49 @@ struct SupportRedactionTests {
   func unknown(text: String, expected: String) { #expect(patterns.redacted(text) == expected) }
 
   @Test(
+    "the data in a logged container is redacted, whatever it contains",
+    arguments: [
+      "Env:[]EnvVar{EnvVar{Name:A,Value:§,ValueFrom:nil,},EnvVar{Name:B,Value:§,ValueFrom:nil,},},} start failed",
+      "Env:[{Name:A Value:§ ValueFrom:nil} {Name:B Value: ValueFrom:&EnvVarSource{}}]",
+      "&Container{Name:db,Image:db:1,Command:[§],Args:[§],WorkingDir:,Ports:",
+      "Exec:&ExecAction{Command:[§],},HTTPGet:nil",
+    ],
+    [
+      "x", #"a,b} {c "d' \"e\\"#, "a,ValueFrom:nil,},b],Args:c",
+      "a\nk3s[7]: b\nk3s[7]: c",
+    ])
+  func container(form: String, value: String) {
+    let text = patterns.redacted(form.replacing("§", with: "canary\(value)canary"))
+    #expect(!text.contains("canary"), "\(text)")
+    // A closing without its opening hides the start of the line too.
+    if !value.contains("ValueFrom") { #expect(text == form.replacing("§", with: "‹redacted›")) }
+  }
+
+  @Test(
+    "other logged objects and parts of lines are redacted",
+    arguments: [
+      ("EnvVar{Name:A,Value:§\nnext\nEnvVar{Name:B,Value:§,ValueFrom:nil,}", "a, b"),
+      ("first\n§,ValueFrom:nil,},EnvVar{Name:B,Value:,ValueFrom:nil,}", "rest of a value"),
+      (#"v1.EnvVar{Name:"A", Value:"§", ValueFrom:(*v1.EnvVarSource)(nil)}"#, #"a\", b"#),
+      (#"err="{\"env\":[{\"name\":\"A\",\"value\":\"§\"}]}""#, #"a\\\"},b"#),
+      ("HTTPHeader{Name:X-Key,Value:§,},},},TCPSocket:nil", "a,}b"),
+      ("Exec lifecycle hook ([§]) for Container db: command '§' exited with 1", "db -p'a'"),
+      ("Slow SQL (total time: 1s): INSERT INTO kine : [[§]]\"\nnext", "/a 1 0 [107 56] []"),
+      ("Slow SQL (total time: 1s): INSERT INTO kine : [[§\nnext", "/a 1 0 [107 56"),
+      ("k3s[7]: §\nEXEC [/a [§]] : INSERT", "107 56 115 0 77 97 100 101"),
+      ("k3s[7]: §] []]]", "97 100"), ("Raw:[]uint8{§}", "0x6b, 0x38"),
+    ])
+  func loggedObject(form: String, value: String) {
+    let text = patterns.redacted(form.replacing("§", with: value))
+    #expect(text == form.replacing("§", with: "‹redacted›"))
+  }
+
+  @Test(
     "diagnostic text is kept",
     arguments: [
+      "Slow SQL (total time: 1s): SELECT 1", "Command:[] and ports [80 443]",
+      "&Container{Name:db,Command:[],Args:[],WorkingDir:,VolumeMount{Name:a,ReadOnly:true,}",
+      "unknown command 'x' for k3s",
       "failed to validate token: connection refused",
       "open /var/lib/rancher/k3s/server/token: no such file or directory",
       "--token is required", "--anonymous-auth=false --token-file=/etc/rancher/k3s/token",

@@ -29,7 +29,7 @@ package struct CredentialPatterns {
       start = end + 1
     }
     scanner.closeKey()
-    return scanner.found.filter { !$0.isEmpty }
+    return (scanner.found + LoggedObjects.ranges(in: text)).filter { !$0.isEmpty }
   }
 
   /// Returns whether a flag, key or variable of this name holds a credential.
@@ -61,6 +61,8 @@ package struct CredentialPatterns {
       // curl takes USER:PASSWORD.
       let value = quotedValue(from: next + 1) ?? bareValue(from: next + 1)
       if text[value].contains(UInt8(ascii: ":")) { found.append(value) }
+    } else if equals(word, "name") || equals(word, "Name") {
+      findVariable(after: word)
     } else {
       findValue(named: word)
     }
@@ -121,6 +123,21 @@ package struct CredentialPatterns {
       quoted != nil || isAssigned || !isProse(value)
     else { return }
     found.append(value)
+  }
+
+  /// Finds the value of a variable in `{"name":"A","value":"b"}` and in Go's `{Name:"A", Value:"b"}`.
+  private mutating func findVariable(after key: Range<Int>) {
+    guard let name = quotedField(after: key.upperBound) else { return }
+    let next = end(from: name.upperBound) { "\\\", \t\n".utf8.contains($0) }
+    guard has("value", at: next) || has("Value", at: next),
+      let value = quotedField(after: next + "value".utf8.count)
+    else { return }
+    found.append(value)
+  }
+
+  private func quotedField(after key: Int) -> Range<Int>? {
+    let colon = end(from: key) { $0 == 0x5C || Self.isQuote($0) }
+    return has(":", at: colon) ? quotedValue(from: end(from: colon + 1) { $0 == 0x20 }) : nil
   }
 
   /// Whether a value only continues a sentence, as in `invalid token: connection refused`.

@@ -1,0 +1,152 @@
+/// Finds application data in the objects that the kubelet and kine log, where no name marks a credential.
+///
+/// Kubelets log the whole container when it fails to start (Kubernetes pkg/kubelet/kuberuntime/kuberuntime_manager.go),
+/// and kine logs the arguments of slow statements, which include Secrets (kine `ObserveSQL`). Go does not quote these
+/// values, so they can contain any delimiter and span lines. journald also splits lines after 48 KiB.
+struct LoggedObjects {
+  /// A field whose value ends where a fixed text follows.
+  private struct Field {
+    let opening: [UInt8]
+    /// The text between the name that follows the opening, if any, and the value.
+    let separator: [UInt8]
+    let closings: [[UInt8]]
+    /// Whether only this field has these closings, so that they also identify a value that began on another line.
+    let isMultiline: Bool
+
+    init(
+      _ opening: String, _ separator: String = "", until closings: String...,
+      isMultiline: Bool = false
+    ) {
+      self.opening = Array(opening.utf8)
+      self.separator = Array(separator.utf8)
+      self.closings = closings.map { Array($0.utf8) }
+      self.isMultiline = isMultiline
+    }
+  }
+
+  private static let fields = [
+    Field("EnvVar{Name:", ",Value:", until: ",ValueFrom:nil", ",ValueFrom:&", isMultiline: true),
+    Field(
+      "{Name:", " Value:", until: " ValueFrom:nil", " ValueFrom:<nil>", " ValueFrom:&",
+      isMultiline: true),
+    Field(",Command:[", until: "],Args:[", isMultiline: true),
+    Field(",Args:[", until: "],WorkingDir:", isMultiline: true),
+    Field(" Command:[", until: "] Args:["),
+    Field(" Args:[", until: "] WorkingDir:"),
+    Field("ExecAction{Command:[", until: "],},HTTPGet:", isMultiline: true),
+    Field("HTTPHeader{Name:", ",Value:", until: ",},HTTPHeader{", ",},},},TCPSocket:"),
+    Field("KeyValue{Key:", ",Value:", until: ",},&KeyValue{", ",},},Mounts:"),
+    Field("Exec lifecycle hook ([", until: "]) for Container"),
+    Field(": command '", until: "' exited with"),
+    Field("=\"command '", until: "' exited with"),
+    Field(" execCommand=[", until: "] containerName="),
+    Field(" cmd=[", until: "]"),
+    Field("[]byte{", until: "}"),
+    Field("[]uint8{", until: "}"),
+    Field(" : [[", until: "]]"),
+  ]
+
+  /// Linux limits a variable or an argument to this length.
+  private static let longestValue = 128 * 1024
+  /// A list of this many numbers is taken for Go's form of a byte slice.
+  private static let shortestByteList = 8
+
+  private let text: [UInt8]
+  /// The ascending positions of each opening, each closing and the line feed.
+  private var positions: [[UInt8]: [Int]] = [:]
+
+  /// The texts to locate, by their first byte.
+  private static let markers: [[[UInt8]]] = {
+    let all = Set(fields.flatMap { [$0.opening] + $0.closings } + [[0x0A]])
+    return (0...UInt8.max).map { byte in all.filter { $0[0] == byte } }
+  }()
+
+  private init(text: [UInt8]) {
+    self.text = text
+    let markers = Self.markers
+    for position in text.indices {
+      for marker in markers[Int(text[position])] where has(marker, at: position) {
+        positions[marker, default: []].append(position)
+      }
+    }
+  }
+
+  /// Returns the byte ranges of the data; they may overlap or be empty.
+  static func ranges(in text: [UInt8]) -> [Range<Int>] {
+    let objects = LoggedObjects(text: text)
+    return fields.flatMap { objects.values(of: $0) } + objects.byteLists
+  }
+
+  private func values(of field: Field) -> [Range<Int>] {
+    let starts = (positions[field.opening] ?? []).compactMap { valueStart(of: field, at: $0) }
+    let closings = field.closings.flatMap { positions[$0] ?? [] }.sorted()
+    var values: [Range<Int>] = []
+    var rest = closings[...]
+    var orphans: [Int] = []
+    for (start, next) in zip(starts, starts.dropFirst() + [text.count]) {
+      while let closing = rest.first, closing < start { orphans.append(rest.removeFirst()) }
+      var end = line(at: start).upperBound
+      let limit = min(next, field.isMultiline ? max(end, start + Self.longestValue) : end)
+      if let first = rest.first, first < limit {
+        // The last closing counts, because the value may contain one.
+        let last = min(next, line(at: first).upperBound)
+        while let closing = rest.first, closing < last { end = rest.removeFirst() }
+      }
+      values.append(start..<end)
+    }
+    guard field.isMultiline else { return values }
+    return values + (orphans + rest).map { line(at: $0).lowerBound..<$0 }
+  }
+
+  private func valueStart(of field: Field, at opening: Int) -> Int? {
+    var position = opening + field.opening.count
+    guard !field.separator.isEmpty else { return position }
+    while position < text.count, !", {\n".utf8.contains(text[position]) { position += 1 }
+    return has(field.separator, at: position) ? position + field.separator.count : nil
+  }
+
+  /// The lists of decimal bytes, including the short rest of one that was split.
+  private var byteLists: [Range<Int>] {
+    var lists: [Range<Int>] = []
+    var position = 0
+    while position < text.count {
+      let start = position
+      var count = 0
+      while let end = numberEnd(from: count == 0 ? position : position + 1) {
+        position = end
+        count += 1
+        guard end < text.count, text[end] == 0x20 else { break }
+      }
+      if count >= Self.shortestByteList
+        || count > 1 && ["] [", "]]]"].contains(where: { has(Array($0.utf8), at: position) })
+      {
+        lists.append(start..<position)
+      }
+      position += 1
+    }
+    return lists
+  }
+
+  private func numberEnd(from start: Int) -> Int? {
+    var end = start
+    while end < text.count, end - start < 3, text[end] >= 0x30, text[end] <= 0x39 { end += 1 }
+    return end > start ? end : nil
+  }
+
+  private func line(at position: Int) -> Range<Int> {
+    let feeds = positions[[0x0A]] ?? []
+    var (low, high) = (0, feeds.count)
+    while low < high {
+      let middle = (low + high) / 2
+      if feeds[middle] < position { low = middle + 1 } else { high = middle }
+    }
+    return (low > 0 ? feeds[low - 1] + 1 : 0)..<(low < feeds.count ? feeds[low] : text.count)
+  }
+
+  private func has(_ marker: [UInt8], at position: Int) -> Bool {
+    guard position + marker.count <= text.count else { return false }
+    var offset = 0
+    while offset < marker.count, text[position + offset] == marker[offset] { offset += 1 }
+    return offset == marker.count
+  }
+}
