@@ -174,10 +174,11 @@ let package = Package(
     tests(
       "FeatureTests",
       [
-        "HelixAnsible", "HelixApp", "HelixCloud", "HelixFailover", "HelixHost", "HelixInventory",
-        "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinode", "HelixManifests", "HelixModel",
-        "HelixPackages", "HelixPlan", "HelixPlaybooks", "HelixRun", "HelixSpec", "HelixStatus",
-        "HelixUpgradeController", "TestSupport",
+        "HelixAge", "HelixAnsible", "HelixApp", "HelixCloud", "HelixFailover", "HelixHost",
+        "HelixInventory", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinode",
+        "HelixManifests", "HelixModel", "HelixPackages", "HelixPlan", "HelixPlaybooks", "HelixRun",
+        "HelixSOPS", "HelixSecrets", "HelixSpec", "HelixStatus", "HelixUpgradeController",
+        "TestSupport",
       ], exclude: ["Fixtures"]),
     tests(
       "HelixAgeTests",

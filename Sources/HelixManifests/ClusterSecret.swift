@@ -11,8 +11,12 @@ struct ClusterSecret: Resource {
   static let kind = "secret"
   let api: ClusterAPI
   let manifest: SecretManifest
-  /// Whether the Secret holds the age identities, which are written only if they pass the decryption check.
+  /// Whether the Secret holds the age identities, which a plan shows by their public keys.
   let holdsIdentities: Bool
+  var existing = Existing.replace
+
+  /// What the step does with a Secret that exists.
+  enum Existing: String { case replace, keep, append }
 
   var address: ResourceAddress {
     ResourceAddress(.cluster, kind: Self.kind, name: "\(manifest.namespace)/\(manifest.name)")
@@ -22,16 +26,14 @@ struct ClusterSecret: Resource {
     Dependency.on([ClusterNamespace.address(manifest.namespace)])
       + Dependency.on(api.waits, .selected)
   }
-  var needsIdentityCheck: Bool { holdsIdentities }
 
-  private var fact: Fact<LiveSecret?> { LiveSecret.fact(manifest) }
+  var fact: Fact<LiveSecret?> { LiveSecret.fact(manifest) }
 
   var requiredFacts: [FactQuery] {
     api.requiredFacts + api.cluster.servers.map { FactQuery(fact, on: $0.host) }
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if let problem = try identityProblem(&facts) { return .refused(problem) }
     switch try api.availability(&facts) {
     case .unavailable(let why): return .deferred(why)
     case .starting(let host): return .change(try creation(on: host, &facts))
@@ -41,40 +43,6 @@ struct ClusterSecret: Resource {
       }
       return try comparison(with: live, on: host, &facts)
     }
-  }
-
-  /// Returns why the identities must not be written; nil if they pass the check, or if this Secret has none.
-  private func identityProblem(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
-    guard holdsIdentities else { return nil }
-    let problems = try facts.identityCheck().problems
-    guard var first = problems.first else { return nil }
-    let others = problems.dropFirst().map(\.summary)
-    if !others.isEmpty {
-      let reasons =
-        [first.reason].compactMap { $0 } + ["also: " + others.joined(separator: "; ")]
-      first.reason = reasons.joined(separator: "; ")
-    }
-    return first
-  }
-
-  /// Returns an error if removing identities from the cluster might prevent Flux from decrypting files.
-  private func loss(of live: LiveSecret, _ facts: inout FactReader) throws(Diagnostic)
-    -> Diagnostic?
-  {
-    guard holdsIdentities else { return nil }
-    let check = try facts.identityCheck()
-    let lost = live.identities.subtracting(check.fingerprints)
-    guard !lost.isEmpty, let file = check.closedFiles.first else { return nil }
-    let files = check.closedFiles.count > 1 ? " and \(check.closedFiles.count - 1) more" : ""
-    return Diagnostic(
-      "the cluster would lose an age identity that may still be needed",
-      reason:
-        "your key file lacks \(lost.count) of the identities in the Secret, and your identities"
-        + " cannot decrypt \(file)\(files)",
-      remedy:
-        "append the old identity to your key file, or first re-encrypt the files for the new one:"
-        + " helix-infra secrets updatekeys "
-        + check.closedFiles.map(shellQuoted).joined(separator: " "), at: .resource(address))
   }
 
   private func creation(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
@@ -96,7 +64,6 @@ struct ClusterSecret: Resource {
   ) throws(Diagnostic) -> ComparisonOutcome {
     let fields = try changes(from: live, &facts)
     guard !fields.isEmpty else { return .unchanged(reason: "already up to date") }
-    if let loss = try loss(of: live, &facts) { return .refused(loss) }
     guard live.type == manifest.type else { return .refused(otherType(live, on: host)) }
     guard !live.isImmutable else { return .refused(immutable(on: host)) }
     return .change(
@@ -171,7 +138,8 @@ extension ClusterSecret {
 
   private var applyAndReadBack: String {
     renderScript(
-      PackageResources.apply_secret_sh, ["namespace": manifest.namespace, "name": manifest.name],
+      PackageResources.apply_secret_sh,
+      ["namespace": manifest.namespace, "name": manifest.name, "existing": existing.rawValue],
       using: [.kubectl])
   }
 

@@ -10,6 +10,10 @@ struct LiveSecret: Sendable, Hashable {
   var values: [String: String]
   /// Keyed fingerprints of the age identities in the entries that Flux reads.
   var identities: Set<String>
+  /// The fingerprints of those identities, by the key of their entry.
+  var identitiesByEntry: [String: [String]]
+  /// The public keys that comments give for those identities, by fingerprint.
+  var recipients: [String: String]
   /// The keys that helix-infra owns.
   var owned: Set<String>
   var labels: [String: String]
@@ -43,9 +47,17 @@ struct LiveSecret: Sendable, Hashable {
         "cannot read the Secret from the API server",
         remedy: "check that the API server is ready: helix-infra status")
     }
+    let identities = lines.all("identity").map { $0.split(separator: " ").map(String.init) }
+    var entries: [String: [String]] = [:]
+    var recipients: [String: String] = [:]
+    for cells in identities where cells.count > 1 {
+      entries[cells[1], default: []].append(cells[0])
+      if cells.count > 2 { recipients[cells[0]] = cells[2] }
+    }
     return LiveSecret(
-      type: type, values: pairs(lines.all("value")), identities: Set(lines.all("identity")),
-      owned: Set(lines.all("owned")),
+      type: type, values: pairs(lines.all("value")),
+      identities: Set(identities.compactMap(\.first)),
+      identitiesByEntry: entries, recipients: recipients, owned: Set(lines.all("owned")),
       labels: pairs(lines.all("label")), annotations: pairs(lines.all("annotation")),
       hasLastApplied: lines.has("copied"), isImmutable: lines.has("immutable"))
   }

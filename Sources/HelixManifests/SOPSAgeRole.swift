@@ -10,6 +10,12 @@ package enum SOPSAgeRole: BuiltInRole {
   package static func resources(
     for call: RoleCall, inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {
+    try resources(for: call, inventory: inventory, policy: .keep)
+  }
+
+  fileprivate static func resources(
+    for call: RoleCall, inventory: Inventory, policy: ClusterAgeSecret.Policy
+  ) throws(Diagnostics) -> [any Resource] {
     guard let spec = inventory.cluster else { throw Diagnostics(missing("cluster", call)) }
     guard let secrets = spec.secrets, let bootstrap = secrets.bootstrap else {
       throw Diagnostics(missing("secrets.bootstrap", call))
@@ -17,18 +23,20 @@ package enum SOPSAgeRole: BuiltInRole {
     let cluster = try K3sCluster(
       spec, inventory: inventory, managed: Set(call.earlier[K3sRole.role.name] ?? []))
     let api = ClusterAPI(cluster: cluster)
-    let manifests = [identities(bootstrap)] + bootstrap.manifests
-    let secretsOfCluster = manifests.enumerated().map { number, manifest in
-      ClusterSecret(api: api, manifest: manifest, holdsIdentities: number == 0)
+    let keys = identities(bootstrap)
+    var resources = namespaces(of: [keys] + bootstrap.manifests, api)
+    resources.append(ClusterAgeSecret(api: api, manifest: keys, policy: policy))
+    for manifest in bootstrap.manifests {
+      resources.append(ClusterSecret(api: api, manifest: manifest, holdsIdentities: false))
     }
-    return namespaces(of: manifests, api) + secretsOfCluster
+    return resources
   }
 
   /// Returns the Secret with the identities; Flux reads only entries whose names end in `.agekey`.
   private static func identities(_ bootstrap: BootstrapSpec) -> SecretManifest {
     SecretManifest(
       namespace: bootstrap.namespace.value, name: bootstrap.name.value,
-      data: [.init(key: "age.agekey", value: "\(secret: .ageIdentities)")],
+      data: [.init(key: ClusterAgeSecret.entry, value: "\(secret: .ageIdentities)")],
       location: bootstrap.name.location)
   }
 
@@ -48,5 +56,17 @@ package enum SOPSAgeRole: BuiltInRole {
       remedy:
         "set secrets: { bootstrap: { namespace: flux-system, name: sops-age } } in cluster.yaml",
       at: call.location)
+  }
+}
+
+/// The operation of `secrets bootstrap`: the role, with permission to replace the cluster's age identities.
+package struct SecretsBootstrap: ClusterOperation {
+  package init() {}
+
+  package func resources(
+    for spec: ClusterSpec, in inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    let call = RoleCall(role: SOPSAgeRole.role.name, hosts: [], location: spec.location)
+    return try SOPSAgeRole.resources(for: call, inventory: inventory, policy: .replace)
   }
 }

@@ -33,7 +33,8 @@ struct CombinedSecretStoreTests {
   private func store(_ files: [String]) throws -> CombinedSecretStore {
     let identity = try AgeKeys().identity(String(decoding: pair.identity.reveal(), as: UTF8.self))
     let finding = IdentityFinding(
-      source: "test", identities: [identity], problem: nil, isFromEnvironment: false)
+      source: "test", identities: [identity], problem: nil, isFromEnvironment: false,
+      isConfigured: true)
     return CombinedSecretStore(
       folder: FolderSecretStore(folder: "\(scratch.path)/plain"), files: files,
       sopsSecrets: SOPSSecrets(

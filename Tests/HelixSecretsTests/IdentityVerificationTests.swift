@@ -34,7 +34,8 @@ struct IdentityVerificationTests {
       "creation_rules:\n\(text)", file: "\(scratch.path)/.sops.yaml")
     let identity = try AgeKeys().identity(String(decoding: own.identity.reveal(), as: UTF8.self))
     let finding = IdentityFinding(
-      source: "test", identities: [identity], problem: nil, isFromEnvironment: false)
+      source: "test", identities: [identity], problem: nil, isFromEnvironment: false,
+      isConfigured: true)
     let scan = RepositoryScan(
       of: files.map { "\(scratch.path)/\($0)" }, config: config, workingFolder: "/",
       isRepository: false)

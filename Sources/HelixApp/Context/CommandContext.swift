@@ -18,6 +18,8 @@ package struct CommandContext {
   let connections: HostConnections
   private let secretsContext: SecretsContext
   private let secrets: CombinedSecretStore
+  /// The age identities for the cluster, selected once so that a run writes those that its plan shows.
+  private let identities: ClusterAgeIdentities?
   private let artifacts: ReleaseArtifactStore
   /// The Linode API client; nil if the project does not use Linode.
   private let linode: LinodeClient?
@@ -32,7 +34,8 @@ package struct CommandContext {
     self.project = project
     self.events = events
     secretsContext = SecretsContext(project.inventory)
-    self.secrets = secretsContext.store(directory: secretsDirectory)
+    identities = project.desired.needsIdentityCheck ? try secretsContext.clusterIdentities() : nil
+    self.secrets = secretsContext.store(directory: secretsDirectory, identities: identities)
     fingerprints = KeyedFingerprinter(
       key: try FingerprintKeyFile(environment: environment).key(), secrets: self.secrets)
     connections = try await HostConnections(
@@ -73,8 +76,8 @@ package struct CommandContext {
         throw why
       }
     }
-    if project.desired.needsIdentityCheck {
-      observation.identities = try secretsContext.identityCheck(fingerprints)
+    if let identities {
+      observation.identities = try secretsContext.identityCheck(of: identities, fingerprints)
     }
     return observation
   }

@@ -97,18 +97,24 @@ extension SecretsContext {
         secretsFolder: secretsFolder, fingerprintKey: FingerprintKeyFile(environment: environment)))
   }
 
+  /// Selects the age identities that the cluster may get.
+  func clusterIdentities() throws(Diagnostics) -> ClusterAgeIdentities {
+    let configured = ClusterAgeIdentities(findings)
+    guard !configured.isConfigured else { return configured }
+    let config = try config().config
+    return ClusterAgeIdentities(
+      findings, named: Set(scan(config: config).filesByAgeRecipient(config).keys))
+  }
+
   /// Verifies that the cluster's age identities can decrypt the repository's files.
   ///
-  /// - Throws: `Diagnostics` when the rules are invalid, a `Diagnostic` when there is no identity.
-  func identityCheck(_ fingerprints: KeyedFingerprinter) throws -> IdentityCheck {
+  /// - Throws: `Diagnostics` when the rules are invalid, a `Diagnostic` when `secrets.identity` has no identity.
+  func identityCheck(
+    of identities: ClusterAgeIdentities, _ fingerprints: KeyedFingerprinter
+  ) throws -> IdentityCheck {
     let config = try config().config
-    let text = ClusterAgeIdentities(findings)
-    var proof = try IdentityVerification(text, scan: scan(config: config), config: config).proof()
-    proof.fingerprints = Set(
-      text.identities.compactMap {
-        $0.keyText.map { fingerprints.fingerprint(ofValue: $0.reveal()) }
-      })
-    return proof
+    return try IdentityVerification(identities, scan: scan(config: config), config: config)
+      .check(fingerprints)
   }
 
   /// The identity file that cluster.yaml names, and whether git would commit it.
@@ -117,11 +123,13 @@ extension SecretsContext {
   }
 
   /// Returns the store that resolves the secrets of a plan.
-  package func store(directory: String) -> CombinedSecretStore {
+  package func store(directory: String, identities: ClusterAgeIdentities? = nil)
+    -> CombinedSecretStore
+  {
     CombinedSecretStore(
       folder: FolderSecretStore(folder: directory), files: spec?.files.map(\.value) ?? [],
       sopsSecrets: SOPSSecrets(opener), vaultedValues: vaultedValues,
-      identities: ClusterAgeIdentities(findings))
+      identities: identities ?? ClusterAgeIdentities(findings))
   }
 
   private var workingDirectory: String { FileManager.default.currentDirectoryPath }

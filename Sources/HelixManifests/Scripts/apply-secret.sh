@@ -4,11 +4,24 @@
 
 namespace=${namespace?}
 name=${name?}
+# What to do with an existing Secret: `replace` its values, `keep` it, or `append` to its age identities.
+existing=${existing?}
 
 . kubectl.sh
 
 umask 077
 manifest=$(cat)
+case $existing in
+keep)
+  live=$(helix_kubectl -n "$namespace" get secret "$name" --ignore-not-found -o name)
+  [ -z "$live" ] || exit 0 ;;
+append)
+  live=$(helix_kubectl -n "$namespace" get secret "$name" -o jsonpath='{.data.age\.agekey}')
+  added=$(printf '%s\n' "$manifest" | sed -n '2s/^{"age\.agekey":"\(.*\)"}$/\1/p')
+  both=$(for keys in "$live" "$added"; do printf '%s' "$keys" | base64 -d; echo; done |
+    awk 'NF && !seen[$0]++' | base64 | tr -d '\n')
+  manifest=$(printf '%s\n' "$manifest" | sed -n 1p; printf '{"age.agekey":"%s"}\n}\n' "$both") ;;
+esac
 printf '%s\n' "$manifest" | helix_kubectl apply --server-side --force-conflicts \
   --field-manager=helix-infra -f - >/dev/null
 wanted=$(printf '%s\n' "$manifest" | sed -n '2s/^{\(.*\)}$/\1/p')

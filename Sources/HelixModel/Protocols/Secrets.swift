@@ -71,6 +71,24 @@ package struct IdentityCheck: Hashable, Sendable, Codable {
   package var closedFiles: [String] = []
   /// Why the cluster could not decrypt with them what it should.
   package var problems: [Diagnostic] = []
+  /// Nil if the identities come from `secrets.identity`.
+  package var personal: Personal?
+
+  /// The public data for judging a cluster's identities when each operator may have different ones.
+  package struct Personal: Hashable, Sendable, Codable {
+    /// The source of this machine's identities for the cluster.
+    package var source: String?
+    /// The files that are encrypted for each public key that the project's rules or files name.
+    package var files: [String: [String]]
+    /// The public keys of this machine's identities, by keyed fingerprint.
+    package var recipients: [String: String]
+
+    package init(source: String?, files: [String: [String]], recipients: [String: String]) {
+      self.source = source
+      self.files = files
+      self.recipients = recipients
+    }
+  }
 
   package init(recipients: [String]) { self.recipients = recipients }
 }

@@ -3,25 +3,33 @@ package import HelixModel
 
 /// The age identities that a cluster is to get, as the text of a key file.
 package struct ClusterAgeIdentities: Sendable {
-  private let findings: [IdentityFinding]
+  let findings: [IdentityFinding]
+  private let chosen: IdentityFinding?
 
-  /// Takes them from the first place that holds any that Flux can use: the file that cluster.yaml
+  /// Takes them from the first source that has any that Flux can use: the file that cluster.yaml
   /// names, then the environment, then the user's own.
-  package init(_ findings: [IdentityFinding]) {
+  ///
+  /// The last two also have the keys of other projects, so only those count whose public key is in `named`.
+  package init(_ findings: [IdentityFinding], named: Set<String> = []) {
     self.findings = findings
+    let usable = findings.map { finding in
+      var usable = finding
+      usable.identities = finding.identities.filter {
+        $0.keyText != nil && (finding.isConfigured || !named.isDisjoint(with: $0.recipients))
+      }
+      return usable
+    }
+    chosen = usable.first { !$0.identities.isEmpty }
   }
 
   /// The identities; empty when there is none to be used.
-  package var identities: [any AgeIdentity] {
-    chosen?.identities.filter { $0.keyText != nil } ?? []
-  }
+  package var identities: [any AgeIdentity] { chosen?.identities ?? [] }
 
   /// Where they come from.
   package var source: String? { chosen?.source }
 
-  private var chosen: IdentityFinding? {
-    findings.first { finding in finding.identities.contains { $0.keyText != nil } }
-  }
+  /// Whether they come from `secrets.identity`.
+  package var isConfigured: Bool { chosen?.isConfigured == true }
 
   /// - Throws: a `Diagnostic` when there is none, told with the places that were looked at.
   package func text() throws(Diagnostic) -> SecretValue {
@@ -45,8 +53,8 @@ package struct ClusterAgeIdentities: Sendable {
       "no age identity found for the cluster",
       reason: places.isEmpty
         ? "no identity is configured, and none was found in the default locations"
-        : "no AGE-SECRET-KEY found in \(places)",
-      remedy: "set secrets.identity in cluster.yaml to the key file, or generate a key: helix-infra"
-        + " secrets keygen")
+        : "no AGE-SECRET-KEY in \(places) is named by a creation rule or an encrypted file",
+      remedy: "set secrets.identity in cluster.yaml to the key file, or add your public key to"
+        + " .sops.yaml; to generate a key: helix-infra secrets keygen")
   }
 }

@@ -11,6 +11,8 @@ package struct IdentityFinding: Sendable {
   package var problem: Diagnostic?
   /// Whether it comes from the environment, where it is easily forgotten.
   package var isFromEnvironment: Bool
+  /// Whether it is the file that `secrets.identity` names.
+  package var isConfigured = false
 
   /// The public keys of what was found.
   package var recipients: [String] { identities.flatMap(\.recipients) }
@@ -56,7 +58,7 @@ package struct IdentitySources: Sendable {
   /// Every place that is set or there, with what it holds.
   package func findings() -> [IdentityFinding] {
     [
-      configuredFile.map { file($0, as: "cluster.yaml (\($0))") },
+      configuredFile.map(configured),
       text("SOPS_AGE_KEY"),
       variable("SOPS_AGE_KEY_FILE").map {
         file($0, as: "SOPS_AGE_KEY_FILE (\($0))", isFromEnvironment: true)
@@ -76,6 +78,12 @@ package struct IdentitySources: Sendable {
   package var usualFile: String {
     let folder = variable("XDG_CONFIG_HOME") ?? "\(home)/.config"
     return "\(folder)/sops/age/keys.txt"
+  }
+
+  private func configured(_ path: String) -> IdentityFinding {
+    var finding = file(path, as: "cluster.yaml (\(path))")
+    finding.isConfigured = true
+    return finding
   }
 
   private func variable(_ name: String) -> String? {

@@ -14,6 +14,33 @@ package struct IdentityVerification {
     self.config = config
   }
 
+  /// Returns the proof, with what a plan needs to compare the identities with those of a cluster.
+  ///
+  /// - Throws: a `Diagnostic` when `secrets.identity` is set and there is no identity.
+  package func check(_ fingerprints: KeyedFingerprinter) throws(Diagnostic) -> IdentityCheck {
+    func recipients(of identities: [any AgeIdentity]) -> [String: String] {
+      identities.reduce(into: [:]) { result, identity in
+        guard let key = identity.keyText else { return }
+        result[fingerprints.fingerprint(ofValue: key.reveal())] = identity.recipients.first
+      }
+    }
+    var check = IdentityCheck(recipients: [])
+    do throws(Diagnostic) {
+      check = try proof()
+    } catch {
+      guard !text.findings.contains(where: \.isConfigured) else { throw error }
+      // An operator needs no identity for a Secret that another one has installed.
+      check.problems = [error]
+    }
+    check.fingerprints = Set(recipients(of: text.identities).keys)
+    if !text.isConfigured {
+      check.personal = IdentityCheck.Personal(
+        source: text.source, files: scan.filesByAgeRecipient(config),
+        recipients: recipients(of: text.findings.flatMap(\.identities)))
+    }
+    return check
+  }
+
   /// Derives the public keys, finds them in the rules and in the files, and decrypts one file of
   /// every rule.
   ///

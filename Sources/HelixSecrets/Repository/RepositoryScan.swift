@@ -60,6 +60,23 @@ package struct RepositoryScan: Sendable {
       + staged.compactMap { scanner.file(at: $0.bytes, of: $0.path) }
   }
 
+  /// Returns the files that are encrypted for each age recipient that a rule or a file names.
+  package func filesByAgeRecipient(_ config: SOPSConfig?) -> [String: [String]] {
+    func recipients(_ groups: [KeyGroup]) -> [String] {
+      groups.flatMap(\.keys).filter { $0.kind == "age" }.map { $0.name.trimmingBlanks }
+    }
+    var paths: [String: [String]] = [:]
+    for recipient in recipients((config?.rules ?? []).flatMap(\.keyGroups)) {
+      paths[recipient] = []
+    }
+    for (file, document) in sealed {
+      for recipient in recipients(document.recipients) {
+        paths[recipient, default: []].append(file.path)
+      }
+    }
+    return paths
+  }
+
   /// The encrypted files.
   package var sealed: [(file: File, document: EncryptedDocument)] {
     files.compactMap { file in

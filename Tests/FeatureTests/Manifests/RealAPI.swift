@@ -94,17 +94,23 @@ struct RealAPI {
     let desired = DesiredState(stages: [
       Stage(title: "objects", items: [Stage.Item(resources: resources)])
     ])
+    let observation = try observe(desired.requiredFacts["master-1"] ?? [], in: cluster)
+    return try Planner.plan(desired, observation: observation, fingerprints: PlainFingerprints())
+  }
+
+  /// Reads the facts that the cluster has no recording of from the API.
+  func observe(_ facts: [FactRequest], in cluster: K3sCaseCluster) throws -> Observation {
     var observation = try cluster.observation { _, _ in nil }
     guard case .answered(let recorded)? = observation.hosts["master-1"] else {
       throw Diagnostic("master-1 has no recorded facts")
     }
-    let requests = (desired.requiredFacts["master-1"] ?? []).filter { recorded[$0.id] == nil }
+    let requests = facts.filter { recorded[$0.id] == nil }
     let script = ObservationScript(requests, nonce: randomNonce())
     let text = String(
       decoding: script.text(key: SecretValue("key"), now: 0).reveal(), as: UTF8.self)
     let answers = try script.answers(in: server.perform(text, stopping: false).output)
     observation.hosts["master-1"] = .answered(recorded.merging(answers) { $1 })
-    return try Planner.plan(desired, observation: observation, fingerprints: PlainFingerprints())
+    return observation
   }
 
   /// Runs the steps of a plan in order.

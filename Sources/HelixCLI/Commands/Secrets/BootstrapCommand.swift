@@ -14,6 +14,10 @@ struct BootstrapCommand: AsyncParsableCommand {
       Nothing is created unless the public keys of the identities appear in the rules and in \
       every file that they must decrypt, and a test decryption of one file per rule succeeds.
 
+      Without secrets.identity, the Secret gets only those of your identities that a rule or an \
+      encrypted file names. They replace its current ones, and the plan lists each key that is \
+      added or removed.
+
       Does not accept --limit, --target, --tags or --skip-tags.
 
       Examples:
@@ -25,8 +29,6 @@ struct BootstrapCommand: AsyncParsableCommand {
   func validate() throws { try options.rejectFilters("bootstrap") }
 
   func run() async throws {
-    try await options.apply("bootstrap", nil) {
-      $0.settings.request.playbooks = [SOPSAgeRole.role.name]
-    }
+    try await options.apply("bootstrap", SecretsBootstrap())
   }
 }

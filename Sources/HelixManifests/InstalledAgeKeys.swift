@@ -1,0 +1,112 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The age identities in a cluster's Secret, compared with the project's recipients and the operator's identities.
+///
+/// Private keys never leave the host. A public key comes from the same identity on this machine, or from a comment.
+struct InstalledAgeKeys {
+  struct Key: Equatable {
+    let entry: String
+    let fingerprint: String
+    /// Nil if the public key is unknown.
+    let recipient: String?
+  }
+
+  private let keys: [Key]
+  /// The entries that a write replaces or removes.
+  private let managedEntries: Set<String>
+  private let secret: ClusterSecret
+  private let check: IdentityCheck
+  private let files: [String: [String]]
+
+  init(
+    _ live: LiveSecret?, of secret: ClusterSecret, check: IdentityCheck,
+    personal: IdentityCheck.Personal
+  ) {
+    let recipients = personal.recipients.merging(live?.recipients ?? [:]) { local, _ in local }
+    let entries = (live?.identitiesByEntry ?? [:]).sorted { $0.key < $1.key }
+    keys = entries.flatMap { entry in
+      entry.value.map { Key(entry: entry.key, fingerprint: $0, recipient: recipients[$0]) }
+    }
+    managedEntries = (live?.owned ?? []).union([ClusterAgeSecret.entry])
+    self.secret = secret
+    self.check = check
+    files = personal.files
+  }
+
+  private var name: String { "Secret \(secret.manifest.namespace)/\(secret.manifest.name)" }
+  private var recipients: [String] { keys.compactMap(\.recipient) }
+  private var hasUnknownKey: Bool { keys.contains { $0.recipient == nil } }
+
+  private func paths(for recipients: [String]) -> Set<String> {
+    Set(recipients.flatMap { files[$0] ?? [] })
+  }
+
+  /// Whether the Secret decrypts a file of the project, or has a key that might.
+  ///
+  /// One file is enough, because a cluster's own key often decrypts only the files that Flux reads.
+  var mayDecryptFiles: Bool { hasUnknownKey || !paths(for: recipients).isEmpty }
+
+  /// The keys that are removed if the operator's identities replace them.
+  var replaced: [Key] {
+    keys.filter {
+      managedEntries.contains($0.entry) && !check.fingerprints.contains($0.fingerprint)
+    }
+  }
+
+  /// Returns whether a key may decrypt a file that the operator's identities do not.
+  func mayBeNeeded(_ key: Key) -> Bool {
+    key.recipient.map { !paths(for: [$0]).isDisjoint(with: check.closedFiles) } ?? true
+  }
+
+  func fields(removing removed: [Key]) -> [FieldChange] {
+    let added = check.recipients.filter { !recipients.contains($0) }
+    return added.map { FieldChange("added key", after: $0) }
+      + removed.map { FieldChange("removed key", before: $0.recipient ?? "‹unknown public key›") }
+  }
+
+  /// The warnings about a Secret that stays as it is.
+  var warnings: [Diagnostic] {
+    unrelatedWarnings(except: []) + [coverageWarning].compactMap(\.self)
+  }
+
+  func unrelatedWarnings(except removed: [Key]) -> [Diagnostic] {
+    let unrelated = keys.filter { key in
+      !removed.contains(key) && key.recipient.map { files[$0] == nil } == true
+    }
+    return unrelated.map(\.entry).uniqued().map { entry in
+      let names = unrelated.filter { $0.entry == entry }.compactMap(\.recipient)
+      let removal =
+        managedEntries.contains(entry)
+        ? "remove them: helix-infra secrets bootstrap"
+        : "remove them from the entry \(entry), which helix-infra does not manage"
+      return warning(
+        "\(name) has private keys that are unrelated to this project: \(names.joined(separator: ", "))",
+        reason: "no creation rule or encrypted file names them, and anyone who can read the Secret"
+          + " or a backup of the cluster can use them",
+        remedy: "unless Flux needs them for another repository, \(removal)")
+    }
+  }
+
+  private var coverageWarning: Diagnostic? {
+    if hasUnknownKey {
+      return warning(
+        "\(name) has a private key that may be unrelated to this project",
+        reason: "the key is not on this machine, and has no \"# public key:\" comment",
+        remedy: "run this on the machine that has the key: helix-infra secrets bootstrap")
+    }
+    let closed = paths(for: check.recipients).subtracting(paths(for: recipients)).sorted()
+    guard let first = closed.first else { return nil }
+    return warning(
+      "\(name) cannot decrypt \(first)" + (closed.count > 1 ? " and \(closed.count - 1) more" : ""),
+      reason: "its keys are not among the recipients, and apply does not change them",
+      remedy: "if Flux reads these files, encrypt them for the Secret's key too, or install your"
+        + " keys: helix-infra secrets bootstrap")
+  }
+
+  private func warning(_ summary: String, reason: String, remedy: String) -> Diagnostic {
+    Diagnostic(
+      summary, reason: reason, remedy: remedy, at: .resource(secret.address), severity: .warning)
+  }
+}
