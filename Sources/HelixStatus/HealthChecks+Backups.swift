@@ -1,4 +1,5 @@
 import HelixModel
+import HelixSpec
 
 extension HealthChecks {
   /// The seconds by which a backup may be late.

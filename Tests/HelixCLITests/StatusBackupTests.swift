@@ -1,4 +1,5 @@
 import HelixModel
+import HelixSpec
 import Testing
 
 @testable import HelixCLI

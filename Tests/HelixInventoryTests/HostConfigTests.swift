@@ -53,6 +53,41 @@ struct HostConfigTests {
     #expect(errors(variables) == ["\"ansible_default_ipv4\" is not supported"])
   }
 
+  @Test(
+    "accepts values that k3s or the API takes",
+    arguments: [
+      "node-label: [gpu, 'a,b=1']", "node-label: [node-role.kubernetes.io/worker=true]",
+      "node-taint: ['a=1:NoSchedule,b:NoExecute']",
+    ]
+      + ["s3.example.org", "minio:9000/", "[fd00::1]:9000"].map { "etcd-s3-endpoint: '\($0)'" }
+      + ["0 */6 * * ?", "@daily", "@every 1.5h", "@every 1h500ms", "CRON_TZ=UTC 0 3 * * SUN"]
+      .map { "etcd-snapshot-schedule-cron: '\($0)'" })
+  func accepted(setting: String) throws {
+    #expect(try read("k3s_config: { \(setting) }").warnings == [])
+  }
+
+  @Test(
+    "warns once about a snapshot schedule that never runs",
+    arguments: [
+      #"0 \*/4 \* \* \*"#, "0 0 */6 * * *", "0 3 * * 7", "0 0 30 2 *", "@every 1d", "@every 5",
+      "@daily ", "@reboot", #""0 3 * * *""#, "TZ=UTC", "",
+    ])
+  func schedule(text: String) throws {
+    let inventory = try read(
+      "k3s_config: { etcd-snapshot-schedule-cron: '\(text)' }", hosts: "s1: {}, s2: {}, s3: {}")
+    #expect(inventory.warnings.count { $0.summary.contains("snapshot schedule") } == 1)
+  }
+
+  @Test(
+    "warns about an S3 endpoint that is not a host and a port",
+    arguments: ["https://s3.example.org", "http://minio:9000", "s3.example.org/etcd", "minio:port"])
+  func s3Endpoint(text: String) throws {
+    #expect(
+      try read("k3s_config: { etcd-s3-endpoint: '\(text)' }").warnings.map(\.summary) == [
+        "\"etcd-s3-endpoint\" must be a host with an optional port"
+      ])
+  }
+
   @Test("the networks in k3s_config are checked")
   func networks() {
     let found = errors("k3s_config: { cluster-cidr: 10.43.0.0/16 }")

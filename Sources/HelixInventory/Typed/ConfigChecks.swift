@@ -37,6 +37,7 @@ struct ConfigChecks {
     // What a group says is wrong once.
     let new = problems[known.count...]
     problems = known + new.filter { !known.contains($0) }
+    warnings = warnings.uniqued()
   }
 
   private mutating func check(_ entry: Mapping.Entry, in part: String) {
@@ -157,11 +158,40 @@ struct ConfigChecks {
       }
     case "write-kubeconfig-mode": checkMode(entry.value)
     case K3sDataDirectory.key: checkDataDirectory(entry.value)
-    case "node-taint": for one in texts { checkTaint(one) }
-    case "node-label": for one in texts { checkLabels(one) }
+    case "node-taint": for one in Self.items(texts) { checkTaint(one.value, at: one.location) }
+    case "node-label": for one in Self.items(texts) { checkLabel(one.value, at: one.location) }
+    case "etcd-snapshot-schedule-cron": checkSchedule(entry.value)
+    case "etcd-s3-endpoint": checkS3Endpoint(entry.value)
     case _ where key.hasSuffix("-arg"): for one in texts { checkArgument(one, of: key) }
     default: break
     }
+  }
+
+  /// k3s discards the error of its cron parser (pkg/etcd/snapshot.go, `setSnapshotFunction`).
+  private mutating func checkSchedule(_ node: YAMLNode) {
+    guard let text = node.scalarText, CronSchedule.longestInterval(of: text) == nil else { return }
+    warnings.append(
+      Diagnostic(
+        "the snapshot schedule \"\(text)\" is invalid or matches no date",
+        reason: "k3s would save no scheduled snapshot, and report no error",
+        remedy: text.contains("\\")
+          ? "remove the backslashes"
+          : "use five cron fields with weekdays from 0 to 6, such as \"0 */12 * * *\", or"
+            + " \"@daily\" or \"@every 6h\"",
+        at: node.location, severity: .warning))
+  }
+
+  /// k3s passes the value to a client that adds the scheme and rejects a path (pkg/etcd/s3/s3.go; k3s issue 8924).
+  private mutating func checkS3Endpoint(_ node: YAMLNode) {
+    let hostAndPort = #/(?:[\w.\-]+|\[[0-9A-Fa-f:.]+\])(?::[0-9]+)?/?/#
+    guard let text = node.scalarText, text.wholeMatch(of: hostAndPort) == nil else { return }
+    warnings.append(
+      Diagnostic(
+        "\"etcd-s3-endpoint\" must be a host with an optional port",
+        reason: "the S3 client of k3s takes no scheme or path, so no snapshot would be uploaded",
+        remedy: "use a value such as s3.example.org:9000"
+          + (text.hasPrefix("http://") ? ", and set etcd-s3-insecure: true for plain HTTP" : ""),
+        at: node.location, severity: .warning))
   }
 
   private mutating func checkDataDirectory(_ node: YAMLNode) {
@@ -222,32 +252,33 @@ struct ConfigChecks {
         at: place))
   }
 
-  private mutating func checkTaint(_ node: YAMLNode) {
-    guard let text = node.scalarText, !LabelSyntax.isTaint(text) else { return }
+  /// Returns the labels or taints of a list, in which one item may have several, separated by commas.
+  private static func items(_ nodes: [YAMLNode]) -> [Located<String>] {
+    nodes.flatMap { node -> [Located<String>] in
+      let parts = node.scalarText?.split(separator: ",", omittingEmptySubsequences: false) ?? []
+      return parts.map { Located(String($0), at: node.location) }
+    }
+  }
+
+  private mutating func checkTaint(_ text: String, at place: SourceLocation) {
+    guard !LabelSyntax.isTaint(text) else { return }
     problems.append(
       Diagnostic(
         "invalid taint \"\(text)\"", reason: "the kubelet would fail to start",
         remedy: "use key=value:EFFECT, where EFFECT is NoSchedule, PreferNoSchedule or NoExecute",
-        at: node.location))
-  }
-
-  /// k3s joins the labels with commas, so one value may hold several (pkg/daemons/agent/agent_linux.go).
-  private mutating func checkLabels(_ node: YAMLNode) {
-    for label in node.scalarText?.split(separator: ",", omittingEmptySubsequences: false) ?? [] {
-      checkLabel(String(label), at: node.location)
-    }
+        at: place))
   }
 
   private mutating func checkLabel(_ text: String, at place: SourceLocation) {
     let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-    guard parts.count == 2, LabelSyntax.isKey(parts[0]), LabelSyntax.isValue(parts[1]) else {
+    guard LabelSyntax.isKey(parts[0]), parts.count == 1 || LabelSyntax.isValue(parts[1]) else {
       problems.append(
         Diagnostic(
           "invalid label \"\(text)\"", reason: "the kubelet would fail to start",
           remedy: "use key=value, for example example.org/rack=a1", at: place))
       return
     }
-    guard LabelSyntax.isReserved(parts[0]) else { return }
+    guard LabelSyntax.isReserved(parts[0]), !RoleLabel.isCustom(text) else { return }
     problems.append(
       Diagnostic(
         "the kubelet is not allowed to set the node label \"\(parts[0])\"",
@@ -285,7 +316,7 @@ struct ConfigChecks {
             ? "; the one that is not set uses the kubelet's default" : ""),
         reason: "the kubelet would fail to start",
         remedy: low == nil
-          ? "add image-gc-low-threshold=\(max(0, values.high - 5))"
+          ? "add image-gc-low-threshold=\(max(5, values.high) - 5)"
           : "lower image-gc-low-threshold, or raise image-gc-high-threshold",
         at: place))
   }

@@ -9,5 +9,5 @@ k3s:
     tls-san: [10.0.0.10]
     node-taint: ["control-plane:NoScheduling", "dedicated=db"]
   agent-config:
-    node-label: [node-role.kubernetes.io/worker=true, "disk: ssd", zone=a]
-    kubelet-arg: [-max-pods=200]
+    node-label: [node-role.kubernetes.io/master=true, "disk: ssd", zone=a]
+    kubelet-arg: [-max-pods=200, image-gc-high-threshold=-9223372036854775808]

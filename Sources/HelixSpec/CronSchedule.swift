@@ -1,17 +1,19 @@
 import HelixModel
 
 /// Computes how often a cron expression runs, in the syntax of `ParseStandard` (robfig/cron parser.go).
-enum CronSchedule {
+package enum CronSchedule {
   /// Returns the most seconds between two runs, ignoring daylight saving time.
   ///
   /// The result is nil if the expression is not understood or matches no date.
-  static func longestInterval(of expression: String) -> Int? {
-    var words = fields(of: expression)
-    if let zone = words.first, zone.hasPrefix("TZ=") || zone.hasPrefix("CRON_TZ=") {
-      words.removeFirst()
+  package static func longestInterval(of expression: String) -> Int? {
+    var schedule = expression
+    if schedule.hasPrefix("TZ=") || schedule.hasPrefix("CRON_TZ=") {
+      schedule = String(schedule.drop { $0 != " " }).trimmingBlanks
     }
-    if words.count == 2, words[0] == "@every" { return durations.seconds(words[1]) }
-    if words.count == 1, let standard = descriptors[words[0]] { words = fields(of: standard) }
+    // Unlike fields, a descriptor allows no extra whitespace.
+    let every = "@every "
+    if schedule.hasPrefix(every) { return interval(String(schedule.dropFirst(every.count))) }
+    let words = fields(of: descriptors[schedule] ?? schedule)
     guard words.count == 5,
       let minutes = Field(words[0], in: 0...59), let hours = Field(words[1], in: 0...23),
       let days = Field(words[2], in: 1...31),
@@ -47,8 +49,28 @@ enum CronSchedule {
       .map { String(decoding: $0, as: UTF8.self) }
   }
 
-  private static let durations = DurationSyntax(
-    units: ["s": 1, "m": 60, "h": 3600], numbersBelow: 1_000_000_000)
+  /// Returns the seconds, at least one, of a duration in the syntax of Go's `time.ParseDuration`.
+  private static func interval(_ text: String) -> Int? {
+    var rest = text.unicodeScalars[...]
+    if rest.first == "+" || rest.first == "-" { rest.removeFirst() }
+    if String(rest) == "0" { return 1 }
+    let isNumeric = { (scalar: Unicode.Scalar) in "0123456789.".unicodeScalars.contains(scalar) }
+    var seconds = 0.0
+    repeat {
+      let digits = rest.prefix(while: isNumeric)
+      let name = rest[digits.endIndex...].prefix { !isNumeric($0) }
+      guard let number = Double(String(digits)), let unit = units[String(name)] else { return nil }
+      seconds += number * unit
+      rest = rest[name.endIndex...]
+    } while !rest.isEmpty
+    guard seconds < Double(Int64.max) / 1e9 else { return nil }
+    return text.hasPrefix("-") ? 1 : max(1, Int(seconds))
+  }
+
+  private static let units: [String: Double] = [
+    "ns": 1e-9, "us": 1e-6, "\u{B5}s": 1e-6, "\u{3BC}s": 1e-6, "ms": 1e-3, "s": 1, "m": 60,
+    "h": 3600,
+  ]
   private static let descriptors = [
     "@hourly": "0 * * * *", "@daily": "0 0 * * *", "@midnight": "0 0 * * *",
     "@weekly": "0 0 * * 0", "@monthly": "0 0 1 * *", "@yearly": "0 0 1 1 *",
@@ -74,10 +96,10 @@ enum CronSchedule {
         let step: Int = parts.count == 2 ? Int(parts[1]) ?? 0 : 1
         guard step > 0 else { return nil }
         var (low, high) = (bounds.lowerBound, bounds.upperBound)
-        if range == "*" || range == "?" {
+        let ends = range.split(separator: "-", omittingEmptySubsequences: false)
+        if ends.first == "*" || ends.first == "?" {
           if step == 1 { isWildcard = true }
         } else {
-          let ends = range.split(separator: "-", omittingEmptySubsequences: false)
           guard ends.count <= 2, let start = ends.first.flatMap(value),
             let end = ends.last.flatMap(value),
             bounds.contains(start), bounds.contains(end), start <= end
