@@ -18,7 +18,7 @@ extension HealthChecks {
       let isReady = node.ready ?? (report.status != .running)
       return [node.role == .agent && isReady ? failure.asWarning : failure]
     }
-    return ([membership(node)] + machine(node)).compactMap(\.self).map { problem in
+    return ([address(node), membership(node)] + machine(node)).compactMap(\.self).map { problem in
       var placed = problem
       placed.place = problem.place ?? place(node)
       return placed
@@ -48,6 +48,13 @@ extension HealthChecks {
         ? logsOrFirewall(node)
         : "delete the node if it is permanently lost; to inspect it, run: "
           + kubectl("describe node \(node.name)"))
+  }
+
+  private func address(_ node: StatusReport.Node) -> Diagnostic? {
+    guard let member = member(node), let host = reading.hosts[member.host],
+      let machine = host.machine
+    else { return nil }
+    return host.state?.missingNodeIP(of: member, node.role == .server ? .server : .agent, machine)
   }
 
   private func crashLoop(_ node: StatusReport.Node) -> Diagnostic? {

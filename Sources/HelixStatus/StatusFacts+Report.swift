@@ -39,9 +39,10 @@ extension StatusFacts {
   /// The nodes, as a running server lists them.
   var liveNodes: [String: LiveNode] { clusterState?.nodes ?? [:] }
 
+  /// The datastore of the servers; nil if they have none, or different ones.
   private var datastore: String? {
-    clusterState?.serversWithData.first.flatMap { clusterState?.states[$0.host]?.datastore }?
-      .rawValue
+    let datastores = Set(clusterState?.states.values.compactMap(\.datastore) ?? [])
+    return datastores.count == 1 ? datastores.first?.rawValue : nil
   }
 
   private var status: StatusReport.Status {

@@ -17,6 +17,7 @@ struct StatusFacts: Sendable {
     var copiedSnapshot: CopiedSnapshot?
     var siteCheck: InstalledSiteCheck?
     var endpoint: EndpointRequest?
+    var machine: MachineFacts?
   }
 
   let query: StatusQuery
@@ -86,7 +87,8 @@ struct StatusFacts: Sendable {
       lock: isServer ? take(LockQuery.fact) : nil,
       copiedSnapshot: takeIfAsked(CopiedSnapshot.fact),
       siteCheck: isServer && query.readsActiveSite ? take(InstalledSiteCheck.fact) : nil,
-      endpoint: EndpointRequest.fact(of: cluster, on: member.host).flatMap { takeIfAsked($0) })
+      endpoint: EndpointRequest.fact(of: cluster, on: member.host).flatMap { takeIfAsked($0) },
+      machine: observation.value(of: MachineFacts.fact, on: member.host))
   }
 
   /// The time of the newest snapshot in S3 that any server knows of.

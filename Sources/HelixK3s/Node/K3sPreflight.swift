@@ -155,6 +155,10 @@ extension K3sPreflight {
     let otherRole: K3sNodeRole = node.role == .server ? .agent : .server
     let other = state.unit(otherRole)
     if other.isActive || other.isStarting || other.isEnabled {
+      let own = state.unit(node.role)
+      if own.isActive || !other.isActive && (own.isStarting || own.isEnabled) {
+        return secondUnit(other, as: otherRole, nextTo: own)
+      }
       return refusal(
         "\(node.host) runs k3s as \(otherRole.rawValue), not as \(node.role.rawValue)",
         "the role of an existing node cannot be changed",
@@ -171,6 +175,19 @@ extension K3sPreflight {
       return foreign(
         "its CA hash is \(short(own)), and cluster \(node.cluster.name) does not exist yet")
     }
+  }
+
+  /// Returns the refusal for a leftover unit of the other role (k3s-ansible issue 476).
+  private func secondUnit(
+    _ other: K3sHostState.Unit, as role: K3sNodeRole, nextTo own: K3sHostState.Unit
+  ) -> Diagnostic {
+    let unit = "\(other.name).service"
+    let script = "systemctl disable \(unit)" + (other.isRunning ? " --now" : "")
+    return refusal(
+      "\(node.host) has a second k3s unit, \(unit), which is \(other.isRunning ? "running" : "enabled")",
+      "it starts a k3s \(role.rawValue), which uses the same ports as the \(node.role.rawValue) in"
+        + " \(own.name).service",
+      "disable it: \(FixCommand.asRoot(script, on: node.host))")
   }
 
   private func foreign(_ reason: String) -> Diagnostic {

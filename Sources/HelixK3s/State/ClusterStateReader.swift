@@ -119,6 +119,7 @@ extension ClusterStateReader {
     let claims = claims
     if claims.count > 1 { return .unclear(manyClusters(claims)) }
     guard let ca = claims.keys.first else { return statusWithoutClaim(serversWithData) }
+    if let split = mixedDatastores(serversWithData) { return .unclear(split) }
     if let apart = tracker.votes.apart { return .unclear(twoClusters(apart)) }
     if !runningServers(ca).isEmpty { return .running(ca: ca) }
     if !serversWithData.isEmpty { return .stopped(ca: ca) }
@@ -240,6 +241,28 @@ extension ClusterStateReader {
         + " while other servers are running",
       remedy: "choose the etcd cluster to keep; on the servers of the other, stop k3s and move"
         + " \(onServers { $0.database }) aside, then run apply again to rejoin them")
+  }
+
+  /// Returns the refusal for a server with SQLite next to servers with etcd.
+  ///
+  /// Without etcd data, `cluster-init` and `server`, k3s creates a SQLite datastore and serves it with the cluster's CA
+  /// (pkg/cluster/managed.go, `assignManagedDriver`).
+  private func mixedDatastores(_ servers: [K3sCluster.Member]) -> Diagnostic? {
+    let etcd = servers.filter { states[$0.host]?.datastore == .etcd }
+    guard let member = etcd.first,
+      let stray = servers.first(where: { states[$0.host]?.datastore == .sqlite })
+    else { return nil }
+    let database = cluster.dataDirectory(of: stray.host, .server).database
+    let script = "systemctl stop k3s && mv \(database) \(database)-sqlite-$(date +%s)"
+    return Diagnostic(
+      "cluster \(cluster.name) has split: the datastore is SQLite on \(stray.host), but etcd on"
+        + " \(shortList(etcd.map(\.host.rawValue)))",
+      reason: "a server that starts without its etcd data and without a join address creates a"
+        + " second, empty cluster",
+      remedy: "check that the cluster on \(member.host) has your workloads; then stop \(stray.host)"
+        + " and move its datastore aside, so that the next apply joins it to etcd without that data: "
+        + FixCommand.asRoot(script, on: stray.host),
+      at: stray.place)
   }
 
   private func servedElsewhere(_ ca: String, by targets: [String]) -> Diagnostic {
