@@ -28,6 +28,8 @@ package struct MachineFacts: Sendable, Hashable {
   var kernelCommandLineFile: String?
   /// Nil if SELinux is disabled.
   var selinux: SELinuxState?
+  /// The drop-ins of `UnitMigration` that are regular files, although the file systems allow a link.
+  var unlinkedDropIns: [String] = []
 
   /// An address of a network interface, with the length of its subnet.
   struct Interface: Sendable, Hashable {
@@ -105,7 +107,8 @@ package struct MachineFacts: Sendable, Hashable {
   private static let binaries = "/usr/local/bin"
 
   private static let command = renderScript(
-    PackageResources.machine_fact_sh, using: [.dataDir, .machineResources, .selinuxState])
+    PackageResources.machine_fact_sh,
+    using: [.dataDir, .machineResources, .selinuxState, .dropInLink])
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> MachineFacts {
@@ -132,7 +135,8 @@ package struct MachineFacts: Sendable, Hashable {
       defaultInterface: lines["default-interface"],
       familiesWithoutDefaultRoute: Set(
         lines.all("no-default-route").compactMap(IPFamily.init(rawValue:))),
-      kernelCommandLineFile: lines["cmdline-file"], selinux: SELinuxState(lines))
+      kernelCommandLineFile: lines["cmdline-file"], selinux: SELinuxState(lines),
+      unlinkedDropIns: lines.all("unlinked-drop-in"))
   }
 
   // Omits or rounds values that change on their own, such as uptime, free bytes and pod bridges.

@@ -49,7 +49,14 @@ package struct K3sUnit: CorrectableResource {
       } else if corrections == .postponed, installed.isAdopted, !settings.isMigrated {
         return PartOutcome(.unchanged(reason: Self.keptReason))
       }
-      return self.outcome(startup, self.supportPieces(installed, digest), installed, context)
+      var others = self.supportPieces(installed, digest)
+      let unlinked = try facts.read(MachineFacts.fact, on: self.node.host).unlinkedDropIns
+      // A restart links the drop-in that it has activated.
+      let writesInPlace = migration.isNeeded && !context.state.unit(self.node.role).isRunning
+      if writesInPlace || installed.isAdopted && unlinked.contains(migration.file.path) {
+        others.append(self.dropInLinkPiece(migration))
+      }
+      return self.outcome(startup, others, installed, context)
     }
   }
 
@@ -163,6 +170,14 @@ extension K3sUnit {
       fix: .write(FileWrite(path: path, content: TemplateText(text))))
   }
 
+  private func dropInLinkPiece(_ migration: UnitMigration) -> Piece {
+    Piece(
+      field: FieldChange(
+        migration.file.path,
+        note: "becomes a link into /etc/rancher/k3s, so that it is uninstalled with k3s"),
+      fix: .run(script: "\(ScriptLibrary.dropInLink)\nhelix_link_drop_ins"))
+  }
+
   /// Returns the fix for the environment file; helix-infra manages its mode, and the user its content.
   private func environmentPiece(_ installed: InstalledUnit) -> Piece? {
     guard installed.environmentMode != "600 root" else { return nil }
@@ -181,7 +196,7 @@ extension K3sUnit {
     _ installed: InstalledUnit, _ digest: (String) -> String
   ) -> [Piece] {
     let scripts = [
-      (K3sPaths.killScript, NodeScripts.kill(in: node.dataDirectory)),
+      (K3sPaths.killScript, NodeScripts.kill(on: node)),
       (
         K3sPaths.uninstallScript(node.role),
         NodeScripts.uninstall(node.role, in: node.dataDirectory)

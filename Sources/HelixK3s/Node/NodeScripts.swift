@@ -53,6 +53,31 @@ package enum NodeScripts {
       .replacing("for bin in ", with: "for bin in \(data.path)/data/*/bin ")
   }
 
+  /// Returns the kill script that a node stores; only with `docker: true` does it use Docker.
+  static func kill(on node: K3sNode) -> String {
+    let usesDocker = node.cluster.settings(of: node.host, node.role)["docker"]?.texts == ["true"]
+    return kill(in: node.dataDirectory, adding: usesDocker ? "\(killDockerPods)\n" : "")
+  }
+
+  /// The kill script for a host whose settings are unknown.
+  ///
+  /// k3s has these directories only with `docker: true` (pkg/agent/config, `CRIDockerd`).
+  fileprivate static let killOnAnyHost = kill(
+    in: .onHost,
+    adding: """
+      if [ -d /run/k3s/cri-dockerd ] || [ -d \(K3sDataDirectory.onHost.path)/agent/cri-dockerd ]; then
+      \(killDockerPods)fi
+
+      """)
+
+  private static let killDockerPods = stored(PackageResources.kill_docker_pods_sh)
+
+  /// Returns the kill script with further commands, which run after k3s has stopped and before volumes are unmounted.
+  private static func kill(in data: K3sDataDirectory, adding commands: String) -> String {
+    let next = "# Innermost mounts first"
+    return kill(in: data).replacing(next, with: commands + next)
+  }
+
   /// Removes k3s from a host, including its data.
   static func uninstall(_ role: K3sNodeRole) -> String {
     role == .server ? serverUninstall : agentUninstall
@@ -122,9 +147,10 @@ package enum NodeScripts {
 }
 
 extension ScriptLibrary {
+  static let dropInLink = ScriptLibrary("drop-in-link.sh", PackageResources.drop_in_link_sh)
   fileprivate static let ownData = ScriptLibrary("own-data.sh", PackageResources.own_data_sh)
   /// Defines `helix_kill_k3s`, which stops k3s and its containers.
   package static let killK3s = ScriptLibrary(
     "kill-k3s.sh", PackageResources.kill_k3s_sh,
-    using: [.dataDir, ScriptLibrary("k3s-killall.sh", Array(NodeScripts.kill(in: .onHost).utf8))])
+    using: [.dataDir, ScriptLibrary("k3s-killall.sh", Array(NodeScripts.killOnAnyHost.utf8))])
 }

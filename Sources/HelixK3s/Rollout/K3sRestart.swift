@@ -111,7 +111,8 @@ struct K3sRestart {
 
 extension ScriptLibrary {
   fileprivate static let stagedFiles = ScriptLibrary(
-    "staged-files.sh", PackageResources.staged_files_sh, using: [.selinuxLabel, .k3sLabel])
+    "staged-files.sh", PackageResources.staged_files_sh,
+    using: [.selinuxLabel, .k3sLabel, .dropInLink])
   fileprivate static let restartService = ScriptLibrary(
     "restart-service.sh", PackageResources.restart_service_sh,
     using: [.nodeHealth, .k3sJournal, .serviceFiles])

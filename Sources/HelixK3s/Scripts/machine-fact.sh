@@ -3,6 +3,7 @@
 . data-dir.sh
 . machine-resources.sh
 . selinux-state.sh
+. drop-in-link.sh
 
 printf 'machine %s\n' "$(uname -m)"
 helix_line() {
@@ -32,6 +33,7 @@ for helix_file in /boot/firmware/current/cmdline.txt /boot/firmware/cmdline.txt 
   [ ! -f "$helix_file" ] || { echo "cmdline-file $helix_file"; break; }
 done
 helix_selinux_state
+for helix_file in $(helix_unlinked_drop_ins); do echo "unlinked-drop-in $helix_file"; done
 # This comes last, because a shell that cannot read the file exits.
 # shellcheck disable=SC1091  # The file is on the host.
 . /etc/os-release && printf 'system %s\n' "$PRETTY_NAME"

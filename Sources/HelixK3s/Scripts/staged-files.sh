@@ -7,11 +7,12 @@
 
 . selinux-label.sh
 . k3s-label.sh
+. drop-in-link.sh
 
 binary=/usr/local/bin/k3s
 rollback_log=/var/lib/helix-infra/k3s-trial
 
-# back_up FILE BACKUP
+# `back_up FILE BACKUP` keeps the mode and the owner, so that a rollback restores them.
 # shellcheck disable=SC3013  # dash and BusyBox have -ef.
 back_up() { [ "$1" -ef "$2" ] || ln -f "$1" "$2" 2>/dev/null || cp -p "$1" "$2"; }
 
@@ -42,8 +43,7 @@ activate_staged_files() {
   while read -r had file; do
     case " $files " in
     *" $file "*)
-      [ "$had" = none ] || [ -e "$file.old" ] || back_up "$file" "$file.old"
-      case $file in /etc/rancher/*) [ ! -e "$file.old" ] || chmod 600 "$file.old" ;; esac ;;
+      [ "$had" = none ] || [ -e "$file.old" ] || back_up "$file" "$file.old" ;;
     *) rm -f "$file.next" ;;
     esac
   done <"$rollback_log"
@@ -79,6 +79,8 @@ commit_files() {
     rm -f "$file.old"
   done <"$rollback_log"
   rm -f "$rollback_log"
+  # After a failure, the next plan includes this.
+  helix_link_drop_ins || :
 }
 
 # Succeeds if a file in the rollback log was written after the log, as a run does while k3s is stopped.

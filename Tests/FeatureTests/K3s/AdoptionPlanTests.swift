@@ -52,6 +52,33 @@ struct AdoptionPlanTests {
     }
   }
 
+  @Test("links the drop-in that a released version wrote, without a restart")
+  func releasedDropIn() throws {
+    let path = String(dropIn("k3s-node").dropFirst())
+    let text = "[Service]\nExecStart=\nExecStart=/usr/local/bin/k3s agent\n"
+    let agent = AdoptedHost(service: "k3s-node", command: "agent", files: [path: text])
+    var scenario = try scenario(agent: agent)
+    try scenario.setConfig(of: "worker-1")
+    scenario.answers["worker-1/k3s-token"] = nil
+    let host = try agent.shell()
+    func plan() throws -> Plan {
+      let lines = try host.askRaw(MachineFacts.fact).1.split(separator: "\n")
+      scenario.answers["worker-1/k3s-machine"] =
+        try K3sScenario.profile("agent", "k3s-machine")
+        + lines.filter { $0.contains("drop-in") }.joined(separator: "\n")
+      return try scenario.plan()
+    }
+    let sums = Instruction.run(
+      script: "\(ScriptLibrary.serviceFiles)\nhelix_service_sums /\(path); stat -L -c %y /\(path)")
+    let (first, before) = (try plan(), try host.run(sums).output)
+    #expect(first.changedAddresses == ["worker-1/k3s-unit"])
+    #expect(try host.apply(first.graph.steps.flatMap(\.instructions)).status == 0)
+    #expect(try host.run(sums).output == before && host.read(path) == text)
+    #expect(try !plan().changes.flatMap(\.fields).contains { $0.name == "/\(path)" })
+    try host.remove("etc/rancher/k3s")
+    #expect((try? host.read(path)) == nil)
+  }
+
   @Test("an upgrade migrates every node, and keeps the settings of the flags")
   func upgrade() throws {
     let scenario = try scenario("runs v1.28.5+k3s1")

@@ -84,6 +84,25 @@ struct K3sRestartTests {
     }
   }
 
+  @Test("a rollback restores the mode and the owner of config.yaml", arguments: ["644", "640"])
+  func restoredMode(mode: String) throws {
+    let stat = Instruction.run(script: "stat -c '%a %u %g' \(K3sPaths.config)")
+    // Only root can change the owner.
+    _ = try run(.run(script: "chmod \(mode) \(K3sPaths.config); chown 1:2 \(K3sPaths.config)"))
+    let before = try run(stat).output
+    #expect(try run(restart(with: [Self.config: "bad\n"])).status == 81)
+    #expect(try run(stat).output == before && before.hasPrefix(mode))
+  }
+
+  @Test("the drop-in of a migration is deleted with /etc/rancher/k3s")
+  func linkedDropIn() throws {
+    let dropIn = "etc/systemd/system/k3s-agent.service.d/zz-helix-infra.conf"
+    #expect(try run(restart(with: [dropIn: "[Service]\n"])).status == 0)
+    #expect(try host.read(dropIn) == "[Service]\n")
+    try host.remove("etc/rancher/k3s")
+    #expect((try? host.read(dropIn)) == nil)
+  }
+
   enum EarlierRun: CaseIterable {
     case restarted, absent, failed, precedesNewFiles, precedesRotation
   }

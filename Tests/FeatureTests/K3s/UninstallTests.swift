@@ -77,6 +77,40 @@ struct UninstallTests {
     #expect(result.status != 0 && isShareIntact, "\(result.all)")
   }
 
+  /// Runs a script on a host whose Docker has a pod and another container, and returns what it killed.
+  private func killedContainers(by script: String) throws -> String {
+    try host.root.program(
+      """
+      #!/bin/sh
+      case "$*" in
+      'ps -q --filter label=io.kubernetes.pod.namespace') echo pod ;;
+      'ps -q') echo pod; echo other ;;
+      'kill '*) echo "$2" >>\(host.root.file("killed")) ;;
+      *) exit 1 ;;
+      esac
+      """, "bin/docker")
+    _ = try host.runIsolated(script)
+    return host.root.text(of: "killed")
+  }
+
+  @Test("stopping k3s kills pods in Docker only if k3s has used it", arguments: [true, false])
+  func dockerPods(usesDocker: Bool) throws {
+    try install(.released)
+    if usesDocker { try host.root.folder("var/lib/rancher/k3s/agent/cri-dockerd") }
+    let killed = try killedContainers(by: "\(ScriptLibrary.killK3s)\nhelix_kill_k3s")
+    #expect(killed == (usesDocker ? "pod\n" : ""))
+  }
+
+  @Test("a node with docker: true gets a kill script for Docker, without a restart")
+  func dockerScript() throws {
+    var scenario = try K3sScenario("server master-1 server", "config docker true")
+    try scenario.setConfig(of: "master-1", adding: "docker: true")
+    #expect(try scenario.plan().changedAddresses == ["master-1/k3s-unit"])
+    let script = try #require(try scenario.written(K3sPaths.killScript, on: "master-1"))
+    try host.install(script, at: K3sPaths.killScript)
+    #expect(try killedContainers(by: K3sPaths.killScript) == "pod\n")
+  }
+
   @Test("the uninstall script refuses when it is run by hand")
   func byHand() throws {
     try install(.current)
