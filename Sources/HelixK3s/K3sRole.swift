@@ -30,7 +30,7 @@ struct K3sPhases {
           snapshotBeforeUpgrade,
           rollout,  // servers one at a time, then agents in batches; see below
         ]),
-      labelsAndTaints,
+      labelsAndTaints,  // a new NoExecute or startup taint is set before the rollout instead
       remainingVersions,  // an upgrade across several minor versions continues in the next run
       kubeconfig,
     ]

@@ -100,7 +100,7 @@ struct UpgradeRollout: Sendable {
     _ target: UpgradePlanObject.Target, _ taints: [NodeTaint] = []
   ) -> UpgradePlanObject {
     let settings = role == .server ? cluster.serverSettings : cluster.agentSettings
-    let configured = (settings["node-taint"]?.texts ?? []).compactMap { NodeTaint(flag: $0) }
+    let configured = (settings["node-taint"]?.items ?? []).compactMap { NodeTaint(flag: $0) }
     return UpgradePlanObject(
       role: role, target: target, spec: spec.plan(for: role),
       registry: spec.controller.registry?.value, release: release,

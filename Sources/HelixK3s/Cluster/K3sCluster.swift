@@ -122,10 +122,15 @@ package struct K3sCluster: Sendable {
   /// The servers that the plan may change, in order.
   package var managedServers: [Member] { servers.filter { managed.contains($0.host) } }
 
-  /// Returns a node's declared settings, without those that depend on how it joins the cluster.
-  package func settings(of host: HostName, _ role: K3sNodeRole) -> K3sSettings {
-    var settings = (role == .server ? serverSettings : agentSettings)
+  /// Returns a node's settings as the inventory has them.
+  func inventorySettings(of host: HostName, _ role: K3sNodeRole) -> K3sSettings {
+    (role == .server ? serverSettings : agentSettings)
       .overlaid(by: hostSettings[host] ?? K3sSettings())
+  }
+
+  /// Returns the declared settings of a node's config, without those that depend on how it joins the cluster.
+  package func settings(of host: HostName, _ role: K3sNodeRole) -> K3sSettings {
+    var settings = inventorySettings(of: host, role).withoutRoleLabels.withSplitLabelsAndTaints
     if let id = providerIDs[host] { settings.append(["provider-id=\(id)"], to: "kubelet-arg") }
     return settings
   }

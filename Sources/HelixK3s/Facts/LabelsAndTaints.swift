@@ -10,6 +10,29 @@ struct LabelsAndTaints: Sendable, Hashable {
     var effect: String
 
     var description: String { "\(key):\(effect)" }
+    /// Its name in the node's annotation.
+    var name: String { "taint/\(self)" }
+    var evicts: Bool { effect == "NoExecute" }
+
+    /// Whether a controller is known to remove the taint once a new node is ready for pods.
+    var isStartup: Bool {
+      // Cilium and several CSI drivers use this name below their own domains.
+      key.hasSuffix("/agent-not-ready") || Self.startupKeys.contains(key)
+        || Self.startupDomains.contains { key.hasPrefix("\($0)/") }
+    }
+
+    /// Whether the taint is set again on a registered node that has lost it.
+    var isRestorable: Bool { !evicts && !isStartup }
+
+    private static let startupKeys: Set<String> = [
+      "cni.istio.io/not-ready", "karpenter.sh/unregistered",
+      "node.cloudprovider.kubernetes.io/uninitialized", "node.cluster.x-k8s.io/uninitialized",
+      "node.kubernetes.io/network-unavailable", "node.kubernetes.io/not-ready",
+    ]
+    private static let startupDomains = [
+      "ignore-taint.cluster-autoscaler.kubernetes.io", "readiness.k8s.io",
+      "startup-taint.cluster-autoscaler.kubernetes.io",
+    ]
 
     static func < (left: TaintKey, right: TaintKey) -> Bool {
       (left.key, left.effect) < (right.key, right.effect)
@@ -23,29 +46,30 @@ struct LabelsAndTaints: Sendable, Hashable {
 
   /// Parses the `node-label` and `node-taint` settings.
   init(_ settings: K3sSettings) {
-    for word in Self.words(settings["node-label"]) {
+    for word in settings["node-label"]?.items ?? [] {
       let (key, value) = Self.halves(word)
       labels[key] = value
     }
-    for taint in Self.words(settings["node-taint"]).compactMap({ NodeTaint(flag: $0) }) {
+    for taint in (settings["node-taint"]?.items ?? []).compactMap({ NodeTaint(flag: $0) }) {
       taints[TaintKey(key: taint.key, effect: taint.effect)] = taint.value
     }
   }
 
   init() {}
 
-  private static func words(_ value: K3sConfigValue?) -> [String] {
-    (value?.texts ?? []).flatMap { $0.split(separator: ",") }.map(String.init)
-  }
-
   private static func halves(_ word: String) -> (String, String) {
     let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
     return (String(parts[0]), parts.count == 2 ? String(parts[1]) : "")
   }
 
+  /// Returns a taint with its value, as k3s and kubectl take it.
+  func flag(_ taint: TaintKey) -> String {
+    NodeTaint(key: taint.key, value: taints[taint] ?? "", effect: taint.effect).description
+  }
+
   /// The names without values, as the node's annotation records them.
   var names: Set<String> {
-    Set(labels.keys.map { "label/\($0)" } + taints.keys.map { "taint/\($0)" })
+    Set(labels.keys.map { "label/\($0)" } + taints.keys.map(\.name))
   }
 }
 

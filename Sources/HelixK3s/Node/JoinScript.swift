@@ -94,14 +94,17 @@ package struct JoinScript {
   }
 
   /// The settings that all machines of the group share, without the node name and provider ID.
-  package var settings: K3sSettings {
+  package var settings: K3sSettings { unsplitSettings.withSplitLabelsAndTaints }
+
+  /// The same settings with their items as declared, which is the form that the digest of a pool covers.
+  package var unsplitSettings: K3sSettings {
     var settings = cluster.agentSettings
     settings["token-file"] = .text(K3sPaths.token)
     settings["server"] = .text(server)
     settings.append(
       group.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }, to: "node-label")
     settings.append(group.taints, to: "node-taint")
-    return settings
+    return settings.withoutRoleLabels
   }
 
   /// Removes comments and indentation from one of our scripts, since user data has a size limit.

@@ -1,11 +1,12 @@
-import HelixKubernetes
 import HelixModel
 import HelixPlan
+import HelixSpec
 
 /// The labels and taints of a node, as configured by `node-label` and `node-taint`.
 ///
-/// k3s sets them only when a node registers, so they are changed through the API. An annotation on the node records the
-/// ones that helix-infra manages, which are removed once they are no longer configured; all others are preserved.
+/// k3s sets taints only when a node registers and labels only when it starts, so they are changed through the API. An
+/// annotation on the node records the ones that helix-infra manages, which are removed once they are no longer
+/// configured; all others are preserved.
 struct K3sLabelsAndTaints: Resource {
   static let kind = "k3s-node"
   let node: K3sNode
@@ -14,17 +15,17 @@ struct K3sLabelsAndTaints: Resource {
 
   var address: ResourceAddress { node.address(Self.kind) }
   var location: SourceLocation? { node.location }
-  /// A server is updated through its own API, so that it depends on no other server.
   var dependencies: [Dependency] {
-    Dependency.on([node.address(K3sService.kind)])
-      + Dependency.on(node.role == .server ? [] : api.waits, .selected)
+    Dependency.on([node.address(K3sPreflight.kind)])
+      + Dependency.on([service] + (node.role == .server ? [] : api.waits), .selected)
   }
 
+  private var service: ResourceAddress { node.address(K3sService.kind) }
   private var api: ClusterAPI { ClusterAPI(cluster: node.cluster) }
   private var wanted: LabelsAndTaints { Self.wanted(node) }
 
   static func wanted(_ node: K3sNode) -> LabelsAndTaints {
-    LabelsAndTaints(node.cluster.settings(of: node.host, node.role))
+    LabelsAndTaints(node.cluster.inventorySettings(of: node.host, node.role))
   }
 
   /// Returns the fact that all nodes of a cluster share.
@@ -35,7 +36,7 @@ struct K3sLabelsAndTaints: Resource {
 
   var requiredFacts: [FactQuery] {
     api.requiredFacts + [FactQuery(K3sHostState.fact, on: node.host)]
-      + node.cluster.servers.map { FactQuery(fact, on: $0.host) }
+      + node.cluster.servers.map { FactQuery(fact, on: $0.host) } + NodeSettings.facts(of: node)
   }
 
   /// The live labels and taints of all nodes, read once per plan.
@@ -51,42 +52,127 @@ struct K3sLabelsAndTaints: Resource {
     case .starting(let host):
       guard !wanted.isEmpty else { return nothing }
       let isNew = try ClusterState.read(node.cluster, &facts).isNew
-      return isNew ? .change(registered(wanted, on: host)) : .deferred(comparedLater)
+      return isNew ? .change(registration(on: host)) : .deferred(comparedLater)
     case .available(let host):
-      let context = try facts.shared(View.self) { (facts) throws(Diagnostic) in
-        guard let nodes = try facts.read(fact, on: host) else {
-          throw Diagnostic("the Kubernetes API did not return the node list")
-        }
-        return View(nodes: nodes)
+      guard let update = try Self.update(of: node, &facts) else {
+        return wanted.isEmpty ? nothing : .change(registration(on: host))
       }
-      guard let live = context.nodes[node.name], try isMember(&facts) else {
-        return wanted.isEmpty ? nothing : .change(registered(wanted, on: host))
-      }
-      let fields = fields(from: live, to: wanted)
-      guard !fields.isEmpty else {
-        return wanted.isEmpty ? nothing : .unchanged(reason: "labels and taints are up to date")
-      }
-      return .change(
-        change(.update, fields, reason: "labels or taints differ", live, wanted, on: host))
+      if !update.fields.isEmpty { return .change(change(update, on: host, &facts)) }
+      guard !wanted.isEmpty else { return nothing }
+      let lost = update.lost.map { "; \($0) is not restored" }.joined()
+      return .unchanged(
+        reason: "labels and taints are up to date\(lost)", warning: warning(update, host))
     }
   }
 
-  /// Returns whether the host is a member; if not, a Node of its name is stale and is deleted before it joins.
-  private func isMember(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
-    let state = try facts.read(K3sHostState.fact, on: node.host)
-    return try ClusterState.read(node.cluster, &facts).isMember(node.role, state)
-  }
-
-  /// Returns the change for a new node, which registers with its labels and taints and lacks only the annotation.
-  private func registered(_ wanted: LabelsAndTaints, on host: HostName) -> ResourceChange {
-    let none = LiveLabelsAndTaints(marks: LabelsAndTaints(), remembered: [])
-    return change(
-      .create, fields(from: none, to: wanted).filter { $0.name != Self.annotationField },
-      reason: "the node is not in the cluster yet", none, wanted, on: host)
+  /// Returns the update of a node; nil unless it is registered in a running cluster.
+  private static func update(
+    of node: K3sNode, _ facts: inout FactReader
+  ) throws(Diagnostic) -> LabelsAndTaintsUpdate? {
+    let clusterState = try ClusterState.read(node.cluster, &facts)
+    guard let server = clusterState.runningServers.first else { return nil }
+    let view = try facts.shared(View.self) { (facts) throws(Diagnostic) in
+      guard let nodes = try facts.read(fact(of: node.cluster), on: server.host) else {
+        throw Diagnostic("the Kubernetes API did not return the node list")
+      }
+      return View(nodes: nodes)
+    }
+    // If the host is not a member, a Node of its name is stale and is deleted before it joins.
+    guard let live = view.nodes[node.name],
+      clusterState.isMember(node.role, try facts.read(K3sHostState.fact, on: node.host))
+    else { return nil }
+    let declared = wanted(node)
+    // Settings that cannot be read may have any of the taints.
+    var configured = declared
+    if !declared.taints.isEmpty, let settings = try EffectiveSettings.read(node, &facts) {
+      configured = LabelsAndTaints(settings.all)
+    }
+    return LabelsAndTaintsUpdate(from: live, to: declared, configured: configured)
   }
 }
 
-// MARK: - Difference
+// MARK: - Order
+
+extension K3sLabelsAndTaints {
+  /// Returns the dependencies of a node's other changes on the updates that precede config.yaml.
+  ///
+  /// A server waits for those of all nodes, because they need its API.
+  static func earlyUpdates(before node: K3sNode, _ facts: inout FactReader) -> [Dependency] {
+    let nodes = node.role == .server ? node.cluster.nodes(at: node.location) : [node]
+    let early = nodes.filter { earlyUpdate(of: $0, &facts) != nil }.map { $0.address(kind) }
+    return Dependency.on(early, .succeededIfChanged)
+      + Dependency.on(early.filter { $0.host == node.host }, .planned)
+  }
+
+  private static func earlyUpdate(
+    of node: K3sNode, _ facts: inout FactReader
+  ) -> LabelsAndTaintsUpdate? {
+    // A run without the node's resource lacks its facts. In any other, that resource reports the error.
+    guard !wanted(node).taints.keys.allSatisfy(\.isRestorable), facts.isReachable(node.host),
+      let update = try? update(of: node, &facts), update.precedesConfig
+    else { return nil }
+    return update
+  }
+}
+
+// MARK: - Changes
+
+extension K3sLabelsAndTaints {
+  /// Seconds in which the pods that a taint evicts must be replaced.
+  private static let replacementTimeout = 300
+
+  private func registration(on server: HostName) -> ResourceChange {
+    var change = ResourceChange(
+      .create, fields: LabelsAndTaintsUpdate.fields(from: LabelsAndTaints(), to: wanted),
+      reason: "the node is not in the cluster yet", steps: [])
+    runAfterService(LabelsAndTaintsUpdate(registering: wanted), on: server, in: &change)
+    return change
+  }
+
+  private func change(
+    _ update: LabelsAndTaintsUpdate, on server: HostName, _ facts: inout FactReader
+  ) -> ResourceChange {
+    var change = ResourceChange(
+      .update, fields: update.fields, reason: update.reason,
+      disruption: update.evicts
+        ? "evicts the pods on \(node.name) that do not tolerate the new taint" : nil,
+      warnings: [warning(update, server)].compactMap(\.self), steps: [])
+    guard update.precedesConfig else {
+      runAfterService(update, on: server, in: &change)
+      return change
+    }
+    let nodes = node.cluster.nodes(at: node.location)
+    let index = nodes.prefix { $0.host != node.host }.count
+    // The wait protects the pods of later nodes, so the last node needs none.
+    let waits =
+      update.evicts
+      && nodes.dropFirst(index + 1).contains { Self.earlyUpdate(of: $0, &facts)?.evicts == true }
+    change.steps = [markStep(update, on: server, wait: waits ? Self.replacementTimeout : 0)]
+    change.dependencies = Dependency.on([service], .planned)
+    // A healthy position would wait for resumed hooks, which follow the node's config.
+    change.rollout = RolloutPosition(
+      group: "taints", index: index, concurrency: 1, isHealthy: false)
+    return change
+  }
+
+  /// A server is updated through its own API, so that it depends on no other server.
+  private func runAfterService(
+    _ update: LabelsAndTaintsUpdate, on server: HostName, in change: inout ResourceChange
+  ) {
+    let host = node.role == .server ? node.host : server
+    change.steps = [markStep(update, on: host, wait: 0)]
+    change.dependencies = Dependency.on(
+      ([service] + api.waits.filter { $0.host == host }).uniqued())
+  }
+
+  private func markStep(_ update: LabelsAndTaintsUpdate, on host: HostName, wait: Int) -> Step {
+    let title = "label and taint \(node.name)"
+    let script = update.script(for: node.name, wait: wait)
+    return step("mark", title, on: host, [.run(titled: title, script)], timeout: 120 + wait)
+  }
+}
+
+// MARK: - Diagnostics
 
 extension K3sLabelsAndTaints {
   private var comparedLater: Diagnostic {
@@ -97,79 +183,15 @@ extension K3sLabelsAndTaints {
       at: .resource(address))
   }
 
-  private static let annotationField = "remembered"
-
-  private func fields(from live: LiveLabelsAndTaints, to wanted: LabelsAndTaints) -> [FieldChange] {
-    var fields: [FieldChange] = []
-    let shown = { (value: String?) in value == "" ? "set" : value }
-    func add<Key: Comparable>(_ sort: String, _ before: [Key: String], _ after: [Key: String]) {
-      for key in Set(before.keys).union(after.keys).sorted() where before[key] != after[key] {
-        fields.append(
-          FieldChange("\(sort) \(key)", before: shown(before[key]), after: shown(after[key])))
-      }
-    }
-    add("label", live.marks.labels, wanted.labels)
-    add("taint", live.marks.taints, wanted.taints)
-    if fields.isEmpty, live.remembered != wanted.names {
-      fields.append(
-        FieldChange(
-          Self.annotationField, before: Self.commaSeparated(live.remembered),
-          after: Self.commaSeparated(wanted.names)))
-    }
-    return fields
-  }
-
-  private static func commaSeparated(_ names: Set<String>) -> String? {
-    names.isEmpty ? nil : names.sorted().joined(separator: ",")
-  }
-
-  private func disruption(_ live: LiveLabelsAndTaints, _ wanted: LabelsAndTaints) -> String? {
-    let evicts = wanted.taints.contains { key, value in
-      key.effect == "NoExecute" && live.marks.taints[key] != value
-    }
-    return evicts ? "evicts the pods on \(node.name) that do not tolerate the new taint" : nil
-  }
-}
-
-// MARK: - Steps
-
-extension K3sLabelsAndTaints {
-  private func change(
-    _ action: Action, _ fields: [FieldChange], reason: String, _ live: LiveLabelsAndTaints,
-    _ wanted: LabelsAndTaints, on host: HostName
-  ) -> ResourceChange {
-    let host = node.role == .server ? node.host : host
-    return ResourceChange(
-      action, fields: fields, reason: reason,
-      disruption: action == .create ? nil : disruption(live, wanted),
-      dependencies: Dependency.on(dependencies.targets(.selected).filter { $0.host == host }),
-      steps: [step("mark", "label and taint \(node.name)", on: host, [instruction(live, wanted)])])
-  }
-
-  private func instruction(_ live: LiveLabelsAndTaints, _ wanted: LabelsAndTaints) -> Instruction {
-    let labels = wanted.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-    let taints = wanted.taints.sorted { $0.key < $1.key }.map { taint, value in
-      value.isEmpty ? "\(taint)" : "\(taint.key)=\(value):\(taint.effect)"
-    }
-    let removedLabels = live.marks.labels.keys.filter { wanted.labels[$0] == nil }.sorted()
-    let removedTaints = live.marks.taints.keys.filter { wanted.taints[$0] == nil }.sorted()
-    let all = live.remembered.union(wanted.names)
-    let dropsNames = all != wanted.names
-    let script = renderScript(
-      PackageResources.label_node_sh,
-      [
-        "node": node.name,
-        "labels": (labels + removedLabels.map { "\($0)-" }).joined(separator: ","),
-        "taints": taints.joined(separator: ","),
-        "removed_taints": removedTaints.map(\.description).joined(separator: ","),
-        "annotation_before": dropsNames && all == live.remembered ? "" : annotation(all),
-        "annotation_after": dropsNames ? annotation(wanted.names) : "",
-      ], using: [.kubectl])
-    return .run(titled: "label and taint \(node.name)", script)
-  }
-
-  /// Returns the argument of `kubectl annotate` that records the managed names.
-  private func annotation(_ names: Set<String>) -> String {
-    LiveLabelsAndTaints.annotation + (Self.commaSeparated(names).map { "=\($0)" } ?? "-")
+  private func warning(_ update: LabelsAndTaintsUpdate, _ server: HostName) -> Diagnostic? {
+    let taints = update.unexplained.map(wanted.flag).joined(separator: " ")
+    guard !taints.isEmpty else { return nil }
+    return Diagnostic(
+      "node \(node.name) lacks the taint \(taints), which is not restored",
+      reason:
+        "the settings on its host already have the taint, so a controller may have removed it",
+      remedy: "to set it and evict the pods that do not tolerate it, run: "
+        + FixCommand.kubectl("taint node \(node.name) \(taints)", on: server),
+      at: node.place, severity: .warning)
   }
 }

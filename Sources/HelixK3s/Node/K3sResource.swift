@@ -20,7 +20,10 @@ extension K3sResource {
   /// Returns the cached outcome: the service depends on the outcomes of its parts, and the drain on both.
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     try facts.shared(ComparisonOutcome.self, for: address) { (facts) throws(Diagnostic) in
-      try self.decide(&facts)
+      let outcome = try self.decide(&facts)
+      guard case .change(var change) = outcome else { return outcome }
+      change.dependencies += K3sLabelsAndTaints.earlyUpdates(before: self.node, &facts)
+      return .change(change)
     }
   }
 

@@ -276,6 +276,12 @@ package enum JoinDiagnosis {
       remedy:
         "add the address shown in the log to tls-san in k3s.server-config, then run helix-infra apply"
     ),
+    // k3s pkg/agent/run.go, `configureNode`. It also wraps temporary errors, so it is not fatal.
+    known(
+      "Failed to set annotations and labels",
+      cause: "k3s cannot label its node, and starts no pod network until it can",
+      remedy: "if the log shows an invalid label, write one label per item of node-label in the"
+        + " config files and the unit on \(host), then restart k3s"),
     known(
       "cni plugin not initialized", cause: "no network plugin is installed",
       remedy: "install a CNI plugin, or remove flannel-backend: none from k3s.server-config"),

@@ -21,7 +21,7 @@ struct NodeMarksShellTests {
   }
 
   @Test(
-    "what is new is remembered first, and forgotten when it is gone",
+    "records new names first, except those of NoExecute taints, and drops old names last",
     arguments: ["sh", "busybox sh"])
   func order(shell: String) throws {
     let kubectl = try #require(kubectl)
@@ -32,7 +32,7 @@ struct NodeMarksShellTests {
     #expect(
       kubectl.calls.filter { !$0.hasPrefix("get") } == [
         "annotate node worker-1 --overwrite helix.infra/marks=label/old,label/tier,label/zone,"
-          + "taint/gone:NoSchedule,taint/gpu:NoSchedule,taint/spare:NoExecute",
+          + "taint/gone:NoSchedule,taint/gpu:NoSchedule",
         "label node worker-1 --overwrite tier=web zone=east old-",
         "taint node worker-1 --overwrite gpu=yes:NoSchedule spare:NoExecute",
         "taint node worker-1 gone:NoSchedule-",

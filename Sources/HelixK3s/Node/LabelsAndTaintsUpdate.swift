@@ -1,0 +1,130 @@
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+
+/// The difference between the labels and taints that a node has and those that it should have.
+struct LabelsAndTaintsUpdate {
+  typealias TaintKey = LabelsAndTaints.TaintKey
+
+  private let live: LiveLabelsAndTaints
+  /// What the node has after the update.
+  private var wanted: LabelsAndTaints
+  /// The names that its annotation has after the update.
+  private var names: Set<String>
+  /// The declared taints that the node lacks and that are not restored.
+  private(set) var lost: [TaintKey] = []
+
+  /// Compares a registered node; `configured` is what k3s starts with on its host.
+  init(from live: LiveLabelsAndTaints, to declared: LabelsAndTaints, configured: LabelsAndTaints) {
+    self.live = live
+    wanted = declared
+    names = declared.names
+    for taint in declared.taints.keys.sorted() where !taint.isRestorable {
+      let isRecorded = live.remembered.contains(taint.name)
+      if let value = live.marks.taints[taint] {
+        // Its controller may remove it before the apply, and a new value would restore it.
+        if taint.isStartup { wanted.taints[taint] = value }
+      } else if isRecorded || configured.taints[taint] != nil {
+        lost.append(taint)
+        wanted.taints[taint] = nil
+        if !isRecorded { names.remove(taint.name) }
+      }
+    }
+  }
+
+  /// Creates the update for a node that registers during the run.
+  init(registering declared: LabelsAndTaints) {
+    live = LiveLabelsAndTaints(marks: LabelsAndTaints(), remembered: [])
+    wanted = declared
+    names = declared.names
+    // The kubelet sets the others, and a controller may have removed them by the time of the update.
+    wanted.taints = declared.taints.filter(\.key.isRestorable)
+  }
+
+  /// The taints to set.
+  ///
+  /// An unchanged one is not set again, because the node may have lost it since the plan.
+  private var changedTaints: [TaintKey] {
+    wanted.taints.filter { live.marks.taints[$0.key] != $0.value }.keys.sorted()
+  }
+
+  var evicts: Bool { changedTaints.contains(where: \.evicts) }
+
+  /// Whether it sets a taint that would count as lost if config.yaml had it before the node.
+  var precedesConfig: Bool { changedTaints.contains { !$0.isRestorable } }
+
+  /// The lost taints that the node may never have had.
+  var unexplained: [TaintKey] { lost.filter { !$0.isStartup && !names.contains($0.name) } }
+}
+
+// MARK: - Fields
+
+extension LabelsAndTaintsUpdate {
+  var reason: String {
+    live.marks == wanted
+      ? "only the annotation \(LiveLabelsAndTaints.annotation), which lists the managed labels and"
+        + " taints, changes"
+      : "labels or taints differ"
+  }
+
+  var fields: [FieldChange] {
+    guard live.marks == wanted, live.remembered != names else {
+      return Self.fields(from: live.marks, to: wanted)
+    }
+    return [
+      FieldChange(
+        "remembered", before: Self.commaSeparated(live.remembered),
+        after: Self.commaSeparated(names))
+    ]
+  }
+
+  static func fields(from old: LabelsAndTaints, to new: LabelsAndTaints) -> [FieldChange] {
+    var fields: [FieldChange] = []
+    let shown = { (value: String?) in value == "" ? "set" : value }
+    func add<Key: Comparable>(_ sort: String, _ before: [Key: String], _ after: [Key: String]) {
+      for key in Set(before.keys).union(after.keys).sorted() where before[key] != after[key] {
+        fields.append(
+          FieldChange("\(sort) \(key)", before: shown(before[key]), after: shown(after[key])))
+      }
+    }
+    add("label", old.labels, new.labels)
+    add("taint", old.taints, new.taints)
+    return fields
+  }
+
+  private static func commaSeparated(_ names: Set<String>) -> String? {
+    names.isEmpty ? nil : names.sorted().joined(separator: ",")
+  }
+}
+
+// MARK: - Script
+
+extension LabelsAndTaintsUpdate {
+  /// Returns the script that updates the node, and then waits up to `wait` seconds until evicted pods are replaced.
+  func script(for node: String, wait: Int) -> String {
+    let labels = wanted.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+    let removedLabels = live.marks.labels.keys.filter { wanted.labels[$0] == nil }.sorted()
+    let removedTaints = live.marks.taints.keys.filter { wanted.taints[$0] == nil }.sorted()
+    let recordedLast = changedTaints.filter { !$0.isRestorable }.map(\.name)
+    let interim = live.remembered.union(names.subtracting(recordedLast))
+    return renderScript(
+      PackageResources.label_node_sh,
+      [
+        "node": node,
+        "labels": (labels + removedLabels.map { "\($0)-" }).joined(separator: ","),
+        "taints": changedTaints.map(wanted.flag).joined(separator: ","),
+        "removed_taints": removedTaints.map(\.description).joined(separator: ","),
+        "annotation_before": interim == live.remembered ? "" : annotation(interim),
+        "annotation_after": interim == names ? "" : annotation(names),
+        "wait": wait,
+      ], using: [.kubectl, Self.evictedPods])
+  }
+
+  private static let evictedPods = ScriptLibrary(
+    "evicted-pods.sh", PackageResources.evicted_pods_sh)
+
+  /// Returns the argument of `kubectl annotate` that records the managed names.
+  private func annotation(_ names: Set<String>) -> String {
+    LiveLabelsAndTaints.annotation + (Self.commaSeparated(names).map { "=\($0)" } ?? "-")
+  }
+}
