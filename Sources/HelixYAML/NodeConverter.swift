@@ -2,22 +2,34 @@ internal import HelixModel
 
 /// Makes located values of the nodes of a text, and collects all errors.
 struct NodeConverter {
+  /// The program whose rules apply to scalars, tags, keys and merges.
+  enum Dialect: Equatable {
+    case ansible, ansibleKeepingTimes
+    case kubectl(YAMLReader.ManifestSource)
+  }
+
   private let tree: TextTree
   private let scalar: YAMLScalar
-  private let keepsTimes: Bool
+  private let dialect: Dialect
   private let places: [SourceLocation]
   /// Aliases of aliases can make a small file stand for billions of values; without any, a file
   /// has fewer values than characters.
   private let maxNodes: Int
   private var count = 0
+  /// The number of lists and mappings around the current node, including those reached through aliases.
+  private var depth = 0
+  private var exceedsLimit = false
   private(set) var problems: [Diagnostic] = []
+  private(set) var warnings: [Diagnostic] = []
+
+  private var isManifest: Bool { if case .kubectl = dialect { true } else { false } }
 
   init(
-    _ tree: TextTree, text: [UInt8], bytes: [UInt8], file: String, keepsTimes: Bool,
+    _ tree: TextTree, text: [UInt8], bytes: [UInt8], file: String, dialect: Dialect,
     isJSON: Bool = false
   ) {
     self.tree = tree
-    self.keepsTimes = keepsTimes
+    self.dialect = dialect
     scalar = YAMLScalar(text: text, isJSON: isJSON)
     maxNodes = 100_000 + 10 * bytes.count
     var cursor = LocationCursor(file: file, bytes: bytes)
@@ -53,19 +65,22 @@ struct NodeConverter {
   mutating func convert(_ index: Int) -> YAMLNode {
     let place = places[index]
     count += 1
-    guard count <= maxNodes else {
-      if count == maxNodes + 1 { refuseExpansion(at: place) }
-      return YAMLNode(.null, at: place)
-    }
+    let kind = tree.nodes[index].kind
+    let levels = kind == .list || kind == .map ? 1 : 0
+    depth += levels
+    defer { depth -= levels }
+    if !exceedsLimit, count > maxNodes { refuseExpansion(at: place) }
+    if !exceedsLimit, depth > TextLimit.depth { refuseDepth(at: place) }
+    guard !exceedsLimit else { return YAMLNode(.null, at: place) }
     let tag = tree.extras[index]?.meaning ?? ""
-    switch tree.nodes[index].kind {
+    switch kind {
     case .alias: return tree.extras[index]?.target.map { convert($0) } ?? YAMLNode(.null, at: place)
-    case .scalar: return convert(scalar: index, tag, at: place)
+    case .scalar: return isManifest ? manifestNode(index) : convert(scalar: index, tag, at: place)
     case .list:
-      if !["", "!", "tag:yaml.org,2002:seq"].contains(tag) { refuse(tag, at: place) }
+      if !["", "!", "tag:yaml.org,2002:seq"].contains(tag) { reportUnknown(tag, at: place) }
       return YAMLNode(.list(children(of: index).map { convert($0) }), at: place)
     case .map:
-      if !["", "!", "tag:yaml.org,2002:map"].contains(tag) { refuse(tag, at: place) }
+      if !["", "!", "tag:yaml.org,2002:map"].contains(tag) { reportUnknown(tag, at: place) }
       let mapping = convert(map: index)
       return marked(mapping, at: place) ?? YAMLNode(.mapping(mapping), at: place)
     }
@@ -73,7 +88,9 @@ struct NodeConverter {
 
   /// What Ansible's JSON has for tags: a mapping with one key that says what its text is.
   private func marked(_ mapping: Mapping, at place: SourceLocation) -> YAMLNode? {
-    guard mapping.entries.count == 1, let text = mapping.entries[0].value.text else { return nil }
+    guard !isManifest, mapping.entries.count == 1, let text = mapping.entries[0].value.text else {
+      return nil
+    }
     switch mapping.entries[0].key {
     case "__ansible_vault": return vaulted(text, at: place)
     case "__ansible_unsafe": return literal(text, at: place)
@@ -91,7 +108,16 @@ struct NodeConverter {
     return children
   }
 
+  private mutating func refuseDepth(at place: SourceLocation) {
+    exceedsLimit = true
+    problems.append(
+      Diagnostic(
+        TextLimit.tooDeep, reason: "an alias adds the levels of the value that it refers to",
+        remedy: "nest fewer aliases", at: place))
+  }
+
   private mutating func refuseExpansion(at place: SourceLocation) {
+    exceedsLimit = true
     problems.append(
       Diagnostic(
         "this file expands to too many values",
@@ -106,17 +132,26 @@ extension NodeConverter {
   private mutating func convert(map index: Int) -> Mapping {
     var own = Mapping()
     var merged = Mapping()
+    var seen: [ExactText: SourceLocation] = [:]
     let children = children(of: index)
     for position in stride(from: 0, to: children.count, by: 2) {
       guard let key = key(children[position]) else { continue }
       let value = convert(children[position + 1])
+      guard !exceedsLimit else { break }
       if key.text == "<<", key.isPlain {
+        // In go-yaml v2, a merge also replaces the entries before it (decode.go, `mapping`).
+        if dialect == .kubectl(.plain) { (merged, own) = (merged.merging(own), Mapping()) }
         merged = merged.merging(merge(value))
-      } else if let first = own.entry(key.text) {
-        problems.append(duplicateKey(key.text, at: key.place, first: first.keyLocation))
+      } else if let first = seen[ExactText(key.text)] {
+        problems.append(duplicateKey(key.text, at: key.place, first: first))
       } else {
         var entry = Mapping.Entry(key: key.text, keyLocation: key.place, value: value)
-        if key.isPlain, case let plain = PlainScalar.value(of: key.text), plain != .text(key.text) {
+        seen[ExactText(key.text)] = key.place
+        if dialect == .kubectl(.plain) {
+          entry.key = manifestKey(children[position], written: key.text)
+        } else if key.isPlain, case let plain = PlainScalar.value(of: key.text),
+          plain != .text(key.text)
+        {
           entry.plainKey = plain
         }
         own.set(entry)
@@ -195,14 +230,15 @@ extension NodeConverter {
     switch tag {
     case "" where tree.nodes[index].style == .plain: return plain(text, at: place)
     // "! test -e file" would silently become the opposite.
-    case "!" where tree.nodes[index].style == .plain && text.contains(" "): refuse(tag, at: place)
+    case "!" where tree.nodes[index].style == .plain && text.contains(" "):
+      reportUnknown(tag, at: place)
     case "", "!", "tag:yaml.org,2002:str": return YAMLNode(.text(text), at: place)
     case "tag:yaml.org,2002:int", "tag:yaml.org,2002:float", "tag:yaml.org,2002:bool",
       "tag:yaml.org,2002:null":
       return plain(text, at: place)
     case "!vault", "!vault-encrypted": return vaulted(text, at: place)
     case "!unsafe": return literal(text, at: place)
-    default: refuse(tag, at: place)
+    default: reportUnknown(tag, at: place)
     }
     return YAMLNode(.null, at: place)
   }
@@ -213,7 +249,7 @@ extension NodeConverter {
     if scalar.isJSON, let number = Double(text) {
       return YAMLNode(.number(number), at: place, written: text)
     }
-    guard !keepsTimes, let time = PlainScalar.time(text) else {
+    guard dialect == .ansible, let time = PlainScalar.time(text) else {
       return YAMLNode(value, at: place)
     }
     return YAMLNode(.text(time), at: place, written: text)
@@ -231,14 +267,71 @@ extension NodeConverter {
     return YAMLNode(.text(opening), at: place, written: isTemplate ? text : nil)
   }
 
-  private mutating func refuse(_ tag: String, at place: SourceLocation) {
+  private mutating func reportUnknown(_ tag: String, at place: SourceLocation) {
     let standard = "tag:yaml.org,2002:"
     let shown = tag.hasPrefix(standard) ? "!!" + tag.dropFirst(standard.count) : tag
+    guard !isManifest else {
+      warnings.append(
+        Diagnostic(
+          "the YAML tag \(shown) is ignored", reason: "kubectl uses the value without the tag",
+          remedy: "remove the tag, or quote the value if it should begin with an exclamation mark",
+          at: place, severity: .warning))
+      return
+    }
     problems.append(
       Diagnostic(
         "unknown YAML tag \(shown)",
         reason: "custom tags are not supported in inventories and playbooks",
         remedy: "remove the tag, or quote the value if it should begin with an exclamation mark",
         at: place))
+  }
+}
+
+// MARK: - Manifests
+
+extension NodeConverter {
+  private mutating func manifestNode(_ index: Int) -> YAMLNode {
+    let (text, place) = (text(of: index), places[index])
+    var value = manifestValue(index, text)
+    if let warning = KubectlScalar.warning(about: value, at: place) { warnings.append(warning) }
+    if case .text = value { return YAMLNode(value, at: place) }
+    // kubectl sends 1e3 as 1000. It does the same for 1.0, which keeps its form because stored digests include it.
+    if case .number(let number) = value, !text.contains("."), number.magnitude < 1e15,
+      let integer = Int(exactly: number)
+    {
+      value = .integer(integer)
+    }
+    return YAMLNode(value, at: place, written: text)
+  }
+
+  private mutating func manifestKey(_ index: Int, written: String) -> String {
+    let value = manifestValue(tree.extras[index]?.target ?? index, written)
+    let key = KubectlScalar.key(for: value) ?? written
+    if key != written, value != .text(key) {
+      warnings.append(
+        Diagnostic(
+          "the key \(written) is applied as \"\(key)\"",
+          reason: "kubectl reads the unquoted key as \(value.typeName)",
+          remedy: "put the key in quotes", at: places[index], severity: .warning))
+    }
+    return key
+  }
+
+  private mutating func manifestValue(_ index: Int, _ text: String) -> Value {
+    switch tree.extras[index]?.meaning ?? "" {
+    case "" where tree.nodes[index].style == .plain: return KubectlScalar.value(of: text)
+    case "", "tag:yaml.org,2002:str", "tag:yaml.org,2002:timestamp": break
+    case "tag:yaml.org,2002:int", "tag:yaml.org,2002:float", "tag:yaml.org,2002:bool",
+      "tag:yaml.org,2002:null":
+      return KubectlScalar.value(of: text)
+    case "tag:yaml.org,2002:binary":
+      if let decoded = KubectlScalar.binary(text) { return .text(decoded) }
+      problems.append(
+        Diagnostic(
+          "this !!binary value is not valid base64", reason: "kubectl decodes it to a string",
+          remedy: "use padded base64 without spaces, or remove the tag", at: places[index]))
+    case let tag: reportUnknown(tag, at: places[index])
+    }
+    return .text(text)
   }
 }

@@ -14,7 +14,7 @@ enum PlainScalar {
     return .text(text)
   }
 
-  private static let constants: [String: Value] = {
+  static let constants: [String: Value] = {
     var table: [String: Value] = [
       "": .null, "~": .null, "null": .null, "Null": .null, "NULL": .null,
     ]
@@ -26,7 +26,7 @@ enum PlainScalar {
     return table
   }()
 
-  private static func startsNumber(_ byte: UInt8) -> Bool {
+  static func startsNumber(_ byte: UInt8) -> Bool {
     switch byte {
     case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "+"), UInt8(ascii: "-"),
       UInt8(ascii: "."):

@@ -9,24 +9,58 @@ package import HelixModel
 ///   its anchor.
 /// - The same key twice in a mapping is an error that names both lines.
 /// - Keys are text, whatever they look like.
-/// - Times without quotation marks are text as Python writes them, or as written for Kubernetes.
+/// - Times without quotation marks are text as Python writes them, or as written with `keepingTimes`.
 package enum YAMLReader {
   /// The documents of a text, in order; none for a text without any.
   package static func read(
     _ text: String, file: String, keepingTimes: Bool = false, onlyFirst: Bool = false
   ) throws(Diagnostics) -> [YAMLNode] {
+    try convert(
+      text, file: file, keepingTimes ? .ansibleKeepingTimes : .ansible, onlyFirst: onlyFirst
+    ).documents
+  }
+
+  /// How a manifest reaches kubectl.
+  package enum ManifestSource: Sendable {
+    case plain
+    /// Through `sops decrypt`, which quotes the keys that kubectl would convert.
+    case encrypted
+  }
+
+  /// Reads Kubernetes manifests as kubectl does (see `KubectlScalar`), and omits empty documents.
+  package static func readManifests(
+    _ text: String, file: String, source: ManifestSource = .plain
+  ) throws(Diagnostics) -> (documents: [YAMLNode], warnings: [Diagnostic]) {
+    // kubectl terminates the last line, which may belong to a block scalar (k8s.io/apimachinery, `LineReader`).
+    let (documents, warnings) = try convert(
+      text.hasSuffix("\n") ? text : text + "\n", file: file, .kubectl(source))
+    return (documents.filter { $0.value != .null }, warnings)
+  }
+
+  private static func convert(
+    _ text: String, file: String, _ dialect: NodeConverter.Dialect, onlyFirst: Bool = false
+  ) throws(Diagnostics) -> (documents: [YAMLNode], warnings: [Diagnostic]) {
     let bytes = Array((text.first == "\u{FEFF}" ? text.dropFirst() : text[...]).utf8)
     let parsed: (tree: TextTree, padded: [UInt8])
-    do throws(ParseError) {
-      parsed = try YAMLParser.parse(bytes, memory: .max, onlyFirst: onlyFirst)
-    } catch {
-      throw Diagnostics(SyntaxProblem(bytes, file: file).diagnostic(for: error))
+    var isJSON = false
+    // JSON has surrogate pairs, and characters that YAML rejects or reads as line breaks.
+    if case .kubectl = dialect, bytes.first(where: { $0 > 0x20 }) == UInt8(ascii: "{"),
+      let json = try? TextTree.parseJSON(bytes)
+    {
+      parsed = json
+      isJSON = true
+    } else {
+      do throws(ParseError) {
+        parsed = try YAMLParser.parse(bytes, memory: .max, onlyFirst: onlyFirst)
+      } catch {
+        throw Diagnostics(SyntaxProblem(bytes, file: file).diagnostic(for: error))
+      }
     }
     var converter = NodeConverter(
-      parsed.tree, text: parsed.padded, bytes: bytes, file: file, keepsTimes: keepingTimes)
+      parsed.tree, text: parsed.padded, bytes: bytes, file: file, dialect: dialect, isJSON: isJSON)
     let documents = parsed.tree.documents.map { converter.convert($0.root) }
     guard converter.problems.isEmpty else { throw Diagnostics(converter.problems) }
-    return documents
+    return (documents, converter.warnings)
   }
 
   /// The value of a text in JSON; one with what only Python writes there, such as `NaN`, is read as YAML.
@@ -37,7 +71,7 @@ package enum YAMLReader {
         ?? YAMLNode(.null, at: SourceLocation(file: file))
     }
     var converter = NodeConverter(
-      tree, text: padded, bytes: bytes, file: file, keepsTimes: true, isJSON: true)
+      tree, text: padded, bytes: bytes, file: file, dialect: .ansibleKeepingTimes, isJSON: true)
     let document = converter.convert(0)
     guard converter.problems.isEmpty else { throw Diagnostics(converter.problems) }
     return document

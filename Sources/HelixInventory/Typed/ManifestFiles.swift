@@ -8,6 +8,7 @@ struct ManifestFiles {
 
   private let reader: any SourceReader
   private(set) var problems: [Diagnostic] = []
+  private(set) var warnings: [Diagnostic] = []
   /// Why kubectl has not built a folder.
   ///
   /// That stops only who would apply it, not a look at the cluster.
@@ -90,12 +91,35 @@ extension ManifestFiles {
         return []
       }
       if isKustomization(file) { return try kustomized(Self.folder(of: file), at: file) }
-      return try YAMLReader.read(text, file: file, keepingTimes: true).filter { $0.value != .null }
-        .flatMap(items)
+      return try parse(text, file: file)
     } catch {
       problems += Diagnostics(of: error, at: place).all
     }
     return []
+  }
+
+  private mutating func parse(_ text: String, file: String) throws(Diagnostics) -> [YAMLNode] {
+    let (documents, found) = try YAMLReader.readManifests(text, file: file)
+    warnings += found
+    return documents.flatMap(items).map { keepingStrings(in: $0, at: []) }
+  }
+
+  /// Keeps a name, label or annotation such as `y` or `1e3` as a string, as earlier versions did.
+  private mutating func keepingStrings(in node: YAMLNode, at path: [String]) -> YAMLNode {
+    let maps = [["metadata", "labels"], ["metadata", "annotations"]]
+    if let mapping = node.mapping, maps.contains(where: { $0.starts(with: path) }) {
+      let kept = mapping.mapValues { keepingStrings(in: $0.value, at: path + [$0.key]) }
+      return YAMLNode(.mapping(kept), at: node.location)
+    }
+    guard path.first == "metadata", let written = node.written,
+      (try? YAMLReader.readOne(written, file: ""))?.text != nil
+    else { return node }
+    warnings.append(
+      Diagnostic(
+        "kubectl reads \(written) as \(node.value.typeName)",
+        reason: "helix-infra applies it as a string, but other tools reject this metadata",
+        remedy: "put the value in quotes", at: node.location, severity: .warning))
+    return YAMLNode(.text(written), at: node.location)
   }
 
   private func isKustomization(_ file: String) -> Bool {
@@ -115,8 +139,7 @@ extension ManifestFiles {
       unbuilt.append(placed)
       return []
     }
-    let objects = try YAMLReader.read(text, file: "kubectl kustomize \(folder)", keepingTimes: true)
-      .filter { $0.value != .null }.flatMap(items)
+    let objects = try parse(text, file: "kubectl kustomize \(folder)")
     // Flux's own definitions describe such variables.
     for object in objects
     where object.mapping?["kind"]?.text != "CustomResourceDefinition" {

@@ -7,6 +7,7 @@ internal import HelixYAML
 struct SecretManifests {
   private let reader: any SourceReader
   private(set) var problems: [Diagnostic] = []
+  private(set) var warnings: [Diagnostic] = []
 
   init(reader: any SourceReader) {
     self.reader = reader
@@ -40,9 +41,8 @@ struct SecretManifests {
           reason: "paths are relative to the parent of the inventory directory",
           remedy: "correct the path, or create the file", at: file.location))
     }
-    let documents = try YAMLReader.read(text, file: path, keepingTimes: true).filter {
-      $0.value != .null
-    }
+    let (documents, found) = try YAMLReader.readManifests(text, file: path, source: .encrypted)
+    warnings += found
     return documents.enumerated().compactMap { number, document in
       let place = documents.count > 1 ? "\(path)#\(number + 1)" : path
       return manifest(document, in: place)

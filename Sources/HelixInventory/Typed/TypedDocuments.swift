@@ -78,6 +78,7 @@ struct TypedDocuments {
             )
           ).first
       }
+      inventory.warnings += manifests.warnings + objects.warnings
       problems += manifests.problems + objects.problems + objects.unbuilt.dropFirst(unbuilt.count)
     }
     if let document = document("linode.yaml", LinodeDocument.schema) {
