@@ -92,7 +92,7 @@ private struct HostLookup {
     let expression = term.expression
     let test = try Self.test(for: term)
     let groups = tree.names.filter(test)
-    var matched = groups.flatMap { tree.hosts(of: $0) }
+    var matched = tree.hosts(ofEach: groups)
     // A plain word that names a group never means a host as well.
     let isPattern = expression.hasPrefix("~") || Glob.isPattern(expression)
     if groups.isEmpty || isPattern || expression.contains(".") {
@@ -188,15 +188,21 @@ package struct GroupTree: Sendable {
 
   /// The hosts of a group and its descendants, each once: the group's own come first, then those
   /// of its children, level by level.
-  package func hosts(of name: String) -> [HostName] {
-    descendants(of: name).flatMap { groups[$0]?.hosts ?? [] }.uniqued()
+  package func hosts(of name: String) -> [HostName] { hosts(ofEach: [name]) }
+
+  /// The hosts of several groups in turn, each once.
+  func hosts(ofEach names: [String]) -> [HostName] {
+    var seen: Set<String> = []
+    let ordered = names.flatMap { descendants(of: $0, seen: &seen) }
+    return ordered.flatMap { groups[$0]?.hosts ?? [] }.uniqued()
   }
 
-  /// The group itself and everything below it, level by level.
-  package func descendants(of name: String) -> [String] {
-    guard groups[name] != nil else { return [] }
+  func contains(_ name: String) -> Bool { groups[name] != nil }
+
+  /// The group and the groups below it, level by level, except those that were already seen.
+  private func descendants(of name: String, seen: inout Set<String>) -> [String] {
+    guard seen.insert(name).inserted else { return [] }
     var ordered = [name]
-    var seen: Set<String> = [name]
     var next = 0
     while next < ordered.count {
       for child in groups[ordered[next]]?.children ?? [] where seen.insert(child).inserted {

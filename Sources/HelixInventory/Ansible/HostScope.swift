@@ -80,20 +80,27 @@ package final class HostScope: VariableScope {
 /// The magic variable `groups`: the hosts of every group, in Ansible's order.
 struct GroupLists: VariableScope {
   let identity = "groups"
-  private let lists: [String: Value]
+  private let tree: GroupTree
+  /// The lists of the first groups, since templates read them once per host.
+  ///
+  /// The others are computed on use, because computing all takes quadratic time for nested groups.
+  private var lists: [String: Value] = [:]
 
   init(_ inventory: Inventory) {
-    let tree = GroupTree(inventory.groups)
-    let place = SourceLocation(file: "inventory")
-    var lists: [String: Value] = [:]
-    for name in tree.names {
-      lists[name] = .list(tree.hosts(of: name).map { YAMLNode(.text($0.rawValue), at: place) })
-    }
-    self.lists = lists
+    tree = GroupTree(inventory.groups)
+    for name in tree.names.prefix(32) { lists[name] = list(of: name) }
   }
 
-  func member(_ name: String) -> Member? { lists[name].map(Member.value) }
-  var memberNames: [String] { lists.keys.sorted() }
+  func member(_ name: String) -> Member? {
+    tree.contains(name) ? .value(lists[name] ?? list(of: name)) : nil
+  }
+
+  var memberNames: [String] { tree.names.sorted() }
+
+  private func list(of name: String) -> Value {
+    let place = SourceLocation(file: "inventory")
+    return .list(tree.hosts(of: name).map { YAMLNode(.text($0.rawValue), at: place) })
+  }
 }
 
 /// The magic variable `hostvars`: the variables of every host.

@@ -51,7 +51,7 @@ struct InventoryDraft {
 
   /// Makes one group a child of another; a group can never end up below itself.
   mutating func addChild(_ child: String, to parent: String, at location: SourceLocation) {
-    guard child != parent, !ancestors(of: parent).contains(child) else {
+    guard child != parent, !isAncestor(child, of: parent) else {
       problems.append(
         Diagnostic(
           child == parent
@@ -104,19 +104,30 @@ struct InventoryDraft {
   }
 
   private mutating func link(_ parent: String, to child: String) {
-    guard groups[parent]?.children.contains(child) == false else { return }
+    guard groups[child]?.parents.contains(parent) == false else { return }
     groups[parent]?.children.append(child)
     groups[child]?.parents.append(parent)
   }
 
-  /// Every group above one.
-  func ancestors(of name: String) -> Set<String> {
-    var found: Set<String> = []
-    var waiting = groups[name]?.parents ?? []
-    while let next = waiting.popLast() {
-      if found.insert(next).inserted { waiting += groups[next]?.parents ?? [] }
-    }
-    return found
+  /// Searches from both groups in turn, so that the cost depends on the smaller side.
+  private func isAncestor(_ upper: String, of lower: String) -> Bool {
+    // `reconcile` puts every group below it.
+    guard upper != Self.all else { return true }
+    var (upward, downward) = ([lower], [upper])
+    var (above, below) = (Set<String>(), Set<String>())
+    while visitNext(&upward, &above, along: \.parents),
+      visitNext(&downward, &below, along: \.children)
+    {}
+    return above.contains(upper) || below.contains(lower)
+  }
+
+  /// Takes one step of a search through the groups, and returns false if the search is complete.
+  private func visitNext(
+    _ waiting: inout [String], _ found: inout Set<String>, along edges: (Group) -> [String]
+  ) -> Bool {
+    guard let next = waiting.popLast() else { return false }
+    if found.insert(next).inserted { waiting += groups[next].map(edges) ?? [] }
+    return true
   }
 }
 
@@ -126,7 +137,7 @@ extension InventoryDraft {
   /// What Ansible does once everything is read: every group is below `all`, hosts without a
   /// group of their own are `ungrouped`, and every group knows how deep it lies.
   mutating func reconcile() {
-    for name in groupNames where name != Self.all && ancestors(of: name).isEmpty {
+    for name in groupNames where name != Self.all && groups[name]?.parents.isEmpty == true {
       link(Self.all, to: name)
     }
     let lone = Set([Self.all, Self.ungrouped])
@@ -145,19 +156,17 @@ extension InventoryDraft {
     warnAboutSharedNames()
   }
 
-  /// Depths grow along every edge; there are no cycles, so each pass settles at least one level.
+  /// Visits each group once, after all of its parents.
   private mutating func computeDepths() {
+    var unvisitedParents = groups.mapValues(\.parents.count)
     var waiting = [Self.all]
-    while !waiting.isEmpty {
-      var deeper: [String] = []
-      for parent in waiting {
-        let depth = (groups[parent]?.depth ?? 0) + 1
-        for child in groups[parent]?.children ?? [] where (groups[child]?.depth ?? 0) < depth {
-          groups[child]?.depth = depth
-          deeper.append(child)
-        }
+    while let name = waiting.popLast(), let parent = groups[name] {
+      for child in parent.children {
+        let depth = max(groups[child]?.depth ?? 0, parent.depth + 1)
+        groups[child]?.depth = depth
+        unvisitedParents[child]? -= 1
+        if unvisitedParents[child] == 0 { waiting.append(child) }
       }
-      waiting = deeper
     }
   }
 
@@ -175,9 +184,9 @@ extension InventoryDraft {
 
   /// All groups of a host, ancestors included, without `all`, sorted as their variables count.
   func groupsByPrecedence(of host: HostName) -> [String] {
-    let direct = hosts[host]?.groups ?? []
-    var names = Set(direct)
-    for group in direct { names.formUnion(ancestors(of: group)) }
+    var waiting = hosts[host]?.groups ?? []
+    var names: Set<String> = []
+    while visitNext(&waiting, &names, along: \.parents) {}
     names.remove(Self.all)
     return names.compactMap { groups[$0] }
       .sorted { ($0.depth, $0.priority, $0.name) < ($1.depth, $1.priority, $1.name) }

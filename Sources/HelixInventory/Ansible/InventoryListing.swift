@@ -49,7 +49,7 @@ package enum InventoryListing {
         remedy: suggestion(for: group, among: Array(groups.keys))
           ?? "list hosts and groups: helix-infra inventory --graph")
     }
-    return lines(of: group, in: groups, depth: 0).joined(separator: "\n")
+    return lines(of: group, in: groups).joined(separator: "\n")
   }
 
   // MARK: - Parts
@@ -99,13 +99,18 @@ package enum InventoryListing {
     .list(names.map { YAMLNode(.text($0), at: nowhere) })
   }
 
-  private static func lines(
-    of name: String, in groups: [String: HelixSpec.Group], depth: Int
-  ) -> [String] {
-    guard let group = groups[name] else { return [] }
-    var lines = [line("@\(name):", depth: depth)]
-    for child in group.children { lines += self.lines(of: child, in: groups, depth: depth + 1) }
-    if name != "all" { lines += group.hosts.map { line($0.rawValue, depth: depth + 1) } }
+  /// Uses no recursion, because the depth of groups has no limit.
+  private static func lines(of name: String, in groups: [String: HelixSpec.Group]) -> [String] {
+    var lines: [String] = []
+    var waiting = [(name: name, isGroup: true, depth: 0)]
+    while let (name, isGroup, depth) = waiting.popLast() {
+      lines.append(line(isGroup ? "@\(name):" : name, depth: depth))
+      guard isGroup, let group = groups[name] else { continue }
+      for host in group.hosts.reversed() where name != "all" {
+        waiting.append((host.rawValue, false, depth + 1))
+      }
+      for child in group.children.reversed() { waiting.append((child, true, depth + 1)) }
+    }
     return lines
   }
 
