@@ -15,6 +15,9 @@ package struct InventorySelection: Sendable {
   /// Why cluster.yaml must not be written next to the inventory: it would change the selected hosts.
   package private(set) var clusterFileConflict: Diagnostic?
 
+  /// The sources that Ansible's settings select, relative to the working directory if they are in it.
+  private var ansibleSources: Located<[String]>?
+
   /// - Parameters:
   ///   - path: The value of `--inventory`, if it was given.
   ///   - workingDirectory: The absolute path that relative paths start from.
@@ -22,12 +25,14 @@ package struct InventorySelection: Sendable {
   package init(_ path: String?, workingDirectory: String, reader: any SourceReader) {
     source = path ?? Self.defaultDirectory
     // InventoryReader reports an unreadable ansible.cfg.
-    guard path == nil, let setting = (try? AnsibleConfiguration(reader))?.inventory else { return }
+    guard let setting = (try? AnsibleConfiguration(reader))?.inventory else { return }
     let prefix = workingDirectory + "/"
     let paths = setting.value.map { path in
       path == workingDirectory
         ? "." : path.hasPrefix(prefix) ? String(path.dropFirst(prefix.count)) : path
     }
+    ansibleSources = Located(paths, at: setting.location)
+    guard path == nil else { return }
     let configured = paths.joined(separator: ",")
     let own = Self.hostsFiles(of: source, reader: reader)
     let selected = Self.hostsFiles(of: configured, reader: reader)
@@ -48,6 +53,18 @@ package struct InventorySelection: Sendable {
         remedy: "select one explicitly: -i \(shellQuoted(configured)) or -i \(source)",
         at: setting.location, severity: .warning)
     ]
+  }
+
+  /// Returns a warning if Ansible's settings select a directory that contains the cluster.yaml next to these files.
+  package func clusterFileWarning(hostsFiles: [String]) -> Diagnostic? {
+    guard let sources = ansibleSources, let first = hostsFiles.first?.trimmingPrefix("./"),
+      let directory = sources.value.first(where: { $0 == "." || first.hasPrefix("\($0)/") })
+    else { return nil }
+    return Diagnostic(
+      "Ansible will read cluster.yaml as a hosts file, and print warnings",
+      reason: "\(sources.location.file) selects every file in \(directory)/",
+      remedy: "list the hosts files in that setting instead: \(hostsFiles.joined(separator: ","))",
+      at: sources.location, severity: .warning)
   }
 
   private static func conflict(

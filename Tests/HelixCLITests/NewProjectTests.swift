@@ -224,6 +224,8 @@ struct NewProjectTests {
       ("home --server a.example --agent A.example", "specified more than once"),
       ("home --server 2001:db8::1 2001:db8:0::1", "specified more than once"),
       ("My.Home --server 192.0.2.11", "use a name such as my-home"),
+      ("--server 192.0.2.11 home", "not as the cluster name"),
+      ("--server 192.0.2.11 --agent a.example home --user ops", "not as the cluster name"),
       ("home --agent 192.0.2.21", "require --server"),
       ("home --server 192.0.2.11 --user {{x}}", "invalid user name"),
       ("home --server 192.0.2.11 -i staging", "cannot use --inventory"),
@@ -232,5 +234,30 @@ struct NewProjectTests {
     let result = try execute(helixInfra, ["init"] + arguments.components(separatedBy: " "))
     #expect(result.status == 64 && result.errors.contains(message), "\(result.all)")
     #expect(scratch.files(below: "") == [])
+  }
+
+  @Test(
+    "accepts short host names, and warns if the last may be the cluster name",
+    arguments: [
+      ("--server a b c", true), ("k3s --server 192.0.2.11 nas", false),
+      ("--server 192.0.2.11 --agent nas", false),
+    ])
+  func shortNames(arguments: String, warns: Bool) throws {
+    let result = try succeed(helixInfra, ["init"] + arguments.components(separatedBy: " "))
+    #expect(result.errors.contains("not as the cluster name") == warns, "\(result.all)")
+  }
+
+  @Test("selects other networks if a host is in the default ones")
+  func hostInPodNetwork() throws {
+    let result = try succeed(helixInfra, ["init", "home", "--server", "10.42.0.11"])
+    #expect(result.errors.contains("uses 10.52.0.0/16 for pods"), "\(result.all)")
+    try succeed(helixInfra, ["validate"])
+  }
+
+  @Test("writes neither files nor a key if the project would be invalid")
+  func invalidProject() throws {
+    try scratch.write("ansible_port: none\n", to: "project/group_vars/all.yaml")
+    #expect(try execute(helixInfra, ["init", "home"] + Self.hosts).status == 64)
+    #expect(scratch.files(below: "") == ["project/group_vars/all.yaml"])
   }
 }

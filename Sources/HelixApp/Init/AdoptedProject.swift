@@ -1,6 +1,8 @@
 import Foundation
 package import HelixK3s
 package import HelixModel
+import HelixSSH
+package import HelixSecrets
 package import HelixSpec
 
 /// Decides where the description of a running cluster goes in the user's repository.
@@ -18,6 +20,16 @@ package struct AdoptedProject {
 
   private static func path(_ name: String, in inventory: Inventory) -> String {
     inventory.directory == "." ? name : "\(inventory.directory)/\(name)"
+  }
+
+  /// Adds the errors in each host's SSH settings to its `connectionProblems`, so that only that host is skipped.
+  package static func withConnectionProblems(_ inventory: Inventory) -> Inventory {
+    var checked = inventory
+    for (index, host) in inventory.hosts.enumerated() where host.connectionProblems.isEmpty {
+      checked.hosts[index].connectionProblems = ConnectionCheck.problems(of: [host])
+        .filter { $0.severity == .error }
+    }
+    return checked
   }
 
   /// Prepares the files without writing them.
@@ -44,6 +56,29 @@ package struct AdoptedProject {
       files.append((playbook, description.playbook))
     }
     for variable in description.hostVariables { try add(variable) }
+  }
+
+  /// Loads the project as it will be once it is written.
+  package func validate(extraVariables: [String], catalogue: Catalogue, vault: AnsibleVault) throws
+  {
+    var unsaved = Dictionary(files.map { ($0.path, $0.text) }) { $1 }
+    for (path, text) in additions {
+      unsaved[path] = String(
+        decoding: try AtomicFile(reading: path).appending(text).bytes, as: UTF8.self)
+    }
+    do throws(Diagnostics) {
+      _ = try Project.load(
+        PlanRequest(
+          inventory: inventory.source ?? inventory.directory, playbooks: [],
+          extraVariables: extraVariables),
+        catalogue: catalogue, reader: DiskSourceReader(vault: vault, unsaved: unsaved))
+    } catch {
+      let outcome = Diagnostic(
+        "init wrote nothing", reason: "the project would have the errors above",
+        remedy: "correct the inventory or the settings on the nodes, and run init again; to set a"
+          + " key of cluster.yaml, use the inventory variable helix_cluster")
+      throw Diagnostics(error.all + [outcome])
+    }
   }
 
   /// Writes everything or nothing, and returns the paths.

@@ -1,7 +1,7 @@
 package import HelixInventory
 import HelixK3s
 package import HelixModel
-import HelixSecrets
+package import HelixSecrets
 import HelixSpec
 import HelixSystem
 
@@ -13,11 +13,12 @@ package struct NewProject {
 
   private let inventory: NewInventory
   private let version: K3sVersion
+  private var warnings: [Diagnostic] = []
   /// The key for the project's `.sops.yaml`; nil if that file already exists.
   package private(set) var key: UserAgeKey?
 
-  /// Checks that the working directory can take the project, then finds or generates the user's age key.
-  package init(_ inventory: NewInventory) throws {
+  /// Checks the working directory and validates the project, then finds or generates the user's age key.
+  package init(_ inventory: NewInventory, vault: AnsibleVault) throws {
     // The stable channel of k3s is usually one minor version behind the latest (channel.yaml).
     guard let version = KnownReleases.newest(ofMinor: K3sFlags.lastMinor - 1) else {
       throw Diagnostic("no stable k3s version is known", remedy: "report this as a bug")
@@ -32,6 +33,17 @@ package struct NewProject {
         reason: "it would become part of the new cluster's inventory; nothing was written",
         remedy: "run init in another directory, or omit --server to adopt a running cluster")
     }
+    let unsaved = Dictionary(files(secretsSection: "").map { ($0.path, $0.text) }) { $1 }
+    let reader = DiskSourceReader(vault: vault, unsaved: unsaved)
+    warnings = try Project.inventory(Self.inventoryDirectory, reader: reader).warnings
+    if let (pods, services) = inventory.replacementNetworks {
+      warnings.append(
+        Diagnostic(
+          "the cluster uses \(pods) for pods and \(services) for Services",
+          reason: "a host is in the default networks of k3s",
+          remedy: "check cluster-cidr and service-cidr in cluster.yaml before the first apply",
+          severity: .warning))
+    }
     if try !AtomicFile.exists(Self.sopsConfig) { key = try UserAgeKey.findOrCreate() }
   }
 
@@ -41,7 +53,7 @@ package struct NewProject {
     var files = files(secretsSection: secrets.clusterSection())
     if let key { files.append((Self.sopsConfig, Self.sopsRules(for: key.recipient))) }
     let paths = try ProjectWriter.write(files, secrets: secrets, ignoring: ignoredPatterns)
-    return (paths, secrets.warnings)
+    return (paths, secrets.warnings + warnings)
   }
 
   private var ignoredPatterns: [String] {
@@ -64,6 +76,11 @@ package struct NewProject {
     ]
   }
 
+  private var networkSettings: String {
+    guard let (pods, services) = inventory.replacementNetworks else { return "" }
+    return "\n    cluster-cidr: \(pods)\n    service-cidr: \(services)"
+  }
+
   private var clusterFile: String {
     """
     # yaml-language-server: $schema=../.schemas/cluster.json
@@ -75,7 +92,7 @@ package struct NewProject {
       agents: agent
       token: { secret: \(Self.token.rawValue) }
       server-config:
-        secrets-encryption: true
+        secrets-encryption: true\(networkSettings)
 
     kubeconfig: { path: \(KubectlConfig.defaultPath), merge: true }
 

@@ -97,7 +97,7 @@ package enum ProjectWriter {
 
 extension AtomicFile {
   /// Returns the file with its content after text is appended on a new line.
-  fileprivate func appending(_ text: String) -> (file: AtomicFile, bytes: [UInt8]) {
+  func appending(_ text: String) -> (file: AtomicFile, bytes: [UInt8]) {
     let separator: [UInt8] = bytes.isEmpty || bytes.last == 0x0A ? [] : [0x0A]
     return (self, bytes + separator + Array(text.utf8))
   }

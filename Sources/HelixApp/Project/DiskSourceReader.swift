@@ -9,14 +9,26 @@ internal import Synchronization
 package final class DiskSourceReader: SourceReader {
   private let read = Mutex<[String: String]>([:])
   let vault: AnsibleVault?
-  private let unsaved: [String: String]
+  /// By the components of their resolved paths.
+  private let unsaved: [[String]: String]
 
   /// - Parameters:
   ///   - vault: The vault that decrypts values; nil if no input can be encrypted.
-  ///   - unsaved: File contents by path, which override the files on disk.
+  ///   - unsaved: File contents by path, which are read and listed as if they were on disk.
   package init(vault: AnsibleVault? = nil, unsaved: [String: String] = [:]) {
     self.vault = vault
-    self.unsaved = unsaved
+    self.unsaved = Dictionary(unsaved.map { (Self.resolved($0.key), $0.value) }) { $1 }
+  }
+
+  /// Returns the components of the absolute path without symbolic links; the path need not exist.
+  private static func resolved(_ path: String) -> [String] {
+    if let real = realpath(path.isEmpty ? "." : path, nil) {
+      defer { free(real) }
+      return String(cString: real).split(separator: "/").map { String($0) }
+    }
+    guard !path.isEmpty else { return [] }
+    let parent = resolved((path as NSString).deletingLastPathComponent)
+    return parent + [(path as NSString).lastPathComponent]
   }
 
   /// Every file read so far, with its SHA-256.
@@ -80,7 +92,6 @@ package final class DiskSourceReader: SourceReader {
   }
 
   package func text(of path: String) throws(Diagnostic) -> String? {
-    if let text = unsaved[path] { return text }
     if path.hasPrefix("\(InventoryAnswer.program) "), let answer = Self.answer(from: path) {
       return answer.text
     }
@@ -94,6 +105,7 @@ package final class DiskSourceReader: SourceReader {
   }
 
   package func bytes(of path: String) throws(Diagnostic) -> [UInt8]? {
+    if !unsaved.isEmpty, let text = unsaved[Self.resolved(path)] { return Array(text.utf8) }
     guard let isDirectory = try isDirectory(path) else { return nil }
     guard !isDirectory else {
       throw Diagnostic(
@@ -111,6 +123,15 @@ package final class DiskSourceReader: SourceReader {
   }
 
   package func names(in folder: String) throws(Diagnostic) -> [String]? {
+    let saved = try savedNames(in: folder)
+    guard !unsaved.isEmpty else { return saved }
+    let parent = Self.resolved(folder)
+    let added = unsaved.keys.filter { $0.starts(with: parent) }
+      .compactMap { $0.dropFirst(parent.count).first }
+    return added.isEmpty ? saved : ((saved ?? []) + added).uniqued().sorted()
+  }
+
+  private func savedNames(in folder: String) throws(Diagnostic) -> [String]? {
     guard try isDirectory(folder) == true else { return nil }
     guard let stream = opendir(folder) else { throw Self.unreadable(folder, code: errno) }
     defer { closedir(stream) }

@@ -62,17 +62,18 @@ struct InitCommand: AsyncParsableCommand {
         remedy: "compare the file with the running cluster: \(planCommand(for: source))")
     }
     let project = try AdoptedProject(try await observe(hosts, console), named: name, in: hosts)
-    for path in try project.write() { console.answer("Wrote \(path).\n") }
     console.report(inventory.selection.warnings + project.notes)
-    _ = try Project.load(
-      PlanRequest(inventory: source, playbooks: [], extraVariables: inventory.extraVars),
-      catalogue: .all, vault: vault)
+    try project.validate(extraVariables: inventory.extraVars, catalogue: .all, vault: vault)
+    for path in try project.write() { console.answer("Wrote \(path).\n") }
+    if let warning = inventory.selection.clusterFileWarning(hostsFiles: hosts.hostsFiles) {
+      console.report([warning])
+    }
     console.answer("Next: \(planCommand(for: source))\n")
   }
 
   private func observe(_ hosts: Inventory, _ console: Console) async throws -> RunningCluster {
+    let hosts = AdoptedProject.withConnectionProblems(hosts)
     let names = hosts.hosts.filter(\.connectionProblems.isEmpty).map(\.name)
-    try Project.checkConnections(of: hosts, about: names)
     let connections = try await HostConnections(hosts, only: Set(names), connection.settings())
     let observation = try await connections.observe(
       Dictionary(names.map { ($0, RunningCluster.requests) }) { first, _ in first },

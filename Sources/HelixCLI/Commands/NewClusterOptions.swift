@@ -33,15 +33,38 @@ struct NewClusterOptions: ParsableArguments {
           reason: "a new project is always written to the working directory",
           remedy: "omit these options, and run init in the directory of the new project"))
     }
-    let project = try NewProject(inventory)
+    let ambiguities = misplacedNames(in: Array(CommandLine.arguments.dropFirst()), name: name)
+    if ambiguities.contains(where: { $0.severity == .error }) { throw Diagnostics(ambiguities) }
+    let project = try NewProject(inventory, vault: options.vault.vault())
     if let key = project.key { console.answer(Self.text(about: key)) }
     let (paths, warnings) = try project.write()
     console.answer(paths.map { "Wrote \($0).\n" }.joined())
-    console.report(warnings)
-    // Problems that depend on cluster.yaml, such as a host in the pod network, are fixed in that file.
-    let written = try Project.inventory(NewProject.inventoryDirectory, vault: options.vault.vault())
-    console.report(written.warnings)
+    let ansible = options.selection.clusterFileWarning(
+      hostsFiles: ["\(NewProject.inventoryDirectory)/hosts.yaml"])
+    console.report(ambiguities + warnings + [ansible].compactMap(\.self))
     console.answer(Self.nextSteps(name))
+  }
+
+  /// Reports a word after other addresses that may be meant as the cluster name, unless a name was given.
+  ///
+  /// It is an error if no other host has such a short name.
+  private func misplacedNames(in arguments: [String], name: String) -> [Diagnostic] {
+    let values = server + agent + [user ?? ""]
+    guard arguments.count(where: { $0 == name }) <= values.count(where: { $0 == name }) else {
+      return []
+    }
+    let short = (server + agent).filter { isPlain($0, and: "-") }
+    return short.compactMap { word in
+      guard let index = arguments.lastIndex(of: word), index > 0,
+        !["--server", "--agent"].contains(arguments[index - 1]),
+        arguments.dropFirst(index + 1).first?.hasPrefix("-") != false
+      else { return nil }
+      return Diagnostic(
+        "\"\(word)\" is read as the address of a host, not as the cluster name",
+        reason: "--server and --agent take all the words that follow them",
+        remedy: "put the cluster name directly after init; the default name is \(name)",
+        severity: short.count == 1 ? .error : .warning)
+    }
   }
 
   private static func text(about key: UserAgeKey) -> String {

@@ -98,6 +98,8 @@ struct ConnectionTemplates {
     if let flag {
       problem.remedy =
         "set it in an encrypted group_vars file, or remove \(name) and use \(flag)"
+    } else if name.hasSuffix("private_key_file"), problem.delegation == .always {
+      problem.remedy = "write the path without a function, and use ~/ for the home directory"
     }
     return problem
   }

@@ -102,7 +102,8 @@ struct NetworkChecks {
       for service in services where pod.range.overlaps(service.range) {
         // The one that was set is the one to correct; the default stays where it is.
         guard let place = service.location ?? pod.location else { continue }
-        problems.append(
+        report(
+          asWarning: mayBeUnused(pod),
           Diagnostic(
             "\(described(service)) overlaps with \(described(pod))",
             reason: "a pod and a Service could get the same IP address",
@@ -124,7 +125,9 @@ struct NetworkChecks {
       guard !services.isEmpty, !services.contains(where: { $0.range.contains(address) }) else {
         continue
       }
-      problems.append(
+      // Kubelets accept any resolver, such as NodeLocal DNSCache; only the packaged CoreDNS needs a Service IP.
+      report(
+        asWarning: has("coredns", in: "disable") || text.value.hasPrefix("169.254."),
         Diagnostic(
           "cluster-dns \(text.value) is outside \(services.map(described).joined(separator: " and "))",
           reason: "the cluster DNS address is a Service IP, so it must be in service-cidr",
@@ -138,7 +141,8 @@ struct NetworkChecks {
     }
     guard let first = inside.first else { return }
     let others = inside.count == 1 ? "" : " (and \(inside.count - 1) more)"
-    problems.append(
+    report(
+      asWarning: mayBeUnused(network),
       Diagnostic(
         "\(first.name)'s address \(first.connection.address)\(others) is inside \(described(network))",
         reason: "the host would be unreachable from the other nodes",
@@ -150,11 +154,29 @@ struct NetworkChecks {
     guard let endpoint = k3s.endpoint, let address = IPAddress(endpoint.value),
       network.range.contains(address)
     else { return }
-    problems.append(
+    report(
+      asWarning: mayBeUnused(network),
       Diagnostic(
         "the endpoint \(endpoint.value) is inside \(described(network))",
         reason: "nodes would route the address to the cluster's internal network and fail to join",
         remedy: "use an address in the hosts' network", at: endpoint.location))
+  }
+
+  private func has(_ word: String, in key: String) -> Bool {
+    entry(key).map { parts($0.value).contains { $0.value == word } } ?? false
+  }
+
+  /// Another CNI, such as Cilium or Calico, may assign pod addresses from its own pool.
+  private func mayBeUnused(_ network: Network) -> Bool {
+    network.name == "cluster-cidr" && has("none", in: "flannel-backend")
+  }
+
+  /// Reports a conflict as an error, or as a warning if the cluster may work despite it.
+  private mutating func report(asWarning: Bool, _ conflict: Diagnostic) {
+    guard asWarning else { return problems.append(conflict) }
+    var warning = conflict
+    warning.severity = .warning
+    warnings.append(warning)
   }
 
   private func described(_ network: Network) -> String {

@@ -25,6 +25,16 @@ package struct NewInventory: Sendable {
       + "all:\n\(variables)  children:\n" + group("server", servers) + group("agent", agents)
   }
 
+  /// The networks that replace the defaults of k3s; nil if no host is in the defaults.
+  package var replacementNetworks: (pods: String, services: String)? {
+    let addresses = (servers + agents).filter(\.looksLikeAddress)
+    let free = stride(from: 42, to: 255, by: 10).first { octet in
+      !addresses.contains { $0.hasPrefix("10.\(octet).") || $0.hasPrefix("10.\(octet + 1).") }
+    }
+    guard let free, free != 42 else { return nil }
+    return ("10.\(free).0.0/16", "10.\(free + 1).0.0/16")
+  }
+
   private func group(_ name: String, _ addresses: [String]) -> String {
     let hosts = addresses.enumerated().map { index, address in
       "        \(name)-\(index + 1):\n          ansible_host: \(Self.scalar(address))\n"

@@ -29,7 +29,7 @@ enum NodeNameChecks {
   private static func invalidName(of host: Host, _ declared: YAMLNode?) -> Diagnostic? {
     let hostName = host.name.rawValue
     guard let declared else {
-      guard !DNSName.isSubdomain(hostName) else { return nil }
+      guard !DNSName.isSubdomain(hostName.lowercased()) else { return nil }
       return Diagnostic(
         "invalid node name \"\(hostName)\"", reason: DNSName.rule,
         remedy: "set node-name in the host's k3s_config variable, or rename the host, for example"

@@ -96,8 +96,9 @@ package struct ClusterDescription {
   }
 
   private static func lines(of settings: K3sSettings) -> [String] {
-    settings.values.sorted { $0.key < $1.key }.flatMap { key, value in
+    settings.values.sorted { $0.key < $1.key }.flatMap { key, value -> [String] in
       let words = value.words.map(text)
+      if words.isEmpty { return ["\(yamlText(key)): []"] }
       return value.isList
         ? ["\(yamlText(key)):"] + words.map { "  - \($0)" }
         : words.map { "\(yamlText(key)): \($0)" }

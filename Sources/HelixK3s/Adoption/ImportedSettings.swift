@@ -28,7 +28,10 @@ struct ImportedSettings {
     importAgentToken(into: &ofServers)
     unify(&ofServers)
     let ofAgents = cluster.agents.map { declarable(of: $0) }
-    let server = divide(ofServers, among: cluster.servers)
+    var server = divide(ofServers, among: cluster.servers)
+    // A new server must not install a component that another server disables.
+    let disabled = ofServers.flatMap { $0["disable"]?.items ?? [] }.uniqued()
+    if server["disable"] == nil, !disabled.isEmpty { server["disable"] = .list(disabled) }
     let agent = divide(ofAgents, among: cluster.agents)
     let both = Self.common([server, agent])
     let keys = Set(both.values.keys)
@@ -46,9 +49,11 @@ struct ImportedSettings {
         settings[key] = nil
       } else if let reason = reasonToOmit(key, on: node) {
         settings[key] = nil
+        // Any other text may be part of a credential that lacks its quotes.
+        let subject = Self.isFlagName(key) ? "the setting \"\(key)\"" : "a malformed setting"
         notes.append(
           Diagnostic(
-            "the setting \"\(key)\" of \(node.host.name) is not imported", reason: reason,
+            "\(subject) of \(node.host.name) is not imported", reason: reason,
             remedy: "check whether the plan restarts the node to remove it", at: node.place,
             severity: .warning))
       }
@@ -63,14 +68,19 @@ struct ImportedSettings {
     return settings
   }
 
+  private static func isFlagName(_ key: String) -> Bool {
+    isPlain(key, and: "-_") && key == key.lowercased()
+  }
+
   private func reasonToOmit(_ key: String, on node: RunningNode) -> String? {
     let version = cluster.version
     if key == "with-node-id" { return "node-name keeps the name \(node.name) instead" }
     guard K3sFlags.type(of: key) != nil else {
-      return version.minor > K3sFlags.lastMinor ? nil : "it is not a documented flag of k3s"
+      return version.minor > K3sFlags.lastMinor && Self.isFlagName(key)
+        ? nil : "it is not a documented flag of k3s"
     }
     let isAgent = node.role == .agent
-    if isAgent, K3sFlags.agent[key] == nil { return "it is a server-only flag" }
+    if let reason = node.reasonWithoutEffect(key) { return reason }
     return K3sFlags.firstRelease(with: key, after: version, onAgents: isAgent).map {
       "k3s supports it only from \($0)"
     }
@@ -111,6 +121,10 @@ struct ImportedSettings {
       let values = servers.compactMap { $0[key] }
       guard let first = values.first else { continue }
       let differ = Set(servers.map { $0.comparable(key) }).count > 1
+      if differ, Set(servers.map { ConfigRules.agreedValue($0[key], of: key) }).count == 1 {
+        if key == "disable" { keepDisabledComponents(of: &servers) }
+        continue
+      }
       let value = differ && key == "disable" ? .list(values.flatMap(\.items).uniqued()) : first
       for index in servers.indices { servers[index][key] = value }
       guard differ else { continue }
@@ -120,6 +134,20 @@ struct ImportedSettings {
           reason: "it must be the same on all servers, so the plan restarts those that differ",
           remedy: "check \(key) in k3s.server-config before you apply", severity: .warning))
     }
+  }
+
+  /// Gives each server its own list: a common one would restart servers, and delete components that are in use.
+  private mutating func keepDisabledComponents(of servers: inout [K3sSettings]) {
+    for index in servers.indices where servers[index]["disable"] == nil {
+      servers[index]["disable"] = .list([])
+    }
+    notes.append(
+      Diagnostic(
+        "the servers have different values for \"disable\"",
+        reason: "each keeps its list, so a server that starts may install or delete a component",
+        remedy:
+          "check disable in k3s.server-config, and remove it from the k3s_config of the hosts",
+        severity: .warning))
   }
 
   // MARK: - Dividing
@@ -154,19 +182,14 @@ struct ImportedSettings {
       secrets[name] = SecretValue(value.plain)
       settings[key] = K3sConfigValue(words: [.secret(name)], isList: false)
     }
-    for (key, value) in settings.values where K3sFlags.mayContainCredential(key) {
+    for (key, value) in settings.values where ImportedCredentials.canBeSecret(key) {
       for case (let index, .text(let text)) in value.words.enumerated()
-      where Self.containsCredential(text) {
+      where ImportedCredentials.isCredential(text, of: key) {
         let name = SecretName(secretPrefix + key + (value.isList ? "-\(index + 1)" : "") + suffix)
         secrets[name] = SecretValue(text)
         settings[key]?.words[index] = .secret(name)
       }
     }
     return settings
-  }
-
-  /// Returns whether a value has a URL with user information, or is an argument that is named like a credential.
-  private static func containsCredential(_ text: String) -> Bool {
-    text.contains(/:\/\/[^\/\s]+@/) || text.contains(/^[a-z0-9-]*(password|secret|token)=./)
   }
 }

@@ -24,7 +24,7 @@ extension RunningCluster {
   /// Returns the host of a URL in lower case and without brackets, and its port.
   static func authority(of url: String) -> (host: String, port: String?) {
     let rest = url.firstRange(of: "://").map { url[$0.upperBound...] } ?? url[...]
-    let authority = rest.prefix { $0 != "/" }.split(separator: "@").last ?? ""
+    let authority = (rest.split(separator: "@").last ?? "").prefix { $0 != "/" }
     let end = authority.lastIndex(of: "]") ?? authority.startIndex
     let colon = authority[end...].firstIndex(of: ":")
     let host = authority[..<(colon ?? authority.endIndex)].filter { $0 != "[" && $0 != "]" }
@@ -46,6 +46,9 @@ extension RunningCluster {
     if isLoopback(host) { return "other machines cannot reach a loopback address" }
     if let agent = agents.first(where: { $0.isNamed(host) }) {
       return "it is the address of the agent \(agent.host.name)"
+    }
+    guard isIPAddress(host) || isNodeName(host) else {
+      return "an endpoint must be an IP address or a DNS name without underscores or a final dot"
     }
     if port != "6443" { return "an endpoint must use port 6443" }
     return isCertified(host) ? nil : "it is not in the tls-san of every server"

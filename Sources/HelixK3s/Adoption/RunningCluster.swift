@@ -37,13 +37,21 @@ package struct RunningCluster {
     return requests
   }
 
-  /// - Throws: a `Refusal` for an unsupported layout, or a `Diagnostic` if there is no single readable cluster.
+  /// - Throws: a `Refusal` for an unsupported layout, or diagnostics if there is no single readable cluster.
   package init(_ inventory: Inventory, _ observation: Observation) throws {
     var skipped: [Diagnostic] = []
     var nodes = try Self.nodes(of: inventory, observation, skipped: &skipped)
     let servers = nodes.filter { $0.role == .server }
     guard let first = servers.first else {
-      throw Self.noServer(hasAgents: !nodes.isEmpty, skipped.first { $0.severity == .warning })
+      let unreachable = skipped.first { $0.severity == .warning }
+      let invalid = inventory.hosts.flatMap(\.connectionProblems).uniqued()
+      guard invalid.isEmpty || unreachable != nil else { throw Diagnostics(invalid) }
+      throw Self.noServer(hasAgents: !nodes.isEmpty, unreachable)
+    }
+    skipped += inventory.hosts.compactMap { host in
+      host.connectionProblems.first.map {
+        Self.skipping(host, "whose connection settings are not supported", $0)
+      }
     }
     let authority = first.state.serverCA
     if let other = servers.first(where: { $0.state.serverCA != authority }) {
@@ -76,9 +84,8 @@ package struct RunningCluster {
     var nodes: [RunningNode] = []
     var refusals: [Diagnostic] = []
     var idle: [String] = []
-    for host in inventory.hosts {
-      if let failure = host.connectionProblems.first ?? observation.unreachableReason(of: host.name)
-      {
+    for host in inventory.hosts where host.connectionProblems.isEmpty {
+      if let failure = observation.unreachableReason(of: host.name) {
         skipped.append(skipping(host, "which is unreachable", failure))
         continue
       }

@@ -69,9 +69,27 @@ struct RunningNode {
     live = nodes[name]
   }
 
+  /// Returns why a known flag has no effect on this node; nil if it has one.
+  func reasonWithoutEffect(_ key: String) -> String? {
+    guard K3sFlags.type(of: key) != nil else { return nil }
+    if role == .agent, K3sFlags.agent[key] == nil { return "it is a server-only flag" }
+    let isUnused = key.hasPrefix("datastore-") && settings.all["datastore-endpoint"] == nil
+    return isUnused ? "it applies only to an external datastore" : nil
+  }
+
   /// The refusals for settings that cluster.yaml cannot express, and without which the node would not work.
   var refusals: [Diagnostic] {
     settings.declarable.values.sorted { $0.key < $1.key }.compactMap { key, value in
+      guard reasonWithoutEffect(key) == nil else { return nil }
+      if !ImportedCredentials.canBeSecret(key),
+        value.texts.contains(where: ImportedCredentials.hasPassword)
+      {
+        return Diagnostic(
+          "\(key) on \(host.name) contains a password",
+          reason: "k3s does not authenticate with it, and cluster.yaml would show it in plain text",
+          remedy: "remove the user and the password from that setting, and run init again",
+          at: place)
+      }
       guard let rule = K3sFlags.refused[key], value != .text("false"), key != "with-node-id" else {
         return nil
       }

@@ -121,6 +121,14 @@ package func isNodeName(_ name: String) -> Bool {
     && !separators.contains { name.hasPrefix($0) || name.hasSuffix($0) }
 }
 
+extension ConfigRules {
+  /// Returns the part of a shared setting that must be equal for a server to join, with the default for an unset key.
+  static func agreedValue(_ value: K3sConfigValue?, of key: String) -> String? {
+    guard key != "disable" else { return value?.items.first { $0 == sharedComponent } }
+    return value?.plain ?? immutableKeys.first { $0.key == key }?.defaultValue
+  }
+}
+
 // MARK: - Settings from the inventory
 
 extension K3sCluster {
@@ -157,8 +165,10 @@ extension K3sCluster {
       }
       guard let entry = entries.first else { continue }
       let values = effective.map { comparable($0[key], of: key) }
-      if let other = values.firstIndex(where: { $0 != values[0] }) {
-        guard required.contains(key) else { continue }
+      if values.contains(where: { $0 != values[0] }) {
+        let agreed = effective.map { ConfigRules.agreedValue($0[key], of: key) }
+        guard required.contains(key), let other = agreed.firstIndex(where: { $0 != agreed[0] })
+        else { continue }
         let differing = [0, other].map { "\(values[$0] ?? "not set") on \(spec.servers[$0])" }
         problems.append(mustBeShared(entry, differing))
         continue

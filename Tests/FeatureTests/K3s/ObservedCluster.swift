@@ -15,6 +15,7 @@ struct ObservedHost {
   var command: [String]
   var environment: [String] = []
   var config: String?
+  var version = "v1.31.12+k3s1"
   var addresses = ""
   var machineID: String?
   /// The name of its Node; by default its hostname in lower case.
@@ -37,7 +38,7 @@ struct ObservedHost {
   }
 
   fileprivate var nodeLine: String {
-    "node\t\(node ?? hostname.lowercased())\t\(machineID ?? "id-\(name)")\tv1.31.12+k3s1\tTrue\t"
+    "node\t\(node ?? hostname.lowercased())\t\(machineID ?? "id-\(name)")\t\(version)\tTrue\t"
   }
 
   fileprivate func answers(nodes: [String]) -> [FactID: FactAnswer] {

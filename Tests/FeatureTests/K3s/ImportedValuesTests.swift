@@ -1,0 +1,83 @@
+import HelixModel
+import HelixSpec
+import Testing
+
+@testable import HelixK3s
+
+@Suite("init accepts the values that running nodes use")
+struct ImportedValuesTests {
+  private func observe(_ hosts: ObservedHost...) throws -> ObservedCluster {
+    let lines = hosts.enumerated().map { "\($1.name) ansible_host=10.0.0.1\($0)" }
+    return try ObservedCluster(inventory: lines.joined(separator: "\n"), hosts)
+  }
+
+  @Test("a host name in upper case needs no node-name")
+  func upperCase() throws {
+    let result = try observe(ObservedHost("Master-1", "server"))
+    #expect(result.cluster.nodeName(of: "Master-1") == "master-1" && result.hostVariables == [])
+  }
+
+  @Test(
+    "declares unusual values unchanged",
+    arguments: [
+      "--cluster-dns=169.254.20.10", "--cluster-dns=192.0.2.53 --disable=coredns",
+      "--flannel-backend=none --cluster-cidr=10.0.0.0/8",
+      "--node-label=secret=a --etcd-s3-config-secret=s3 --kube-apiserver-arg=anonymous-auth=false",
+      "--pause-image=example.org:5000/pause:3@sha256:00 --etcd-s3-proxy=http://proxy:3128",
+    ])
+  func unchanged(flags: String) throws {
+    let settings = try observe(ObservedHost("m1", "server \(flags)")).cluster.serverSettings
+    let declared = settings.values.flatMap { key, value in value.texts.map { "--\(key)=\($0)" } }
+    #expect(declared.sorted() == flags.split(separator: " ").map { String($0) }.sorted())
+  }
+
+  @Test("servers keep differences that k3s allows, and the plan restarts none")
+  func differingServers() throws {
+    let commands = ["server --disable traefik --cluster-cidr 10.42.0.0/16", "server"]
+    let result = try observe(ObservedHost("m1", commands[0]), ObservedHost("m2", commands[1]))
+    #expect(
+      result.hostVariables == [
+        "m1 k3s_config: { cluster-cidr: ['10.42.0.0/16'], disable: [traefik] }",
+        "m2 k3s_config: { disable: [] }",
+      ])
+    var scenario = try K3sScenario(
+      "server master-1 server", "server master-2 server", "server-config disable [traefik]",
+      "host-config master-1 cluster-cidr [10.42.0.0/16]", "host-config master-2 disable []")
+    try scenario.adopt("master-1", AdoptedHost(command: commands[0] + " --cluster-init"))
+    try scenario.adopt(
+      "master-2", AdoptedHost(command: "server --server https://192.0.2.11:6443 --token k3s-token"))
+    #expect(try scenario.plan().changedAddresses == [])
+  }
+
+  @Test("does not refuse a setting that has no effect on the node")
+  func withoutEffect() throws {
+    let result = try observe(
+      ObservedHost("m1", "server --datastore-cafile /etc/ca.pem"),
+      ObservedHost("w1", "agent").with { $0.config = "disable-controller-manager: true" })
+    #expect(!result.clusterFile.contains("config:"))
+  }
+
+  @Test("does not import a join address that is not a valid endpoint")
+  func endpoint() throws {
+    let result = try observe(
+      ObservedHost("m1", "server --tls-san k3s_api"),
+      ObservedHost("w1", "agent --server https://canary:a/b@k3s_api:6443"))
+    #expect(result.notes == ["nodes join through k3s_api, which is not imported as k3s.endpoint"])
+  }
+
+  @Test("refuses a password in a setting that cannot be a secret, without showing it")
+  func passwordInAddress() {
+    let refusal = #expect(throws: RunningCluster.Refusal.self) {
+      try observe(ObservedHost("m1", "server --system-default-registry me:canary@example.org"))
+    }
+    #expect(refusal.map { "\($0)".contains("canary") } == false)
+  }
+
+  @Test("stores the credential in a flag of a newer k3s as a secret")
+  func newerFlag() throws {
+    let server = ObservedHost("m1", "server --new-password=canary --new-size=3 --Canary$canary")
+    let result = try observe(server.with { $0.version = "v1.99.0+k3s1" })
+    #expect(result.secrets == ["k3s-token=canary-token", "new-password=canary"])
+    #expect(result.cluster.serverSettings["new-size"]?.plain == "3")
+  }
+}
