@@ -188,7 +188,8 @@ let package = Package(
     tests(
       "HelixCLITests",
       [
-        "HelixApp", "HelixCLI", "HelixFailover", "HelixK3s", "HelixModel", "HelixPlan", "HelixRun",
+        "HelixApp", "HelixCLI", "HelixFailover", "HelixInventory", "HelixK3s", "HelixModel",
+        "HelixPlan", "HelixRun",
         "HelixSSH", "HelixSecrets", "HelixSpec", "HelixStatus", "HelixUpgradeController",
         "RecordedHosts", "TestSupport", "helix-infra",
       ], exclude: ["Fixtures", "Scripts"]),

@@ -1,6 +1,7 @@
 import HelixKubernetes
 package import HelixModel
 import HelixPlan
+import HelixSpec
 
 /// The shell functions that facts and steps of k3s share; each file documents its functions.
 extension ScriptLibrary {
@@ -21,7 +22,12 @@ extension ScriptLibrary {
     ["helix_find_root": renderScript(PackageResources.root_certificate_awk)])
   package static let k3sUnits = ScriptLibrary(
     "k3s-units.sh", PackageResources.k3s_units_sh,
-    ["helix_unit_program": renderScript(PackageResources.unit_command_awk)])
+    [
+      "helix_unit_program": renderScript(PackageResources.unit_command_awk),
+      "helix_key_names": K3sFlags.aliases.merging(K3sFlags.variables) { $1 }.map { "\($0)=\($1)" }
+        .sorted().joined(separator: " "),
+      "helix_opaque_keys": K3sFlags.names { $0.secrecy != .never }.joined(separator: " "),
+    ])
   package static let token = ScriptLibrary("token.sh", PackageResources.token_sh)
   package static let tokenKey = ScriptLibrary(
     "token-key.sh", PackageResources.token_key_sh, using: [.token])
@@ -41,10 +47,13 @@ extension ScriptLibrary {
     "etcd-leadership.sh", PackageResources.etcd_leadership_sh)
   static let etcdPeers = ScriptLibrary("etcd-peers.sh", PackageResources.etcd_peers_sh)
   static let upgradeJobs = ScriptLibrary("upgrade-jobs.sh", PackageResources.upgrade_jobs_sh)
-  static let hostSettings = ScriptLibrary(
+  package static let hostSettings = ScriptLibrary(
     "host-settings.sh", PackageResources.host_settings_sh,
-    ["helix_settings_program": renderScript(PackageResources.host_settings_awk)], using: [.k3sUnits]
-  )
+    [
+      "helix_config_program": renderScript(PackageResources.config_file_awk),
+      "helix_settings_program": renderScript(PackageResources.host_settings_awk),
+      "helix_selected_keys": HostSettings.selection,
+    ], using: [.k3sUnits])
   static let machineResources = ScriptLibrary(
     "machine-resources.sh", PackageResources.machine_resources_sh,
     ["helix_resources": renderScript(PackageResources.machine_resources_awk)])
@@ -58,4 +67,7 @@ extension ScriptLibrary {
 }
 
 /// The `FactRequest.setup` of the facts that read the units or the data directory of k3s.
-let unitCache = renderScript(PackageResources.unit_cache_sh, using: [.hostSettings])
+let unitCache: [String] =
+  [ScriptLibrary.k3sUnits, .hostSettings, .redact].map(\.description) + [
+    renderScript(PackageResources.unit_cache_sh)
+  ]

@@ -144,7 +144,7 @@ extension LinodePool {
     }
     // The digest covers the settings, not the generated script, so that upgrading helix-infra replaces no machine.
     let parts = [
-      pool.type.value, pool.region.value, pool.image.value, script.unsplitSettings.rendered.shown,
+      pool.type.value, pool.region.value, pool.image.value, script.unsplitSettings.shown,
       pool.userData?.value.shown ?? "", cluster.registries?.content.shown ?? "",
     ]
     return PoolTemplate(

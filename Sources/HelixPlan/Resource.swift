@@ -70,14 +70,14 @@ package struct FactQuery: Hashable, Sendable {
     request = fact.request
   }
 
-  private init(host: HostName, request: FactRequest) {
+  package init(_ request: FactRequest, on host: HostName) {
     self.host = host
     self.request = request
   }
 
   /// Returns the same query as `user`; see `FactRequest.optional(as:)`.
   package func optional(as user: Become) -> FactQuery {
-    FactQuery(host: host, request: request.optional(as: user))
+    FactQuery(request.optional(as: user), on: host)
   }
 }
 

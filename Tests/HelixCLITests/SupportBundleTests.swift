@@ -125,8 +125,10 @@ struct SupportBundleTests {
   @Test("the credentials of an adopted node are in neither its configuration nor any journal")
   func adoptedNode() throws {
     try writeAdoptedNode()
+    let inventory = try Project.inventory(root.file("inventory"), reader: DiskSourceReader())
+    let cluster = try K3sCluster(#require(inventory.cluster), inventory: inventory, managed: [])
     let observation = try observe(
-      [SupportFacts.credentials.request] + RedactedNodeConfig.requests(.server))
+      [SupportFacts.credentials.request] + RedactedNodeConfig.requests(.server, in: cluster))
     let config = try RedactedNodeConfig.text(of: "master-1", .server, in: observation)
     var bundle = SupportBundle()
     bundle.credentials["master-1"] = try SupportFacts.credentials.value(
@@ -136,7 +138,6 @@ struct SupportBundleTests {
       started canary01 canary02 canary03 canary04 canary05 canary06 canary07 canary08 canary09
       canary@10 canary11 canary12 canary13 canary14 canary15 canary16 canary17 canary18 canary19
       """
-    let inventory = try Project.inventory(root.file("inventory"), reader: DiskSourceReader())
     let store = SecretsContext(inventory).store(directory: root.file("secrets"))
     let known = KnownSecrets(inventory, in: store, environment: [:])
     let text = bundle.redactedFiles(known).map(\.text).joined()

@@ -30,6 +30,16 @@ struct HostConfigTests {
     return error?.all.map(\.summary) ?? []
   }
 
+  @Test(
+    "accepts unusual values that k3s runs with",
+    arguments: [
+      "etcd-arg: [-a=b]", "v: '0x2'", "kubelet-arg: [config=/a, image-gc-high-threshold=50]",
+      "kine-tls: true",
+    ])
+  func unusual(setting: String) throws {
+    #expect(try read("k3s_config: { \(setting) }").warnings == [])
+  }
+
   @Test("k3s_config can come from a variable that contains templates")
   func fromVariable() throws {
     let inventory = try read(

@@ -67,6 +67,7 @@ package struct CommandContext {
           (host, host == .ansible ? facts : facts + [AppliedState.request])
         }))
     observation.hosts[.linode] = await linode
+    SecretFiles.withhold(AppliedState(observation).known, from: &observation)
     let needed = project.desired.artifacts(observation, fingerprints: fingerprints)
     for artifact in needed.sorted(by: { ($0.release, $0.file) < ($1.release, $1.file) }) {
       do {
@@ -93,13 +94,13 @@ package struct CommandContext {
     return warnings
   }
 
-  /// Returns the current plan and the applied state stored on the hosts; `path` receives the raw observation.
+  /// Returns the current plan and the applied state stored on the hosts; `path` receives the facts.
   package func plan(
     savingFactsTo path: String? = nil, isUnattended: Bool = false
   ) async throws -> (plan: Plan, applied: AppliedState) {
     let observation = try await observe()
     let warnings = try await runPreflights(observation)
-    if let path { try OwnerOnlyFile.write(try JSONEncoder().encode(observation), to: path) }
+    if let path { try save(observation, to: path) }
     var plan = try Planner.plan(
       project.desired, observation: observation, fingerprints: fingerprints,
       warnings: warnings + project.warnings + RootOnlyTasks(project.tasks).warnings(observation),
@@ -116,6 +117,14 @@ package struct CommandContext {
     return (plan, applied)
   }
 
+  /// Writes the facts for a bug report; they include files and objects that the hosts have not redacted.
+  private func save(_ observation: Observation, to path: String) throws {
+    var known = KnownSecrets(project.inventory, in: secrets)
+    known.add(passwordsOf: connections.shells)
+    let json = String(decoding: try JSONEncoder().encode(observation), as: UTF8.self)
+    try OwnerOnlyFile.write(Data(known.redactor.redacted(json: json).utf8), to: path)
+  }
+
   /// Stores the applied state on the hosts, so that the next plan can distinguish drift from source changes.
   func remember(
     _ plan: Plan, _ applied: AppliedState, _ summary: RunSummary?, fence: Fence?
@@ -129,9 +138,10 @@ package struct CommandContext {
     }
     let isWhole = plan.deferred.isEmpty && project.request.isWhole && project.operation == nil
     let isDone = (summary?.verdict ?? .done) == .done
-    let records = applied.records(
+    var records = applied.records(
       after: plan, done: Set(done), sources: isWhole && isDone ? project.digest : nil,
       settledBy: K3sService.kind)
+    SecretFiles.record(after: plan, done: Set(done), in: &records)
     await applied.store(records, connections.shells, fence: fence)
   }
 

@@ -23,12 +23,14 @@ struct SupportCollector {
   let hosts: [HostName]
   private let servers: [HostName]
   private let status: StatusQuery
+  private let cluster: K3sCluster
 
   init(_ selection: HostSelection) throws(Diagnostics) {
     let inventory = selection.inventory
     guard let cluster = inventory.cluster else {
       throw Diagnostics(StatusCommand.noCluster(in: inventory.directory))
     }
+    self.cluster = try K3sCluster(cluster, inventory: inventory, managed: [])
     servers = cluster.k3s.servers
     hosts = cluster.k3s.servers + cluster.k3s.agents.filter(selection.names.contains)
     status = try StatusQuery(cluster, inventory: inventory, shown: hosts)
@@ -39,7 +41,7 @@ struct SupportCollector {
     let first = try await read(
       requests(to: hosts) { host in
         HostFacts.requests + [SupportFacts.credentials.request]
-          + RedactedNodeConfig.requests(role(of: host))
+          + RedactedNodeConfig.requests(role(of: host), in: cluster)
       }, FactsReport.followUp)
     try bundle.add(json: FactsReport(first, of: hosts), as: "facts.json")
 

@@ -44,12 +44,19 @@ struct ClusterChecks {
       guard let config = hostConfigs[name] else { continue }
       configs.check(hostConfig: config, isServer: servers?.contains(name) == true)
     }
+    configs.checkAgreement(of: (servers ?? []).map { hostConfigs[$0] ?? Mapping() })
     var networks = NetworkChecks(
       k3s, serverOverrides: servers?.first.flatMap { hostConfigs[$0] },
       nodes: nodes.compactMap { hosts[$0] })
     networks.check()
     problems += configs.problems + networks.problems
     warnings += configs.warnings + networks.warnings
+    if let registries = k3s.fields("registries") {
+      let settings =
+        ["config", "server-config", "agent-config"].map(k3s.open)
+        + nodes.compactMap { hostConfigs[$0] }
+      warnings += RegistriesChecks(registries.mapping, settings: settings).warnings
+    }
     if var upgrades = UpgradeChecks(top, servers: servers?.count) {
       upgrades.check()
       problems += upgrades.problems

@@ -1,13 +1,9 @@
 internal import HelixModel
 import HelixSpec
+import HelixYAML
 
 /// Checks the keys under config, server-config and agent-config against the flags of the wanted release.
 struct ConfigChecks {
-  /// Keys that name a secret, which the role writes into config.yaml.
-  private static let secrets = [
-    "agent-token", "etcd-s3-access-key", "etcd-s3-secret-key", "etcd-s3-session-token", "vpn-auth",
-  ]
-
   private let k3s: Fields
   private let hasAgents: Bool
   /// Nil when it is none; that is told elsewhere.
@@ -40,18 +36,36 @@ struct ConfigChecks {
     warnings = warnings.uniqued()
   }
 
+  /// Warns about settings that the servers should share, but that their `k3s_config` variables set differently.
+  mutating func checkAgreement(of hostConfigs: [Mapping]) {
+    for flag in K3sFlags.all where flag.sharing == .expected {
+      let common = k3s.open("server-config")[flag.name] ?? k3s.open("config")[flag.name]
+      let values = hostConfigs.map {
+        ($0[flag.name] ?? common)?.value.templateText.lowercased() ?? flag.defaultValue
+      }
+      guard Set(values).count > 1, let entry = hostConfigs.compactMap({ $0.entry(flag.name) }).first
+      else { continue }
+      warnings.append(
+        Diagnostic(
+          "\"\(flag.name)\" must be the same on all servers",
+          reason: "a server with a different value cannot join the cluster",
+          remedy: "move it to k3s.server-config in cluster.yaml", at: entry.keyLocation,
+          severity: .warning))
+    }
+  }
+
   private mutating func check(_ entry: Mapping.Entry, in part: String) {
     // "key+" adds to what earlier files say.
     let key = entry.key.hasSuffix("+") ? String(entry.key.dropLast()) : entry.key
-    guard let type = K3sFlags.all[key] else { return refuseUnknown(key, at: entry, in: part) }
-    if Self.secrets.contains(key) {
+    guard let flag = K3sFlags[key] else { return refuseUnknown(key, at: entry, in: part) }
+    if flag.secrecy == .always, flag.refusal == nil {
       var validator = SchemaValidator()
       validator.check(entry.value, is: .secret, name: key)
       problems += validator.problems
-      if K3sFlags.agent[key] == nil { checkPart(key, at: entry, in: part) }
+      if flag.nodes == .servers { checkPart(key, at: entry, in: part) }
       return
     }
-    if let refused = K3sFlags.refused[key] {
+    if let refused = flag.refusal {
       problems.append(
         Diagnostic(
           "the k3s setting \"\(key)\" is not allowed", reason: refused.reason,
@@ -60,8 +74,8 @@ struct ConfigChecks {
       return
     }
     checkRelease(key, at: entry, in: part)
-    if K3sFlags.agent[key] == nil { checkPart(key, at: entry, in: part) }
-    checkType(key, entry, type)
+    if flag.nodes == .servers { checkPart(key, at: entry, in: part) }
+    checkType(key, entry, flag.type)
     checkValue(key, entry)
   }
 
@@ -71,7 +85,7 @@ struct ConfigChecks {
 
   private mutating func checkRelease(_ key: String, at entry: Mapping.Entry, in part: String) {
     guard let release else { return }
-    let onAgents = goesToAgents(part) && K3sFlags.agent[key] != nil
+    let onAgents = goesToAgents(part) && K3sFlags[key]?.nodes == .all
     guard let first = K3sFlags.firstRelease(with: key, after: release, onAgents: onAgents) else {
       return
     }
@@ -84,12 +98,12 @@ struct ConfigChecks {
   }
 
   private mutating func refuseUnknown(_ key: String, at entry: Mapping.Entry, in part: String) {
-    let isNewer = (release?.minor ?? 0) > K3sFlags.lastMinor
-    let candidates = part == "agent-config" ? K3sFlags.agent : K3sFlags.all
+    let isNewer = (release?.minor ?? 0) > K3sFlags.lastMinor && K3sFlags.aliases[key] == nil
+    let candidates = K3sFlags.names { part != "agent-config" || $0.nodes == .all }
     let dashed = key.replacing("_", with: "-")
     let nearest =
-      nearestName(to: dashed, among: candidates.keys)
-      ?? nearestName(to: dashed, among: K3sFlags.all.keys)
+      nearestName(to: dashed, among: candidates)
+      ?? nearestName(to: dashed, among: K3sFlags.all.map(\.name))
     let diagnostic = Diagnostic(
       "unknown flag \"\(key)\" for k3s v1.\(min(release?.minor ?? .max, K3sFlags.lastMinor))",
       reason: "a k3s server would ignore it, and an agent would fail to start",
@@ -112,18 +126,18 @@ struct ConfigChecks {
         remedy: "move it to k3s.server-config", at: entry.keyLocation))
   }
 
-  private mutating func checkType(_ key: String, _ entry: Mapping.Entry, _ type: K3sFlags.ValueType)
+  private mutating func checkType(_ key: String, _ entry: Mapping.Entry, _ type: K3sFlag.ValueType)
   {
     let value = entry.value
     let isSecret = { (node: YAMLNode) in
-      node.namedSecret != nil && K3sFlags.mayContainCredential(key)
+      node.namedSecret != nil && K3sFlags[key]?.secrecy == .sometimes
     }
     let isGood =
       switch (type, value.value) {
       case (.flag, .bool): true
       case (.flag, .text(let text)): text == "true" || text == "false"
       case (.number, .integer): true
-      case (.number, .text(let text)): Int(text) != nil
+      case (.number, .text(let text)): GoNumber.integer(text) != nil || Int(text) != nil
       case (.text, .mapping): isSecret(value)
       case (.text, .list), (_, .null), (_, .mapping): false
       case (.list, .list(let elements)):
@@ -150,20 +164,20 @@ struct ConfigChecks {
 
   private mutating func checkValue(_ key: String, _ entry: Mapping.Entry) {
     let texts = (entry.value.list ?? [entry.value])
-    switch key {
-    case "disable": for one in texts { checkComponents(one) }
-    case "flannel-backend":
+    switch K3sFlags[key]?.check {
+    case .components: for one in texts { checkComponents(one) }
+    case .flannelBackend:
       for word in Self.words(entry.value) {
         checkWord(word, of: key, among: K3sFlags.flannelBackends, at: entry.value.location)
       }
-    case "write-kubeconfig-mode": checkMode(entry.value)
-    case K3sDataDirectory.key: checkDataDirectory(entry.value)
-    case "node-taint": for one in Self.items(texts) { checkTaint(one.value, at: one.location) }
-    case "node-label": for one in Self.items(texts) { checkLabel(one.value, at: one.location) }
-    case "etcd-snapshot-schedule-cron": checkSchedule(entry.value)
-    case "etcd-s3-endpoint": checkS3Endpoint(entry.value)
-    case _ where key.hasSuffix("-arg"): for one in texts { checkArgument(one, of: key) }
-    default: break
+    case .fileMode: checkMode(entry.value)
+    case .dataDirectory: checkDataDirectory(entry.value)
+    case .taints: for one in Self.items(texts) { checkTaint(one.value, at: one.location) }
+    case .labels: for one in Self.items(texts) { checkLabel(one.value, at: one.location) }
+    case .schedule: checkSchedule(entry.value)
+    case .s3Endpoint: checkS3Endpoint(entry.value)
+    case .arguments: for one in texts { checkArgument(one, of: key) }
+    case nil: break
     }
   }
 
@@ -218,7 +232,7 @@ struct ConfigChecks {
   private mutating func checkComponents(_ node: YAMLNode) {
     for word in Self.words(node) where !K3sFlags.components.contains(word) {
       let isFlannel = word == "flannel"
-      guard isFlannel || K3sFlags.serverOnly["disable-\(word)"] != nil else {
+      guard isFlannel || K3sFlags["disable-\(word)"]?.nodes == .servers else {
         warnings.append(
           Diagnostic(
             "\"\(word)\" in the \"disable\" list is not a packaged component",
@@ -305,6 +319,11 @@ struct ConfigChecks {
     }
     let high = last("image-gc-high-threshold")
     let low = last("image-gc-low-threshold")
+    // A configuration file of the kubelet may set the other one.
+    let hasFile = arguments.contains {
+      $0.scalarText?.trimmingPrefix("--").hasPrefix("config") == true
+    }
+    if hasFile, high == nil || low == nil { return }
     let values = (low: low?.value ?? 80, high: high?.value ?? 85)
     guard let place = (high ?? low)?.location, values.low >= values.high,
       !problems.contains(where: { $0.location == place })
@@ -335,7 +354,8 @@ struct ConfigChecks {
           remedy: "remove it before you upgrade the servers to v1.33.8 or later", at: node.location)
       )
     }
-    guard text.hasPrefix("-") else { return }
+    // For etcd, k3s removes all leading dashes (pkg/daemons/executor/executor.go).
+    guard text.hasPrefix("-"), key != "etcd-arg" else { return }
     problems.append(
       Diagnostic(
         "argument \"\(written)\" must not start with a dash",

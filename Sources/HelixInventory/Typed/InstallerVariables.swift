@@ -91,7 +91,7 @@ struct InstallerVariables {
   }
 
   private func setting(_ key: String, on host: HostName) -> String? {
-    let isServer = K3sFlags.agent[key] == nil || k3s.servers.contains(host)
+    let isServer = K3sFlags[key]?.nodes != .all || k3s.servers.contains(host)
     let role = isServer ? k3s.serverConfig : k3s.agentConfig
     return (k3s.hostConfig[host]?[key] ?? role[key] ?? k3s.config[key])?.scalarText
   }

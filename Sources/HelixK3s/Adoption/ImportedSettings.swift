@@ -45,7 +45,7 @@ struct ImportedSettings {
   private mutating func declarable(of node: RunningNode) -> K3sSettings {
     var settings = node.settings.declarable
     for (key, value) in settings.values.sorted(by: { $0.key < $1.key }) {
-      if K3sFlags.refused[key] != nil, value == .text("false") {
+      if K3sFlags[key]?.refusal != nil, value == .text("false") {
         settings[key] = nil
       } else if let reason = reasonToOmit(key, on: node) {
         settings[key] = nil
@@ -80,7 +80,7 @@ struct ImportedSettings {
         ? nil : "it is not a documented flag of k3s"
     }
     let isAgent = node.role == .agent
-    if let reason = node.reasonWithoutEffect(key) { return reason }
+    if let reason = node.settings.reasonWithoutEffect(key) { return reason }
     return K3sFlags.firstRelease(with: key, after: version, onAgents: isAgent).map {
       "k3s supports it only from \($0)"
     }
@@ -117,11 +117,11 @@ struct ImportedSettings {
 
   /// Gives every server the same value for the keys that must not differ.
   private mutating func unify(_ servers: inout [K3sSettings]) {
-    for key in ConfigRules.sharedKeys.sorted() {
+    for key in K3sFlags.names(where: { $0.sharing == .required }) {
       let values = servers.compactMap { $0[key] }
       guard let first = values.first else { continue }
       let differ = Set(servers.map { $0.comparable(key) }).count > 1
-      if differ, Set(servers.map { ConfigRules.agreedValue($0[key], of: key) }).count == 1 {
+      if differ, Set(servers.map { ImmutableKeys.agreedValue($0[key], of: key) }).count == 1 {
         if key == "disable" { keepDisabledComponents(of: &servers) }
         continue
       }
@@ -176,15 +176,15 @@ struct ImportedSettings {
   /// Moves credentials to `secrets`, under the names of their keys.
   private mutating func hidingSecrets(_ settings: K3sSettings, suffix: String = "") -> K3sSettings {
     var settings = settings
-    for key in ConfigRules.secretKeys {
+    for key in K3sFlags.names(where: { $0.secrecy == .always }) {
       guard let value = settings[key] else { continue }
       let name = SecretName(secretPrefix + key + suffix)
       secrets[name] = SecretValue(value.plain)
       settings[key] = K3sConfigValue(words: [.secret(name)], isList: false)
     }
-    for (key, value) in settings.values where ImportedCredentials.canBeSecret(key) {
+    for (key, value) in settings.values where SettingCredentials.canBeSecret(key) {
       for case (let index, .text(let text)) in value.words.enumerated()
-      where ImportedCredentials.isCredential(text, of: key) {
+      where SettingCredentials.isCredential(text, of: key) {
         let name = SecretName(secretPrefix + key + (value.isList ? "-\(index + 1)" : "") + suffix)
         secrets[name] = SecretValue(text)
         settings[key]?.words[index] = .secret(name)

@@ -22,7 +22,9 @@ struct RunningNode {
 
   /// Returns the role on the command line of the unit that runs or is enabled; nil if there is none.
   static func role(in state: K3sHostState) -> K3sNodeRole? {
-    K3sNodeRole.allCases.first { state.unit($0).isRunning }
+    // A leftover unit of the other role may keep restarting next to the active one.
+    K3sNodeRole.allCases.first { state.unit($0).isActive }
+      ?? K3sNodeRole.allCases.first { state.unit($0).isRunning }
       ?? K3sNodeRole.allCases.first { state.unit($0).isEnabled }
   }
 
@@ -30,7 +32,7 @@ struct RunningNode {
     [
       MachineFacts.fact.request, InstalledBinary.fact.request, InstalledConfig.withSecrets.request,
       InstalledUnit.withSecrets(role).request, NodeFiles.fact(role, state.dataDirectory).request,
-    ] + (role == .server ? [NodeList.fact.request] : [])
+    ] + (role == .server ? [NodeList.requestWithSecrets] : [])
   }
 
   init(
@@ -39,12 +41,7 @@ struct RunningNode {
     let config = try InstalledConfig.withSecrets.value(in: observation, of: host.name)
     let unit = try InstalledUnit.withSecrets(role).value(in: observation, of: host.name)
     guard let settings = EffectiveSettings(config, unit, role) else {
-      throw Diagnostic(
-        "cannot parse the k3s configuration of \(host.name)",
-        reason: "\(K3sPaths.config) or a file in \(K3sPaths.config).d is not a YAML mapping of"
-          + " scalars and lists",
-        remedy: "write each setting as an unindented \"key: value\", and run init again",
-        at: .host(host.name, address: host.connection.address))
+      throw config.unreadable(on: host.name, at: .host(host.name, address: host.connection.address))
     }
     self.host = host
     self.role = role
@@ -69,20 +66,12 @@ struct RunningNode {
     live = nodes[name]
   }
 
-  /// Returns why a known flag has no effect on this node; nil if it has one.
-  func reasonWithoutEffect(_ key: String) -> String? {
-    guard K3sFlags.type(of: key) != nil else { return nil }
-    if role == .agent, K3sFlags.agent[key] == nil { return "it is a server-only flag" }
-    let isUnused = key.hasPrefix("datastore-") && settings.all["datastore-endpoint"] == nil
-    return isUnused ? "it applies only to an external datastore" : nil
-  }
-
   /// The refusals for settings that cluster.yaml cannot express, and without which the node would not work.
   var refusals: [Diagnostic] {
     settings.declarable.values.sorted { $0.key < $1.key }.compactMap { key, value in
-      guard reasonWithoutEffect(key) == nil else { return nil }
-      if !ImportedCredentials.canBeSecret(key),
-        value.texts.contains(where: ImportedCredentials.hasPassword)
+      guard settings.reasonWithoutEffect(key) == nil else { return nil }
+      if !SettingCredentials.canBeSecret(key),
+        value.texts.contains(where: SettingCredentials.hasPassword)
       {
         return Diagnostic(
           "\(key) on \(host.name) contains a password",
@@ -90,7 +79,7 @@ struct RunningNode {
           remedy: "remove the user and the password from that setting, and run init again",
           at: place)
       }
-      guard let rule = K3sFlags.refused[key], value != .text("false"), key != "with-node-id" else {
+      guard let rule = K3sFlags[key]?.refusal, value != .text("false"), key != "with-node-id" else {
         return nil
       }
       return Diagnostic(

@@ -95,7 +95,8 @@ extension K3sCluster {
         .server: TakenPort.fact([cluster.apiPort, 2379, 2380, 10250]),
         .agent: TakenPort.fact([10250]),
       ],
-      clusterState: clusterState + directories, directories: directories)
+      clusterState: clusterState + directories, directories: directories,
+      settings: SettingsFacts(HostRedaction(cluster)))
   }
 
   /// Returns the registration address without its port, if it has one.
@@ -119,14 +120,6 @@ package func isNodeName(_ name: String) -> Bool {
   return (1...253).contains(name.utf8.count) && name == name.lowercased()
     && isPlain(name, and: "-.")
     && !separators.contains { name.hasPrefix($0) || name.hasSuffix($0) }
-}
-
-extension ConfigRules {
-  /// Returns the part of a shared setting that must be equal for a server to join, with the default for an unset key.
-  static func agreedValue(_ value: K3sConfigValue?, of key: String) -> String? {
-    guard key != "disable" else { return value?.items.first { $0 == sharedComponent } }
-    return value?.plain ?? immutableKeys.first { $0.key == key }?.defaultValue
-  }
 }
 
 // MARK: - Settings from the inventory
@@ -154,20 +147,18 @@ extension K3sCluster {
     _ hostSettings: inout [HostName: K3sSettings], into server: inout K3sSettings,
     _ spec: K3sSpec, _ problems: inout [Diagnostic]
   ) -> [String] {
-    let required = ConfigRules.sharedKeys
-    // The location of the bucket. Credentials and tuning stay with the hosts, since a failover target may need others.
-    let bucket = ["", "-bucket", "-endpoint", "-folder", "-region"].map { "etcd-s3\($0)" }
     let effective = spec.servers.map { server.overlaid(by: hostSettings[$0] ?? K3sSettings()) }
     var shared: [String] = []
-    for key in (required + bucket).sorted() {
+    for key in K3sFlags.names(where: { $0.sharing != nil }) {
       let entries = spec.servers.compactMap { host in
         spec.hostConfig[host].flatMap { $0.entry(key) ?? $0.entry("\(key)+") }
       }
       guard let entry = entries.first else { continue }
       let values = effective.map { comparable($0[key], of: key) }
       if values.contains(where: { $0 != values[0] }) {
-        let agreed = effective.map { ConfigRules.agreedValue($0[key], of: key) }
-        guard required.contains(key), let other = agreed.firstIndex(where: { $0 != agreed[0] })
+        let agreed = effective.map { ImmutableKeys.agreedValue($0[key], of: key) }
+        guard K3sFlags[key]?.sharing == .required,
+          let other = agreed.firstIndex(where: { $0 != agreed[0] })
         else { continue }
         let differing = [0, other].map { "\(values[$0] ?? "not set") on \(spec.servers[$0])" }
         problems.append(mustBeShared(entry, differing))
@@ -201,26 +192,11 @@ extension K3sCluster {
   ) -> K3sSettings {
     var settings = K3sSettings()
     for entry in mapping.entries {
-      if let problem = forbiddenKey(entry) {
-        problems.append(problem)
-      } else if let value = value(entry, &problems) {
+      if let value = value(entry, &problems) {
         settings[entry.key] = value
       }
     }
     return settings
-  }
-
-  private static func forbiddenKey(_ entry: Mapping.Entry) -> Diagnostic? {
-    if let why = ConfigRules.managedKeys[entry.key] {
-      return Diagnostic(
-        "\"\(entry.key)\" is managed by helix-infra", reason: why, remedy: "remove the key",
-        at: entry.keyLocation)
-    }
-    return ConfigRules.unsupportedKeys[entry.key].map { why in
-      Diagnostic(
-        "\"\(entry.key)\" is not supported", reason: why, remedy: "remove the key",
-        at: entry.keyLocation)
-    }
   }
 
   private static func value(
@@ -229,8 +205,8 @@ extension K3sCluster {
     if let secret = entry.value.namedSecret {
       return K3sConfigValue(words: [.secret(secret)], isList: false)
     }
-    if ConfigRules.secretKeys.contains(entry.key) {
-      problems.append(ConfigRules.plainTextSecret(entry))
+    if K3sFlags[entry.key]?.secrecy == .always {
+      problems.append(Diagnostic.plainTextSecret(entry))
       return nil
     }
     if let list = entry.value.list {

@@ -75,6 +75,7 @@ package struct K3sCluster: Sendable {
     package var clusterState: [FactQuery]
     /// Those among them that read the custom data directories.
     package var directories: [FactQuery] = []
+    var settings: SettingsFacts = .standard
   }
 
   package static func waitsForQuorum(_ node: String) -> Diagnostic {

@@ -14,6 +14,11 @@ struct ComponentArguments {
     settings = node.cluster.settings(of: node.host, node.role)
   }
 
+  /// The arguments whose installed values the checks below need, as `KEY=NAME`.
+  static let inspected: [String] =
+    ["kube-apiserver-arg=service-account-issuer", "kube-apiserver-arg=encryption-provider-config"]
+    + policies.keys.map { "kubelet-arg=\($0)" }
+
   /// The argument names, sorted and without duplicates.
   private var names: [String] {
     let words = settings.values.filter { $0.key.hasSuffix("-arg") }.flatMap(\.value.texts)
@@ -28,7 +33,7 @@ struct ComponentArguments {
     }
   }
 
-  private static func halves(_ word: String) -> (name: String, value: String) {
+  static func halves(_ word: String) -> (name: String, value: String) {
     let word = word.drop { $0 == "-" }
     let halves = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
     // `name+=value` appends to the value that k3s sets.

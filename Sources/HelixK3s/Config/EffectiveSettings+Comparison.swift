@@ -13,9 +13,19 @@ extension EffectiveSettings {
       try facts.read(InstalledUnit.fact(node.role), on: node.host), node.role)
   }
 
+  /// Returns why a known flag has no effect on this node; nil if it has one.
+  func reasonWithoutEffect(_ key: String) -> String? {
+    guard let flag = K3sFlags[key] else { return nil }
+    guard flag.applies(to: role) else { return "it is a server-only flag" }
+    let isUnused = key.hasPrefix("datastore-") && all["datastore-endpoint"] == nil
+    return isUnused ? "it applies only to an external datastore" : nil
+  }
+
   /// Returns the keys that a running member does not read again, or whose change is refused by another check.
   func uncomparedKeys(for wanted: K3sSettings) -> Set<String> {
     let keys = Self.joinKeys.union(["config", "data-dir", "node-label", "node-name", "node-taint"])
+      // `init` replaces the first with the node's full name, and omits the others.
+      .union(["with-node-id"] + K3sFlags.all.map(\.name).filter { reasonWithoutEffect($0) != nil })
     // `ImmutableKeys` compares the declared secret with the token that the server has read from the file.
     let replacesFile = wanted["agent-token"] != nil && all["agent-token-file"] != nil
     return replacesFile ? keys.union(["agent-token", "agent-token-file"]) : keys
@@ -23,15 +33,17 @@ extension EffectiveSettings {
 
   /// Returns the keys whose effective value changes when the wanted settings replace config.yaml and the flags.
   func changedKeys(
-    for wanted: K3sSettings, _ fingerprints: any Fingerprinter
+    for wanted: K3sSettings, in version: K3sVersion, _ fingerprints: any Fingerprinter
   ) throws(Diagnostic) -> [String] {
     let (own, before) = (replaceable, all.withoutDefaults)
     let after = migrated(to: wanted).all.withoutDefaults
     var changed: [String] = []
     let keys = Set(before.values.keys).union(after.values.keys)
     for key in keys.subtracting(uncomparedKeys(for: wanted)).sorted() {
-      // A server skips unknown keys of its config files.
-      if wanted[key] == nil, K3sFlags.type(of: key) == nil { continue }
+      // `init` does not import unknown keys, which a server skips, and earlier versions did not import hidden ones.
+      let isTooNew =
+        K3sFlags.firstRelease(with: key, after: version, onAgents: role == .agent) != nil
+      if wanted[key] == nil, K3sFlags[key]?.isHidden != false || isTooNew { continue }
       if try fingerprints.areSame(own.comparable(key), wanted.comparable(key)) { continue }
       if try fingerprints.areSame(before.comparable(key), after.comparable(key)) { continue }
       if try fingerprints.areSame(before.comparable(key), wanted.comparable(key)) { continue }
@@ -60,30 +72,5 @@ extension EffectiveSettings {
         remedy: "remove \(key) from that file, or give it the same value there", at: node.place)
     }
     return nil
-  }
-}
-
-extension Fingerprinter {
-  /// Returns whether the words on a host are the wanted ones; a secret is compared by its fingerprint.
-  func areSame(
-    _ installed: [K3sConfigValue.Word], _ wanted: [K3sConfigValue.Word]
-  ) throws(Diagnostic) -> Bool {
-    guard installed.count == wanted.count else { return false }
-    for (one, other) in zip(installed, wanted) {
-      switch (one, other) {
-      case (.hidden(let known), .secret(let name)):
-        let secret: TemplateText = "\(secret: name)"
-        guard try fingerprint(of: secret) == known else { return false }
-      case (.text(let text), .secret(let name)):
-        // A host reports values of keys such as `etcd-s3-proxy` as text, although they may contain a credential.
-        let secret: TemplateText = "\(secret: name)"
-        guard let known = try fingerprint(of: TemplateText(text)),
-          try fingerprint(of: secret) == known
-        else { return false }
-      default:
-        guard one == other else { return false }
-      }
-    }
-    return true
   }
 }

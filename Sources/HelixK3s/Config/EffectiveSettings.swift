@@ -1,4 +1,4 @@
-import HelixModel
+package import HelixModel
 package import HelixSpec
 
 /// The settings that k3s starts with on a host, and where each comes from.
@@ -10,6 +10,7 @@ package struct EffectiveSettings: Sendable {
   private var environment = K3sSettings()
   private var file = K3sSettings()
   private var dropIns: [(name: String, entries: K3sSettings)] = []
+  let role: K3sNodeRole
   let command: K3sCommandLine
   private var flags: K3sSettings
 
@@ -18,8 +19,10 @@ package struct EffectiveSettings: Sendable {
     // The unit of helix-infra has flags only in a drop-in of the user, which is never migrated.
     command = K3sCommandLine(command: unit.isAdopted ? unit.arguments : [])
     flags = command.flags
+    self.role = role
     for (name, value) in unit.exported {
-      guard let key = K3sCommandLine.variables[name], role == .server || K3sFlags.agent[key] != nil
+      guard let key = K3sFlags.variables[name], key != "config",
+        K3sFlags[key]?.applies(to: role) == true
       else { continue }
       environment[key] = K3sConfigValue(words: [.init(reported: value)], isList: false)
     }
@@ -27,14 +30,14 @@ package struct EffectiveSettings: Sendable {
 
   /// Returns nil if config.yaml cannot be parsed, or a file of config.yaml.d on a host that is not migrated yet.
   package init?(_ config: InstalledConfig, _ unit: InstalledUnit, _ role: K3sNodeRole) {
-    guard let file = config.text.map(K3sConfigReader.read) ?? K3sSettings() else { return nil }
+    guard let file = config.settings else { return nil }
     self.init(unit, role)
     self.file = file.withLongNames
-    let names = config.dropIns.keys.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
-    dropIns = names.compactMap { name in
-      config.dropIns[name].flatMap(K3sConfigReader.entries).map { (name, $0.withLongNames) }
+    dropIns = config.dropIns.compactMap { file in file.entries.map { (file.name, $0.withLongNames) }
     }
-    guard dropIns.count == names.count || !unit.isAdopted || usesTokenFile else { return nil }
+    guard dropIns.count == config.dropIns.count || !unit.isAdopted || usesTokenFile else {
+      return nil
+    }
   }
 
   /// Every setting that k3s starts with.
@@ -68,9 +71,6 @@ package struct EffectiveSettings: Sendable {
     return role == .server || all["server"] != nil && (all["token"] ?? all["token-file"]) != nil
   }
 
-  /// Returns whether config.yaml.d replaces a key.
-  package func isOverridden(_ key: String) -> Bool { dropIn(replacing: key) != nil }
-
   /// Returns the path of the last file of config.yaml.d that replaces a key.
   func dropIn(replacing key: String) -> String? {
     dropIns.last { $0.entries[key] != nil }.map { "\(K3sPaths.configDirectory)/\($0.name)" }
@@ -98,31 +98,43 @@ extension EffectiveSettings {
   /// Returns the keys for which the annotation `k3s.io/node-args` of the Node has other values than the files.
   ///
   /// Secrets are redacted there, and the process hides its arguments. Without the annotation, the result is empty.
-  package func differences(from annotation: String?) -> [String] {
+  /// `fingerprints` is needed unless both sides were read with their secrets.
+  package func differences(from annotation: String?, _ fingerprints: (any Fingerprinter)? = nil)
+    -> [String]
+  {
     guard let words = annotation.flatMap({ try? JSONReader.read($0) })?.list else { return [] }
     let running = K3sCommandLine(annotation: words.compactMap(\.text)).flags.normalized
     let installed = arguments.normalized
     // helix-infra rewrites these without a restart.
-    let ignored = Self.joinKeys.union(ConfigRules.secretKeys).union(["node-label", "node-taint"])
+    let ignored = Self.joinKeys.union(K3sFlags.names { $0.secrecy == .always }).union([
+      "node-label", "node-taint",
+    ])
     return Set(running.values.keys).union(installed.values.keys).subtracting(ignored).filter {
       key in
       // A server skips unknown keys of its config files.
-      K3sFlags.type(of: key) != nil && running.comparable(key) != installed.comparable(key)
+      K3sFlags.type(of: key) != nil && !Self.matches(running, installed, key, fingerprints)
     }.sorted()
+  }
+
+  /// A value that redact.awk has masked without a fingerprint matches any other.
+  private static func matches(
+    _ running: K3sSettings, _ installed: K3sSettings, _ key: String,
+    _ fingerprints: (any Fingerprinter)?
+  ) -> Bool {
+    let areSame = { (one: K3sConfigValue.Word, other: K3sConfigValue.Word) -> Bool in
+      one == other || one == .text("********")
+        || (try? fingerprints?.areSame([one], [other])) == true
+    }
+    return running.comparable(key).elementsEqual(installed.comparable(key), by: areSame)
+      || (running[key]?.words ?? []).elementsEqual(installed[key]?.words ?? [], by: areSame)
   }
 }
 
 // MARK: - Values
 
 extension K3sSettings {
-  /// The lists that k3s also splits at commas (pkg/util/client.go, `SplitStringSlice`).
-  private static let commaLists: Set<String> = [
-    "cluster-cidr", "cluster-dns", "disable", "node-external-ip", "node-ip", "service-cidr",
-    "tls-san",
-  ]
-
   fileprivate var withLongNames: K3sSettings {
-    let pairs = values.map { (K3sCommandLine.aliases[$0.key] ?? $0.key, $0.value) }
+    let pairs = values.map { (K3sFlags.aliases[$0.key] ?? $0.key, $0.value) }
     return K3sSettings(Dictionary(pairs) { first, _ in first })
   }
 
@@ -155,13 +167,12 @@ extension K3sSettings {
 
   /// The settings without the default paths and port, which installers set explicitly.
   var withoutDefaults: K3sSettings {
-    let defaults = [
-      "config": K3sPaths.config, K3sDataDirectory.key: K3sDataDirectory.standard.path,
-      "https-listen-port": "6443",
-    ]
-    return K3sSettings(
+    K3sSettings(
       values.filter { key, value in
-        defaults[key].map { ![$0, "\($0)/"].contains(value.plain) } ?? true
+        guard let flag = K3sFlags[key], flag.form == .path || flag.type == .number,
+          !flag.defaultValue.isEmpty
+        else { return true }
+        return ![flag.defaultValue, "\(flag.defaultValue)/"].contains(value.plain)
       })
   }
 
@@ -170,12 +181,12 @@ extension K3sSettings {
     guard let value = K3sSettings(values.filter { $0.key == key }).normalized[key] else {
       return []
     }
-    // This is the only Boolean flag whose default is true.
-    if K3sFlags.type(of: key) == .flag, value.plain == String(key == "tls-san-security") {
-      return []
+    let flag = K3sFlags[key]
+    if flag?.type == .flag, value.plain == flag?.defaultValue { return [] }
+    switch flag?.form {
+    case .commaList: return value.items.uniqued().map { .text($0) }
+    case .commaSet: return value.items.uniqued().sorted().map { .text($0) }
+    case .path, nil: return value.words.uniqued()
     }
-    guard Self.commaLists.contains(key) else { return value.words.uniqued() }
-    let items = value.items.uniqued()
-    return (["disable", "tls-san"].contains(key) ? items.sorted() : items).map { .text($0) }
   }
 }

@@ -48,9 +48,9 @@ struct EnvironmentFile: Sendable {
 // MARK: - Validation
 
 extension EnvironmentFile {
-  /// Variables that k3s reads as settings and that `K3sCommandLine.variables` lacks (k3s pkg/cli/cmds).
+  /// Variables that k3s reads as settings and that `K3sFlags.variables` lacks (k3s pkg/cli/cmds).
   private static let otherSettings: Set<String> = [
-    "K3S_APISERVER_BIND_ADDRESS", "K3S_APISERVER_PORT", "K3S_CONFIG_FILE", "K3S_DATASTORE_CAFILE",
+    "K3S_APISERVER_BIND_ADDRESS", "K3S_APISERVER_PORT", "K3S_DATASTORE_CAFILE",
     "K3S_DATASTORE_CERTFILE", "K3S_DATASTORE_KEYFILE", "K3S_SUPERVISOR_PORT",
   ]
 
@@ -71,10 +71,10 @@ extension EnvironmentFile {
         remedy: "use only letters, digits and \"_\", and do not start with a digit",
         at: entry.keyLocation)
     }
-    let key = K3sCommandLine.variables[name]
+    let key = K3sFlags.variables[name]
     guard key != nil || otherSettings.contains(name) else { return nil }
     let supported = key.flatMap {
-      ConfigRules.managedKeys[$0] == nil && ConfigRules.unsupportedKeys[$0] == nil ? $0 : nil
+      K3sFlags[$0]?.refusal == nil ? $0 : nil
     }
     return Diagnostic(
       "\"\(name)\" is a k3s setting and cannot be set in k3s.environment",
@@ -89,7 +89,7 @@ extension EnvironmentFile {
     // Go also accepts a proxy without a scheme.
     let isProxy = entry.key.uppercased().hasSuffix("_PROXY")
     if text.contains(#/://[^/\s]*:[^/\s]*@/#) || isProxy && text.contains("@") {
-      return ConfigRules.plainTextSecret(entry)
+      return Diagnostic.plainTextSecret(entry)
     }
     guard text.utf8.contains(0) else { return nil }
     return Diagnostic(

@@ -10,30 +10,6 @@ struct K3sCommandLine: Sendable {
   /// Words that belong to no flag; depending on its version, k3s ignores them or also all later flags.
   private(set) var strayWords: [String] = []
 
-  /// The short names of flags.
-  static let aliases = [
-    "c": "config", "d": "data-dir", "i": "node-ip", "l": "log", "o": "write-kubeconfig",
-    "s": "server", "t": "token",
-  ]
-
-  /// The environment variables that k3s uses for flags that are not set otherwise.
-  static let variables: [String: String] = {
-    let keys = [
-      "agent-token", "agent-token-file", "cluster-init", "cluster-reset", "data-dir",
-      "datastore-endpoint", "debug", "lb-server-port", "node-name", "resolv-conf", "selinux",
-      "system-default-registry", "token", "token-file", "vpn-auth", "vpn-auth-file",
-    ]
-    var variables = [
-      "K3S_URL": "server", "K3S_KUBECONFIG_OUTPUT": "write-kubeconfig",
-      "K3S_KUBECONFIG_MODE": "write-kubeconfig-mode",
-      "K3S_KUBECONFIG_GROUP": "write-kubeconfig-group",
-      "K3S_KUBECONFIG_NAME": "write-kubeconfig-name", "AWS_ACCESS_KEY_ID": "etcd-s3-access-key",
-      "AWS_SECRET_ACCESS_KEY": "etcd-s3-secret-key", "AWS_SESSION_TOKEN": "etcd-s3-session-token",
-    ]
-    for key in keys { variables["K3S_" + key.uppercased().replacing("-", with: "_")] = key }
-    return variables
-  }()
-
   /// Parses the command of a unit, which starts with the path of k3s.
   ///
   /// `systemctl show` does not quote, so the words that follow a value are taken as parts of that value.
@@ -85,7 +61,7 @@ struct K3sCommandLine: Sendable {
       }
       let halves = word.drop { $0 == "-" }
         .split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-      return (Self.aliases[halves[0]] ?? halves[0], halves.dropFirst().first)
+      return (K3sFlags.aliases[halves[0]] ?? halves[0], halves.dropFirst().first)
     }
     return nil
   }

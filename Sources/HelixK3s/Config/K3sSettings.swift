@@ -1,5 +1,4 @@
 package import HelixModel
-import HelixYAML
 
 /// A value in k3s's config file, stored as words because k3s converts each value to flag arguments.
 package struct K3sConfigValue: Sendable, Hashable {
@@ -12,7 +11,7 @@ package struct K3sConfigValue: Sendable, Hashable {
 
     /// Creates the word that a fact reports, which is a fingerprint for a secret.
     init(reported text: String) {
-      let mark = InstalledConfig.hiddenMark
+      let mark = RedactedText.hiddenMark
       self = text.hasPrefix(mark) ? .hidden(String(text.dropFirst(mark.count))) : .text(text)
     }
   }
@@ -82,75 +81,5 @@ package struct K3sSettings: Sendable, Hashable {
       values[String(key.dropLast()), default: K3sConfigValue(words: [], isList: true)].add(value)
     }
     return K3sSettings(values)
-  }
-
-  /// The settings as a canonical YAML file: keys sorted, every word quoted that could be misread.
-  package var rendered: TemplateText {
-    var parts: [TemplateText.Part] = []
-    for (key, value) in values.sorted(by: { $0.key < $1.key }) {
-      if value.isList {
-        parts.append(.literal(value.words.isEmpty ? "\(key): []\n" : "\(key):\n"))
-        for word in value.words {
-          parts += [.literal("  - ")] + Self.rendered(word) + [.literal("\n")]
-        }
-      } else if let word = value.words.first {
-        parts += [.literal("\(key): ")] + Self.rendered(word) + [.literal("\n")]
-      }
-    }
-    return TemplateText(joining: parts)
-  }
-
-  private static func rendered(_ word: K3sConfigValue.Word) -> [TemplateText.Part] {
-    switch word {
-    case .text(let text): [.literal(yamlScalar(text))]
-    // In single quotes only the quote itself needs escaping, and tokens contain none.
-    case .secret(let name): [.literal("'"), .secret(name), .literal("'")]
-    case .hidden: [.literal("‹another value›")]
-    }
-  }
-}
-
-/// Reads k3s's config file: keys with a scalar or a list of scalars.
-package enum K3sConfigReader {
-  /// Returns the settings in a file, or nil if it has any other structure.
-  package static func read(_ text: String) -> K3sSettings? {
-    entries(text).map(K3sSettings().overlaid)
-  }
-
-  /// Returns the entries of a file as they are written, including `key+`.
-  static func entries(_ text: String) -> K3sSettings? {
-    guard let documents = try? YAMLReader.read(text, file: "config.yaml", keepingTimes: true),
-      documents.count < 2
-    else { return nil }
-    guard let document = documents.first, document.value != .null else { return K3sSettings() }
-    guard let mapping = document.mapping else { return nil }
-    var settings = K3sSettings()
-    for entry in mapping.entries {
-      guard let value = value(entry.value) else { return nil }
-      settings[entry.key] = value
-    }
-    return settings
-  }
-
-  private static func value(_ node: YAMLNode) -> K3sConfigValue? {
-    if node.value == .null, node.written?.isEmpty != false {
-      return K3sConfigValue(words: [], isList: true)
-    }
-    guard let elements = node.list else {
-      return word(node).map { K3sConfigValue(words: [$0], isList: false) }
-    }
-    let words = elements.compactMap(word)
-    return words.count == elements.count ? K3sConfigValue(words: words, isList: true) : nil
-  }
-
-  private static func word(_ node: YAMLNode) -> K3sConfigValue.Word? {
-    switch node.value {
-    case .text(let text): K3sConfigValue.Word(reported: text)
-    case .bool(let flag): .text(flag ? "true" : "false")
-    // k3s converts octal numbers to decimal and keeps all others as written.
-    case .integer(let number) where node.written?.hasPrefix("0") == true: .text(String(number))
-    case .integer, .number, .null: .text(node.written ?? "")
-    case .sensitive, .list, .mapping: nil
-    }
   }
 }

@@ -17,11 +17,7 @@ struct NodeSettings {
   private let configIsLost: Bool
 
   static func facts(of node: K3sNode) -> [FactQuery] {
-    [
-      FactQuery(InstalledConfig.fact, on: node.host),
-      FactQuery(InstalledUnit.fact(node.role), on: node.host),
-      FactQuery(MachineFacts.fact, on: node.host),
-    ]
+    node.settingsQueries + [FactQuery(MachineFacts.fact, on: node.host)]
   }
 
   init(
@@ -37,7 +33,7 @@ struct NodeSettings {
     state = try facts.read(K3sHostState.fact, on: node.host)
     clusterState = try ClusterState.read(node.cluster, &facts)
     addresses = try facts.read(MachineFacts.fact, on: node.host).addresses
-    configIsLost = config.text == nil && unit.isOurs
+    configIsLost = !config.exists && unit.isOurs
   }
 
   func settings(_ corrections: Corrections) -> K3sSettings {
@@ -103,8 +99,11 @@ extension NodeSettings {
       let current = K3sConfigValue(words: words, isList: words.count > 1)
       if preventsStart(current) { return nil }
       let isOnHost = addresses.isEmpty || current.items.contains(where: addresses.contains)
-      return isOnHost ? current : automatic ?? current
+      if isOnHost { return current }
+      return automatic ?? (state.datastore == .sqlite && corrections == .written ? nil : current)
     }
+    // Only etcd needs a fixed address. Without one, k3s follows the host to a new address.
+    if state.datastore == .sqlite, !configIsLost { return nil }
     let live = clusterState.nodes[node.name]?.addresses ?? []
     if configIsLost { return live.isEmpty ? automatic : .text(live.joined(separator: ",")) }
     // k3s has chosen the address, and chooses the same again.

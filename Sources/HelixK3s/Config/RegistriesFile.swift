@@ -5,6 +5,8 @@ import HelixPlan
 package struct RegistriesFile: Sendable, Hashable {
   package let content: TemplateText
   let location: SourceLocation
+  /// The innermost keys whose values have a secret.
+  let keysWithSecrets: [String]
 
   /// Keys whose values must not be plain text in cluster.yaml; every other value is shown in plans.
   private static let secretKeys = ["password", "auth", "identity_token", "identitytoken"]
@@ -21,16 +23,25 @@ package struct RegistriesFile: Sendable, Hashable {
           at: entry.keyLocation))
     }
     Self.refusePlainSecrets(YAMLNode(.mapping(declared.value), at: declared.location), &problems)
-    var parts: [TemplateText.Part] = [.literal("# \(GeneratedFile.mark)\n")]
-    Self.write(declared.value, indent: "", into: &parts)
-    content = TemplateText(joining: parts)
+    let body = ConfigEncoder.encode(Self.entries(declared.value))
+    content = TemplateText(joining: [.literal("# \(GeneratedFile.mark)\n")] + body.parts)
+    keysWithSecrets = Self.keysWithSecrets(in: declared.value)
+  }
+
+  private static func keysWithSecrets(in mapping: Mapping) -> [String] {
+    mapping.entries.flatMap { entry -> [String] in
+      if entry.value.namedSecret == nil, let inner = entry.value.mapping {
+        return keysWithSecrets(in: inner)
+      }
+      return entry.value.namedSecrets.isEmpty && !entry.value.value.holdsSecret ? [] : [entry.key]
+    }
   }
 
   private static func refusePlainSecrets(_ node: YAMLNode, _ problems: inout [Diagnostic]) {
     for entry in node.mapping?.entries ?? [] {
       let isPlain = entry.value.mapping == nil && !entry.value.value.holdsSecret
       if isPlain, secretKeys.contains(entry.key) {
-        problems.append(ConfigRules.plainTextSecret(entry))
+        problems.append(Diagnostic.plainTextSecret(entry))
       }
       refusePlainSecrets(entry.value, &problems)
     }
@@ -41,48 +52,22 @@ package struct RegistriesFile: Sendable, Hashable {
 // MARK: - As YAML
 
 extension RegistriesFile {
-  private static func write(
-    _ mapping: Mapping, indent: String, into parts: inout [TemplateText.Part]
-  ) {
-    for entry in mapping.entries {
-      parts.append(.literal("\(indent)\(scalar(entry.key)):"))
-      write(entry.value, indent: indent, into: &parts)
-    }
+  private static func entries(_ mapping: Mapping) -> [ConfigEncoder.Entry] {
+    mapping.entries.map { (scalar($0.key), value($0.value)) }
   }
 
-  /// Writes the value that follows a key or a dash, including its final newline.
-  private static func write(
-    _ node: YAMLNode, indent: String, into parts: inout [TemplateText.Part]
-  ) {
-    if let word = word(node) {
-      parts += [.literal(" ")] + word + [.literal("\n")]
-    } else if let mapping = node.mapping {
-      parts.append(.literal(mapping.isEmpty ? " {}\n" : "\n"))
-      write(mapping, indent: indent + "  ", into: &parts)
-    } else if let list = node.list {
-      parts.append(.literal(list.isEmpty ? " []\n" : "\n"))
-      for element in list {
-        parts.append(.literal("\(indent)  -"))
-        write(element, indent: indent + "  ", into: &parts)
-      }
-    }
-  }
-
-  private static func word(_ node: YAMLNode) -> [TemplateText.Part]? {
-    if let secret = node.namedSecret { return quoted("\(secret: secret)") }
+  private static func value(_ node: YAMLNode) -> ConfigEncoder.Node {
+    if let secret = node.namedSecret { return .secret("\(secret: secret)") }
     switch node.value {
-    case .null: return [.literal("null")]
-    case .bool(let flag): return [.literal(flag ? "true" : "false")]
-    case .integer(let number): return [.literal(node.written ?? String(number))]
-    case .number(let number): return [.literal(node.written ?? number.description)]
-    case .text(let text): return [.literal(scalar(text))]
-    case .sensitive(let text): return quoted(text)
-    case .list, .mapping: return nil
+    case .null: return .spelled("null")
+    case .bool(let flag): return .spelled(String(flag))
+    case .integer(let number): return .spelled(node.written ?? String(number))
+    case .number(let number): return .spelled(node.written ?? number.description)
+    case .text(let text): return .spelled(scalar(text))
+    case .sensitive(let text): return .secret(text)
+    case .list(let items): return .list(items.map(value))
+    case .mapping(let mapping): return .mapping(entries(mapping))
     }
-  }
-
-  private static func quoted(_ text: TemplateText) -> [TemplateText.Part] {
-    text.coded(.quotedForYAML)?.parts ?? []
   }
 
   /// Returns a YAML scalar that is read back as a string.

@@ -2,78 +2,109 @@ import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The config file on a host, with its secrets replaced by fingerprints before the transfer.
+/// The config files on a host, with their secrets replaced by fingerprints before the transfer.
 package struct InstalledConfig: Sendable, Hashable {
-  /// The file's contents without comments; nil if there is no file.
-  package var text: String?
-  var mode: String
-  /// Files of config.yaml.d, each with the keys it sets.
-  var overlays: [String]
-  /// The contents of those files by name, without comments.
-  var dropIns: [String: String]
+  /// The entries of config.yaml; nil if there is no file.
+  private var text: String?
+  /// The entries of the files of config.yaml.d by name.
+  private var dropInTexts: [String: String] = [:]
+  /// The settings of config.yaml: empty if there is no file, and nil if it cannot be parsed.
+  package private(set) var settings: K3sSettings? = K3sSettings()
+  /// The files of config.yaml.d in the order in which k3s reads them; the entries are nil if they cannot be parsed.
+  private(set) var dropIns: [DropIn] = []
+  /// Nil if there is no config.yaml.
+  private(set) var access: ConfigAccess.Installed?
+  /// The first line that cannot be parsed, as `PATH:LINE`.
+  private var invalidLine: String?
+  /// Whether an unindented entry can be appended to config.yaml.
+  private(set) var isAppendable: Bool = true
+  /// The fingerprints of the values that the host would also hide if the inventory did not declare them.
+  private(set) var recognizedSecrets: Set<String> = []
 
-  package static let fact = Fact<InstalledConfig>(
-    "k3s-config", command: command(hiding: ConfigRules.secretKeys), parse: parse,
-    summary: \.summary)
+  struct DropIn: Sendable, Hashable {
+    let name: String
+    let entries: K3sSettings?
+  }
+
+  var exists: Bool { text != nil }
+
+  /// The files that exist, by path.
+  var shown: [String: RedactedText] {
+    var files: [String: RedactedText] = [:]
+    files[K3sPaths.config] = text.map(RedactedText.init)
+    for (name, text) in dropInTexts {
+      files["\(K3sPaths.configDirectory)/\(name)"] = RedactedText(text)
+    }
+    return files
+  }
+
+  /// The files of config.yaml.d, each with the keys that it sets.
+  var overlays: [String] {
+    dropIns.map { ([$0.name] + ($0.entries?.values.keys.sorted() ?? [])).joined(separator: " ") }
+  }
+
+  /// Returns the error for a host whose files cannot be parsed.
+  func unreadable(on host: HostName, at place: Diagnostic.Place) -> Diagnostic {
+    let dropIn = settings == nil ? nil : dropIns.first { $0.entries == nil }
+    let path = dropIn.map { "\(K3sPaths.configDirectory)/\($0.name)" } ?? K3sPaths.config
+    return Diagnostic(
+      "cannot parse \(invalidLine ?? path) on \(host)",
+      reason:
+        "a config file of k3s must be a YAML mapping, with a scalar or a list of scalars for each setting",
+      remedy: "correct the file on the host, then run the command again", at: place)
+  }
+}
+
+extension InstalledConfig {
+  /// Parses the answer to the request in `K3sNode.settingsQueries`.
+  package static let fact: Fact<InstalledConfig> = fact(.standard)
 
   /// The same fact with the values of secrets, which only `init` reads, to import them.
   package static let withSecrets = Fact<InstalledConfig>(
-    "k3s-config-with-secrets", command: command(hiding: []), parse: parse, summary: { _ in "read" })
+    "k3s-config-with-secrets", command: command(.disabled), parse: parse, summary: { _ in "read" })
 
-  private static func command(hiding keys: [String]) -> String {
+  static func fact(_ redaction: HostRedaction) -> Fact<InstalledConfig> {
+    Fact(
+      "k3s-config", command: command(redaction), setup: unitCache, parse: parse, summary: \.summary)
+  }
+
+  private static func command(_ redaction: HostRedaction) -> String {
     renderScript(
       PackageResources.config_fact_sh,
-      ["helix_secret_keys": keys.joined(separator: " "), "helix_hidden_mark": hiddenMark])
-  }
-
-  /// The prefix of a fingerprint that replaces a secret.
-  static let hiddenMark = "helix-hidden:"
-
-  /// Returns a text from the host without credentials in URLs and in the arguments of components.
-  static func withoutCredentials(_ text: String) -> String {
-    guard ["@", "password=", "secret=", "token="].contains(where: { text.contains($0) }) else {
-      return text
-    }
-    return text.replacing(#/://[^/\s]+@/#, with: "://‹redacted›@")
-      .replacing(#/(password|secret|token)=(?!helix-hidden:)[^\s"']+/#) {
-        "\($0.output.1)=‹redacted›"
-      }
-  }
-
-  /// Returns a text from the host with a placeholder in place of each fingerprint and credential.
-  static func displayText(_ text: String) -> String {
-    withoutCredentials(text).split(separator: "\n", omittingEmptySubsequences: false).map { line in
-      guard let mark = line.firstRange(of: InstalledConfig.hiddenMark) else { return String(line) }
-      return line[..<mark.lowerBound] + "‹redacted›"
-    }.joined(separator: "\n")
+      redaction.inputs.merging(["helix_adopted_line": ConfigAccess.adoptedLine]) { $1 },
+      using: [.hostSettings, .redact])
   }
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> InstalledConfig {
-    let lines = answer.output.split(separator: "\n")
-    let overlays = lines.filter { $0.hasPrefix("overlay ") }.map { String($0.dropFirst(8)) }
-    var dropIns: [String: String] = [:]
+    let (raw, lines) = (answer.output.split(separator: "\n"), FactLines(answer.output))
+    var config = InstalledConfig(
+      invalidLine: lines["invalid"], recognizedSecrets: Set(lines.all("recognized")))
     var name = ""
-    for line in lines {
+    for line in raw {
       if line.hasPrefix("drop-in ") { name = String(line.dropFirst(8)) }
-      if line.hasPrefix(":|") { dropIns[name, default: ""] += line.dropFirst(2) + "\n" }
+      if line.hasPrefix(":|") { config.dropInTexts[name, default: ""] += line.dropFirst(2) + "\n" }
     }
-    let ending = lines.last ?? ""
-    if ending == "absent" {
-      return InstalledConfig(text: nil, mode: "", overlays: overlays, dropIns: dropIns)
+    config.dropIns = config.dropInTexts.sorted {
+      $0.key.utf8.lexicographicallyPrecedes($1.key.utf8)
     }
-    guard ending == "end", let mode = FactLines(answer.output)["mode"] else {
+    .map { DropIn(name: $0.key, entries: K3sConfigReader.entries($0.value)) }
+    if raw.last == "absent" { return config }
+    guard raw.last == "end", let access = ConfigAccess.Installed(lines) else {
       throw Diagnostic("cannot read \(K3sPaths.config)", reason: "the host's output is incomplete")
     }
-    let text = lines.filter { $0.hasPrefix("|") }.map { $0.dropFirst() + "\n" }.joined()
-    return InstalledConfig(text: text, mode: mode, overlays: overlays, dropIns: dropIns)
+    let text = raw.filter { $0.hasPrefix("|") }.map { $0.dropFirst() + "\n" }.joined()
+    config.text = text
+    config.settings = K3sConfigReader.read(text)
+    config.access = access
+    config.isAppendable = lines.has("appendable")
+    return config
   }
 
+  /// It keeps the fingerprints, so that a changed secret makes a saved plan stale.
   private var summary: String {
-    guard let text else { return "absent" }
+    guard let text, let access else { return "absent" }
     let overlaid = overlays.isEmpty ? "" : "; with \(overlays.joined(separator: ", "))"
-    return Self.withoutCredentials(text).split(separator: "\n").joined(separator: " · ")
-      + " (\(mode))"
-      + overlaid
+    return text.split(separator: "\n").joined(separator: " · ") + " (\(access))" + overlaid
   }
 }

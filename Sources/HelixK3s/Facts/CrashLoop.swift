@@ -26,16 +26,14 @@ package struct CrashLoop: Sendable, Hashable {
       at: member.place)
   }
 
-  /// Facts are not redacted by value, and the host recognizes only the secrets of keys that always hold one.
+  /// The host removes whole values, but a component may quote a part of an argument.
   private func lastExit(with settings: K3sSettings) -> String {
-    let keys = settings.values.filter { key, value in
-      !ConfigRules.secretKeys.contains(key) && value.texts.count < value.words.count
-    }.keys.sorted()
+    let keys = settings.keysWithSecrets.filter { K3sFlags[$0]?.secrecy != .always }
     guard keys.isEmpty else {
       return
         "the log line is not shown, because it may quote a secret in \(keys.joined(separator: ", "))"
     }
-    let line = InstalledConfig.withoutCredentials(plainLines(fatalLine).joined(separator: " "))
+    let line = RedactedText(plainLines(fatalLine).joined(separator: " ")).description
     return "last exit: \(line.prefix(Self.longestLine))\(line.count > Self.longestLine ? "…" : "")"
   }
 
@@ -58,5 +56,5 @@ extension ScriptLibrary {
     [
       "helix_loop_program": renderScript(PackageResources.crash_loop_awk),
       "helix_fatal_program": renderScript(PackageResources.fatal_line_awk),
-    ])
+    ], using: [.redact])
 }

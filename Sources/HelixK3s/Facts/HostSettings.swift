@@ -13,6 +13,15 @@ struct HostSettings: Sendable, Hashable {
     var origin: String
   }
 
+  /// The `selected` input of host-settings.awk.
+  static let selection: String = K3sFlags.all
+    .filter {
+      $0.changesLayout
+        || ["cluster-cidr", "data-dir", "flannel-iface", "node-ip"].contains($0.name)
+    }
+    .map { "\($0.name)=\($0.secrecy == .never ? $0.type.rawValue : "secret")" }.joined(
+      separator: " ")
+
   private var settings: [K3sNodeRole: [String: Setting]] = [:]
 
   /// The setting, unless it is absent, false, empty or names the default path.

@@ -67,6 +67,8 @@ package struct K3sHostState: Sendable, Hashable {
   var unrecordedUnit: String?
   /// The files of `K3sEnvironment` that exist.
   var environmentFiles: [String] = []
+  /// Whether k3s has moved the data from SQLite to etcd (k3s pkg/etcd/etcd.go, `migrateFromSQLite`).
+  var hadSQLite: Bool = false
 
   /// Whether etcd reports on its local listener that it is healthy; nil on a host without etcd.
   package var etcdIsHealthy: Bool? { datastore == .etcd ? votes.etcd == .healthy : nil }
@@ -134,7 +136,7 @@ extension K3sHostState {
       failingChecks: lines.all("api-failing"),
       secondServices: lines.all("second-service").compactMap { words(of: $0).last },
       watchedFiles: lines.all("watches"), unrecordedUnit: lines["unrecorded"],
-      environmentFiles: lines.all("environment-file"))
+      environmentFiles: lines.all("environment-file"), hadSQLite: lines.has("had-sqlite"))
   }
 
   private var summary: String {

@@ -40,6 +40,10 @@ package struct NodeList: Sendable, Hashable {
     "k3s-nodes", command: template, together: NodeQuery.program,
     parse: parse, summary: { $0.map(\.summary) ?? "no response" })
 
+  /// The same request with the secrets in the nodes' arguments, which `init` compares with those that it imports.
+  static let requestWithSecrets = FactRequest(
+    id: fact.request.id, command: template, together: NodeQuery.program(redacts: false))
+
   // The whole objects of a large cluster would be hundreds of megabytes.
   private static let template =
     #"{range .items[*]}node{"\t"}{.metadata.name}{"\t"}{.status.nodeInfo.machineID}{"\t"}"#

@@ -14,7 +14,7 @@ package struct InstalledUnit: Sendable, Hashable {
   var exported: [String: String] = [:]
   /// The paths of the drop-ins that set `ExecStart`.
   var commandDropIns: [String] = []
-  /// The unit's text, with continuation lines joined and secrets in flags redacted; nil if there is no unit.
+  /// The unit's text, without comments and values that may be secret; nil if there is no unit.
   var text: String?
   /// The mode and owner of the environment file; nil when there is none.
   var environmentMode: String?
@@ -27,35 +27,38 @@ package struct InstalledUnit: Sendable, Hashable {
 
   static let commands = ["kubectl", "crictl", "ctr"]
 
+  /// The command that systemd starts.
+  var shownCommand: RedactedText {
+    RedactedText(arguments.map { "\(RedactedText($0))" }.joined(separator: " "))
+  }
+
+  /// Parses the answer to the request in `K3sNode.settingsQueries`.
   package static func fact(_ role: K3sNodeRole) -> Fact<InstalledUnit> {
-    Fact<InstalledUnit>(
-      "k3s-unit", command: role == .server ? serverCommand : agentCommand, setup: unitCache,
-      parse: parse,
+    role == .server ? serverFact : agentFact
+  }
+
+  static func fact(_ role: K3sNodeRole, _ redaction: HostRedaction) -> Fact<InstalledUnit> {
+    Fact(
+      "k3s-unit", command: command(role, redaction), setup: unitCache, parse: parse,
       summary: \.summary)
   }
 
   /// Returns the same fact with the values of secrets, which only `init` reads, to import them.
   package static func withSecrets(_ role: K3sNodeRole) -> Fact<InstalledUnit> {
-    Fact<InstalledUnit>(
-      "k3s-unit-with-secrets", command: command(role, hiding: []), parse: parse,
+    Fact(
+      "k3s-unit-with-secrets", command: command(role, .disabled), parse: parse,
       summary: { _ in "read" })
   }
 
-  private static let serverCommand = command(.server, hiding: ConfigRules.secretKeys)
-  private static let agentCommand = command(.agent, hiding: ConfigRules.secretKeys)
+  private static let serverFact: Fact<InstalledUnit> = fact(.server, .standard)
+  private static let agentFact: Fact<InstalledUnit> = fact(.agent, .standard)
 
-  private static func command(_ role: K3sNodeRole, hiding keys: [String]) -> String {
-    let variables = K3sCommandLine.variables.sorted { $0.key < $1.key }
-    let hidden = keys + variables.filter { keys.contains($0.value) }.map(\.key)
-    return renderScript(
+  private static func command(_ role: K3sNodeRole, _ redaction: HostRedaction) -> String {
+    renderScript(
       PackageResources.unit_fact_sh,
-      [
-        "helix_role": role.rawValue, "helix_default_service": role.service,
-        "helix_redact_unit": renderScript(PackageResources.redact_unit_awk),
-        "helix_variables": variables.map(\.key).joined(separator: " "),
-        "helix_secret_names": hidden.joined(separator: " "),
-        "helix_hidden_mark": InstalledConfig.hiddenMark, "helix_generated_mark": GeneratedFile.mark,
-      ], arguments: commands, using: [.k3sUnits])
+      redaction.inputs.merging(["helix_role": role.rawValue, "helix_default_service": role.service])
+      { $1 },
+      arguments: commands, using: [.k3sUnits, .redact])
   }
 
   @Sendable
@@ -97,7 +100,7 @@ package struct InstalledUnit: Sendable, Hashable {
     parts += variables
     parts += scripts.sorted { $0.key < $1.key }.map { "\($0.key) \(short($0.value))" }
     parts += links.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value.rawValue)" }
-    return InstalledConfig.withoutCredentials(parts.joined(separator: ", "))
+    return parts.joined(separator: ", ")
   }
 
   private func executed(in text: String) -> String {

@@ -28,11 +28,7 @@ struct K3sEnvironment: ServicePart {
   var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
 
   var ownFacts: [FactQuery] {
-    [
-      FactQuery(InstalledEnvironment.fact, on: node.host),
-      FactQuery(InstalledUnit.fact(node.role), on: node.host),
-      FactQuery(MachineFacts.fact, on: node.host),
-    ]
+    [FactQuery(InstalledEnvironment.fact, on: node.host)] + NodeSettings.facts(of: node)
   }
 
   func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {

@@ -12,7 +12,7 @@ struct K3sRegistries: ServicePart {
 
   var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
 
-  var ownFacts: [FactQuery] { [FactQuery(InstalledRegistries.fact, on: node.host)] }
+  var ownFacts: [FactQuery] { [FactQuery(node.cluster.facts.settings.registries, on: node.host)] }
 
   func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     let installed = try facts.read(InstalledRegistries.fact, on: node.host)
@@ -49,8 +49,9 @@ struct K3sRegistries: ServicePart {
   ) -> [FieldChange] {
     var fields: [FieldChange] = []
     if !isSame {
-      let diff = unifiedDiff(from: installed?.shown ?? "", to: wanted.content.shown)
-      fields.append(FieldChange(K3sPaths.registries, diff: diff))
+      fields.append(
+        FieldChange(
+          K3sPaths.registries, from: installed?.shown, to: RedactedText(wanted.content.shown)))
     }
     if let installed, installed.mode != "600 root" {
       fields.append(FieldChange("mode", before: installed.mode, after: "600 root"))
@@ -69,21 +70,25 @@ struct InstalledRegistries: Sendable, Hashable {
   var mode: String
   var fingerprint: String
   /// The lines without comments; values are redacted except for a few keys.
-  var shown: String
+  var shown: RedactedText
 
-  static let hidden = "‹redacted›"
+  /// Parses the answer to the request in `SettingsFacts`.
+  static let fact: Fact<InstalledRegistries?> = fact(.standard)
 
-  static let fact = Fact<InstalledRegistries?>(
-    "k3s-registries",
-    command: """
-      if [ -f \(K3sPaths.registries) ]; then
-        stat -c 'mode %a %U' \(K3sPaths.registries)
-        printf 'fingerprint %s\\n' "$(helix_fingerprint <\(K3sPaths.registries))"
-        awk \(shellQuoted(renderScript(PackageResources.redact_registries_awk))) \(K3sPaths.registries)
-        echo end
-      else echo absent; fi
-      """,
-    parse: parse, summary: { $0.map(\.summary) ?? "absent" })
+  static func fact(_ redaction: HostRedaction) -> Fact<InstalledRegistries?> {
+    Fact(
+      "k3s-registries",
+      command: """
+        \(ScriptLibrary.redact)
+        if [ -f \(K3sPaths.registries) ]; then
+          stat -c 'mode %a %U' \(K3sPaths.registries)
+          printf 'fingerprint %s\\n' "$(helix_fingerprint <\(K3sPaths.registries))"
+          helix_redact registries \(shellQuoted(redaction.declaredWords)) <\(K3sPaths.registries)
+          echo end
+        else echo absent; fi
+        """,
+      setup: unitCache, parse: parse, summary: { $0.map(\.summary) ?? "absent" })
+  }
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> InstalledRegistries? {
@@ -94,7 +99,7 @@ struct InstalledRegistries: Sendable, Hashable {
         "cannot read \(K3sPaths.registries)", reason: "the output is incomplete")
     }
     let shown = lines.all("line").map { "\($0)\n" }.joined()
-    return InstalledRegistries(mode: mode, fingerprint: fingerprint, shown: shown)
+    return InstalledRegistries(mode: mode, fingerprint: fingerprint, shown: RedactedText(shown))
   }
 
   private var summary: String { "\(short(fingerprint)) (\(mode))" }

@@ -107,7 +107,7 @@ package struct K3sService: K3sResource {
     guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted,
       let running = try ClusterState.read(node.cluster, &facts).nodes[node.name]?.arguments,
       let settings = try EffectiveSettings.read(node, &facts),
-      settings.differences(from: running).isEmpty
+      settings.differences(from: running, facts.fingerprints).isEmpty
     else { return files }
     return files.filter {
       !$0.hasSuffix(".service") && ($0 != K3sPaths.config || settings.isMigrated)

@@ -219,7 +219,7 @@ extension K3sToken {
         "the secret \"\(agentToken.rawValue)\" begins or ends with whitespace",
         reason: "servers keep the whitespace of agent-token, but agents trim their token file",
         remedy: "remove the whitespace from the secret; if servers already run with it, "
-          + ConfigRules.agentTokenChange, at: node.location)
+          + K3sFlag.Procedure.tokenRotation.remedy, at: node.location)
     }
     let holder = context.clusterState.serversWithData.first { server in
       let state = context.clusterState.states[server.host]

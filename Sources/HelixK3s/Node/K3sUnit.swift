@@ -25,7 +25,8 @@ package struct K3sUnit: CorrectableResource {
     // `K3sConfig` refuses files that cannot be parsed on a member, and replaces them on any other host.
     let settings =
       try EffectiveSettings.read(node, &facts) ?? EffectiveSettings(installed, node.role)
-    let migration = UnitMigration(node: node, unit: installed, installed: settings)
+    let migration = UnitMigration(
+      node: node, unit: installed, installed: settings, fingerprints: facts.fingerprints)
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       // With SQLite, the rotation itself is refused.
       if installed.isAdopted, !settings.isMigrated, !context.clusterState.usesSQLite,

@@ -60,7 +60,7 @@ enum StartupFile: Sendable {
     /// Next to the current file, until the restart.
     case staged
 
-    fileprivate func path(_ path: String) -> String { self == .staged ? K3sPaths.next(path) : path }
+    func path(_ path: String) -> String { self == .staged ? K3sPaths.next(path) : path }
   }
 
   /// Returns the instruction that writes the file.

@@ -13,6 +13,7 @@ struct UnitMigration {
   let node: K3sNode
   let unit: InstalledUnit
   let installed: EffectiveSettings
+  let fingerprints: any Fingerprinter
 
   private var service: String { "\(unit.service ?? node.role.service).service" }
   private var plainCommand: String { "\(K3sPaths.binary) \(node.role.rawValue)" }
@@ -35,8 +36,7 @@ struct UnitMigration {
   }
 
   var field: FieldChange {
-    let shown = unit.arguments.map { InstalledConfig.displayText($0) }.joined(separator: " ")
-    return FieldChange(file.path, before: shown, after: plainCommand)
+    FieldChange(file.path, before: unit.shownCommand.description, after: plainCommand)
   }
 
   /// Returns the reason that replacing the command would lose a setting or have no effect; nil if there is none.
@@ -86,10 +86,10 @@ struct UnitMigration {
     let lost = flags.values.keys.filter { wanted[$0] == nil && !flags.comparable($0).isEmpty }
       .sorted()
     guard !lost.isEmpty else { return nil }
-    let unsupported = lost.filter { K3sFlags.refused[$0] != nil || K3sFlags.type(of: $0) == nil }
+    let unsupported = lost.filter { K3sFlags[$0]?.refusal != nil || K3sFlags.type(of: $0) == nil }
     return Diagnostic(
       "the systemd unit on \(node.host) has settings that are not in cluster.yaml: "
-        + lost.map { InstalledConfig.displayText("\($0): \(flags[$0]?.plain ?? "")") }.joined(
+        + lost.map { RedactedText("\($0): \(flags[$0]?.plain ?? "")").description }.joined(
           separator: ", "),
       reason: "helix-infra keeps all settings in \(K3sPaths.config), so these would be lost",
       remedy: unsupported.isEmpty
@@ -115,7 +115,7 @@ struct UnitMigration {
   }
 
   private func unexplainedArguments(_ running: String?) -> Diagnostic? {
-    let keys = installed.differences(from: running)
+    let keys = installed.differences(from: running, fingerprints)
     guard !keys.isEmpty else { return nil }
     return refusal(
       "its Node reports other values than the unit and the config files have for"

@@ -19,7 +19,8 @@ package enum JoinDiagnosis {
       + [CrashLoop.marker, formerMarker].flatMap { crashLoop($0, fatal: true) },
     urgentPrefix: CrashLoop.marker)
 
-  private static let script = "\(ScriptLibrary.k3sJournal)\nhelix_k3s_evidence"
+  private static let script =
+    "\(ScriptLibrary.hostSettings)\n\(ScriptLibrary.k3sJournal)\nhelix_k3s_evidence"
 
   /// The marker in plans that older versions saved, and in their records of a rollback on hosts.
   private static let formerMarker = "helix-infra: k3s has ended again and again"
@@ -295,5 +296,5 @@ extension ScriptLibrary {
     [
       "helix_loop_marker": CrashLoop.marker,
       "helix_note_prefix": Command.notePrefix,
-    ], using: [.k3sUnits, .crashLoop])
+    ], using: [.crashLoop])
 }

@@ -4,6 +4,8 @@
 helix_loop_program=${helix_loop_program?}
 helix_fatal_program=${helix_fatal_program?}
 
+. redact.sh
+
 # `helix_is_crash_looping UNIT` succeeds if the unit is in a crash loop, as crash-loop.awk defines it.
 helix_is_crash_looping() (
   state=$(systemctl show -p SubState "$1.service" | cut -d= -f2)
@@ -15,20 +17,18 @@ helix_is_crash_looping() (
 
 # `helix_crash_loop UNIT` prints the line that explains the last exit, or fails if the unit is not in a crash loop.
 #
-# A step that starts k3s resets NRestarts, so it never reports an exit from before a fix.
+# A step that starts k3s resets NRestarts, so it never reports an exit from before a fix. It requires host-settings.sh.
 helix_crash_loop() (
   unit=$1
   case $(systemctl show -p NRestarts "$unit.service") in *=[1-9]*) ;; *) exit 1 ;; esac
   helix_is_crash_looping "$unit" || exit 1
-  set -- part=token
-  for file in /etc/rancher/k3s/token /var/lib/rancher/k3s/server/token; do
-    [ ! -r "$file" ] || set -- "$@" "$file"
-  done
-  set -- "$@" part=settings
-  for file in /etc/rancher/k3s/*.yaml /etc/rancher/k3s/config.yaml.d/*.y*ml /etc/rancher/k3s/*.env \
-    "/etc/systemd/system/$unit.service.env"; do
-    [ ! -r "$file" ] || set -- "$@" "$file"
-  done
-  journalctl -b -q --no-pager -o cat -n 5000 -u "$unit.service" 2>/dev/null |
-    LC_ALL=C awk "$helix_fatal_program" "$@" part=journal -
+  {
+    helix_records "$unit" || :
+    for file in /etc/rancher/k3s/token "${helix_data:-/var/lib/rancher/k3s}/server/token"; do
+      [ ! -r "$file" ] || awk '{ print "token\t" $0 }' "$file"
+    done
+    [ ! -r /etc/rancher/k3s/registries.yaml ] || awk '{ print "registry\t" $0 }' /etc/rancher/k3s/registries.yaml
+    printf 'log\t'
+    journalctl -b -q --no-pager -o cat -n 5000 -u "$unit.service" 2>/dev/null | LC_ALL=C awk "$helix_fatal_program"
+  } | helix_redact log
 )

@@ -2,19 +2,11 @@
 . local-server.sh
 . k3s-environment.sh
 
-# `helix_unit_s3` prints the S3 settings of a unit that is not migrated yet: `--FLAG=VALUE`, or `VARIABLE=VALUE` for a
-# credential. A server does not apply its own S3 settings to a request (k3s pkg/etcd/snapshot_handler.go, `withRequest`).
+# `helix_unit_s3` prints the S3 flags of a unit that is not migrated yet, except those that `helix_with_environment`
+# passes. A server does not apply its own S3 settings to a request (k3s pkg/etcd/snapshot_handler.go, `withRequest`).
 helix_unit_s3() {
-  helix_unit_command k3s 'AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN' | awk '
-    sub(/^export /, "") { print; next }
-    !sub(/^argument /, "") { next }
-    /^-/ { is_s3 = sub(/^--?etcd-s3/, "--etcd-s3"); if (is_s3) flag[++count] = $0; next }
-    is_s3 && flag[count] !~ /=/ { flag[count] = flag[count] "=" $0 }
-    END { for (i = 1; i <= count; i++) {
-      sub(/^--etcd-s3-access-key/, "AWS_ACCESS_KEY_ID", flag[i])
-      sub(/^--etcd-s3-secret-key/, "AWS_SECRET_ACCESS_KEY", flag[i])
-      sub(/^--etcd-s3-session-token/, "AWS_SESSION_TOKEN", flag[i])
-      print flag[i] } }'
+  helix_unit_records k3s | awk -F '\t' -v keys="$helix_key_names " '
+    $1 == "flag" && $2 ~ /^etcd-s3/ && !index(keys, "=" $2 " ") { print "--" $2 ($3 ~ /[= ]$/ ? "=" $5 : "") }'
 }
 
 # `helix_etcd_snapshot SECONDS VERB ARGUMENT…` runs `k3s etcd-snapshot` against this host's own server.
@@ -26,7 +18,7 @@ helix_etcd_snapshot() (
   helix_seconds=$1
   shift
   while IFS= read -r helix_s3; do
-    case $helix_s3 in --*) set -- "$@" "$helix_s3" ;; AWS_*) export "${helix_s3?}" ;; esac
+    [ -z "$helix_s3" ] || set -- "$@" "$helix_s3"
   done <<END
 $(helix_unit_s3)
 END

@@ -85,6 +85,7 @@ done
 [ -z "$helix_data_flag" ] || [ ! "$helix_data" -ef /var/lib/rancher/k3s ] || echo data-dir-at-default-path
 if [ -d "$helix_data/server/db/etcd/member" ]; then echo datastore etcd
 elif [ -f "$helix_data/server/db/state.db" ]; then echo datastore sqlite; fi
+[ ! -e "$helix_data/server/db/state.db.migrated" ] || echo had-sqlite
 [ ! -s "$helix_data/server/tls/server-ca.crt" ] ||
   printf 'server-ca %s\n' "$(helix_ca_hash <"$helix_data/server/tls/server-ca.crt")"
 [ ! -s "$helix_data/agent/server-ca.crt" ] ||

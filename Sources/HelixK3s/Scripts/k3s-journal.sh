@@ -1,18 +1,18 @@
-# Shell functions that print the evidence for `JoinDiagnosis`.
+# Shell functions that print the evidence for `JoinDiagnosis`. They require host-settings.sh.
 
 # The start of the line that reports a crash loop.
 helix_loop_marker=${helix_loop_marker?}
 # The start of a line that the runner shows at once, with the cause and the fix of its known error.
 helix_note_prefix=${helix_note_prefix?}
 
-. k3s-units.sh
 . crash-loop.sh
 
 # `helix_k3s_journal` prints the last log lines of the current invocation of k3s, newest last.
 #
 # Errors of earlier invocations may be fixed by now, and while the service stops, the current invocation is still the
 # old one. Errors from before the kubelet ran or the API responded are also obsolete. A line with "Sending HTTP" is a
-# response of this server to another node: a rejected agent retries every few seconds.
+# response of this server to another node: a rejected agent retries every few seconds. The arguments of components are
+# omitted, because they may have a secret that the inventory no longer declares.
 helix_k3s_journal() {
   for helix_unit in $(helix_k3s_units); do
     [ "$(systemctl show -p LoadState "$helix_unit.service" | cut -d= -f2)" = loaded ] || continue
@@ -25,6 +25,7 @@ helix_k3s_journal() {
     fi 2>/dev/null | awk '
       / msg="Sending HTTP/ { next }
       / msg="(Running kubelet |k3s (agent )?is up and running)/ { lines = "" }
+      / msg="Running [a-z-]* --/ { sub(/ --.*/, "\"") }
       { lines = lines $0 "\n" }
       END { printf "%s", lines }' | tail -n 80
   done

@@ -5,20 +5,22 @@
 #
 # The variables `helix_cached_…` are set only while facts are read; see unit-cache.sh.
 
-# The text of unit-command.awk.
+# The text of unit-command.awk, and its inputs.
 helix_unit_program=${helix_unit_program?}
+helix_key_names=${helix_key_names?}
+helix_opaque_keys=${helix_opaque_keys?}
 
-# `helix_unit_command NAME [VARIABLES [SECRETS]]` prints the command line and some variables of NAME.service, as
-# unit-command.awk describes. `systemctl show` has resolved the paths of the environment files.
-helix_unit_command() (
+# `helix_unit_records NAME` prints the environment and the command line of NAME.service, as host-settings.sh describes.
+# `systemctl show` has resolved the paths of the environment files, which may be patterns.
+helix_unit_records() (
   shown=$(systemctl show -p ExecStart -p Environment -p EnvironmentFiles "$1.service" 2>/dev/null) || :
-  helix_printed=${2-} helix_masked=${3-}
   set -- - in_file=1
+  IFS='
+'
   for file in $(printf '%s\n' "$shown" | sed -n 's/^EnvironmentFiles*=\(.*\) (ignore_errors=.*/\1/p'); do
     [ ! -f "$file" ] || set -- "$@" "$file"
   done
-  printf '%s\n' "$shown" |
-    LC_ALL=C awk -v names="$helix_printed" -v hide=" $helix_masked " "$helix_unit_program" "$@"
+  printf '%s\n' "$shown" | LC_ALL=C awk -v keys="$helix_key_names" -v opaque="$helix_opaque_keys" "$helix_unit_program" "$@"
 )
 
 # `helix_k3s_units` prints the names, without `.service`, of the units that may run k3s. They need not exist.
@@ -46,8 +48,8 @@ helix_k3s_services() {
         if ($i ~ /^ExecStart=/ && match($i, / (server|agent) /)) role = substr($i, RSTART + 1, RLENGTH - 2) }
       if (name != "" && role != "") print rank, role, name }' |
     while read -r helix_rank helix_runs helix_in; do
-      [ "$helix_runs" != variable ] || helix_runs=$(helix_unit_command "$helix_in" </dev/null |
-        awk '/^argument (server|agent)$/ && !seen++ { print $2 }')
+      [ "$helix_runs" != variable ] || helix_runs=$(helix_unit_records "$helix_in" </dev/null |
+        awk '$1 == "role" { print $2 }')
       case $helix_rank:$helix_runs:$helix_in in 3:server:k3s | 3:agent:k3s-agent) helix_rank=2 ;; esac
       [ -z "$helix_runs" ] || echo "$helix_rank $helix_runs $helix_in"
     done | sort -u

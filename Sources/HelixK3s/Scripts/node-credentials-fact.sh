@@ -6,10 +6,8 @@
 # text LINE          a line to search for credentials
 # yaml               the start of a YAML file, whose lines follow after `| `
 
-# The flags whose values are secret, separated by spaces.
-helix_secret_keys=${helix_secret_keys?}
-
 . data-dir.sh
+. redact.sh
 
 # `helix_lines WORD FILE…` prints each line of the files that exist after the word, and fails if one is unreadable.
 helix_lines() {
@@ -31,12 +29,11 @@ helix_service_settings() {
   helix_files=$(systemctl show -p EnvironmentFiles "$1.service" |
     sed -n 's/^EnvironmentFiles*=\(.*\) (ignore_errors=.*/\1/p')
   # The files also have the values that are overridden or commented out.
-  # shellcheck disable=SC2086  # Paths with blanks are not supported, as in `helix_unit_command`.
+  # shellcheck disable=SC2086  # Paths with blanks are not supported.
   helix_raw=$(systemctl cat "$1.service" | sed 's/^/text /' && helix_lines text $helix_files) || return
   printf '%s\n' "$helix_raw"
-  helix_names=$(printf '%s\n' "$helix_raw" | grep -aoE '[A-Za-z_][A-Za-z0-9_]* *=' | tr -d ' =' | sort -u | tr '\n' ' ')
-  helix_unit_command "$1" "$helix_names" "$helix_secret_keys" |
-    sed -e 's/^secret	[^	]*	/secret /' -e 's/^argument /text /'
+  helix_records "$1" | helix_report secrets
+  helix_unit_records "$1" | awk -F '\t' '{ print ($1 == "variable" ? "export " : "text ") $3 $5 }'
   # The running process has the variables from before the last edit.
   helix_pid=$(systemctl show -p MainPID "$1.service" | cut -d= -f2)
   [ ! -r "/proc/${helix_pid:-0}/environ" ] || tr '\0' '\n' <"/proc/$helix_pid/environ" | sed 's/^/text /'
@@ -44,7 +41,8 @@ helix_service_settings() {
 
 # The patterns include staged files and backups.
 helix_settings=$(
-  helix_yaml /etc/rancher/k3s/config.y* /etc/rancher/k3s/config.yaml.d/* /etc/rancher/k3s/registries.y* || exit
+  helix_yaml /etc/rancher/k3s/config.y* /etc/rancher/k3s/config.yaml.d/* /etc/rancher/k3s/config.yaml.d/.* \
+    /etc/rancher/k3s/registries.y* || exit
   for helix_unit in $(helix_k3s_units); do helix_service_settings "$helix_unit" || exit; done
 ) || exit
 printf '%s\n' "$helix_settings"

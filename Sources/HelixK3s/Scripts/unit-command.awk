@@ -1,20 +1,13 @@
-# Prints the command line of a unit, one `argument WORD` for each word, and `export NAME=VALUE` for selected variables.
-# Each variable follows a line `origin PATH`, whose path is empty if the unit sets it.
+# Prints the environment and the command line of a unit as the records that host-settings.sh describes.
 #
 # The first input is the output of `systemctl show`, which has merged the drop-ins and resolved the specifiers. The
 # others, for which `in_file` is set, are the environment files; they override `Environment=` (systemd.exec(5)).
 #
-# `names` lists the variables to print, and `hide` the flags and variables with secret values; both have a space on
-# each side of every name. A secret is printed as `secret PREFIX VALUE`, separated by tabs, for the caller to replace.
-function unquoted(text) {
-  sub(/^[ \t]+/, "", text); sub(/[ \t\r]+$/, "", text)
-  if (text ~ /^\047.*\047$/) return substr(text, 2, length(text) - 2)
-  if (text ~ /^".*"$/) text = substr(text, 2, length(text) - 2)
-  return unescaped(text)
-}
-function unescaped(text,  done) {
-  while (match(text, /\\["\\$`]/)) {
-    done = done substr(text, 1, RSTART - 1) substr(text, RSTART + 1, 1); text = substr(text, RSTART + 2)
+# `keys` has the words `SHORT-NAME=KEY` and `VARIABLE=KEY`, and `opaque` the keys whose values may start with a dash.
+function unescaped(text, special,  done, c) {
+  while (match(text, /\\./)) {
+    c = substr(text, RSTART + 1, 1)
+    done = done substr(text, 1, RSTART - 1) (c == "\n" ? "" : c ~ special ? c : "\\" c); text = substr(text, RSTART + 2)
   }
   return done text
 }
@@ -28,58 +21,64 @@ function expanded(text,  done, found) {
 }
 # A word that is only `$NAME` becomes the words of the variable, without their quotes.
 function add_words_of(text,  one) {
-  while (match(text, /("[^"]*"|\047[^\047]*\047|[^ \t"\047])+/)) {
+  while (match(text, /("[^"]*"|\047[^\047]*\047|[^ \t\n"\047])+/)) {
     one = substr(text, RSTART, RLENGTH); text = substr(text, RSTART + RLENGTH)
     gsub(/["\047]/, "", one); word[++count] = one
   }
 }
-function is_listed(name, list) { return name != "" && index(list, " " name " ") }
-# In an environment file, a value continues after a backslash and until its quote is closed (systemd.exec(5)).
-function is_continued(text) {
-  sub(/^[^=]*=[ \t]*/, "", text)
-  return text ~ /^\047[^\047]*$/ || text ~ /^"(\\.|[^"\\])*\\?$/ || text ~ /^(\\.|[^"\047\\])*\\$/
+# Sets a variable of an environment file, unless its value continues on the next line. A value is any number of quoted
+# strings followed by text in which quotes are literal (systemd src/basic/env-file.c, `parse_env_file_internal`).
+function assign(text,  name, value, quoted) {
+  name = substr(text, 1, index(text, "=") - 1); gsub(/[ \t]/, "", name); sub(/^[^=]*=[ \t]*/, "", text)
+  while (match(text, /^("(\\.|[^"\\])*"|\047[^\047]*\047)/)) {
+    quoted = substr(text, 1, RLENGTH - 1); text = substr(text, RLENGTH + 1); sub(/^[ \t]+/, "", text)
+    value = value (quoted ~ /^"/ ? unescaped(substr(quoted, 2), in_quotes) : substr(quoted, 2))
+  }
+  if (text ~ /^["\047]/ || text ~ /^(\\.|[^\\])*\\$/) return 0
+  sub(/[ \t]+$/, "", text); environment[name] = value unescaped(text, "."); origin[name] = FILENAME
+  return 1
+}
+function record(kind, key, detail, value, source,  line) {
+  line = value; gsub(/[\t\n]/, " ", line)
+  gsub(/\\/, "&0134", value); gsub(/\t/, "\\t", value); gsub(/\n/, "\\n", value)
+  print kind "\t" key "\t" detail "\t" value "\t" line "\t" source
+}
+# systemctl does not quote, so the words that follow a value are parts of it.
+function flag(  key, at, prefix, value) {
+  key = prefix = word[i]; sub(/=.*/, "", key); sub(/^--?/, "", key)
+  if (key in long) key = long[key]
+  if ((at = index(prefix, "="))) { value = substr(prefix, at + 1); prefix = substr(prefix, 1, at) }
+  else if (i < count && (index(" " opaque " ", " " key " ") || word[i + 1] !~ /^(-|true$|false$)/)) {
+    prefix = prefix " "; value = word[++i]
+  } else return record("flag", key, prefix, "true")
+  while (i < count && word[i + 1] !~ /^-/) value = value " " word[++i]
+  record("flag", key, prefix, value)
 }
 
+BEGIN {
+  in_quotes = "[\"\\\\$`]"
+  for (i = split(keys, pairs, /[ =]/); i > 1; i -= 2) long[pairs[i - 1]] = pairs[i]
+}
 !in_file {
   if (sub(/^ExecStart=.*argv\[\]=/, "")) { sub(/ ; ignore_errors=.*/, ""); command = $0 }
   else if (sub(/^Environment=/, ""))
     while (match($0, /"(\\.|[^"\\])*"|[^ "]+/)) {
-      pair = substr($0, RSTART, RLENGTH); $0 = substr($0, RSTART + RLENGTH); pair = unquoted(pair)
-      environment[substr(pair, 1, index(pair, "=") - 1)] = substr(pair, index(pair, "=") + 1)
+      pair = substr($0, RSTART, RLENGTH); $0 = substr($0, RSTART + RLENGTH)
+      if (pair ~ /^"/) pair = unescaped(substr(pair, 2, length(pair) - 2), in_quotes)
+      name = substr(pair, 1, index(pair, "=") - 1); environment[name] = substr(pair, length(name) + 2); origin[name] = ""
     }
   next
 }
 FNR == 1 { held = "" }
-{ line = held $0; held = "" }
-line ~ /^[ \t]*[A-Za-z_][A-Za-z0-9_]*[ \t]*=/ {
-  if (is_continued(line)) { held = sub(/\\$/, "", line) ? line : line " "; next }
-  key = unquoted(substr(line, 1, index(line, "=") - 1))
-  environment[key] = unquoted(substr(line, index(line, "=") + 1)); origin[key] = FILENAME
-}
+{ sub(/\r$/, ""); held = held $0; held = held ~ /^[ \t]*[A-Za-z_][A-Za-z0-9_]*[ \t]*=/ && !assign(held) ? held "\n" : "" }
 END {
-  # systemctl joins the words with single spaces and does not quote them.
+  for (name in origin) record("variable", (name ~ /^[A-Z]/ && (name in long) ? long[name] : ""), name "=", environment[name], origin[name])
   total = split(command, written, / /)
   for (i = 1; i <= total; i++)
     if (written[i] ~ /^[$][A-Za-z_][A-Za-z0-9_]*$/) add_words_of(environment[substr(written[i], 2)])
     else word[++count] = expanded(written[i])
-  for (i = 1; i <= count; i++) {
-    flag = word[i]; at = index(flag, "=")
-    sub(/=.*/, "", flag)
-    # A wrapper such as env(1) takes variables as arguments.
-    if (at && flag ~ /^[A-Z]/ && is_listed(flag, hide)) {
-      printf "secret\targument %s=\t%s\n", flag, substr(word[i], at + 1); continue
-    }
-    if (!sub(/^--?/, "", flag) || !is_listed(flag, hide)) { print "argument " word[i]; continue }
-    value = at ? substr(word[i], at + 1) : word[++i]
-    while (i < count && word[i + 1] !~ /^-/) value = value " " word[++i]
-    printf "secret\targument --%s=\t%s\n", flag, value
-  }
-  total = split(names, name, " ")
-  for (i = 1; i <= total; i++) {
-    value = environment[name[i]]
-    if (value == "") continue
-    print "origin " origin[name[i]]
-    if (is_listed(name[i], hide)) printf "secret\texport %s=\t%s\n", name[i], value
-    else print "export " name[i] "=" value
-  }
+  for (i = 1; i <= count; i++)
+    if (role != "" && word[i] ~ /^-/) flag()
+    else if (role == "" && word[i] ~ /^(server|agent)$/) record("role", "", "", role = word[i])
+    else record("word", "", "", word[i])
 }

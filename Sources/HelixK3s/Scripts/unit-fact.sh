@@ -5,36 +5,20 @@
 # `server` or `agent`, and the default name of its unit.
 helix_role=${helix_role?}
 helix_default_service=${helix_default_service?}
-# The text of redact-unit.awk.
-helix_redact_unit=${helix_redact_unit?}
-# The variables that k3s reads as settings, and the flags and variables whose values are secret.
-helix_variables=${helix_variables?}
-helix_secret_names=${helix_secret_names?}
-# The text in front of a fingerprint.
-helix_hidden_mark=${helix_hidden_mark?}
-# Text that identifies a script that helix-infra wrote.
-helix_generated_mark=${helix_generated_mark?}
+# The inputs of redact.awk.
+helix_form=${helix_form?}
+helix_declared=${helix_declared?}
 # The commands that are links to k3s.
 set -- "$@"
 
 . k3s-units.sh
+. redact.sh
 
 helix_command() (
   for file in $(systemctl show -p DropInPaths "$1.service" 2>/dev/null | sed -n 's/^DropInPaths=//p'); do
     ! grep -qs '^[[:blank:]]*ExecStart[[:blank:]]*=' "$file" || printf 'command-drop-in %s\n' "$file"
   done
-  tab=$(printf '\t')
-  helix_unit_command "$1" "$helix_variables" "$helix_secret_names" |
-    while IFS= read -r line; do
-      case $line in
-      origin*) ;;
-      secret*)
-        line=${line#*"$tab"}
-        printf '%s%s%s\n' "${line%%"$tab"*}" "$helix_hidden_mark" \
-          "$(printf '%s' "${line#*"$tab"}" | helix_fingerprint)" ;;
-      *) printf '%s\n' "$line" ;;
-      esac
-    done
+  helix_unit_records "$1" | helix_report "$helix_form" "$helix_declared"
 )
 
 helix_service=$(helix_k3s_service "$helix_role")
@@ -44,7 +28,7 @@ helix_command "$helix_service"
 helix_unit=/etc/systemd/system/$helix_service.service
 [ ! -f "$helix_unit" ] || {
   echo unit
-  awk -v hide=" $helix_secret_names " -v mark="$helix_hidden_mark" "$helix_redact_unit" <"$helix_unit"
+  helix_redact unit <"$helix_unit"
 }
 [ ! -f "$helix_unit.env" ] || {
   stat -c 'environment %a %U' "$helix_unit.env"

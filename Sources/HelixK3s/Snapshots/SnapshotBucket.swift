@@ -60,8 +60,9 @@ package struct SnapshotBucket: Sendable, Hashable {
       silent
       show-error
       \(skipsVerification ? "insecure" : "")
-      user = "
       """
-    return "\(head)\(accessKey):\(secretKey)\"\n"
+    // curl's config has the same escape sequences for quotes and backslashes as YAML.
+    let user: TemplateText = "\(accessKey):\(secretKey)"
+    return "\(head)\nuser = \(user.coded(.quotedForYAML) ?? user)\n"
   }
 }

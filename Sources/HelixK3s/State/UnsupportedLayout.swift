@@ -6,8 +6,7 @@ extension HostSettings {
   ///
   /// Such a node would be mistaken for an empty host.
   func unsupported(_ role: K3sNodeRole) -> [(key: String, setting: Setting)] {
-    let ofServers = ["datastore-endpoint", "disable-etcd", "disable-apiserver", "disable-agent"]
-    let keys = ["config", "rootless"] + (role == .server ? ofServers : [])
+    let keys = K3sFlags.names { $0.changesLayout && $0.applies(to: role) }
     return keys.compactMap { key in self[role, key].map { (key: key, setting: $0) } }
   }
 }
@@ -32,8 +31,8 @@ extension K3sHostState {
       }
     return Diagnostic(
       "\(member.host) sets \(key) in \(setting.origin), which is not supported",
-      reason: ConfigRules.unsupportedKeys[key]
-        ?? "helix-infra expects the settings in \(K3sPaths.config)",
+      reason: key == "config"
+        ? "helix-infra expects the settings in \(K3sPaths.config)" : K3sFlags[key]?.refusal?.reason,
       remedy: remedy, at: member.place)
   }
 }

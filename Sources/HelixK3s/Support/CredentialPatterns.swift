@@ -50,6 +50,8 @@ package struct CredentialPatterns {
     {
       // A k3s token is K10CA-HASH::USER:PASSWORD (k3s pkg/clientaccess/token.go).
       found.append(bareValue(from: next + 2))
+    } else if equals(word, "Running"), has(" ", at: next) {
+      found += LoggedArguments.ranges(in: text[next + 1..<end(from: next) { $0 != 0x0A }])
     } else if isRecognizable(word) {
       found.append(word.lowerBound..<bareValue(from: next).upperBound)
     } else if has("KEY-----", at: word.lowerBound), has("PRIVATE ", at: word.lowerBound - 8) {
@@ -119,7 +121,8 @@ package struct CredentialPatterns {
     let start = isAssigned ? separator + 1 : end(from: separator + 1) { $0 == 0x20 }
     let quoted = quotedValue(from: start)
     let value = quoted ?? bareValue(from: start)
-    guard !has("‹", at: value.lowerBound), !equals(value, "true"), !equals(value, "false"),
+    guard !has("‹", at: value.lowerBound), !has(RedactedText.hiddenMark, at: value.lowerBound),
+      !equals(value, "true"), !equals(value, "false"),
       quoted != nil || isAssigned || !isProse(value)
     else { return }
     found.append(value)

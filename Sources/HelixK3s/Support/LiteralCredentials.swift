@@ -1,4 +1,5 @@
 package import HelixModel
+import HelixSpec
 import HelixYAML
 
 /// Collects the credentials that are written in plain text in configuration, so that they can be redacted in logs.
@@ -49,7 +50,7 @@ package struct LiteralCredentials: Sendable {
   /// Adds the value of a key, flag or variable if its name is a credential's, and otherwise searches the value.
   package mutating func add(_ value: String, named name: String) {
     let key = String(name.dropLast { $0 == "+" })
-    if ConfigRules.secretKeys.contains(key) || CredentialPatterns.isCredentialName(key.utf8) {
+    if K3sFlags[key]?.secrecy == .always || CredentialPatterns.isCredentialName(key.utf8) {
       add(SecretValue(value))
     } else {
       add(text: value)
@@ -85,7 +86,7 @@ package struct LiteralCredentials: Sendable {
 
   /// Adds a variable of the k3s service; the value of an unknown one is secret unless it is a path or a number.
   mutating func add(_ value: String, ofVariable name: String) {
-    if let key = K3sCommandLine.variables[name] { return add(value, named: key) }
+    if let key = K3sFlags.variables[name] { return add(value, named: key) }
     let bare = name.uppercased().replacing("CONTAINERD_", with: "")
     if Self.publicVariables.contains(bare) || value.hasPrefix("/") || Int(value) != nil {
       add(value, named: name)

@@ -8,8 +8,7 @@ package enum SupportFacts {
   package static let credentials = Fact<[SecretValue]>(
     "k3s-credentials",
     command: renderScript(
-      PackageResources.node_credentials_fact_sh,
-      ["helix_secret_keys": ConfigRules.secretKeys.joined(separator: " ")], using: [.dataDir]),
+      PackageResources.node_credentials_fact_sh, using: [.dataDir, .redact]),
     parse: parseCredentials, summary: { _ in "read" })
 
   /// The member list of a server's own etcd in JSON; nil if the server has no etcd.

@@ -13,15 +13,12 @@ struct K3sServerURL: Resource {
   var address: ResourceAddress { node.address("k3s-server-url") }
 
   var requiredFacts: [FactQuery] {
-    node.cluster.facts.clusterState + [
-      FactQuery(InstalledConfig.fact, on: node.host),
-      FactQuery(InstalledUnit.fact(node.role), on: node.host),
-    ]
+    node.cluster.facts.clusterState + node.settingsQueries
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let config = try facts.read(InstalledConfig.fact, on: node.host)
-    let url = config.text.flatMap(K3sConfigReader.read)?["server"]?.texts.first
+    let url = config.settings?["server"]?.texts.first
     let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
     if let effective = EffectiveSettings(config, unit, node.role)?.joinURL, effective != url,
       let removed = leavingServer(at: effective)
@@ -45,7 +42,7 @@ struct K3sServerURL: Resource {
         steps: [
           step(
             "write", "point the config of \(node.host) to \(server.host)", on: node.host,
-            run: script(other))
+            run: script(from: url, to: other))
         ]))
   }
 
@@ -65,14 +62,17 @@ struct K3sServerURL: Resource {
         + " rotate", at: node.member.place, severity: .warning)
   }
 
-  /// Preserves the file's modification time, so that k3s does not appear to need a restart.
-  private func script(_ url: String) -> String {
+  /// Preserves the file's mode, and its modification time so that k3s does not appear to need a restart.
+  private func script(from old: String, to new: String) -> String {
     """
     set -e
     umask 077
-    awk -v url=\(shellQuoted(yamlScalar(url))) '
-      /^["\\047]?server["\\047]?[ \\t]*:/ { print "server: " url; next } { print }' \\
-      \(K3sPaths.config) >\(K3sPaths.config).new
+    cp -p \(K3sPaths.config) \(K3sPaths.config).new
+    awk -v old=\(shellQuoted(old)) -v new=\(shellQuoted(new)) '
+      { start = match($0, /(^|[{,])[ \\t]*["\\047]?server["\\047]?[ \\t]*:/); if (start) is_due = 1 }
+      is_due && (at = index(substr($0, start + 1), old)) {
+        $0 = substr($0, 1, start + at - 1) new substr($0, start + at + length(old)); is_due = 0 }
+      { print }' \(K3sPaths.config) >\(K3sPaths.config).new
     touch -r \(K3sPaths.config) \(K3sPaths.config).new
     \(ScriptLibrary.selinuxLabel)
     helix_keep_label \(K3sPaths.config).new \(K3sPaths.config)

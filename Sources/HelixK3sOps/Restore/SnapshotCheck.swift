@@ -38,7 +38,7 @@ package struct SnapshotCheck: Resource {
       [
         "name": name.split(separator: "/").last.map(String.init) ?? name, "url": url,
         "secret_name": cluster.token.rawValue,
-      ], using: [.tokenKey, .snapshotFile, .k3sEnvironment])
+      ], using: [.tokenKey, .snapshotFile, .hostSettings, .k3sEnvironment])
     let check = StdinScript(
       "check that the token decrypts \(name)", script: script,
       input: "\(secret: cluster.token.coded(.trimmed))\n\(request)")

@@ -44,7 +44,8 @@ extension SnapshotRestore {
       script: """
         # move the etcd data aside
         \(ScriptLibrary.dataDir)
-        grep -qs '^server:' \(K3sPaths.config) || systemctl disable --quiet k3s.service || :
+        helix_with_config_files helix_file_records | grep -q '^key\tserver\t' ||
+          systemctl disable --quiet k3s.service || :
         etcd=\(K3sDataDirectory.onHost.etcd)
         [ ! -d "$etcd" ] || mv "$etcd" "$etcd-before-restore-$(date +%s)"
         """)
@@ -70,7 +71,7 @@ extension SnapshotRestore {
         "marker": "\(name) \(sha256 ?? "")", "snapshot": source.path ?? "",
         "is_remote": source.isRemote, "uses_own_data": source.path == nil,
         "directory": SnapshotList.directory(of: cluster, on: host), "s3_flag": s3Flag(source),
-      ], using: [.dataDir, .k3sEnvironment])
+      ], using: [.dataDir, .k3sEnvironment, .redact])
     return [
       step(
         Self.resetStep, "restore etcd from \(origin) on \(host)", on: host,

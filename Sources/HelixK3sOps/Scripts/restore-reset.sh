@@ -16,6 +16,7 @@ s3_flag=${s3_flag?}
 
 . data-dir.sh
 . k3s-environment.sh
+. redact.sh
 
 if [ "$(cat "$helix_data/server/db/etcd/helix-restored" 2>/dev/null)" = "$marker" ]
 then echo 'an earlier run already restored the data'; exit 0; fi
@@ -31,52 +32,36 @@ rm -rf "$config" "$config.d" "$unpacked"
 # Copy the config, because k3s refuses a reset while the config names a server. An adopted server may have none, but
 # the file that `--config` names must exist (k3s pkg/configfilearg/parser.go, `readConfigFile`).
 : >"$config"
-for file in /etc/rancher/k3s/config.yaml /etc/rancher/k3s/config.yaml.d/*.yaml /etc/rancher/k3s/config.yaml.d/*.yml; do
-  [ -f "$file" ] || continue
-  copy=$config
-  [ "$file" = /etc/rancher/k3s/config.yaml ] || { mkdir -p "$config.d"; copy=$config.d/${file##*/}; }
-  # With a log file, k3s would report its success there and not in its output.
-  grep -vE '^["'\'']?(server|cluster-init|log|alsologtostderr|etcd-s3-config-secret)["'\'']?[[:blank:]]*:' \
-    "$file" >"$copy" || true
-done
+copy_config() {
+  for file; do
+    copy=$config
+    [ "$file" = /etc/rancher/k3s/config.yaml ] || { mkdir -p "$config.d"; copy=$config.d/${file##*/}; }
+    records=$(helix_file_records "$file") || exit
+    # k3s decides whether it can read such a file.
+    if printf '%s\n' "$records" | grep -q '^invalid'; then cat "$file" >"$copy"; continue; fi
+    # With a log file, k3s would report its success there and not in its output. It would wait for a token file in
+    # the data directory, which may be lost.
+    printf '%s\n' "$records" | awk -F '\t' '
+      $1 == "key" { keeps = $2 !~ /^(server|cluster-init|log|alsologtostderr|etcd-s3-config-secret)$/ }
+      keeps' | helix_redact everything | sed '/^token-file: .*\/server\/token$/d' >"$copy"
+  done
+}
+helix_with_config_files copy_config
 
-# Collect the flags of a unit that is not migrated yet. systemctl does not quote, so a value with blanks arrives as
-# several words; k3s would ignore all flags after such a word, including `--cluster-reset`.
+# Collect the flags of a unit that is not migrated yet.
 set --
-skips=
 while IFS= read -r word; do
-  case $word in
-  --server | -s | --token | -t | --config | -c | --log | -l | --data-dir | -d) skips=yes ;;
-  --server=* | --token=* | --config=* | --log=* | --data-dir=* | -[stcld]=* | --cluster-init* | '') ;;
-  *) if [ -n "$skips" ]; then skips=; else set -- "$@" "$word"; fi ;;
-  esac
+  [ -z "$word" ] || set -- "$@" "$word"
 done <<END
-$(helix_unit_command k3s | awk '!sub(/^argument /, "") { next }
-  !started { started = $0 == "server"; next }
-  /^(true|false)$/ { next }
-  { printf "%s%s", has_value && !/^-/ ? " " : "\n", $0; has_value = !/^-[^=]*$/ }')
+$(helix_unit_records k3s | awk -F '\t' '
+  $1 != "flag" || $2 ~ /^(server|token|config|log|data-dir|cluster-init|etcd-s3-config-secret)$/ { next }
+  $3 !~ /[= ]$/ { print $3; next }
+  { sub(/ $/, $5 == "" ? "=" : "\n", $3); print $3 $5 }')
 END
 
 # k3s downloads only into a directory that exists.
 # shellcheck disable=SC2174  # The umask gives the parents the same mode.
 if $is_remote; then mkdir -p -m 700 -- "$directory"; fi
-
-# Export the variables of the service that S3 may need, the node's name and the agents' token; the others conflict
-# with the reset.
-for file in /etc/default/k3s /etc/sysconfig/k3s /etc/systemd/system/k3s.service.env; do
-  [ -f "$file" ] || continue
-  while IFS= read -r line || [ -n "$line" ]; do
-    case ${line%%=*} in
-    HTTP_PROXY | HTTPS_PROXY | NO_PROXY | http_proxy | https_proxy | no_proxy) ;;
-    AWS_[A-Z_]*[A-Z] | K3S_NODE_NAME | K3S_AGENT_TOKEN | K3S_AGENT_TOKEN_FILE) ;;
-    *) continue ;;
-    esac
-    case ${line%%=*} in *[!A-Za-z0-9_]*) continue ;; esac
-    value=${line#*=}
-    case $value in \"*\" | "'"*"'") value=${value#?}; value=${value%?} ;; esac
-    export "${line%%=*}=$value"
-  done <"$file"
-done
 
 # A reset in place can keep former members (k3s issue 11992), whereas a restore creates new data. A snapshot is
 # etcd's database file followed by its SHA-256 (etcdctl/snapshot/v3_snapshot.go).

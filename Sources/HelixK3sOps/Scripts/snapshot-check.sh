@@ -10,6 +10,7 @@ secret_name=${secret_name?}
 
 . token-key.sh
 . snapshot-file.sh
+. host-settings.sh
 . k3s-environment.sh
 
 umask 077

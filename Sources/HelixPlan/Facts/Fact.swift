@@ -55,15 +55,16 @@ package struct FactRequest: Hashable, Sendable, Codable {
   /// It reads a line for each, a number and the `command` behind a tab, and prints every answer between
   /// `helix_begin NUMBER` and `helix_end NUMBER STATUS`.
   package let together: String?
-  /// POSIX sh that runs once before all commands that have it, and whose variables they inherit.
+  /// Pieces of POSIX sh that run once before all commands that have them, which inherit their definitions.
   ///
-  /// It only saves repeated work: the command gives the same answer without it.
-  package let setup: String?
+  /// They only save repeated work: the command gives the same answer without them. A command or a later piece that
+  /// contains a piece, such as a library, is sent without it.
+  package let setup: [String]
   package private(set) var user = Become.root
   /// Whether the host still counts as reachable if the command cannot run, for example without sudo.
   package private(set) var isOptional = false
 
-  package init(id: FactID, command: String, together: String? = nil, setup: String? = nil) {
+  package init(id: FactID, command: String, together: String? = nil, setup: [String] = []) {
     self.id = id
     self.command = command
     self.together = together
@@ -93,7 +94,7 @@ package struct Fact<Value: Sendable>: Sendable {
   package let summary: @Sendable (Value) -> String
 
   package init(
-    _ id: String, command: String, together: String? = nil, setup: String? = nil,
+    _ id: String, command: String, together: String? = nil, setup: [String] = [],
     parse: @escaping @Sendable (FactAnswer) throws(Diagnostic) -> Value,
     summary: @escaping @Sendable (Value) -> String
   ) {

@@ -91,6 +91,7 @@ package struct Redactor: Sendable {
     let text = String(decoding: bytes, as: UTF8.self)
     let lines = text.split(whereSeparator: \.isNewline).map(String.init)
     var forms = Set(base64Forms(of: bytes))
+    if let value = argumentValue(in: text) { forms.formUnion([value] + jsonForms(of: value)) }
     // `plainLines` replaces tabs and trims lines; report.py collapses white space.
     forms.insert(plainLines(text).joined(separator: "\n"))
     for text in [text] + lines {
@@ -109,6 +110,13 @@ package struct Redactor: Sendable {
     // A final line break stays in the output, or two lines would be joined.
     return Set(forms.map { String($0.dropLast(while: \.isNewline)) })
       .filter { $0.utf8.count >= shortest }
+  }
+
+  /// The value in a secret argument such as `oidc-client-id=VALUE`, which a program may print on its own.
+  private static func argumentValue(in text: String) -> String? {
+    let halves = text.split(separator: "=", maxSplits: 1).map { String($0) }
+    return halves.count == 2 && isPlain(halves[0], and: "-+") && halves[1] != "false"
+      ? halves[1] : nil
   }
 
   /// The value as Python and Go escape it in a string, and again for a log message that quotes that string.

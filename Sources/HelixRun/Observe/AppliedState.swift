@@ -21,7 +21,7 @@ package struct AppliedState: Sendable {
   }()
 
   /// Digests by what they are of.
-  private(set) var known: [HostName: [String: String]] = [:]
+  package private(set) var known: [HostName: [String: String]] = [:]
   /// The hosts on which the login user cannot become root, and so cannot store the state.
   private var withoutRoot: Set<HostName> = []
   /// Scripts that write records of features which hosts lack; they are not part of the plan.

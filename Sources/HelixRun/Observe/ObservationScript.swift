@@ -50,11 +50,17 @@ package struct ObservationScript: Sendable {
   private var singleFacts: [String] {
     let single = requests.enumerated().filter { $0.element.together == nil }
     return single.map(\.element.setup).uniqued().flatMap { setup in
+      let pieces = setup.reduce(into: [String]()) { $0.append(Self.omitting($0, from: $1)) }
       let calls = single.filter { $0.element.setup == setup }.map {
-        "helix_fact \($0.offset) \(shellQuoted($0.element.command))"
+        "helix_fact \($0.offset) \(shellQuoted(Self.omitting(pieces, from: $0.element.command)))"
       }
-      return setup.map { ["(", "helix_setup \(shellQuoted($0))"] + calls + [")"] } ?? calls
+      let start = "helix_setup \(shellQuoted(pieces.joined(separator: "\n")))"
+      return setup.isEmpty ? calls : ["(", start] + calls + [")"]
     }
+  }
+
+  private static func omitting(_ pieces: [String], from script: String) -> String {
+    pieces.reduce(script) { $0.replacing("\($1)\n", with: "") }
   }
 
   /// The calls of the programs that answer several facts each.

@@ -62,12 +62,12 @@ extension K3sScenario {
   mutating func adopt(_ name: String, _ adopted: AdoptedHost) throws {
     let role: K3sNodeRole = name.hasPrefix("master") ? .server : .agent
     let host = try adopted.shell()
-    answers["\(name)/k3s-unit"] = try output(of: InstalledUnit.fact(role), on: host)
+    answers["\(name)/k3s-unit"] = try output(of: InstalledUnit.fact(role, redaction), on: host)
       .replacing(host.path("usr/local/bin"), with: "/usr/local/bin")
-    answers["\(name)/k3s-config"] = try output(of: InstalledConfig.fact, on: host)
+    answers["\(name)/k3s-config"] = try output(of: InstalledConfig.fact(redaction), on: host)
     answers["\(name)/k3s-token"] = "absent\n"
     let units = try output(of: K3sHostState.fact, on: host).split(separator: "\n")
-      .filter { $0.hasPrefix("name-of-") || $0.hasPrefix("second-service ") }
+      .filter { $0.hasPrefix("name-of-") || $0.hasPrefix("second-service ") || $0 == "had-sqlite" }
     answers["\(name)/k3s-state"] =
       try Self.profile(role.rawValue, "k3s-state") + units.map { "\($0)\n" }.joined()
   }

@@ -35,6 +35,17 @@ struct AdoptionPlanTests {
     #expect(plan.changedAddresses == [] && plan.warnings == [])
   }
 
+  @Test(
+    "a setting that init does not import causes no restart",
+    arguments: [
+      "with-node-id: true", "datastore-cafile: /a", "etcd-s3-retention: 3", "kine-tls: true",
+    ])
+  func omitted(line: String) throws {
+    var server = Self.server
+    server.files[Self.config]? += line
+    #expect(try scenario(server: server).plan().changedAddresses == [])
+  }
+
   @Test("a changed setting migrates only its node, and all files roll back together")
   func migration() throws {
     let scenario = try scenario("agent-config debug true")
@@ -159,7 +170,8 @@ struct AdoptionPlanTests {
     let shown =
       try "\(declared.plan()) \(scenario(server: server).plan())"
       + unit.summary(server.shell().ask(unit))
-    #expect(!shown.contains(":canary@"))
+    // The fingerprints of a scenario contain their values.
+    #expect(!shown.replacing("\(RedactedText.hiddenMark)fp-\(url)", with: "").contains(":canary@"))
   }
 
   @Test(
@@ -193,7 +205,7 @@ struct AdoptionPlanTests {
       environment: #""FLAGS=--node-ip 192.0.2.11""#,
       files: [
         "etc/rancher/k3s/token": "token\n",
-        "etc/systemd/system/k3s.service.env": "K3S_NODE_NAME='attic'\n",
+        "etc/k3s.env": "K3S_NODE_NAME='attic'\n",
         "var/lib/rancher/k3s/server/db/etcd/name": "",
       ]
     ).shell()

@@ -176,6 +176,7 @@ struct CrashLoopTests {
       shellQuoted($0.map(\.pattern).joined(separator: "\n"))
     }
     let script = """
+      \(ScriptLibrary.hostSettings)
       \(ScriptLibrary.k3sJournal)
       helix_reset_diagnosis
       n=0

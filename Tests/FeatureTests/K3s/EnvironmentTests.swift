@@ -18,7 +18,7 @@ struct EnvironmentTests {
       "server master-1 server", "agent worker-1 agent",
       variables.map { "environment {\($0)}" } ?? "", more)
     try scenario.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11")
-    try scenario.setConfig(of: "worker-1", adding: "node-ip: {address}")
+    try scenario.setConfig(of: "worker-1", adding: "node-ip: '{address}'")
     for host in scenario.cluster.hosts {
       scenario.answers["\(host.name)/k3s-environment"] = "end\n"
       scenario.answers["\(host.name)/k3s-machine"] =

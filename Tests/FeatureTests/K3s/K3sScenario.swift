@@ -28,7 +28,7 @@ struct K3sScenario {
   }
 
   mutating func setConfigFile(of name: String, to text: String) throws {
-    try answer(InstalledConfig.fact, of: name, file: "etc/rancher/k3s/config.yaml", text)
+    try answer(InstalledConfig.fact(redaction), of: name, file: "etc/rancher/k3s/config.yaml", text)
   }
 
   mutating func setTokenFile(of name: String, to text: String) throws {
@@ -64,6 +64,13 @@ struct K3sScenario {
       + found.map { "\($0)\n" }.joined()
   }
 
+  /// The redaction with which a plan for this cluster reads the settings.
+  var redaction: HostRedaction {
+    let inventory = cluster.inventory
+    let valid = inventory.cluster.flatMap { try? K3sCluster($0, inventory: inventory, managed: []) }
+    return valid.map { HostRedaction($0) } ?? .standard
+  }
+
   static func profile(_ name: String, _ fact: String) throws -> String {
     try String(
       contentsOf: K3sCase.fixtures.appending(path: "k3s-hosts/\(name)/\(fact).txt"), encoding: .utf8
@@ -82,10 +89,13 @@ struct K3sScenario {
 
   /// The content that the plan writes to a path or stages for the next restart; nil if it writes none.
   func written(_ path: String, on host: HostName) throws -> String? {
+    try write(to: path, on: host).map { ValueFingerprints(values: secrets).filled($0.content) }
+  }
+
+  func write(to path: String, on host: HostName) throws -> FileWrite? {
     let instructions = try plan().graph.steps.filter { $0.host == host }.flatMap(\.instructions)
     let files = instructions.compactMap { if case .write(let file) = $0 { file } else { nil } }
     return files.last { [path, K3sPaths.next(path)].contains($0.path) }
-      .map { ValueFingerprints(values: secrets).filled($0.content) }
   }
 
   func writtenConfig(on host: HostName) throws -> K3sSettings? {

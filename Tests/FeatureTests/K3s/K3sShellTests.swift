@@ -59,7 +59,8 @@ struct K3sShellTests {
       \(reset.replacing(pattern, with: "snapshot=\(folder)/s.zip"))
       """
     let ran = try host.run(.run(script: script))
-    #expect(ran.status == 0 && ran.output.hasPrefix("disable: [traefik]\npacked\n"), "\(ran.all)")
+    #expect(
+      ran.status == 0 && ran.output.hasPrefix("disable:\n  - traefik\npacked\n"), "\(ran.all)")
     let call = try #require(try host.calls.first { $0.hasPrefix("server") })
     #expect(call.contains(" --flannel-backend none --cluster-reset "), "\(call)")
     #expect(!call.contains("https://a") && !call.contains("cluster-init"))
@@ -78,7 +79,7 @@ struct K3sShellTests {
   func factsOnAnyHost() throws {
     #expect(try ask(InstalledBinary.fact) == nil)
     #expect(try ask(TokenFile.fact) == nil)
-    #expect(try ask(InstalledConfig.fact).text == nil)
+    #expect(try !ask(InstalledConfig.fact).exists)
     #expect(try ask(InstalledUnit.fact(.server)).text == nil)
     #expect(try ask(K3sHostState.fact).serverCA == nil)
     #expect(try ask(NodeList.fact) == nil)
@@ -251,9 +252,9 @@ struct K3sShellTests {
       try root.write(config.replacing("\n", with: lineEnd), to: "etc/rancher/k3s/config.yaml")
       try root.write(
         registries.replacing("\n", with: lineEnd), to: "etc/rancher/k3s/registries.yaml")
-      let shown = try #require(try ask(InstalledRegistries.fact)).shown
+      let shown = try #require(try ask(InstalledRegistries.fact)).shown.description
       #expect(shown.contains("endpoint: [https://mirror.example]"))
-      return try ask(InstalledConfig.fact).text.flatMap { K3sConfigReader.read($0) }
+      return try ask(InstalledConfig.fact).settings
     }
     #expect(seen[0]?["tls-san"] == .list(["192.0.2.10"]))
     #expect(seen[0]?["token"] != nil && seen[0] == seen[1])
@@ -294,7 +295,7 @@ struct K3sShellTests {
       "token: \(canary)\nnode-label+:\n- a=b\n", to: "etc/rancher/k3s/config.yaml.d/a.yaml")
     let (answer, raw) = try askRaw(InstalledConfig.fact)
     #expect(!raw.contains(canary))
-    let settings = try #require(answer.text.flatMap { K3sConfigReader.read($0) })
+    let settings = try #require(answer.settings)
     #expect(settings["disable"] == .list(["traefik", "servicelb"]))
     #expect(settings["tls-san"] == .list(["192.0.2.10"]))
     #expect(settings["secrets-encryption"] == .text("true"))
@@ -302,7 +303,7 @@ struct K3sShellTests {
     for key in ["token", "agent-token", "etcd-s3-access-key", "vpn-auth"] {
       #expect(settings[key]?.words == [.hidden(fingerprint)], "\(key)")
     }
-    #expect(answer.overlays == ["a.yaml token node-label+ "])
+    #expect(answer.overlays == ["a.yaml node-label+ token"])
     for odd in ["\u{FEFF}token: \(canary)", "  token: \(canary)", "server: x # token: \(canary)"] {
       try root.write("\(odd)\n", to: "etc/rancher/k3s/config.yaml")
       let (_, raw) = try askRaw(InstalledConfig.fact)
@@ -341,7 +342,7 @@ struct K3sShellTests {
     let (answer, raw) = try askRaw(InstalledUnit.fact(.server))
     #expect(!raw.contains(canary))
     #expect(answer.variables == ["K3S_TOKEN"])
-    #expect(answer.text?.contains("'--disable' 'traefik'") == true)
+    #expect(answer.text == "[Service]\nEnvironment=‹redacted›\nExecStart=‹redacted›\n")
   }
 
   @Test("our own unit and scripts are recognised")

@@ -139,6 +139,9 @@ struct LeavingAndRestoreTests {
   func resetEnvironment() throws {
     let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
     try host.write("HTTPS_PROXY=old\nno_proxy=own\n", to: "etc/systemd/system/k3s.service.env")
+    try host.program(
+      "systemctl",
+      #"echo "EnvironmentFiles=$ROOT/etc/systemd/system/k3s.service.env (ignore_errors=yes)""#)
     try host.write("HTTPS_PROXY='a b'\n", to: "etc/rancher/k3s/helix-infra.env")
     try host.program("k3s", #"echo "<$HTTPS_PROXY><$no_proxy>""#)
     #expect(try host.run(reset).output.contains("<a b><own>"))

@@ -23,7 +23,9 @@ struct NodeTaintTests {
     return scenario
   }
 
-  private func marks(_ plan: Plan) -> [Step] { plan.graph.steps.filter { $0.id.name == "mark" } }
+  private func marks(_ plan: Plan) -> [Step] {
+    plan.graph.steps.filter { $0.id.address.kind == "k3s-node" }
+  }
 
   private func calls(_ step: Step?) throws -> [String] {
     let kubectl = try FakeKubectl()

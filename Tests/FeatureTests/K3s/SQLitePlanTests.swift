@@ -26,6 +26,15 @@ struct SQLitePlanTests {
     return scenario
   }
 
+  @Test("does not pin the server's address, and updates one that an earlier version pinned")
+  func address() throws {
+    var scenario = try scenario("config debug true")
+    #expect(try #require(try scenario.writtenConfig(on: "master-1"))["node-ip"] == nil)
+    try scenario.setConfig(of: "master-1", adding: "node-ip: 198.51.100.7")
+    #expect(try scenario.plan().refusals == [])
+    #expect(try scenario.writtenConfig(on: "master-1")?["node-ip"]?.plain == "192.0.2.11")
+  }
+
   private func scripts(of plan: Plan) -> String {
     plan.graph.steps.flatMap(\.instructions).compactMap(\.script).joined(separator: "\n")
   }

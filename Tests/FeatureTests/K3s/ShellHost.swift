@@ -92,11 +92,12 @@ final class ShellHost: Sendable {
   }
 
   private func filled(_ text: TemplateText) throws -> String {
-    try text.parts.map { part in
+    try text.parts.map { part -> String in
       switch part {
       case .literal(let literal): literal
       case .secret(let name): "\(name.bare.rawValue)-value"
-      case .learned, .coded: throw Diagnostic("the text has a part that cannot be filled in")
+      case .coded(let inner, let coding): coding.applied(to: try filled(inner)) ?? ""
+      case .learned: throw Diagnostic("the text has a part that cannot be filled in")
       }
     }.joined()
   }
@@ -134,7 +135,7 @@ final class ShellHost: Sendable {
 extension FactRequest {
   /// A script that prints the answer to this request alone.
   var script: String {
-    guard let together else { return setup.map { "\($0)\n\(command)" } ?? command }
+    guard let together else { return (setup + [command]).joined(separator: "\n") }
     return """
       helix_begin() { :; }
       helix_end() { :; }

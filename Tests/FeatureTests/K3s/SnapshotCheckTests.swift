@@ -55,6 +55,15 @@ struct SnapshotCheckTests {
       .compare(&facts)
   }
 
+  @Test("escapes the keys in the config of curl")
+  func escapedKeys() throws {
+    let values = ["": "true", "-bucket": "b", "-access-key": "a", "-secret-key": #"b"c\d"#]
+    var settings = K3sSettings()
+    for (suffix, value) in values { settings["etcd-s3\(suffix)"] = .text(value) }
+    let config = try #require(SnapshotBucket(settings)).curlConfig(for: "name", options: [])
+    #expect(config.shown.hasSuffix(#"user = "a:b\"c\\d""# + "\n"))
+  }
+
   /// Runs the check, and expects that it leaves no file and puts no secret into an argument.
   private func check(_ name: String) throws -> ProcessResult {
     guard case .change(let change) = try compare(name) else { throw Diagnostic("no change") }

@@ -45,7 +45,7 @@ struct UnitCacheTests {
   @Test("facts do not ask systemd again for the data directory or the roles of units")
   func noRepeatedQueries() throws {
     let host = try AdoptedHost(command: "server --data-dir /srv/k3s").shell()
-    let setup = try #require(K3sHostState.fact.request.setup)
+    let setup = K3sHostState.fact.request.setup.joined(separator: "\n")
     let commands = [K3sHostState.fact.request, CertificateExpiries.renewed.request].map(\.command)
     let script = "\(setup)\nrm \"$ROOT/calls\"\n\(commands.joined(separator: "\n"))"
     #expect(try output(of: script, on: host).contains("data-dir /srv/k3s"))

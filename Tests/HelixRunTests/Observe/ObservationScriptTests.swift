@@ -33,7 +33,7 @@ struct ObservationScriptTests {
   @Test("a setup runs once, and only its own facts inherit its variables", arguments: shells)
   func setup(shell: String) async throws {
     let counts = "runs=$((runs + 1)); echo noise; cat"
-    let requests = [counts, nil, counts, "runs=other; false", nil].enumerated().map {
+    let requests = [[counts], [], [counts], ["runs=other; false"], []].enumerated().map {
       FactRequest(id: FactID("fact-\($0)"), command: "echo $runs; runs=changed", setup: $1)
     }
     let script = ObservationScript(requests, nonce: "n0nce")
@@ -41,6 +41,23 @@ struct ObservationScriptTests {
       Command("\(shell) -s", input: .secret(script.text(key: key, now: 0))))
     let answers = try script.answers(in: output.output)
     #expect(requests.map { answers[$0.id]?.output } == ["1\n", "\n", "1\n", "other\n", "\n"])
+  }
+
+  @Test("sends a library of the setup once", arguments: shells)
+  func sharedLibrary(shell: String) async throws {
+    let inner = "inner() { echo shared-text; }"
+    let outer = "\(inner)\nouter() { inner; }"
+    let requests = ["\(inner)\ninner", "\(outer)\nouter"].enumerated().map {
+      FactRequest(id: FactID("fact-\($0)"), command: $1, setup: [inner, outer])
+    }
+    let script = ObservationScript(requests, nonce: "n0nce")
+    let text = script.text(key: key, now: 0)
+    #expect(String(decoding: text.reveal(), as: UTF8.self).ranges(of: "shared-text").count == 1)
+    let output = try await LocalHost.shell.run(Command("\(shell) -s", input: .secret(text)))
+    #expect(
+      try script.answers(in: output.output).values.map(\.output) == [
+        "shared-text\n", "shared-text\n",
+      ])
   }
 
   @Test("answers come back byte for byte", arguments: shells)

@@ -1,17 +1,20 @@
 import HelixModel
 import HelixSpec
 
-/// Decides which values of a running node `init` must store as secrets.
-enum ImportedCredentials {
+/// Recognizes credentials in settings that the workstation has in plain text: those of the inventory, and those that
+/// `init` imports.
+enum SettingCredentials {
   /// Returns whether cluster.yaml accepts `{ secret: NAME }` for a key, as it does for the flags of a newer k3s.
   static func canBeSecret(_ key: String) -> Bool {
-    ConfigRules.secretKeys.contains(key) || K3sFlags.mayContainCredential(key)
-      || K3sFlags.type(of: key) == nil
+    K3sFlags[key]?.secrecy != .never
   }
 
   /// Returns whether a value of a key contains a credential, judging by names and by its form.
   static func isCredential(_ text: String, of key: String) -> Bool {
-    if hasPassword(text) || text.contains(/:\/\/[^\/]+@/) { return true }
+    if text.contains("@"), hasPassword(text) || text.contains(/:\/\/[^\/]+@/) { return true }
+    guard canBeSecret(key), !text.drop(while: { $0 == "-" }).hasPrefix("feature-gates") else {
+      return false
+    }
     let argument = key.hasSuffix("-arg") ? text : "\(key)=\(text)"
     let halves = argument.split(separator: "=", maxSplits: 1)
     if halves.count == 2, CredentialPatterns.isCredentialName(halves[0].utf8) {
@@ -24,5 +27,24 @@ enum ImportedCredentials {
   static func hasPassword(_ text: String) -> Bool {
     let pattern = /(?s)(^|=|:\/\/)[^\/:=]*:(?!\/\/).*@(?!sha(256|512):)/
     return text.contains(pattern.matchingSemantics(.unicodeScalar))
+  }
+}
+
+extension K3sSettings {
+  /// The settings with a hidden word in place of each credential in plain text.
+  var hidingCredentials: K3sSettings {
+    var settings = self
+    for (key, value) in values {
+      for case (let index, .text(let text)) in value.words.enumerated()
+      where SettingCredentials.isCredential(text, of: key) {
+        settings[key]?.words[index] = .hidden("")
+      }
+    }
+    return settings
+  }
+
+  /// The sorted keys that have a secret or a hidden word.
+  var keysWithSecrets: [String] {
+    values.filter { $0.value.texts.count < $0.value.words.count }.keys.sorted()
   }
 }

@@ -1,0 +1,79 @@
+package import HelixModel
+import HelixSpec
+
+/// Writes the YAML of config.yaml and registries.yaml; each file chooses only how it spells text that is not secret.
+enum ConfigEncoder {
+  typealias Entry = (key: String, value: Node)
+
+  enum Node {
+    /// A scalar in YAML's syntax.
+    case spelled(String)
+    /// Text that is escaped when the file is written, and what follows it on its line.
+    case secret(TemplateText, comment: String = "")
+    case list([Node])
+    case mapping([Entry])
+  }
+
+  static func encode(_ entries: [Entry]) -> TemplateText {
+    TemplateText(joining: lines(entries, indent: ""))
+  }
+
+  private static func lines(_ entries: [Entry], indent: String) -> [TemplateText.Part] {
+    entries.flatMap { [.literal("\(indent)\($0.key):")] + value($0.value, indent: indent + "  ") }
+  }
+
+  /// Returns what follows a key or a dash, including its final newline.
+  private static func value(_ node: Node, indent: String) -> [TemplateText.Part] {
+    switch node {
+    case .spelled(let text): return [.literal(" \(text)\n")]
+    case .secret(let text, let comment):
+      let line: TemplateText = " \(text.coded(.quotedForYAML) ?? text)\(comment)\n"
+      return line.parts
+    case .mapping(let entries):
+      return [.literal(entries.isEmpty ? " {}\n" : "\n")] + lines(entries, indent: indent)
+    case .list(let items):
+      let lines: [TemplateText.Part] = items.flatMap {
+        [.literal("\(indent)-")] + value($0, indent: indent + "  ")
+      }
+      return [.literal(items.isEmpty ? " []\n" : "\n")] + lines
+    }
+  }
+}
+
+extension K3sSettings {
+  /// The content of config.yaml: keys sorted, and every word quoted that could be misread.
+  ///
+  /// redact.awk recognizes a secret by its comment, also when the inventory no longer declares it. It also distrusts
+  /// single quotes, which earlier versions used for secrets, so keys that may have a secret avoid them.
+  package var rendered: TemplateText {
+    encoded { key, word in
+      switch word {
+      case .secret(let name): .secret("\(secret: name)", comment: " # secret")
+      case .text(let text) where K3sFlags[key]?.secrecy != .never && yamlScalar(text) != text:
+        .spelled(SecretName.Coding.quotedForYAML.applied(to: text) ?? "")
+      case .text, .hidden: .spelled(Self.shown(word))
+      }
+    }
+  }
+
+  /// The settings with secrets by name; the digests of pools depend on this spelling.
+  package var shown: String { encoded { .spelled(Self.shown($1)) }.shown }
+
+  private static func shown(_ word: K3sConfigValue.Word) -> String {
+    switch word {
+    case .text(let text): yamlScalar(text)
+    case .secret(let name): "'‹secret \(name.rawValue)›'"
+    case .hidden: RedactedText.placeholder
+    }
+  }
+
+  private func encoded(_ scalar: (String, K3sConfigValue.Word) -> ConfigEncoder.Node)
+    -> TemplateText
+  {
+    ConfigEncoder.encode(
+      values.sorted { $0.key < $1.key }.compactMap { key, value -> ConfigEncoder.Entry? in
+        let nodes = value.words.map { scalar(key, $0) }
+        return value.isList ? (key, .list(nodes)) : nodes.first.map { (key, $0) }
+      })
+  }
+}

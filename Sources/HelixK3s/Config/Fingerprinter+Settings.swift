@@ -1,0 +1,44 @@
+import HelixModel
+
+/// Compares the settings on a host, some of which are only fingerprints, with the declared ones.
+extension Fingerprinter {
+  /// Returns whether the words on a host are the wanted ones.
+  func areSame(_ installed: [K3sConfigValue.Word], _ wanted: [K3sConfigValue.Word])
+    throws(Diagnostic) -> Bool
+  {
+    guard installed.count == wanted.count else { return false }
+    for (one, other) in zip(installed, wanted) where one != other {
+      if try fingerprints(of: one).isDisjoint(with: fingerprints(of: other)) { return false }
+    }
+    return true
+  }
+
+  /// Returns the settings of a host with the declared word in place of each one that has the same value.
+  func resolve(_ installed: K3sSettings, against wanted: K3sSettings) throws(Diagnostic)
+    -> K3sSettings
+  {
+    var resolved = installed
+    for (key, value) in installed.values {
+      let candidates = wanted[key]?.words ?? []
+      for (index, word) in value.words.enumerated() where !candidates.contains(word) {
+        for candidate in candidates where try areSame([word], [candidate]) {
+          resolved[key]?.words[index] = candidate
+        }
+      }
+    }
+    return resolved
+  }
+
+  /// Returns the fingerprints of a word as it is written, and as k3s trims it (pkg/configfilearg, `ToString`).
+  func fingerprints(of word: K3sConfigValue.Word) throws(Diagnostic) -> Set<String> {
+    let text: TemplateText
+    switch word {
+    case .hidden(let known): return [known]
+    case .text(let plain): text = TemplateText(plain)
+    case .secret(let name): text = "\(secret: name)"
+    }
+    return Set(
+      [try fingerprint(of: text), try fingerprint(of: text.coded(.trimmed) ?? text)].compactMap(
+        \.self))
+  }
+}

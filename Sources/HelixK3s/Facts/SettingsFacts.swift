@@ -1,0 +1,31 @@
+package import HelixPlan
+import HelixSpec
+
+/// The requests that read a node's settings without the secrets of its cluster.
+struct SettingsFacts: Sendable {
+  private let config: FactRequest
+  private let serverUnit: FactRequest
+  private let agentUnit: FactRequest
+  let registries: FactRequest
+
+  static let standard = SettingsFacts(.standard)
+
+  init(_ redaction: HostRedaction) {
+    config = InstalledConfig.fact(redaction).request
+    serverUnit = InstalledUnit.fact(.server, redaction).request
+    agentUnit = InstalledUnit.fact(.agent, redaction).request
+    registries = InstalledRegistries.fact(redaction).request
+  }
+
+  /// The requests for `InstalledConfig` and `InstalledUnit`.
+  func requests(_ role: K3sNodeRole) -> [FactRequest] {
+    [config, role == .server ? serverUnit : agentUnit]
+  }
+}
+
+extension K3sNode {
+  /// The queries from which `EffectiveSettings` is computed.
+  package var settingsQueries: [FactQuery] {
+    cluster.facts.settings.requests(role).map { FactQuery($0, on: host) }
+  }
+}

@@ -1,0 +1,110 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The mode and owner that config.yaml should have.
+///
+/// `kubectl` on a node is k3s, which reads config.yaml. If it cannot, it exits up to v1.29.10, and warns in later
+/// versions (k3s pkg/configfilearg/defaultparser.go, `MustFindString`).
+struct ConfigAccess: CustomStringConvertible {
+  /// The access that the file on a host has.
+  struct Installed: Sendable, Hashable, CustomStringConvertible {
+    let mode: String
+    let owner: String
+    fileprivate let ownerID: String
+    /// The ID and the name of the file's group, and those of the kubeconfig's group.
+    fileprivate let group: [String]
+    fileprivate let kubeconfigGroup: [String]
+    fileprivate let hasAdoptedLine: Bool
+
+    init?(_ lines: FactLines) {
+      let (names, numbers) = (words(of: lines["mode"] ?? ""), words(of: lines["owner"] ?? ""))
+      guard names.count >= 2 else { return nil }
+      (mode, owner) = (names[0], names[1])
+      ownerID = numbers.first ?? owner
+      group = Array(numbers.dropFirst())
+      kubeconfigGroup = words(of: lines["kubeconfig-group"] ?? "")
+      hasAdoptedLine = lines.has("adopted-mode")
+    }
+
+    var description: String { "\(mode) \(owner)" }
+  }
+
+  /// The first line of a file that keeps its mode; without it, mode 0600 is the one that earlier versions chose.
+  static let adoptedLine = "# helix-infra keeps the mode and owner of this file."
+
+  private var mode: String = "600"
+  /// The group of the kubeconfig, if only that group may read it.
+  private var group: String?
+  /// Set if the file keeps its access.
+  private var kept: Installed?
+  private(set) var warning: Diagnostic?
+
+  /// Decides on the access to a file with the `wanted` settings.
+  init(_ node: K3sNode, _ config: InstalledConfig, _ unit: InstalledUnit, wanted: K3sSettings) {
+    let effective = EffectiveSettings(config, unit, node.role) ?? EffectiveSettings(unit, node.role)
+    self.init(like: effective.migrated(to: wanted).all)
+    if unit.isAdopted, let installed = config.access {
+      // Any other mode was set by another tool or by the user.
+      let derived = ["600", Self(like: effective.all).mode]
+      if installed.hasAdoptedLine || !effective.usesTokenFile || !derived.contains(installed.mode) {
+        (mode, group, kept) = (installed.mode, nil, installed)
+      }
+    }
+    let keys = isPrivate ? [] : wanted.hidingCredentials.keysWithSecrets
+    guard !keys.isEmpty else { return }
+    (mode, group, kept) = ("600", nil, nil)
+    warning = Diagnostic(
+      "only root can read \(K3sPaths.config), because it has a credential in \(keys.joined(separator: ", "))",
+      reason:
+        "the kubectl command of k3s reads that file, so for other users it fails or prints warnings",
+      remedy:
+        "use sudo or a separate kubectl binary; or keep the credential elsewhere, for example with"
+        + " etcd-s3-config-secret or vpn-auth-file",
+      at: node.location, severity: .warning)
+  }
+
+  /// Creates the access that lets the readers of the kubeconfig read the file (k3s pkg/server/server.go, `writeKubeConfig`).
+  private init(like settings: K3sSettings) {
+    let text = settings["write-kubeconfig-mode"]?.plain ?? ""
+    // A mode that YAML has converted to decimal is not the user's choice.
+    guard K3sFlags.mode(convertedTo: text) == nil, let bits = Int(text, radix: 8) else { return }
+    if bits & 0o004 != 0 {
+      mode = "644"
+    } else if bits & 0o040 != 0 {
+      mode = "640"
+      group = settings["write-kubeconfig-group"]?.plain ?? "root"
+    }
+  }
+
+  var isPrivate: Bool { description == "600 root" }
+
+  var description: String { kept?.description ?? "\(mode) root\(group.map { ":\($0)" } ?? "")" }
+
+  func matches(_ installed: Installed) -> Bool {
+    guard kept == nil else { return true }
+    // If k3s could not give the kubeconfig its group, the group does not exist.
+    let lacksGroup = group.map {
+      !installed.group.contains($0) && installed.kubeconfigGroup.contains($0)
+    }
+    return installed.mode == mode && installed.owner == "root" && lacksGroup != true
+  }
+
+  func file(_ settings: K3sSettings) -> StartupFile {
+    let header = TemplateText(kept == nil ? "" : "\(Self.adoptedLine)\n")
+    return .text(
+      FileWrite(
+        path: K3sPaths.config, content: header.followed(by: settings.rendered),
+        mode: mode.zeroPadded(to: 4),
+        owner: kept?.ownerID ?? "root", group: kept?.group.first ?? "root"))
+  }
+
+  /// Returns the instructions that write the file; as for k3s, a group that does not exist is no error.
+  func write(_ settings: K3sSettings, _ placement: StartupFile.Placement) -> [Instruction] {
+    let write = file(settings).instruction(placement)
+    guard let group else { return [write] }
+    return [
+      write, .run(script: "chgrp -- \(shellQuoted(group)) \(placement.path(K3sPaths.config)) || :"),
+    ]
+  }
+}

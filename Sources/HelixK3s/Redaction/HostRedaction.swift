@@ -1,0 +1,54 @@
+package import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The inputs with which redact.awk decides on a host which of k3s's settings it reports.
+struct HostRedaction: Sendable {
+  /// Hides what a host recognizes without the inventory, and the arguments that another tool has installed.
+  static let standard = HostRedaction(form: "settings", declared: [])
+  /// Hides nothing; only `init` uses it, to import the credentials.
+  static let disabled = HostRedaction(form: "everything", declared: [])
+
+  private let form: String
+  private let declared: Set<String>
+
+  /// The `declared` input of redact.awk.
+  var declaredWords: String {
+    declared.filter { isPlain($0, and: "-_=") }.sorted().joined(separator: " ")
+  }
+
+  var inputs: [String: any ScriptInput] { ["helix_form": form, "helix_declared": declaredWords] }
+}
+
+extension HostRedaction {
+  /// Also hides the keys that have a secret in the inventory, and shows the arguments that it has in plain text.
+  init(_ cluster: K3sCluster) {
+    var declared = Set(ComponentArguments.inspected + (cluster.registries?.keysWithSecrets ?? []))
+    for settings in [cluster.serverSettings, cluster.agentSettings] + cluster.hostSettings.values {
+      for (written, value) in settings.values where K3sFlags[written]?.secrecy == .sometimes {
+        let key = String(written.dropLast { $0 == "+" })
+        if value.texts.count < value.words.count { declared.insert(key) }
+        declared.formUnion(value.texts.map { "\(key)=\(ComponentArguments.halves($0).name)" })
+      }
+    }
+    self.init(form: "settings", declared: declared)
+  }
+}
+
+extension ScriptLibrary {
+  /// Defines `helix_redact` and `helix_report`.
+  package static let redact = ScriptLibrary(
+    "redact.sh", PackageResources.redact_sh,
+    [
+      "helix_redact_program": renderScript(PackageResources.redact_awk),
+      "helix_secret_keys": keys(.always), "helix_mixed_keys": keys(.sometimes),
+      "helix_public_keys": keys(.never),
+      "helix_hidden_mark": RedactedText.hiddenMark, "helix_generated_mark": GeneratedFile.mark,
+    ])
+
+  private static func keys(_ secrecy: K3sFlag.Secrecy) -> String {
+    K3sFlags.all.filter { $0.secrecy == secrecy }.flatMap {
+      [$0.name, $0.alias].compactMap(\.self)
+    }.joined(separator: " ")
+  }
+}

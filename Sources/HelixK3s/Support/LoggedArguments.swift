@@ -1,0 +1,28 @@
+import HelixModel
+
+/// Finds the values on the command lines that k3s logs for its components (k3s pkg/daemons/control/server.go).
+///
+/// Any argument can be a secret, and the journal keeps it after it has left the inventory and config.yaml.
+enum LoggedArguments {
+  private static let components: [String] = [
+    "kube", "cloud-controller-manager ", "helm-controller ",
+  ]
+  private static let directories: [String] = ["/etc/", "/run/", "/var/", "unix:///run/"]
+
+  /// Returns the values in the rest of a line after `Running `, except for numbers, addresses and k3s's own paths.
+  static func ranges(in line: ArraySlice<UInt8>) -> [Range<Int>] {
+    guard components.contains(where: { line.starts(with: $0.utf8) }) else { return [] }
+    let starts = line.indices.filter { line[$0] == 0x20 && line[$0...].starts(with: " --".utf8) }
+    let last = line.last == UInt8(ascii: "\"") ? line.endIndex - 1 : line.endIndex
+    return zip(starts, starts.dropFirst() + [last]).compactMap { start, end in
+      guard let sign = line[start..<end].firstIndex(of: UInt8(ascii: "=")) else { return nil }
+      return isPublic(String(decoding: line[sign + 1..<end], as: UTF8.self)) ? nil : sign + 1..<end
+    }
+  }
+
+  private static func isPublic(_ value: String) -> Bool {
+    value.count < 6 || CIDR(addressOrNetwork: value) != nil
+      || directories.contains { value.hasPrefix($0) } && value.contains("/k3s/")
+        && isPlain(value, and: ":/._-")
+  }
+}

@@ -1,0 +1,134 @@
+/// The description of one flag of k3s, which is also a key of its config.yaml.
+package struct K3sFlag: Sendable {
+  package enum ValueType: String, Sendable { case flag, text, number, list }
+
+  /// The nodes that accept the flag.
+  package enum Nodes: Sendable { case all, servers }
+
+  package enum Secrecy: Sendable {
+    case never
+    /// The value, or an item of the list, is either plain text or `{ secret: NAME }`.
+    case sometimes
+    case always
+  }
+
+  /// How the values of the servers relate; k3s compares some when a server joins (`CriticalControlArgs` in
+  /// pkg/daemons/config/types.go).
+  package enum Sharing: Sendable {
+    /// Different values are an error.
+    case required
+    /// Different values are a warning, because released versions accept them.
+    case expected
+    /// Values may differ. A value that all servers have also applies to failover targets.
+    case ifEqual
+  }
+
+  /// The manual procedure that changes a value in a running cluster.
+  package enum Procedure: Sendable {
+    case rebuild, networkMigration, reencryption, newPort, tokenRotation
+    /// All servers restart together, so a single server needs no procedure.
+    case outage
+  }
+
+  package enum Form: Sendable {
+    /// The path of a file or a directory on the node.
+    case path
+    /// A list that k3s also splits at commas (pkg/util/client.go, `SplitStringSlice`).
+    case commaList
+    /// Such a list whose order has no effect.
+    case commaSet
+  }
+
+  /// The validation of a value, in addition to its type.
+  package enum Check: Sendable {
+    case arguments, components, dataDirectory, fileMode, flannelBackend, labels, s3Endpoint,
+      schedule, taints
+  }
+
+  /// The reason that cluster.yaml may not set a key.
+  package struct Refusal: Sendable {
+    package let reason: String
+    package var remedy: String = "remove it"
+  }
+
+  package let name: String
+  package let type: ValueType
+  package let nodes: Nodes
+  /// The short name.
+  package let alias: String?
+  /// The environment variable that k3s uses if the flag is not set otherwise.
+  package let variable: String?
+  /// The default of k3s, where helix-infra depends on it; otherwise empty.
+  package let defaultValue: String
+  package let secrecy: Secrecy
+  package let sharing: Sharing?
+  /// Set if the value is fixed once the cluster exists.
+  package let procedure: Procedure?
+  package let form: Form?
+  package let check: Check?
+  package let refusal: Refusal?
+  /// Whether a node with this flag lacks a component, or has its data where helix-infra does not look for it.
+  package let changesLayout: Bool
+  /// Whether k3s hides the flag, and released versions of helix-infra therefore neither imported nor compared it.
+  package let isHidden: Bool
+  /// The first patch version that supports the flag, for v1.28 and each following minor version.
+  ///
+  /// Nil marks a minor version that never supported it. Minor versions beyond the list support it from patch 0.
+  let since: [Int?]
+  /// The same for agents, which got some flags later than servers (k3s ff679fb3a).
+  let sinceOnAgents: [Int?]
+
+  init(
+    _ name: String, _ type: ValueType, _ nodes: Nodes, alias: String? = nil,
+    variable: String? = nil,
+    default defaultValue: String? = nil, secret: Secrecy = .never, shared: Sharing? = nil,
+    fixed: Procedure? = nil, form: Form? = nil, check: Check? = nil, refusal: Refusal? = nil,
+    changesLayout: Bool = false, isHidden: Bool = false, since: [Int?] = [],
+    sinceOnAgents: [Int?]? = nil
+  ) {
+    self.name = name
+    self.type = type
+    self.nodes = nodes
+    self.alias = alias
+    self.variable = variable
+    self.defaultValue = defaultValue ?? (type == .flag ? "false" : "")
+    secrecy = secret
+    sharing = shared
+    procedure = fixed
+    self.form = form
+    self.check = check
+    self.refusal = refusal
+    self.changesLayout = changesLayout
+    self.isHidden = isHidden
+    self.since = since
+    self.sinceOnAgents = sinceOnAgents ?? since
+  }
+
+  package func applies(to role: K3sNodeRole) -> Bool { role == .server || nodes == .all }
+}
+
+extension K3sFlag.Refusal {
+  static let joinAddress = Self(
+    reason: token.reason, remedy: "set k3s.endpoint, or let helix-infra choose a running server")
+  static let token = Self(
+    reason: "helix-infra sets it on each node automatically", remedy: "set k3s.token")
+  static let clusterInit = Self(
+    reason: "a rebuilt server would create a second cluster instead of joining this one",
+    remedy: "remove it; helix-infra sets it on the first server of a new cluster")
+  static let clusterReset = Self(
+    reason: "in config.yaml, it would remove all other etcd members every time k3s starts")
+  static let nodeName = Self(
+    reason: "every node needs its own name",
+    remedy: "set node-name in the k3s_config variable of each host")
+  static let nodeID = Self(
+    reason: "helix-infra must know the full name of each node",
+    remedy: "remove it, and set node-name in the k3s_config variable of each host")
+  static let externalDatastore = Self(reason: "helix-infra supports only embedded etcd")
+  static let partialServer = Self(reason: "helix-infra requires every server to run all components")
+  static let apiPort = Self(
+    reason: "helix-infra requires the Kubernetes API to listen on port 6443")
+  static let configFile = Self(
+    reason: "config.yaml cannot refer to another config file",
+    remedy: "copy that file's settings here instead")
+  static let rootless = Self(reason: "helix-infra runs k3s as a system service")
+}

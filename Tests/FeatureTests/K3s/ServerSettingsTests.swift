@@ -1,0 +1,70 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+import Testing
+
+@testable import HelixK3s
+
+@Suite("settings on which a server's next start depends")
+struct ServerSettingsTests {
+  private func scenario(_ line: String = "", installed: String = "") throws -> K3sScenario {
+    var scenario = try K3sScenario(
+      "server master-1 server", "server master-2 server", "server master-3 server", line)
+    for host in scenario.cluster.hosts {
+      try scenario.setConfig(of: host.name.rawValue, adding: installed)
+    }
+    return scenario
+  }
+
+  @Test("a server that was migrated from SQLite gets a join address without a restart")
+  func joinAddress() throws {
+    var scenario = try scenario()
+    try scenario.setConfigFile(
+      of: "master-1", to: "node-name: master-1\ntoken-file: \(K3sPaths.token)\n")
+    #expect(try scenario.plan().changedAddresses == ["master-1/k3s-config"])
+    #expect(
+      try scenario.writtenConfig(on: "master-1")?["server"]?.plain == "https://192.0.2.12:6443")
+  }
+
+  @Test("so does one whose unit is not migrated", arguments: [nil, "# mine\ndebug: false"])
+  func adoptedJoinAddress(config: String?) throws {
+    var (scenario, adopted) = (try scenario(), AdoptedHost(command: "server --node-name master-1"))
+    adopted.files[AdoptedHost.config] = config
+    adopted.files["var/lib/rancher/k3s/server/db/state.db.migrated"] = ""
+    try scenario.adopt("master-1", adopted)
+    let plan = try scenario.plan()
+    try #require(plan.changedAddresses == ["master-1/k3s-config"])
+    let host = try adopted.shell()
+    try host.program("k3s", "")
+    #expect(try host.apply(plan.graph.steps.flatMap(\.instructions)).status == 0)
+    adopted.files[AdoptedHost.config] = try host.read(AdoptedHost.config)
+    let settings = try #require(try adopted.settings()).all
+    #expect(settings["server"]?.plain == "https://192.0.2.12:6443" && settings["token-file"] != nil)
+    #expect(try host.read(AdoptedHost.config).hasPrefix(config ?? ""))
+    try scenario.adopt("master-1", adopted)
+    #expect(try scenario.plan().changedAddresses == [])
+  }
+
+  @Test(
+    "another agent-token-file is refused unless it has the current token",
+    arguments: ["current", "other", ""])
+  func agentTokenFile(content: String) throws {
+    var scenario = try scenario(
+      "server-config agent-token-file /new", installed: "agent-token-file: /old")
+    for host in scenario.cluster.hosts.map(\.name) {
+      scenario.answers["\(host)/k3s-state"] =
+        try K3sScenario.profile("server", "k3s-state") + "agent-password current\n"
+      scenario.answers["\(host)/k3s-agent-token-file"] = "token-password \(content)\n"
+    }
+    #expect(
+      try scenario.plan().refusals.contains { $0.summary.contains("agent-token-file") }
+        == (content != "current"))
+  }
+
+  @Test("supervisor-metrics cannot change one server at a time")
+  func supervisorMetrics() throws {
+    let refusal = try scenario("server-config supervisor-metrics true").plan().refusals.first
+    #expect(
+      refusal?.summary.hasPrefix("cannot change supervisor-metrics from false to true") == true)
+  }
+}

@@ -1,0 +1,104 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import HelixSpec
+import Testing
+
+@testable import HelixK3s
+
+@Suite("secrets in the settings of a host")
+struct SettingsRedactionTests {
+  private static let config = AdoptedHost.config
+  private static let own = "token-file: /etc/rancher/k3s/token\n"
+
+  /// Returns what the host reports of its settings to a cluster with the given declarations.
+  private func report(of adopted: AdoptedHost, declaring lines: String = "") throws -> String {
+    let facts = try SettingsFacts(K3sScenario("server master-1 server", lines).redaction)
+    let host = try adopted.shell()
+    return try (facts.requests(.server) + [facts.registries]).map {
+      try host.run(.run(script: "\(FactPrelude.script)\n\($0.script)")).output
+    }.joined()
+  }
+
+  @Test(
+    "hides a secret that a released version wrote, also when a plain value replaces it",
+    arguments: [
+      "client-id=canary", "client-id=canary's, canary", "client-id=a,b $canary", "v=7341",
+      "--client-id=canary", "client-id=canary,b", "canary",
+    ])
+  func released(value: String) throws {
+    let text =
+      "kubelet-arg:\n  - '\(value)'\n  - 'eviction-hard=a<5%'\n  - removed=plain\n\(Self.own)"
+    let report = try report(
+      of: AdoptedHost(command: "server", files: [Self.config: text]),
+      declaring: "config kubelet-arg [client-id=b,v=2]")
+    #expect(
+      !report.contains("canary") && !report.contains("v=7341") && !report.contains("unreadable"),
+      "\(report)")
+    #expect(report.contains("eviction-hard=a<5%") && report.contains("removed=plain"), "\(report)")
+  }
+
+  @Test("shows only quantities and tuning arguments of another tool's settings")
+  func adopted() throws {
+    let host = AdoptedHost(
+      command:
+        "server --kubelet-arg id=canary canary --etcd-s3-proxy=u:canary@p --tokn canary --kubelet-arg=max-pods=110",
+      files: [Self.config: "kubelet-arg: [\"policy=static\", other=canary]\ntokn: canary\n"])
+    let report = try report(of: host, declaring: "config kubelet-arg [id=public,other=public]")
+    #expect(
+      !report.contains("canary") && report.contains("policy=static")
+        && report.contains("max-pods=110"), "\(report)")
+  }
+
+  @Test("hides an unmarked value of a key that has a declared secret")
+  func declared() throws {
+    let host = AdoptedHost(
+      command: "server", files: [Self.config: "kubelet-arg: id=canary\n\(Self.own)"])
+    #expect(try !report(of: host, declaring: "config kubelet-arg {argument}").contains("canary"))
+  }
+
+  @Test(
+    "compares the Node's hidden arguments by their fingerprints",
+    arguments: [("x<1", true), ("x<2", false)])
+  func annotation(running: String, isSame: Bool) throws {
+    let host = try AdoptedHost(
+      command: #"server --kubelet-arg --id=canary"\&x<1 --etcd-arg=id=canary"#
+    ).shell()
+    let value = #"canary\"\\\u0026"# + running.replacing("<", with: #"\u003c"#)
+    let row =
+      "node\ta" + String(repeating: "\t", count: 13)
+      + #"["server","--kubelet-arg","--id","\#(value)","--etcd-arg","id=canary"]"#
+    try host.program("k3s", "printf '%s\\n' '\(row)'")
+    let (list, raw) = try host.askRaw(NodeList.fact)
+    let settings = try EffectiveSettings(host.ask(InstalledUnit.fact(.server)), .server)
+    #expect(!raw.contains("canary"))
+    #expect(
+      try settings.differences(from: #require(list?.nodes["a"]).arguments)
+        == (isSame ? [] : ["kubelet-arg"]), "\(raw)")
+  }
+
+  @Test("marks a value that has become a secret without a restart")
+  func marked() throws {
+    var scenario = try K3sScenario("server master-1 server", "config kubelet-arg {argument}")
+    scenario.secrets["argument"] = "id=it's"
+    try scenario.setConfig(of: "master-1", adding: "kubelet-arg: id=it's")
+    #expect(try scenario.plan().changedAddresses == ["master-1/k3s-config"])
+    try scenario.setConfigFile(
+      of: "master-1", to: #require(try scenario.written(K3sPaths.config, on: "master-1")))
+    #expect(try scenario.plan().changedAddresses == [])
+  }
+
+  @Test(
+    "hides the whole password in a registry's endpoint",
+    arguments: [
+      "https://ops:P@canary@host", "https://ops:canary/canary@host", "ops:canary@host",
+      "'https://o:canary #@host'",
+    ])
+  func endpoint(url: String) throws {
+    let files = [
+      "etc/rancher/k3s/registries.yaml": "mirrors:\n  a:\n    endpoint:\n      - \(url)\n"
+    ]
+    let report = try report(of: AdoptedHost(command: "server", files: files))
+    #expect(!report.contains("canary") && report.contains("…@host"), "\(report)")
+  }
+}

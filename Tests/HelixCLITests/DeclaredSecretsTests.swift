@@ -1,0 +1,156 @@
+import Foundation
+import HelixSpec
+import TestSupport
+import Testing
+
+@testable import HelixInventory
+
+@Suite("declared secrets")
+struct DeclaredSecretsTests {
+  @Test(
+    "appear in no output and no file while they are created, changed and removed",
+    .enabled(if: geteuid() == 0, "needs root"))
+  func canaries() throws {
+    let directory = try ScratchFolder()
+    let projects = try ["create", "change", "remove"].map { try CanaryProject($0, in: directory) }
+    let script = repository.appending(path: "Tests/HelixCLITests/Fixtures/canaries/run").path
+    let ran = try unshare([
+      "-mnpf", "--mount-proc", "env", "-i", script, helixInfra, directory.path,
+    ])
+    try #require(ran.status == 0, "\(ran.all)")
+
+    let found = try run(
+      "grep", ["-rao", ".\\{0,60\\}kanarie.\\{0,20\\}", directory.file("workstation")])
+    #expect(found.output == "" && found.status == 1)
+
+    // The search proves something only if the commands ran, and the canaries were on the host.
+    #expect(!ran.output.contains(" 64\n"), "\(ran.output)")
+    let output = { (name: String) in directory.text(of: "workstation/\(name)") }
+    for project in projects {
+      for command in ["plan", "show", "report", "apply", "history"] {
+        #expect(
+          ran.output.contains("\(project.phase) \(command) 0\n"),
+          "\(output("\(project.phase)-\(command).txt"))")
+      }
+      let installed = try JSONDecoder().decode(
+        [String].self, from: Data(directory.text(of: "\(project.phase)/installed.json").utf8))
+      #expect(Set(installed.filter { $0.contains("kanarie") }) == project.valuesOnHost)
+    }
+    #expect(projects[0].valuesOnHost.count > 20)
+    #expect(output("remove-answers.json").contains("--kubelet-arg"))
+    #expect(
+      output("remove-logs.txt").contains("Running kubelet")
+        && output("last.tar").contains("Running kubelet"))
+    #expect(
+      output("change.plan").contains("-  - ordinary=create")
+        && output("remove.plan").contains("-  - ordinary=change"))
+  }
+}
+
+/// A project with a different secret in every key that the schemas and the table of flags allow one in.
+private struct CanaryProject {
+  let phase: String
+  private let directory: ScratchFolder
+  private var secrets: [String: String] = [:]
+  /// The secrets in config.yaml, registries.yaml and the environment file.
+  private(set) var valuesOnHost: Set<String> = []
+
+  private var keepsOnlyRequiredSecrets: Bool { phase == "remove" }
+
+  init(_ phase: String, in directory: ScratchFolder) throws {
+    (self.phase, self.directory) = (phase, directory)
+    let k3s: [String: Any] = [
+      "version": "v1.34.10+k3s1", "servers": "all",
+      "artifacts": ["mirror": "http://192.0.2.11:8000"],
+      "server-config": settings(), "environment": ["ANY": secret("variable") ?? "plain"],
+      "registries": RegistriesChecks.sections.mapValues {
+        ["docker.io": filled($0, "registries") ?? [:]]
+      },
+    ]
+    valuesOnHost = Set(secrets.values)
+    let linode: [String: Any] = [
+      "region": "eu-central", "image": "linode/debian12",
+      "pools": ["any": ["type": "g6-nanode-1", "minimum": 1, "maximum": 1]],
+    ]
+    let documents: [(String, Schema, Any?)] = [
+      ("cluster", ClusterDocument.schema, ["cluster": "test", "k3s": k3s] as [String: Any]),
+      ("linode", LinodeDocument.schema, linode), ("aws", AWSDocument.schema, nil),
+    ]
+    for (name, schema, base) in documents {
+      guard let document = filled(schema, name, over: base) else { continue }
+      let json = try JSONSerialization.data(
+        withJSONObject: document, options: [.sortedKeys, .withoutEscapingSlashes])
+      try write(String(decoding: json, as: UTF8.self), to: "inventory/\(name).yaml")
+    }
+    try writePlaybooks()
+    for (name, value) in secrets { try write(value, to: "secrets/\(name)") }
+    _ = try run("chmod", ["700", directory.file("\(phase)/secrets")])
+  }
+
+  private func write(_ text: String, to path: String) throws {
+    try directory.write(text, to: "\(phase)/\(path)")
+  }
+
+  private func writePlaybooks() throws {
+    let content = keepsOnlyRequiredSecrets ? "plain" : "{{ password }}"
+    try write("password: kanarie-of-a-task-\(phase)\n", to: "inventory/group_vars/all.sops.yaml")
+    try write(
+      "all: { hosts: { localhost: { ansible_connection: local, ansible_host: 192.0.2.11 } } }",
+      to: "inventory/hosts.yaml")
+    try write(
+      "- { hosts: all, become: true, roles: [helix.infra.linode_pool] }", to: "playbooks/pools.yaml"
+    )
+    try write(
+      """
+      - { hosts: all, become: true, gather_facts: false, tasks: [copy: { dest: /etc/app.conf, content: "\(content)" }] }
+      - { hosts: all, become: true, roles: [helix.infra.k3s] }
+      """, to: "playbooks/site.yaml")
+  }
+
+  /// Each part of the value has the searched word, so that a partial leak is found too.
+  private mutating func secret(_ name: String, prefix: String = "", isRequired: Bool = false)
+    -> Any?
+  {
+    guard isRequired || !keepsOnlyRequiredSecrets else { return nil }
+    secrets[name] =
+      #"\#(prefix)kanarie'kanarie "kanarie@kanarie $kanarie\kanarie #kanarie-\#(phase)-\#(secrets.count)"#
+    return ["secret": name]
+  }
+
+  private mutating func settings() -> [String: Any] {
+    var settings: [String: Any] = [:]
+    for flag in K3sFlags.all where flag.secrecy != .never && flag.refusal == nil {
+      settings[flag.name] =
+        flag.type == .list
+        ? [secret(flag.name, prefix: "client-id="), "ordinary=\(phase)"].compactMap(\.self) as [Any]
+        : secret(flag.name)
+    }
+    return settings
+  }
+
+  /// Returns `base` with a secret wherever the schema accepts one; in registries, that is every string.
+  private mutating func filled(
+    _ schema: Schema, _ path: String, over base: Any? = nil, isRequired: Bool = false
+  ) -> Any? {
+    switch schema {
+    case .secret:
+      return secret(
+        path, prefix: path.hasSuffix("user-data") ? "#!/bin/sh\n" : "", isRequired: isRequired)
+    case .text where path.hasPrefix("registries"): return secret(path)
+    case .either(let first, let second):
+      return filled(first, path, over: base) ?? filled(second, path)
+    case .list(let inner): return base ?? filled(inner, path).map { [$0] }
+    case .mapping(let inner):
+      return filled(.fields([.optional("any", inner, "")]), path, over: base)
+    case .fields(let fields):
+      var mapping = base as? [String: Any] ?? [:]
+      for field in fields {
+        mapping[field.key] = filled(
+          field.schema, "\(path).\(field.key)", over: mapping[field.key],
+          isRequired: field.isRequired)
+      }
+      return mapping.isEmpty ? base : mapping
+    default: return base
+    }
+  }
+}
