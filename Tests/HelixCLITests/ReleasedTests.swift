@@ -8,7 +8,7 @@ import Testing
 struct ReleasedTests {
   private static let released = repository.appending(
     path: "Tests/HelixCLITests/Fixtures/released")
-  private static let versions = ["0.1-06683f4", "0.1-df6397a0", "0.1-4621a412"]
+  private static let versions = ["0.1-06683f4", "0.1-df6397a0", "0.1-4621a412", "0.1-5d12ef04"]
   private static let written = [
     "facts": "facts.json", "lock": "lock.json", "plan": "saved.plan", "status": "status.json",
     "upgrade-status": "upgrade-status.json",

@@ -1,0 +1,56 @@
+import Foundation
+import HelixApp
+import HelixModel
+import HelixPlan
+import HelixSecrets
+import TestSupport
+import Testing
+
+@testable import HelixCLI
+
+@Suite("the facts of a cluster that 5d12ef04 built")
+struct ReleasedAnswersTests {
+  /// The recording lacks its fingerprint key; its only secret is the token.
+  private struct RecordedFingerprints: Fingerprinter {
+    let key = SecretValue("")
+
+    func fingerprint(of text: TemplateText) -> String? {
+      text.plain ?? "785988ced483b385536b7bef4f62002febff164162d0ea97e6de72fa1451e91d"
+    }
+
+    func digest(of bytes: [UInt8]) -> String { sha256(of: bytes) }
+  }
+
+  @Test("plan a restart only if a setting changes", arguments: [(50, 0), (45, 7)])
+  func restarts(threshold: Int, count: Int) throws {
+    let directory = try ScratchFolder()
+    let servers = (1...3).map { "master-\($0) ansible_host=10.77.0.1\($0)\n" }.joined()
+    let agents = (1...4).map { "worker-\($0) ansible_host=10.77.0.2\($0)\n" }.joined()
+    try directory.write("[master]\n\(servers)[worker]\n\(agents)", to: "inventory/hosts.ini")
+    try directory.write(
+      """
+      cluster: helix
+      k3s:
+        version: v1.29.4+k3s1
+        servers: master
+        agents: worker
+        endpoint: 10.77.0.10
+        token: { secret: k3s-token }
+        config: { kubelet-arg: [image-gc-high-threshold=55, image-gc-low-threshold=\(threshold)] }
+        server-config: { disable: [traefik, servicelb], secrets-encryption: true }
+      """, to: "inventory/cluster.yaml")
+    let playbook = try directory.write(
+      "- { hosts: all, become: true, roles: [helix.infra.k3s] }", to: "site.yaml")
+    let project = try Project.load(
+      PlanRequest(inventory: directory.file("inventory"), playbooks: [playbook]), catalogue: .all,
+      reader: DiskSourceReader())
+    let answers = repository.appending(
+      path: "Tests/HelixCLITests/Fixtures/released/0.1-5d12ef04/answers.json")
+    let plan = try Planner.plan(
+      project.desired,
+      observation: JSONDecoder().decode(Observation.self, from: Data(contentsOf: answers)),
+      fingerprints: RecordedFingerprints())
+    #expect(plan.refusals == [] && plan.deferred.isEmpty)
+    #expect(plan.graph.steps.count { $0.id.name == "restart" } == count)
+  }
+}
