@@ -93,7 +93,8 @@ struct InstalledAgeKeys {
     if hasUnknownKey {
       return warning(
         "\(name) has a private key that may be unrelated to this project",
-        reason: "the key is not on this machine, and has no \"# public key:\" comment",
+        reason: "the key is not on this machine, and has no \"# public key:\" comment, so it is"
+          + " unknown whether Flux can decrypt the files",
         remedy: "run this on the machine that has the key: helix-infra secrets bootstrap")
     }
     let closed = paths(for: check.recipients).subtracting(paths(for: recipients)).sorted()

@@ -16,8 +16,9 @@ struct LabelsAndTaints: Sendable, Hashable {
 
     /// Whether a controller is known to remove the taint once a new node is ready for pods.
     var isStartup: Bool {
-      // Cilium and several CSI drivers use this name below their own domains.
-      key.hasSuffix("/agent-not-ready") || Self.startupKeys.contains(key)
+      // Cilium, Istio, Datadog and several CSI drivers use these names below their own domains.
+      key.hasSuffix("/agent-not-ready") || key.hasSuffix("/not-ready")
+        || Self.startupKeys.contains(key)
         || Self.startupDomains.contains { key.hasPrefix("\($0)/") }
     }
 
@@ -25,9 +26,9 @@ struct LabelsAndTaints: Sendable, Hashable {
     var isRestorable: Bool { !evicts && !isStartup }
 
     private static let startupKeys: Set<String> = [
-      "cni.istio.io/not-ready", "karpenter.sh/unregistered",
+      "karpenter.sh/unregistered",
       "node.cloudprovider.kubernetes.io/uninitialized", "node.cluster.x-k8s.io/uninitialized",
-      "node.kubernetes.io/network-unavailable", "node.kubernetes.io/not-ready",
+      "node.kubernetes.io/network-unavailable",
     ]
     private static let startupDomains = [
       "ignore-taint.cluster-autoscaler.kubernetes.io", "readiness.k8s.io",

@@ -96,9 +96,10 @@ struct K3sConfig: CorrectableResource {
   private func outcome(
     _ inputs: Inputs, postponed: Diagnostic?, _ facts: inout FactReader
   ) throws(Diagnostic) -> PartOutcome {
+    let warning = inputs.effective?.unsplitLabelWarning(on: node) ?? postponed
     guard let need = try need(inputs) else {
       return PartOutcome(
-        .unchanged(reason: "already up to date", warning: postponed ?? inputs.access.warning))
+        .unchanged(reason: "already up to date", warning: warning ?? inputs.access.warning))
     }
     var reason = reason(inputs.installed, need)
     if need == .other, inputs.unit.isAdopted, inputs.context.membership.isMember,
@@ -110,7 +111,7 @@ struct K3sConfig: CorrectableResource {
         return PartOutcome(
           MissingJoinAddress(node, inputs.context.state, effective, wanted: inputs.wanted)?.outcome(
             of: self, inputs.installed)
-            ?? .unchanged(reason: "k3s already has these settings", warning: postponed))
+            ?? .unchanged(reason: "k3s already has these settings", warning: warning))
       }
       // The diff of the file also has the settings that only move into it.
       if !effective.isMigrated {

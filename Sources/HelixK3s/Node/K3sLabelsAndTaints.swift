@@ -57,7 +57,7 @@ struct K3sLabelsAndTaints: Resource {
       guard let update = try Self.update(of: node, &facts) else {
         return wanted.isEmpty ? nothing : .change(registration(on: host))
       }
-      if !update.fields.isEmpty { return .change(change(update, on: host, &facts)) }
+      if !update.fields.isEmpty { return .change(change(update, on: host)) }
       guard !wanted.isEmpty else { return nothing }
       let lost = update.lost.map { "; \($0) is not restored" }.joined()
       return .unchanged(
@@ -130,7 +130,7 @@ extension K3sLabelsAndTaints {
   }
 
   private func change(
-    _ update: LabelsAndTaintsUpdate, on server: HostName, _ facts: inout FactReader
+    _ update: LabelsAndTaintsUpdate, on server: HostName
   ) -> ResourceChange {
     var change = ResourceChange(
       .update, fields: update.fields, reason: update.reason,
@@ -141,14 +141,11 @@ extension K3sLabelsAndTaints {
       runAfterService(update, on: server, in: &change)
       return change
     }
-    let nodes = node.cluster.nodes(at: node.location)
-    let index = nodes.prefix { $0.host != node.host }.count
-    // The wait protects the pods of later nodes, so the last node needs none.
-    let waits =
-      update.evicts
-      && nodes.dropFirst(index + 1).contains { Self.earlyUpdate(of: $0, &facts)?.evicts == true }
-    change.steps = [markStep(update, on: server, wait: waits ? Self.replacementTimeout : 0)]
-    change.dependencies = Dependency.on([service], .planned)
+    let index = node.cluster.nodes(at: node.location).prefix { $0.host != node.host }.count
+    change.steps = [markStep(update, on: server, wait: update.evicts ? Self.replacementTimeout : 0)]
+    change.dependencies =
+      Dependency.on([service], .planned)
+      + Dependency.on([BeforeAllHook.address], .succeededIfChanged)
     // A healthy position would wait for resumed hooks, which follow the node's config.
     change.rollout = RolloutPosition(
       group: "taints", index: index, concurrency: 1, isHealthy: false)

@@ -33,7 +33,7 @@ package struct IdentityVerification {
       check.problems = [error]
     }
     check.fingerprints = Set(recipients(of: text.identities).keys)
-    if !text.isConfigured {
+    if !text.findings.contains(where: \.isConfigured) {
       check.personal = IdentityCheck.Personal(
         source: text.source, files: scan.filesByAgeRecipient(config),
         recipients: recipients(of: text.findings.flatMap(\.identities)))

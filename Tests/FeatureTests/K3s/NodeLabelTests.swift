@@ -26,6 +26,15 @@ struct NodeLabelTests {
     }
   }
 
+  @Test("warns about an item that another tool wrote")
+  func adopted() throws {
+    var scenario = try K3sScenario("server master-1 server")
+    try scenario.adopt("master-1", AdoptedHost(command: "server --node-label a=1,b=2"))
+    let plan = try scenario.plan()
+    #expect(
+      plan.restartedHosts == [] && plan.warnings.contains { $0.summary.hasSuffix("has a comma") })
+  }
+
   @Test("splits the items of a host, and sets a role label only through the API")
   func role() throws {
     let scenario = try K3sScenario(

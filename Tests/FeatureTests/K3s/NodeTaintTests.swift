@@ -45,6 +45,7 @@ struct NodeTaintTests {
     arguments: [
       "\(cilium):NoExecute", "\(cilium):NoSchedule", "example.org/starting:NoExecute",
       "node.cloudprovider.kubernetes.io/uninitialized:NoSchedule",
+      "agent.datadoghq.com/not-ready:NoSchedule",
     ])
   func lost(taint: String) throws {
     let recorded = try scenario(taint, annotation: "taint/\(taint)").plan()
@@ -107,10 +108,17 @@ struct NodeTaintTests {
       #expect(earlier.contains(mark.id))
     }
     #expect(
-      try calls(marks.last) == [
+      try calls(marks.last).dropFirst() == [
         "taint node worker-2 --overwrite db:NoExecute",
         "annotate node worker-2 --overwrite helix.infra/marks=taint/db:NoExecute",
       ])
+  }
+
+  @Test("evicts after the before-all hook, and also checks the pods of the last node")
+  func firstAndLast() throws {
+    let plan = try scenario("db:NoExecute", "config debug true\nturns before-all: a").plan()
+    #expect(marks(plan).first?.after.contains { $0.address == BeforeAllHook.address } == true)
+    #expect(try calls(marks(plan).last).first?.hasPrefix("get pods") == true)
   }
 
   @Test("stops unless the evicted pods have ready replacements", arguments: ["True", "False"])
