@@ -416,7 +416,7 @@ extension K3sShellTests {
   /// The script with a host's folders moved below the scratch folder.
   private func inRoot(_ script: String) -> String {
     ["/etc/rancher", "/etc/systemd", "/usr/local/bin", "/var/lib/rancher"].reduce(script) {
-      $0.replacingOccurrences(of: $1, with: root.path + $1)
+      $0.replacingBytes($1, with: root.path + $1)
     }
   }
 

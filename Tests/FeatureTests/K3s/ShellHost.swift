@@ -119,8 +119,8 @@ final class ShellHost: Sendable {
     ].reduce(script) { text, path in
       path == "/run/reboot"
         // Below /var it has been moved already.
-        ? text.replacingOccurrences(of: " /run/reboot", with: " \(root.path)/run/reboot")
-        : text.replacingOccurrences(of: path, with: root.path + path)
+        ? text.replacingBytes(" /run/reboot", with: " \(root.path)/run/reboot")
+        : text.replacingBytes(path, with: root.path + path)
     }
   }
 
@@ -141,5 +141,20 @@ extension FactRequest {
       helix_end() { :; }
       printf '0\\t%s\\n' \(shellQuoted(command)) | (eval \(shellQuoted(together)))
       """
+  }
+}
+
+extension String {
+  /// Replaces a non-empty text; Foundation takes longer for a script than the shell does to run it.
+  func replacingBytes(_ old: String, with new: String) -> String {
+    withCString { start in
+      var (rest, result) = (start, "")
+      while let found = strstr(rest, old).map({ UnsafePointer<CChar>($0) }) {
+        let before = UnsafeRawBufferPointer(start: rest, count: found - rest)
+        result += String(decoding: before, as: UTF8.self) + new
+        rest = found + old.utf8.count
+      }
+      return result + String(cString: rest)
+    }
   }
 }
