@@ -31,7 +31,16 @@ extension ScriptLibrary {
   package static let token = ScriptLibrary("token.sh", PackageResources.token_sh)
   package static let tokenKey = ScriptLibrary(
     "token-key.sh", PackageResources.token_key_sh, using: [.token])
-  package static let sqlite = ScriptLibrary("sqlite.sh", PackageResources.sqlite_sh)
+  package static let sqlite = ScriptLibrary(
+    "sqlite.sh", PackageResources.sqlite_sh, using: [.restoreRecord])
+  package static let restoreRecord = ScriptLibrary(
+    "restore-record.sh", PackageResources.restore_record_sh)
+  static let containerRestart = ScriptLibrary(
+    "container-restart.sh", PackageResources.container_restart_sh,
+    [
+      "helix_container_list": renderScript(PackageResources.container_list_awk),
+      "helix_container_selection": renderScript(PackageResources.container_selection_awk),
+    ])
   package static let k3sEnvironment = ScriptLibrary(
     "k3s-environment.sh", PackageResources.k3s_environment_sh)
 

@@ -9,6 +9,8 @@
 #
 # It requires data-dir.sh, which restart-k3s.sh already includes.
 
+. restore-record.sh
+
 # shellcheck disable=SC2154  # data-dir.sh sets helix_data.
 helix_server=$helix_data/server
 
@@ -72,7 +74,8 @@ helix_sqlite_save() (
 # `helix_sqlite_restore SNAPSHOT PREFIX` stops k3s and restores a snapshot. It first saves the current data as another
 # snapshot, whose path starts with the prefix, and prints that path.
 #
-# The caller starts k3s again. The data is unchanged unless the snapshot was unpacked and the current data was saved.
+# The caller starts k3s again, and then restarts the containers with container-restart.sh. The data is unchanged unless
+# the snapshot was unpacked and the current data was saved.
 helix_sqlite_restore() (
   umask 077
   db=$helix_server/db
@@ -90,7 +93,7 @@ helix_sqlite_restore() (
   else
     systemctl stop k3s.service >&2 || exit
   fi
-  sync "$new"/db/state.db* || exit
+  sync "$new"/db/state.db* && helix_record_restore || exit
   # In this order, a power loss never leaves the log of one database next to the other database, which would corrupt
   # it (sqlite.org/howtocorrupt.html). SQLite rebuilds state.db-shm.
   rm -f "$db/state.db-wal" "$db/state.db-shm" && mv -f "$new/db/state.db" "$db/state.db" || exit
