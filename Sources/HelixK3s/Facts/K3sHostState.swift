@@ -69,6 +69,12 @@ package struct K3sHostState: Sendable, Hashable {
   var environmentFiles: [String] = []
   /// Whether k3s has moved the data from SQLite to etcd (k3s pkg/etcd/etcd.go, `migrateFromSQLite`).
   var hadSQLite: Bool = false
+  /// When a snapshot last replaced the datastore, in seconds since 1970; see Scripts/restore-record.sh.
+  var restoreTime: Int?
+  /// The latest of the boot, the first start of k3s and the last restore that restarted the containers.
+  ///
+  /// It is nil if k3s has never run on the host.
+  var containersSince: Int?
 
   /// Whether etcd reports on its local listener that it is healthy; nil on a host without etcd.
   package var etcdIsHealthy: Bool? { datastore == .etcd ? votes.etcd == .healthy : nil }
@@ -117,6 +123,7 @@ extension K3sHostState {
       EtcdStatus(answer.output + "\nwhole")
       ?? EtcdStatus(etcd: .absent, isLearner: false, isReady: false, voters: nil)
     votes.isReady = !lines.has("api-not-ready") && units[.server]?.isActive == true
+    let containerTimes = lines.all("containers-since").compactMap { Int($0) }
     return K3sHostState(
       units: units, datastore: lines["datastore"].flatMap(Datastore.init(rawValue:)),
       serverCA: lines["server-ca"],
@@ -136,7 +143,8 @@ extension K3sHostState {
       failingChecks: lines.all("api-failing"),
       secondServices: lines.all("second-service").compactMap { words(of: $0).last },
       watchedFiles: lines.all("watches"), unrecordedUnit: lines["unrecorded"],
-      environmentFiles: lines.all("environment-file"), hadSQLite: lines.has("had-sqlite"))
+      environmentFiles: lines.all("environment-file"), hadSQLite: lines.has("had-sqlite"),
+      restoreTime: lines.number("restored"), containersSince: containerTimes.max())
   }
 
   private var summary: String {
@@ -161,6 +169,7 @@ extension K3sHostState {
     if let tokenPassword { parts.append("token \(short(tokenPassword))") }
     if hasUnverifiedFiles { parts.append("health check pending") }
     if let rolledBack { parts.append("rolled back \(rolledBack.digest)") }
+    if let restoreTime { parts.append("datastore restored at \(restoreTime)") }
     if let movedTo { parts.append("failed over to \(movedTo)") }
     if isSteady { parts += newerFiles.map { "\($0) changed since k3s started" } }
     return parts.isEmpty ? "no k3s" : parts.joined(separator: ", ")

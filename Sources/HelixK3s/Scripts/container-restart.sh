@@ -22,7 +22,8 @@ helix_read_containers() (
   pod='{{$uid := .metadata.uid}}{{with .metadata.annotations}}{{with index . "kubernetes.io/config.mirror"}}{{$uid = .}}{{end}}{{end}}'
   pod=$pod'{{$group := "other"}}{{if .spec.hostNetwork}}{{$group = "host"}}{{end}}'
   pod=$pod'{{range .spec.volumes}}{{if or .persistentVolumeClaim .ephemeral}}{{$group = "stateful"}}{{end}}{{end}}'
-  pod=$pod'{{$policy := .spec.restartPolicy}}{{if or .metadata.deletionTimestamp (ne $policy "Always")}}{{$group = "none"}}{{end}}'
+  pod=$pod'{{$policy := .spec.restartPolicy}}'
+  pod=$pod'{{if or .metadata.deletionTimestamp (eq .status.phase "Failed") (ne $policy "Always")}}{{$group = "none"}}{{end}}'
   pod=$pod'{{range .spec.containers}}spec {{$uid}} {{$group}} main '$spec'{{end}}{{$policy = "Never"}}'
   pod=$pod'{{range .spec.initContainers}}spec {{$uid}} {{$group}} sidecar '$spec'{{end}}'
   pod=$pod'{{range .status.containerStatuses}}'$status'{{end}}{{range .status.initContainerStatuses}}'$status'{{end}}'
@@ -107,9 +108,8 @@ helix_restart_group() (
 #     1  A container was not stopped or not replaced. The restart remains pending.
 #     2  The runtime or the API does not respond, and nothing was stopped. The restart remains pending.
 helix_restart_containers() (
-  helix_restored=$(helix_read_time "$helix_restore_record") || exit 1
-  completed=$(helix_read_time "$helix_restore_record.done") || completed=0
-  [ "$completed" -lt "$helix_restored" ] || exit 0
+  helix_restored=$(helix_pending_restore) || exit 1
+  [ -n "$helix_restored" ] || exit 0
   attempts=0
   until helix_before=$(helix_read_containers "$1" 2>&1); do
     attempts=$((attempts + 1))

@@ -11,8 +11,10 @@
 #
 #     main, sidecar   The arguments of `helix_stop_container` for the containers of that type.
 #     kept            A message for each container that is not stopped.
-#     unready         A message for each container that was ready, and has no ready replacement.
-#     unreplaced      A message for each container that still runs, or was ready and has no replacement.
+#     unready         A message for each container that has no ready replacement.
+#     unreplaced      A message for each container that still runs, or has no replacement.
+#
+# Readiness before the restart is ignored: it may come from the snapshot, or from a kubelet that has just started.
 
 function digit(word, at) { return index("0123456789abcdef", substr(word, at, 1)) - 1 }
 
@@ -29,9 +31,9 @@ function reason_to_keep(id) {
 
 function report(id,    own, is_expected) {
   own = key[id]
-  is_expected = ready[0, own] != "" && ((1, own) in restarts)
+  is_expected = ((1, own) in restarts)
   if (query == ((own in type) ? type[own] : "main")) print id, grace[id] hook[own]
-  else if (query == "unready" && is_expected && !is_new[ready[1, own]]) print title[id] " is not ready yet"
+  else if (query == "unready" && is_expected && !is_new[ready[own]]) print title[id] " is not ready yet"
   else if (query == "unreplaced" && still_runs[id]) print title[id] " did not stop"
   else if (query == "unreplaced" && is_expected && !is_replaced[own]) print title[id] " did not start again"
 }
@@ -39,7 +41,7 @@ function report(id,    own, is_expected) {
 BEGIN { now = 0 }
 $1 == "current" { now = 1 }
 $1 == "fuse" { fuse = fuse $0 }
-$1 == "status" && $4 == "true" { sub(/^.*\//, "", $5); ready[now, $2 " " $3] = $5 }
+$1 == "status" && now && $4 == "true" { sub(/^.*\//, "", $5); ready[$2 " " $3] = $5 }
 $1 == "spec" && $3 != "none" && $6 == "Always" { restarts[now, $2 " " $5] = 1 }
 $1 == "spec" && !now {
   group_of[$2] = $3

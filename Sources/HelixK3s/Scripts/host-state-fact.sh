@@ -105,7 +105,14 @@ if [ -n "$helix_found" ]; then
 elif [ -s "$helix_data/server/token" ]; then helix_token "$helix_data/server/token"; fi
 [ -L "$helix_data/server/agent-token" ] || [ ! -s "$helix_data/server/agent-token" ] ||
   helix_token "$helix_data/server/agent-token" | sed -n 's/^token-password/agent-password/p'
-[ ! -s /etc/rancher/node/password ] || echo node-password
+[ ! -s /var/lib/helix-infra/k3s-restore ] || printf 'restored %s\n' "$(head -n 1 /var/lib/helix-infra/k3s-restore)"
+if [ -s /etc/rancher/node/password ]; then
+  echo node-password
+  # k3s writes the password only at its first start (k3s pkg/agent/config/config.go, `ensureNodePassword`).
+  stat -c 'containers-since %Y' /etc/rancher/node/password
+  sed -n 's/^\(btime \)\{0,1\}\([0-9][0-9]*\)$/containers-since \2/p' /proc/stat \
+    /var/lib/helix-infra/k3s-restore.done 2>/dev/null || :
+fi
 
 if [ -n "$helix_serves" ] && [ -x /usr/local/bin/k3s ]; then
   helix_ready=

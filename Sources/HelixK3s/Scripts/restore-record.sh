@@ -24,3 +24,10 @@ helix_record_restore() (
   # The time increases with each restore, even if the clock was set back.
   helix_write_time "$helix_restore_record" $((now > previous ? now : previous + 1))
 )
+
+# Prints the time of the last restore, unless this node has restarted its containers for it.
+helix_pending_restore() (
+  last=$(helix_read_time "$helix_restore_record") || exit
+  completed=$(helix_read_time "$helix_restore_record.done") || completed=0
+  [ "$completed" -ge "$last" ] || echo "$last"
+)

@@ -10,10 +10,13 @@ extension SnapshotRestore {
   ) throws(Diagnostic) -> Goal? {
     // A failover reports its own outcome.
     guard part == .whole else { return nil }
+    let forAgents: String? =
+      cluster.agents.isEmpty
+      ? nil : "To restart the containers of any agent that was not reached, run: helix-infra apply"
     return Goal(
       resources: [address], reached: "The snapshot was restored.",
       next: cluster.servers.count > 1
-        ? "The other servers are stopped. To rejoin them, run: helix-infra apply" : nil,
+        ? "The other servers are stopped. To rejoin them, run: helix-infra apply" : forAgents,
       incomplete: "The restore did not complete.")
   }
 }

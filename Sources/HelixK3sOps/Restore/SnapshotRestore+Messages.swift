@@ -56,14 +56,26 @@ extension SnapshotRestore {
 // MARK: - Warnings
 
 extension SnapshotRestore {
-  func warnings(_ source: Source) -> [Diagnostic] {
+  static let containerDisruption = "restarts the containers of all nodes, one node at a time"
+
+  func warnings(_ source: Source, _ peers: Peers) -> [Diagnostic] {
     let others = part == .whole ? cluster.servers.count - 1 : 0
     return [
       source.isRemote && part == .whole ? unchecked : nil,
       source.hasOldKeys ? bringsOldKeys : nil,
       others == 0 ? nil : joinLater(others),
+      containersRestartLater(peers),
       cluster.rollout.hasCommands ? hooksSkipped : nil,
     ].compactMap(\.self)
+  }
+
+  private func containersRestartLater(_ peers: Peers) -> Diagnostic? {
+    let hosts = cluster.agents.map(\.host).filter { !peers.agents.contains($0) }.map(\.rawValue)
+    guard part == .whole, !hosts.isEmpty else { return nil }
+    return Diagnostic(
+      "the containers on unreachable nodes restart only at the next apply: \(shortList(hosts))",
+      reason: ContainerRestart.reason,
+      remedy: "when the nodes are reachable again, run: helix-infra apply", severity: .warning)
   }
 
   private var unchecked: Diagnostic {
@@ -96,7 +108,8 @@ extension SnapshotRestore {
     Diagnostic(
       "\(others) server\(others == 1 ? " rejoins" : "s rejoin") the cluster only at the"
         + " next apply",
-      reason: "until then, etcd has only one voting member",
+      reason: "until then, etcd has only one voting member, and the containers on the other servers"
+        + " are not restarted",
       remedy: "after the restore, run: helix-infra apply", severity: .warning)
   }
 }

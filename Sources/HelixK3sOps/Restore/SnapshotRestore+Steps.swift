@@ -71,7 +71,7 @@ extension SnapshotRestore {
         "marker": "\(name) \(sha256 ?? "")", "snapshot": source.path ?? "",
         "is_remote": source.isRemote, "uses_own_data": source.path == nil,
         "directory": SnapshotList.directory(of: cluster, on: host), "s3_flag": s3Flag(source),
-      ], using: [.dataDir, .k3sEnvironment, .redact])
+      ], using: [.dataDir, .k3sEnvironment, .redact, .restoreRecord])
     return [
       step(
         Self.resetStep, "restore etcd from \(origin) on \(host)", on: host,
@@ -150,9 +150,29 @@ extension SnapshotRestore {
       + peers.agents.map { prepare($0, .agent, title: "prepare \($0) to register again") }
   }
 
-  func node(_ server: K3sCluster.Member) -> K3sNode {
+  func readRestoreTime(on host: HostName) -> [Step] {
+    [ContainerRestart.readRecord(StepID(address, "read-restore"), on: host)]
+  }
+
+  /// Restarts the containers on the restored server and the reachable agents, one node at a time.
+  ///
+  /// A failure does not stop later nodes, which may run the cluster's DNS. `K3sContainers` restarts those of the other
+  /// servers, and of agents that cannot connect until the next apply.
+  func restartContainers(_ server: K3sCluster.Member, _ peers: Peers) -> [Step] {
+    let agents = cluster.agents.filter { peers.agents.contains($0.host) }.map { node($0, .agent) }
+    var steps: [Step] = []
+    for target in [node(server)] + agents {
+      var restart = ContainerRestart(on: target, mayDefer: target.role == .agent)
+        .step(StepID(address, "containers-\(target.host)"))
+      restart.follows = steps.suffix(1).map(\.id)
+      steps.append(restart)
+    }
+    return steps
+  }
+
+  func node(_ member: K3sCluster.Member, _ role: K3sNodeRole = .server) -> K3sNode {
     cluster.node(
-      server, .server, at: location ?? SourceLocation(file: name, line: 1, column: 1))
+      member, role, at: location ?? SourceLocation(file: name, line: 1, column: 1))
   }
 
   private var tokenLine: TemplateText { "\(secret: cluster.token.coded(.trimmed))\n" }

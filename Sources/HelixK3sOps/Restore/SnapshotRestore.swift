@@ -60,8 +60,10 @@ package struct SnapshotRestore: Resource {
       startServer(server),
       deleteStaleNodes(on: server.host, peers) + prepareToRejoin(server.host, peers),
     ]
+    // A failover restarts the containers when it joins the other nodes.
+    let restartPods = [readRestoreTime(on: server.host), restartContainers(server, peers)]
     switch part {
-    case .whole: return inOrder(restoreData + startCluster)
+    case .whole: return inOrder(restoreData + startCluster + restartPods)
     case .data: return inOrder(restoreData)
     case .start: return inOrder(startCluster)
     }
@@ -117,7 +119,11 @@ package struct SnapshotRestore: Resource {
     if source.isRemote, cluster.serverSettings["etcd-s3-config-secret"] != nil {
       return .refused(settingsInCluster)
     }
-    return .change(change(from: source, try peers(of: source.server.host, &facts)))
+    var restore = change(from: source, try peers(of: source.server.host, &facts))
+    if part == .whole, let warning = clusterState.manualContainerRestart {
+      restore.warnings.append(warning)
+    }
+    return .change(restore)
   }
 
   private func peers(of host: HostName, _ facts: inout FactReader) throws(Diagnostic) -> Peers {
@@ -141,7 +147,8 @@ package struct SnapshotRestore: Resource {
       .replace,
       fields: [FieldChange("data", before: "current", after: "snapshot \(name)")],
       reason: "requested",
-      disruption: "stops all servers; changes made after the snapshot are lost",
-      warnings: warnings(source), steps: steps)
+      disruption: "stops all servers; changes made after the snapshot are lost"
+        + (part == .whole ? "; \(Self.containerDisruption)" : ""),
+      warnings: warnings(source, peers), steps: steps)
   }
 }

@@ -17,9 +17,15 @@ s3_flag=${s3_flag?}
 . data-dir.sh
 . k3s-environment.sh
 . redact.sh
+. restore-record.sh
 
 if [ "$(cat "$helix_data/server/db/etcd/helix-restored" 2>/dev/null)" = "$marker" ]
-then echo 'an earlier run already restored the data'; exit 0; fi
+then
+  # Earlier versions of helix-infra wrote no record.
+  helix_record_restore || exit 1
+  echo 'an earlier run already restored the data'
+  exit 0
+fi
 
 umask 077
 # This file contains secrets. Its name is fixed, so that the next run deletes what a killed run left.
@@ -107,6 +113,8 @@ restore() {
   return 1
 }
 
+earlier_restore=$(helix_read_time "$helix_restore_record") || earlier_restore=0
+helix_record_restore || exit 1
 set -- "$@" ${helix_data_flag:+"$helix_data_flag"} --cluster-reset
 restore "$snapshot" "$@" ${s3_flag:+"$s3_flag"} || {
   # k3s has downloaded the archive, and looks for it at a wrong path (k3s issue 14526, from 4cc440f2c).
@@ -115,6 +123,7 @@ restore "$snapshot" "$@" ${s3_flag:+"$s3_flag"} || {
   *) false ;;
   esac
 } || {
+  helix_write_time "$helix_restore_record" "$earlier_restore" || :
   echo 'k3s failed to restore the data: fix the error above, then run the same command again.'
   echo 'The old data is kept on each server; to roll back to it, see docs/guides/backup-and-restore.md.'
   exit 1
