@@ -10,10 +10,11 @@ $2 == "containers" { is_list = 1 }
 /^ *[}],? *$/ {
   if (--depth != 1) next
   name = value["io.kubernetes.container.name"]
+  created = substr(value["createdAt"], 1, length(value["createdAt"]) - 9)
   grace = value[pod "terminationGracePeriod"]
   if (value[pod "uid"] != "")
     print "container", value[pod "uid"], name, value["id"], (value["state"] == "CONTAINER_RUNNING"),
-      "0" substr(value["createdAt"], 1, length(value["createdAt"]) - 9), (grace == "" ? 30 : grace),
+      (created == "" ? 0 : created), (grace == "" ? 30 : grace),
       value[pod "namespace"] "/" value[pod "name"]
   split("", value)
   next

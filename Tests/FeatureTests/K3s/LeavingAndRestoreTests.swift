@@ -81,6 +81,7 @@ struct LeavingAndRestoreTests {
       "k3s", "[ \"$1\" = server ] && cd \(host.path(data)) && mv etcd etcd-old-1 && mkdir etcd")
     #expect(try host.run(reset).status == 1)
     #expect(try host.read("\(data)/etcd/member/db") == "old")
+    #expect(try host.read("var/lib/helix-infra/k3s-restore") == "0\n")
   }
 
   @Test(
@@ -155,7 +156,10 @@ struct LeavingAndRestoreTests {
     let count = { try host.calls.count { $0.hasPrefix("server ") } }
     #expect(try host.run(reset).status == 0)
     #expect(try count() == 1)
+    // An earlier version of helix-infra leaves the restored data without a record.
+    try host.remove("var/lib/helix-infra/k3s-restore")
     #expect(try host.run(reset).output.contains("an earlier run already restored the data"))
+    #expect(try host.read("var/lib/helix-infra/k3s-restore").count > 10)
     #expect(try count() == 1)
   }
 }

@@ -95,7 +95,10 @@ struct SQLitePlanTests {
   @Test("a restore does not reset etcd")
   func restore() throws {
     let plan = try scenario("restore backups/\(Self.snapshot) 0123").plan()
-    #expect(plan.graph.steps.map(\.id.name) == ["check", "reset", "start", "forget"])
+    #expect(
+      plan.graph.steps.map(\.id.name) == [
+        "check", "reset", "start", "forget", "read-restore", "containers-master-1",
+      ])
     #expect(!scripts(of: plan).contains("--cluster-reset"))
     #expect(etcdWording(in: plan) == [])
   }

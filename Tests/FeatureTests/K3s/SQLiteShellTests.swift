@@ -194,6 +194,7 @@ struct SQLiteShellTests {
     #expect(try host.rows(inSnapshot: "before-restore-") == "old stop old later stop")
     #expect(try host.shell.read("\(Self.server)/cred/passwd") == "first")
     #expect(try host.run("stat -c %Y \"/\(Self.server)/cred/passwd\"") == "978307200\n")
+    #expect(try host.shell.read("var/lib/helix-infra/k3s-restore").count > 10)
   }
 
   @Test(
