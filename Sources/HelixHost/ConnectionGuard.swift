@@ -46,6 +46,7 @@ enum ConnectionGuard {
           if [ ! -d \(copy) ]; then
             mkdir -p \(copy).new
             [ ! -e \(shellQuoted(path)) ] || cp -a -- \(shellQuoted(path)) \(copy).new/content
+            sync \(copy).new/content \(copy).new 2>/dev/null || :
             mv \(copy).new \(copy)
           fi
           """)

@@ -13,4 +13,6 @@ for unit in $(helix_k3s_units); do
   systemctl disable --quiet "$unit.service" || true
 done
 helix_kill_k3s
+# k3s must stay disabled after a power loss.
+timeout 10 sync /etc/rancher/helix-moved /etc/rancher /etc/systemd/system/multi-user.target.wants 2>/dev/null || true
 exit "$status"

@@ -20,6 +20,7 @@ if [ "$(cat /var/lib/helix-infra/fence* 2>/dev/null)" = "$(cat "$timer_directory
     if [ -d "$1" ]; then
       rm -f "$2"
       [ ! -e "$1/content" ] || cp -a "$1/content" "$2"
+      sync "$2" "${2%/*}" 2>/dev/null || :
     fi
     shift 2
   done

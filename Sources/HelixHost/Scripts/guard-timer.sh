@@ -20,6 +20,9 @@ helix_start_timer() {
   printf '%s\n' '[Timer]' "OnActiveSec=$1" 'AccuracySec=1' \
     '[Install]' 'WantedBy=timers.target' >"/etc/systemd/system/$timer_unit.timer"
   systemctl enable --quiet --no-reload "$timer_unit.timer"
+  # A user who is locked out may cut the power, which the backups and the timer must survive.
+  find "$timer_directory" "/etc/systemd/system/$timer_unit".* ! -type l -exec sync {} + 2>/dev/null || :
+  sync /etc/systemd/system /etc/systemd/system/timers.target.wants 2>/dev/null || :
   systemctl daemon-reload
   systemctl restart "$timer_unit.timer"
 }

@@ -76,6 +76,7 @@ struct K3sServerURL: Resource {
     touch -r \(K3sPaths.config) \(K3sPaths.config).new
     \(ScriptLibrary.selinuxLabel)
     helix_keep_label \(K3sPaths.config).new \(K3sPaths.config)
+    sync \(K3sPaths.config).new 2>/dev/null || sync
     mv -f \(K3sPaths.config).new \(K3sPaths.config)
     """
   }

@@ -2,7 +2,8 @@
 
 # `helix_record_ca HASH` makes the hash the last line.
 helix_record_ca() {
-  [ "$(tail -n 1 /var/lib/helix-infra/k3s-authorities 2>/dev/null)" = "$1" ] || echo "$1" >>/var/lib/helix-infra/k3s-authorities
+  [ "$(tail -n 1 /var/lib/helix-infra/k3s-authorities 2>/dev/null)" = "$1" ] || echo "$1" >>/var/lib/helix-infra/k3s-authorities || return
+  sync /var/lib/helix-infra/k3s-authorities /var/lib/helix-infra 2>/dev/null || sync
 }
 
 # `helix_record_restored_ca HASH` makes the CA of a snapshot the current one again, if the CA was ever rotated.

@@ -13,8 +13,9 @@ umask 077
 exec 8<"$helix_data/server"
 flock 8
 
-# The authorities of an interrupted run are reused, unless they are already the current ones.
-if [ ! -e "$helix_data/server/rotate-ca/whole" ] ||
+# The authorities of an interrupted run are reused, unless they are already the current ones. Older versions did not
+# sync them, so a power loss may have emptied them.
+if [ ! -e "$helix_data/server/rotate-ca/whole" ] || [ -n "$(find "$helix_data/server/rotate-ca/tls" -type f -size 0)" ] ||
   [ "$(helix_ca_hash <"$helix_data/server/rotate-ca/tls/server-ca.crt")" = "$(helix_ca_hash <"$helix_data/server/tls/server-ca.crt")" ]
 then
   rm -rf "$helix_data/server/rotate-ca"
@@ -56,7 +57,9 @@ end
     rm -f root.key root.csr root.crt "tls/$name.csr"
   done
   rm -f root.ext signed.ext errors
+  find tls -exec sync {} + 2>/dev/null || sync
   : >whole
+  sync whole . .. 2>/dev/null || sync
 fi
 
 # k3s uses the newer of two files.

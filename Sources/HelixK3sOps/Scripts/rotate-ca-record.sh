@@ -10,4 +10,3 @@ old=$(helix_ca_hash <"$helix_data/server/tls/server-ca.crt")
 # An interrupted run may have recorded both.
 grep -qsx "$old" /var/lib/helix-infra/k3s-authorities || helix_record_ca "$old"
 helix_record_ca "$new"
-sync

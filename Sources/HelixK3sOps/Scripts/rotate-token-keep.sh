@@ -21,5 +21,7 @@ for token in "$helix_rest" "$new"; do
     [ "$line" = "$token" ] || printf '%s\n' "$line"
   done <"$kept" >"$kept.new"
   printf '%s\n' "$token" >>"$kept.new"
+  sync "$kept.new" 2>/dev/null || sync
   mv -f "$kept.new" "$kept"
 done
+sync "${kept%/*}" 2>/dev/null || sync

@@ -24,4 +24,8 @@ data = "$(quoted "{\"newToken\":\"$(quoted "$new")\"}")"
 END
 fi
 # This file identifies the current token while etcd is unreachable.
-echo "$key" >/var/lib/helix-infra/k3s-tokens.key
+record=/var/lib/helix-infra/k3s-tokens.key
+echo "$key" >"$record.new"
+sync "$record.new" 2>/dev/null || sync
+mv -f "$record.new" "$record"
+sync "${record%/*}" 2>/dev/null || sync

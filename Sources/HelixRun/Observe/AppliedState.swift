@@ -141,6 +141,7 @@ extension AppliedState {
       umask 077
       mkdir -p \(HostPaths.state)
       cat >\(Self.path).new
+      sync \(Self.path).new 2>/dev/null || :
       mv -f \(Self.path).new \(Self.path)
       """
     _ = try? await shells.shell(to: host).run(

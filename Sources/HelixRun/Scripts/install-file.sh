@@ -22,6 +22,7 @@ if [ -n "$keep" ] && [ -f "$path" ] && ! cmp -s "$path" "$keep"; then
   mkdir -p "${keep%/*}/"
   rm -f "$keep.part"
   ln "$path" "$keep.part" 2>/dev/null || cp -p "$path" "$keep.part"
+  sync "$keep.part" 2>/dev/null || sync
   mv -f "$keep.part" "$keep"
 fi
 mv -f "$part" "$path"

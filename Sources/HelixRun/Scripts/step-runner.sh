@@ -47,6 +47,6 @@ while kill -0 "$output" 2>/dev/null && [ "$attempt" -lt 20 ]; do
 done
 read -r up _ </proc/uptime
 echo "$status ${up%%.*}" >"$step/status.new"
-sync "$step/status.new" 2>/dev/null || :
+sync "$step/status.new" "$step/output" 2>/dev/null || :
 mv "$step/status.new" "$step/status"
 rm -f "$step/pipe"

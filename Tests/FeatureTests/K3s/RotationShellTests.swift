@@ -83,6 +83,16 @@ struct RotationShellTests {
     }
   }
 
+  @Test("replaces authorities that a power loss has emptied, and syncs them before their marker")
+  func powerLoss() throws {
+    try make()
+    try host.write("", to: "\(Self.new)/client-ca.key")
+    try host.program("sync", #"[ -e whole ] || echo "$*" >>"$ROOT/synced""#)
+    try make()
+    #expect(try host.read("\(Self.new)/client-ca.key").contains("PRIVATE KEY"))
+    #expect(try host.read("synced").contains("tls/client-ca.key"))
+  }
+
   @Test("one certificate is hashed as it is, and what is none has no hash")
   func single() throws {
     #expect(try hash("server-ca.crt") == shell("sha256sum <server-ca.crt | cut -c1-64").output)
