@@ -43,10 +43,16 @@ struct K3sArtifact: ServicePart {
       if context.membership.isMember, let obstacle = try self.obstacle(&facts) {
         return PartOutcome(obstacle)
       }
-      let binary = StartupFile.artifact(
-        ArtifactInstall(artifact: artifact, sha256: sha256, path: K3sPaths.binary))
+      let install = ArtifactInstall(artifact: artifact, sha256: sha256, path: K3sPaths.binary)
+      let changesVersion = (installed?.version ?? round.target) != round.target
       let hasSELinux = try facts.read(MachineFacts.fact, on: self.node.host).selinux != nil
-      return self.replace([binary], context) { placement in
+      return self.replace([.artifact(install)], context) { placement in
+        var placed = install
+        // For a staged binary, the restart keeps the previous one.
+        if changesVersion, placement == .inPlace {
+          placed.keepingPreviousAt = "\(K3sPaths.binary).prev"
+        }
+        let binary = StartupFile.artifact(placed)
         let label = hasSELinux && placement == .inPlace ? [SELinuxState.labelBinary] : []
         return self.change(
           [binary.instruction(placement)] + label, sha256, installed, context.round)

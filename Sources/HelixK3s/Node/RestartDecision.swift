@@ -34,7 +34,12 @@ struct RestartDecision {
           .restart, reasons.joined(separator: "; "),
           FieldChange("process", before: "running", after: "restarted"))
       } else if let pendingCondition = Self.pendingCondition(unit, node, context) {
-        self.init(.wait, pendingCondition, FieldChange("node", before: "not ready", after: "ready"))
+        let pendingCheck =
+          context.state.hasUnverifiedFiles
+          ? "; the health check of a change by an interrupted run has not finished" : ""
+        self.init(
+          .wait, pendingCondition + pendingCheck,
+          FieldChange("node", before: "not ready", after: "ready"))
       } else if context.state.hasUnverifiedFiles {
         self.init(
           .wait, "a run was interrupted before the node passed its health check with the new files",

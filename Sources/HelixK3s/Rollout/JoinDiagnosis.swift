@@ -213,11 +213,17 @@ package enum JoinDiagnosis {
       remedy: "run helix-infra apply to replace the binary", fatal: true),
     known(
       #"exec: \"k3s-"#, cause: "the binaries that k3s extracts at startup are missing",
-      remedy:
-        "move the subdirectory data of \(dataDirectory) aside (it contains no cluster data)"
-        + " and start k3s, which extracts them again",
-      fatal: true),
+      remedy: extractionRemedy, fatal: true),
+    // k3s cmd/k3s/main_linux.go, `runExec`.
+    known(
+      "/k3s-server failed: exec format error", "/k3s-agent failed: exec format error",
+      cause: "the binaries that k3s extracts at startup are damaged, as after a power loss",
+      remedy: extractionRemedy, fatal: true),
   ]
+
+  private static let extractionRemedy =
+    "move the subdirectory data of \(dataDirectory) aside (it contains no cluster data)"
+    + " and start k3s, which extracts them again"
 
   private static let quorumRemedy =
     "start the other servers; if most are permanently lost, recover with the --lost command"

@@ -79,6 +79,7 @@ struct K3sRestart {
         "removed": files.filter(\.isRemoval).map(\.path).joined(separator: " "),
         "digest": RolledBackChange.digest(of: files), "can_roll_back": canRollBack,
         "rotation": rotation, "watch": watch, "longest": Self.longest,
+        "watch_setting": node.cluster.rollout.watch,
         "known_errors": Self.knownErrors, "fatal_errors": Self.fatalErrors,
         "resumes": resumes, "snapshot_prefix": pathPrefix(ofSnapshot: snapshot?.name),
         "etcd_snapshot_prefix": pathPrefix(ofSnapshot: etcdSnapshot),
@@ -87,7 +88,7 @@ struct K3sRestart {
       ],
       using: [
         .etcdMembers, .etcdQuorum, .kubectl, verification.library, .stagedFiles, .restartService,
-        .sqliteUpgrade, .newestSnapshot,
+        .sqliteUpgrade, .restartOutcome,
       ])
   }
 
@@ -116,6 +117,8 @@ extension ScriptLibrary {
   fileprivate static let restartService = ScriptLibrary(
     "restart-service.sh", PackageResources.restart_service_sh,
     using: [.nodeHealth, .k3sJournal, .serviceFiles])
+  fileprivate static let restartOutcome = ScriptLibrary(
+    "restart-outcome.sh", PackageResources.restart_outcome_sh, using: [.newestSnapshot])
   static let etcdQuorum = ScriptLibrary(
     "etcd-quorum.sh", PackageResources.etcd_quorum_sh, using: [.etcdLeadership])
 }
@@ -132,6 +135,7 @@ extension K3sRestart {
     case notSaved = 85
     case unverified = 86
     case notRestarted = 87
+    case upgradeKept = 88
   }
 
   private var failures: [Int: Diagnostic] {
@@ -162,6 +166,15 @@ extension K3sRestart {
         remedy: "run apply again once the other servers are healthy; to check them:"
           + " helix-infra status"),
     ]
+    // A run that resumes an upgrade has no snapshot of its own.
+    if node.role == .server {
+      failures[Failure.upgradeKept.rawValue] = Diagnostic(
+        "workloads on \(node.host) failed after the upgrade; the new version and its data were kept",
+        reason: "k3s is running, and a rollback to the previous minor version would discard all"
+          + " writes to the SQLite datastore since the upgrade began",
+        remedy: "repair the workloads and run apply again, or return to the previous version with"
+          + " the numbered steps in the output")
+    }
     guard snapshot != nil else { return failures }
     failures[Failure.kept.rawValue] = nil
     failures[Failure.notSaved.rawValue] = Diagnostic(
@@ -183,7 +196,7 @@ extension K3sRestart {
 /// A change that was rolled back on a host, as the restart script records it there.
 struct RolledBackChange: Sendable, Hashable {
   let digest: String
-  /// The pattern of the known error that k3s logged; empty if there was none.
+  /// The pattern of the known error that k3s logged, or else the check that failed; older versions may record neither.
   let error: String
 
   init?(_ line: String) {
@@ -201,9 +214,10 @@ struct RolledBackChange: Sendable, Hashable {
   func confirmationReason(for files: [StagedFile], on node: K3sNode) -> Diagnostic? {
     guard !files.isEmpty, digest == Self.digest(of: files) else { return nil }
     let known = JoinDiagnosis.afterRestart.knownErrors.first { $0.pattern == error }
+    let detail = error.isEmpty ? "" : ": \(error)"
     return Diagnostic(
       "this k3s change was previously rolled back on \(node.host)",
-      reason: known?.cause ?? "\(node.host) failed its health check with this change",
+      reason: known?.cause ?? "\(node.host) failed its health check with this change\(detail)",
       remedy: (known.map { "\($0.remedy(on: node.host)); " } ?? "")
         + "to retry the same change, run apply without --auto-approve, or apply a saved plan",
       at: node.place, severity: .warning)

@@ -12,6 +12,7 @@
 #   85  Nothing was changed, because the SQLite datastore could not be saved.
 #   86  The node keeps the change unverified, because the API did not respond. The next run verifies it.
 #   87  Nothing was changed, because another etcd member has failed since the quorum check of the step.
+#   88  Only workloads failed after a minor upgrade with SQLite. The server keeps the new version and its data.
 
 host=${host?}
 node=${node?}
@@ -33,6 +34,8 @@ can_roll_back=${can_roll_back?}
 rotation=${rotation?}
 # The seconds for which a canary must stay healthy; 0 on other nodes.
 watch=${watch?}
+# `rollout.watch`, which also limits the observation of any other node that has no pods.
+watch_setting=${watch_setting?}
 # The longest wait for a healthy node, in seconds.
 longest=${longest?}
 # Log messages with a known cause, and those among them from which k3s never recovers; one on each line.
@@ -57,7 +60,7 @@ rollback_heading=${rollback_heading?}
 . staged-files.sh
 . restart-service.sh
 . sqlite-upgrade.sh
-. newest-snapshot.sh
+. restart-outcome.sh
 
 unit=$service.service
 # The workloads before the change, and the digest of the change, for a run that resumes it.
@@ -65,36 +68,30 @@ baseline=$rollback_log.baseline
 pending_digest=$rollback_log.digest
 # The cluster version of etcd before an upgrade.
 etcd_version=$rollback_log.etcd
-# The digest of the last change that was rolled back, and its known error. Later plans ask before they repeat it.
-rolled_back=/var/lib/helix-infra/k3s-taken-back
 # Exists if the last run of this script has restarted k3s and verified the node.
 verified=/run/helix-infra-k3s-verified
-# The evidence of the first failure, and whether that is a failure of the workloads.
-failure='' has_failed_workloads=false
+# Whether k3s and the node are healthy, and only the workloads have failed.
+has_failed_workloads=false
 
 # Keeps the current files, new or restored.
 commit() {
   commit_files
-  rm -f "$helix_sqlite_note" "$pending_digest" "$etcd_version"
+  rm -f "$helix_sqlite_note" "$pending_digest" "$pending_failure" "$etcd_version"
   helix_forget_baseline "$baseline"
 }
 
-# `log_failure REASON` prints the end of the log of k3s, and then the reason.
-log_failure() {
-  helix_k3s_evidence | tail -n 15
-  printf '%s\n' "$1"
-}
-
-# Restarts k3s with the new files and verifies the result; sets `failure` if it fails.
+# Restarts k3s with the new files and verifies the result; sets `reason` and `failure` if it fails.
 try_change() {
   # A new version gets the longest wait, since it may have to convert data first.
   if [ -n "$version" ]; then seconds=$longest; else seconds=$limit; fi
   if ! $resumes && ! restart "$version" "$seconds"; then
-    failure=$(log_failure "${missing:+failed while waiting until $missing}")
+    reason=${missing:+failed while waiting until $missing}
+    failure=$(log_failure "$reason")
     return 1
   fi
   status=0
-  helix_verify_change "$node" "$unit" "$baseline" "$watch" || status=$?
+  helix_verify_change "$node" "$unit" "$baseline" "$watch" "$watch_setting" || status=$?
+  reason=$(printf '%s\n' "$helix_failure" | sed -n 1p)
   case $status in
   0) return 0 ;;
   1 | 2) failure=$helix_failure has_failed_workloads=true ;;
@@ -159,54 +156,12 @@ roll_back() {
     rollback_failure=$(log_failure "${missing:+failed while waiting until $missing}")
     return 1
   fi
-  $has_failed_workloads || return 0
-  helix_await_workloads "$node" "$unit" "$baseline" rollback "$(($(helix_uptime) + helix_pressure_delay))" && return 0
+  earliest=0
+  ! $has_failed_workloads || earliest=$(($(helix_uptime) + helix_pressure_delay))
+  helix_start_observation "$unit"
+  helix_await_workloads "$node" "$unit" "$baseline" rollback "$earliest" && return 0
   rollback_failure=$helix_failure
   return 1
-}
-
-# Prints the command that restores the etcd snapshot from before an upgrade, if this server has it.
-print_snapshot() {
-  [ -n "$etcd_snapshot_prefix" ] || return 0
-  snapshot=$(helix_newest_snapshot "$etcd_snapshot_prefix")
-  [ -z "$snapshot" ] || echo "to restore the snapshot from before the upgrade: helix-infra etcd restore ${snapshot##*/}"
-}
-
-# `excerpt LINES TEXT` prints the last known error in a text, unless it is among the last lines, and then those lines.
-excerpt() {
-  last=$(printf '%s\n' "$2" | tail -n "$1")
-  error=$(printf '%s\n' "$2" | grep -F -e "$known_errors" | tail -n 1)
-  case $last in *"$error"*) ;; *) printf '%s\n' "$error" ;; esac
-  printf '%s\n' "$last"
-}
-
-# Rolls back, and exits with both failures if the node is still unhealthy.
-roll_back_or_exit() {
-  rollback_failure=
-  if roll_back; then commit; return 0; fi
-  commit
-  [ -z "$failure" ] || { echo 'with the change:'; excerpt 6 "$failure"; }
-  echo "$rollback_heading"
-  excerpt 8 "$rollback_failure"
-  [ -z "$helix_sqlite_outcome" ] || echo "$helix_sqlite_outcome"
-  print_snapshot
-  exit 82
-}
-
-exit_rolled_back() {
-  error=$(printf '%s\n' "$failure" | grep -v '^> ' | grep -oF -e "$known_errors" | tail -n 1)
-  printf '%s %s\n' "$digest" "$error" >"$rolled_back"
-  printf '%s\n' "$failure"
-  [ -z "$helix_sqlite_outcome" ] || echo "$helix_sqlite_outcome"
-  exit 81
-}
-
-# A restore discards writes, so it is not suggested for a server that works.
-exit_without_rollback() {
-  commit
-  printf '%s\n' "$failure"
-  $has_failed_workloads || print_snapshot
-  exit 84
 }
 
 # ---- Main program.
@@ -221,10 +176,14 @@ exec 9>>"$rollback_log.lock"
 if ! flock -n 9; then
   echo 'waiting for an earlier run to finish restarting k3s'
   flock 9
+  repeat_outcome 81
+  # The scripts of older versions record no outcome.
   now=$(cat "$rolled_back" 2>/dev/null || :)
   [ -z "$now" ] || [ "$now" = "$before" ] || exit 81
   waited=true
 fi
+# The plan predates that result, so it cannot have approved that the rollout continues.
+! $waited || repeat_outcome 88
 # The restart of that script may have preceded this stage of a rotation.
 if ! $resumes && $waited && [ -z "$files$rotation" ] && [ -e "$verified" ] && is_healthy "$version"; then exit 0; fi
 rm -f "$verified"
@@ -234,20 +193,22 @@ saved=$(helix_baseline_time "$baseline" 2>/dev/null || :)
 if [ ! -s "$rollback_log" ] || [ "$(($(date +%s) - ${saved:-0}))" -gt 3600 ]; then helix_forget_baseline "$baseline"; fi
 [ -n "$files" ] || [ ! -s "$rollback_log" ] || digest=$(cat "$pending_digest" 2>/dev/null || echo "$digest")
 if $resumes; then
-  # The earlier script has finished since the plan. If it had succeeded, it would have deleted the record of a rollback.
+  # The earlier script has finished since the plan. If it had succeeded, it would have deleted both records.
   if [ ! -e "$rollback_log" ]; then
+    repeat_outcome '8[0-9]'
     [ ! -s "$rolled_back" ] || exit 81
     exit 0
   fi
   if has_newer_files || { [ ! -e "$baseline" ] && ! grep -qx back "$rollback_log"; }; then commit; exit 0; fi
 fi
 
+rm -f "$last_outcome"
 [ -s "$rollback_log" ] || rm -f "$etcd_version"
 set_limit
 
 # 3. Finish a rollback that was interrupted or had to wait for quorum. Continue only if new files are staged.
 if grep -qx back "$rollback_log" 2>/dev/null; then
-  failure='the node failed its health check in an earlier run'
+  load_failure
   has_staged_files=false
   for file in $files; do [ ! -e "$file.next" ] || has_staged_files=true; done
   if has_converted_data; then
@@ -255,8 +216,9 @@ if grep -qx back "$rollback_log" 2>/dev/null; then
     commit
   else
     require_quorum helix_prepare_member_stop 83
-    roll_back_or_exit
+    roll_back || exit_unhealthy_after_rollback
     $has_staged_files || exit_rolled_back
+    commit
     [ -z "$helix_sqlite_outcome" ] || echo "$helix_sqlite_outcome"
   fi
 fi
@@ -268,9 +230,9 @@ if ! $resumes; then
   failure=
   require_quorum still_allows_stop 87
   helix_sqlite_before_upgrade "$snapshot_prefix" "$restores_data" "$binary" || exit 85
-  echo "$digest" >"$pending_digest"
+  write_durably "$pending_digest" "$digest"
   if [ -n "$etcd_snapshot_prefix" ] && [ ! -s "$etcd_version" ] && helix_has_etcd; then
-    helix_etcd_cluster_version >"$etcd_version" || :
+    if current=$(helix_etcd_cluster_version); then write_durably "$etcd_version" "$current"; fi
   fi
   activate_staged_files
 fi
@@ -283,8 +245,12 @@ fi
 
 # 5. Roll back, if there is something to restore.
 if ! grep -q . "$rollback_log" || has_converted_data; then exit_without_rollback; fi
+# Only the user can decide whether the workloads are worth the writes that a restore discards.
+if $has_failed_workloads && helix_sqlite_rollback_loses_data; then exit_upgrade_kept; fi
+save_failure
 echo back >>"$rollback_log"
+flush "$rollback_log"
 require_quorum helix_prepare_member_stop 83
 echo 'health check failed: rolling back to the previous files'
-roll_back_or_exit
+roll_back || exit_unhealthy_after_rollback
 exit_rolled_back

@@ -13,20 +13,29 @@
 kubeconfig=
 [ "$role" = server ] || kubeconfig=$helix_data/agent/kubelet.kubeconfig
 missing='' reported=''
-# The first renewal of the lease that was seen from a process, and the start time of that process.
-first_renewal='' first_renewal_of=''
+# The start time of the observed process, the first renewal of the lease that was seen from it, the last value of the
+# lease, and the number of values that were seen.
+observed_start='' first_renewal='' last_renewal='' renewals=0
 
 # Succeeds if the kubelet of the current process has completed its start. The API reports a dead kubelet as ready for 50 s.
 #
 # One renewal of the lease is not enough: it precedes checks that can make the kubelet exit. The kubelet reports Ready
 # only after them (kubernetes pkg/kubelet/kubelet.go, `Run` and `updateRuntimeUp`). It may not report at all if its status
 # is unchanged (kubelet_node_status.go, `lastStatusReportTime`), so a second renewal also counts.
+#
+# If the clock was set back, renewals seem to precede the start. Of three values, only the first can really do so.
 kubelet_has_started() {
   started=$(helix_start_time "$unit") && [ -n "$started" ] && since=$(date -u -d "$started" +%s) || return 1
   # The previous process may have reported in the second in which this one started.
   since=$((since + 1))
-  helix_lease_is_renewed "$node" "$since" "$kubeconfig" || return 1
-  [ "$first_renewal_of" = "$started" ] || first_renewal=$helix_renewed first_renewal_of=$started
+  [ "$observed_start" = "$started" ] || observed_start=$started first_renewal='' last_renewal='' renewals=0
+  is_recent=true
+  helix_lease_is_renewed "$node" "$since" "$kubeconfig" || is_recent=false
+  [ -n "$helix_renewed" ] || return 1
+  [ "$helix_renewed" = "$last_renewal" ] || last_renewal=$helix_renewed renewals=$((renewals + 1))
+  [ "$renewals" -lt 3 ] || return 0
+  $is_recent || return 1
+  first_renewal=${first_renewal:-$helix_renewed}
   [ "$helix_renewed" = "$first_renewal" ] || return 0
   heartbeat=$(helix_kubectl_within 15 ${kubeconfig:+--kubeconfig "$kubeconfig"} get node "$node" \
     -o 'jsonpath={range .status.conditions[?(@.type=="Ready")]}{.status} {.lastHeartbeatTime}{end}') &&
@@ -118,5 +127,7 @@ restart() {
     # A slow machine needs its processor for k3s.
     [ "$elapsed" -lt 20 ] || pause=2
   done
+  # k3s does not sync the programs that it unpacks, and never unpacks them again (k3s cmd/k3s/main.go, `extract`).
+  find "$helix_data/data/current/" -type f -exec sync {} + 2>/dev/null || :
   helix_record_service_files "$unit" || :
 }

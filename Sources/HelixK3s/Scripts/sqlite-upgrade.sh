@@ -1,4 +1,5 @@
-# The part of restart-k3s.sh that saves a SQLite datastore before an upgrade, and restores it in a rollback.
+# The part of restart-k3s.sh that saves a SQLite datastore before an upgrade, and restores it in a rollback. It
+# requires staged-files.sh.
 
 . sqlite.sh
 
@@ -29,10 +30,10 @@ helix_sqlite_before_upgrade() {
   helix_sqlite_write_note "$helix_when" "${helix_snapshot:-$helix_saved}"
 }
 
-helix_sqlite_write_note() {
-  printf '%s %s\n' "$1" "$2" >"$helix_sqlite_note.new" && sync "$helix_sqlite_note.new" &&
-    mv "$helix_sqlite_note.new" "$helix_sqlite_note"
-}
+helix_sqlite_write_note() { write_durably "$helix_sqlite_note" "$1 $2"; }
+
+# Succeeds if a rollback would have to restore the snapshot.
+helix_sqlite_rollback_loses_data() { grep -qs '^always ' "$helix_sqlite_note"; }
 
 # `helix_sqlite_roll_back NODE COMMAND…` runs the command that restarts the previous binary, and returns its status.
 #
@@ -55,6 +56,7 @@ helix_sqlite_roll_back() {
   then
     helix_sqlite_outcome="restored the SQLite datastore from $helix_snapshot; the replaced data is in $helix_saved"
     rm -f "$helix_sqlite_note"
+    flush "$helix_sqlite_note"
   else
     helix_sqlite_outcome="cannot restore the SQLite datastore; to retry: helix-infra etcd restore ${helix_snapshot##*/}"
   fi

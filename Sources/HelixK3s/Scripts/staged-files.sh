@@ -11,6 +11,22 @@
 
 binary=/usr/local/bin/k3s
 rollback_log=/var/lib/helix-infra/k3s-trial
+# The script that reverts the files of an upgrade that was kept despite a failure. Its copies have it as their prefix.
+revert_script=$rollback_log.revert
+# Whether this run has written it.
+has_revert_script=false
+
+# `flush PATH` writes a file, if it exists, and its directory to disk. The files and the log may be on different file
+# systems, which keep no order between them.
+flush() { sync "$1" "${1%/*}" 2>/dev/null || :; }
+
+# `write_durably FILE LINE…` replaces a file, so that a power loss leaves the old or the new lines. Unlike printf, cat
+# reports a full disk as such.
+write_durably() {
+  written=$1
+  shift
+  printf '%s\n' "$@" | cat >"$written.new" && sync "$written.new" && mv -f "$written.new" "$written" && flush "$written"
+}
 
 # `back_up FILE BACKUP` keeps the mode and the owner, so that a rollback restores them.
 # shellcheck disable=SC3013  # dash and BusyBox have -ef.
@@ -40,17 +56,26 @@ activate_staged_files() {
   fi
   sync "$rollback_log.new" 2>/dev/null || :
   mv "$rollback_log.new" "$rollback_log"
+  flush "$rollback_log"
   while read -r had file; do
     case " $files " in
     *" $file "*)
-      [ "$had" = none ] || [ -e "$file.old" ] || back_up "$file" "$file.old" ;;
+      [ "$had" = none ] || [ -e "$file.old" ] || back_up "$file" "$file.old"
+      flush "$file.old" ;;
     *) rm -f "$file.next" ;;
     esac
   done <"$rollback_log"
   for file in $files; do
-    [ ! -e "$file.next" ] || mv -f "$file.next" "$file"
+    [ -e "$file.next" ] || continue
+    # A manual rollback needs the binary even if no automatic one is possible.
+    if [ "$file" = "$binary" ] && [ -e "$binary" ] && ! grep -qxF "old $binary" "$rollback_log"; then
+      back_up "$binary" "$binary.prev"
+      flush "$binary.prev"
+    fi
+    mv -f "$file.next" "$file"
+    flush "$file"
   done
-  for file in $removed; do rm -f "$file"; done
+  for file in $removed; do rm -f "$file"; flush "$file"; done
 }
 
 # Restores the files in the rollback log.
@@ -66,8 +91,28 @@ restore_files() {
         mv -f "$file.old" "$file"
       fi ;;
     none) rm -f "$file" ;;
+    *) continue ;;
     esac
+    flush "$file"
   done <"$rollback_log"
+}
+
+# Writes a script that stops k3s and restores the files in the rollback log after they were committed. The previous
+# binary may not start with settings that were changed for the new one.
+save_revert_script() {
+  number=0
+  commands=$(while read -r had file; do
+    number=$((number + 1)) copy=$binary.prev
+    if [ "$had" = none ]; then echo "rm -f $file"; continue; fi
+    if [ "$file" != "$binary" ]; then
+      copy=$revert_script-$number
+      cp -aL "$file.old" "$copy" && flush "$copy" || exit 1
+    fi
+    echo "[ ! -e $copy ] || mv -f $copy $file"
+    echo "sync $file ${file%/*} 2>/dev/null || :"
+  done <"$rollback_log") || return 1
+  write_durably "$revert_script" 'set -e' "systemctl stop $unit" "$commands" 'systemctl daemon-reload' \
+    "$binary --version" && has_revert_script=true
 }
 
 # Keeps the current files, new or restored, and deletes the backups and the log. The previous binary becomes k3s.prev.
@@ -77,8 +122,12 @@ commit_files() {
     # shellcheck disable=SC3013  # dash and BusyBox have -ef.
     [ "$file" != "$binary" ] || [ "$file.old" -ef "$binary.prev" ] || mv -f "$file.old" "$binary.prev"
     rm -f "$file.old"
+    # The revert script of an earlier upgrade needs the k3s.prev that has just been replaced.
+    [ "$file" != "$binary" ] || $has_revert_script || rm -f "$revert_script" "$revert_script"-*
+    flush "$file"
   done <"$rollback_log"
   rm -f "$rollback_log"
+  flush "$rollback_log"
   # After a failure, the next plan includes this.
   helix_link_drop_ins || :
 }

@@ -14,39 +14,82 @@ helix_before_change() {
 # helix_forget_baseline BASELINE
 helix_forget_baseline() { rm -f "$1" "$1.checks"; }
 
-# `helix_verify_change NODE UNIT BASELINE SECONDS` watches a canary for that time, or any other node for 0 seconds, and
-# then waits for its workloads. On failure it sets `helix_failure` and returns:
+# `helix_verify_change NODE UNIT BASELINE SECONDS [LIMIT]` watches a canary for that time, or any other node for 0
+# seconds, and then waits for its workloads. LIMIT can shorten the observation of such another node if it has no pods.
+# Exits of k3s before the call do not count. On failure it sets `helix_failure` and returns:
 #
 #     1, 2  The workloads or the user's checks failed.
 #     3     The API is unreachable.
-#     4     k3s failed, so its log may have the cause.
+#     4     k3s exited or the node is no longer Ready, so the log of k3s may have the cause.
 helix_verify_change() {
-  helix_earliest=$(($(helix_uptime) + helix_pressure_delay))
+  helix_start_observation "$2"
+  helix_delay=$helix_pressure_delay
+  if [ "$4" = 0 ] && [ "${5:-$helix_delay}" -lt "$helix_delay" ] && ! grep -qsE '^(ready|active)[|]' "$3"; then
+    helix_delay=$5
+  fi
+  helix_earliest=$(($(helix_uptime) + helix_delay))
   if [ "$4" -gt 0 ]; then
+    helix_exit_message='k3s exited on the canary'
     helix_watch_canary "$@" || return
-  elif ! grep -qE '^(ready|active)[|]' "$3" 2>/dev/null; then
-    # No pod can be evicted, and a watched canary has shown that the change itself causes no pressure.
-    helix_earliest=0
+  elif [ ! -e "$3" ]; then
+    # There is nothing to compare in the meantime, but k3s may still exit.
+    sleep "$helix_delay"
   fi
   helix_await_workloads "$1" "$2" "$3" all "$helix_earliest"
+}
+
+# `helix_start_observation UNIT` precedes a series of calls to `helix_poll_node`.
+helix_start_observation() {
+  helix_restarts=$(systemctl show -p NRestarts "$1") helix_unready_since=''
+  helix_exit_message='k3s exited during the health check'
+}
+
+# `helix_poll_node NODE UNIT BASELINE SCOPE` sets `helix_status` and `helix_failure` to the result of
+# `helix_compare_workloads`, or to status 4 of `helix_verify_change`. It fails with that status if waiting cannot help.
+helix_poll_node() {
+  helix_status=0
+  helix_failure=$(helix_compare_workloads "$@") || helix_status=$?
+  if [ "$(systemctl show -p NRestarts "$2")" != "$helix_restarts" ] || ! systemctl is-active --quiet "$2"; then
+    helix_status=4 helix_failure=$helix_exit_message
+  elif [ "$helix_status" = 5 ]; then
+    helix_unready_since=${helix_unready_since:-$(helix_uptime)}
+    [ "$(($(helix_uptime) - helix_unready_since))" -lt "$helix_ready_timeout" ] || helix_status=4
+  else
+    helix_unready_since=''
+  fi
+  case $helix_status in 1 | 4) return "$helix_status" ;; esac
+}
+
+# `helix_await_workloads NODE UNIT BASELINE SCOPE EARLIEST` waits until the comparison passes, at an uptime of EARLIEST
+# or later. It fails like `helix_verify_change`.
+helix_await_workloads() {
+  helix_deadline=$(($(helix_uptime) + helix_pod_timeout)) helix_is_reported=false
+  while :; do
+    helix_polled=$(helix_uptime)
+    helix_poll_node "$@" || return
+    if [ "$helix_status" = 0 ]; then
+      [ -e "$3" ] && [ "$helix_polled" -lt "$5" ] || return 0
+    elif [ "$helix_polled" -ge "$helix_deadline" ]; then
+      return "$((helix_status == 5 ? 4 : helix_status))"
+    elif ! $helix_is_reported; then
+      echo "waiting until $1 and its workloads have recovered"
+      helix_is_reported=true
+    fi
+    sleep 2
+  done
 }
 
 # `helix_watch_canary NODE UNIT BASELINE SECONDS` succeeds if k3s does not exit, no pod is evicted, the user's checks
 # pass, and the kubelet still renews its lease at the end.
 helix_watch_canary() {
   echo "watching canary $1 for $4 s"
-  helix_restarts=$(systemctl show -p NRestarts "$2")
   # A new kubelet reports pods as not ready until their probes pass, and their Services have no endpoints meanwhile
   # (kubernetes pkg/kubelet/prober/worker.go). The user's checks would fail for that reason alone.
   [ ! -e "$3.checks" ] || helix_await_workloads "$1" "$2" "$3" all "$helix_earliest" || return
   helix_end=$(($(helix_uptime) + $4))
   while :; do
     sleep 2
-    if [ "$(systemctl show -p NRestarts "$2")" != "$helix_restarts" ] || ! systemctl is-active --quiet "$2"; then
-      helix_failure='k3s exited on the canary'
-      return 4
-    fi
-    helix_failure=$(helix_compare_workloads "$1" "$2" "$3" all) || [ $? != 1 ] || return 1
+    helix_poll_node "$1" "$2" "$3" all || return
     if ! helix_failure=$(helix_checks_poll "$3.checks"); then
       # `BackgroundScript.quotePrefix` keeps the output of a check from being diagnosed as an error of k3s.
       helix_failure=$(printf '%s\n' "$helix_failure" | sed '2,$s/^/> /')
@@ -61,9 +104,10 @@ helix_watch_canary() {
 # against the kubelet.
 # shellcheck disable=SC2034,SC2154  # Callers read helix_failure, and data-dir.sh sets helix_data.
 helix_await_lease() {
-  helix_recently=$(($(date +%s) - 40)) helix_end=$(($(helix_uptime) + 20))
+  helix_end=$(($(helix_uptime) + 20))
   helix_deadline=$((helix_end + helix_pod_timeout))
-  until helix_lease_is_renewed "$1" "$helix_recently" "$helix_data/agent/kubelet.kubeconfig" 2>/dev/null; do
+  # The clock is read each time, because it may be set back.
+  until helix_lease_is_renewed "$1" "$(($(date +%s) - 40))" "$helix_data/agent/kubelet.kubeconfig" 2>/dev/null; do
     [ -n "$helix_renewed" ] || helix_end=$(($(helix_uptime) + 20))
     if [ "$(helix_uptime)" -ge "$helix_end" ]; then
       helix_failure='the kubelet on the canary stopped renewing its lease'

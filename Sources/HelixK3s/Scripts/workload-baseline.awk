@@ -3,6 +3,7 @@
 #     saved|SECONDS SINCE 1970
 #     had|TYPE               a condition that was true
 #     inherited|TYPE         a condition that an earlier, unverified change may have caused
+#     had-flannel            the node used the flannel of k3s
 #     ready|UID|NAME         a pod that must become ready again
 #     active|UID|NAME        any other pod that has not finished; only its eviction counts
 #
@@ -17,6 +18,7 @@ BEGIN { FS = OFS = "|"; print "saved", now }
 
 $1 == "saved" { has_earlier = 1 }
 $1 == "had" { had[$2] = 1; print }
+$1 == "flannel" || $1 == "had-flannel" { print "had-flannel" }
 $1 == "ready" { was_ready[$2] = 1 }
 
 $1 == "condition" && $3 == "True" && !($2 in had) { print (has_earlier ? "inherited" : "had"), $2 }

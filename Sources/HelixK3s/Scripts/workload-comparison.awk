@@ -1,5 +1,5 @@
 # Reads a baseline, the output of `helix_read_workloads`, and `log|LINE` for lines of the kubelet's log. It prints at
-# most four lines and exits with the status that `helix_compare_workloads` documents.
+# most five lines and exits with the status that `helix_compare_workloads` documents.
 #
 # Variables: `node` and `scope`.
 
@@ -32,8 +32,12 @@ function note_eviction(name, reason, message) {
 BEGIN { FS = "|" }
 
 $1 == "had" { had[$2] = 1; if ($2 ~ /^(Memory|Disk|PID)Pressure$/) had_pressure = 1 }
+$1 == "had-flannel" { had_flannel = 1 }
+$1 == "flannel" { has_flannel = 1 }
 $1 == "inherited" { inherited[$2] = 1 }
 ($1 == "ready" || $1 == "active") && scope == "all" { before[$2] = $1; known[$3] = 1 }
+
+$1 == "condition" && $2 == "Ready" { readiness = $3 }
 
 # A network plugin may set its condition while it restarts. Pressure from before the restart remains in the API until
 # the new kubelet reports.
@@ -53,8 +57,12 @@ $1 == "log" && (logged("pod") in known) {
 }
 
 END {
+  # A node that leaves flannel is not ready until the user has installed another plugin.
+  must_be_ready = ("Ready" in had) && (has_flannel || !had_flannel)
+  is_down = readiness == "Unknown" || (readiness == "False" && must_be_ready)
+  if (is_down) print node " is no longer Ready" (readiness == "Unknown" ? ": its kubelet has stopped reporting" : "")
   if (count["conditions"]) print "new condition on " node ": " listed("conditions")
   if (count["evicted"]) print "pods that the kubelet evicted: " listed("evicted") "\n  " cause
   if (count["unready"]) print "pods that are no longer ready: " listed("unready")
-  exit (has_pressure || count["evicted"]) ? 1 : (count["conditions"] || count["unready"]) ? 2 : 0
+  exit (has_pressure || count["evicted"]) ? 1 : is_down ? 5 : (count["conditions"] || count["unready"]) ? 2 : 0
 }

@@ -3,7 +3,7 @@
 # It requires data-dir.sh and kubectl.sh, and reads with the kubelet's credentials, which servers have too. Those may
 # list only the pods with the node's `spec.nodeName`, and no events (kubernetes
 # plugin/pkg/auth/authorizer/node/node_authorizer.go).
-# shellcheck disable=SC2034  # Callers read helix_failure and helix_pressure_delay.
+# shellcheck disable=SC2034  # Callers read the delay and the timeouts.
 
 # The awk programs that write a baseline and compare with it.
 helix_baseline_program=${helix_baseline_program?}
@@ -16,18 +16,25 @@ helix_pressure_delay=30
 # The seconds for pods to become ready again. A new kubelet may restart their containers, and the longest back-off of
 # a container is five minutes.
 helix_pod_timeout=330
+# The seconds for which a node may be NotReady, as while its network plugin restarts. The rollback must finish before
+# its pods are deleted, which by default happens after 300 s (kubernetes plugin/pkg/admission/defaulttolerationseconds).
+helix_ready_timeout=180
 
 helix_uptime() { read -r helix_up _ </proc/uptime; echo "${helix_up%%.*}"; }
 
-# `helix_read_workloads NODE` prints these lines, and fails unless the API responds and has a status from the kubelet:
+# `helix_read_workloads NODE` prints these lines, and fails unless the API responds:
 #
 #     condition|TYPE|STATUS
 #     pod|UID|NAMESPACE/NAME|PHASE|READY|DELETION TIME|TIMES AT WHICH CONTAINERS LAST EXITED|REASON|MESSAGE
+#     flannel
+#
+# The last line is present if the running k3s provides the network. Agents get that setting from a server, but only
+# flannel uses this directory (k3s pkg/executor/embed/embed.go, `CNIConfDir`; pkg/agent/templates/templates.go).
 # shellcheck disable=SC2154  # data-dir.sh sets helix_data.
 helix_read_workloads() (
   get() { helix_kubectl_within 15 --kubeconfig "$helix_data/agent/kubelet.kubeconfig" get "$@" 2>/dev/null; }
   conditions=$(get node "$1" -o jsonpath='{range .status.conditions[*]}condition|{.type}|{.status}{"\n"}{end}') &&
-    printf '%s\n' "$conditions" | grep -qxE 'condition[|]Ready[|](True|False)' || exit 1
+    printf '%s\n' "$conditions" | grep -qxE 'condition[|]Ready[|](True|False|Unknown)' || exit 1
   pod='pod|{.metadata.uid}|{.metadata.namespace}/{.metadata.name}|{.status.phase}'
   pod=$pod'|{.status.conditions[?(@.type=="Ready")].status}|{.metadata.deletionTimestamp}'
   pod=$pod'|{.status.containerStatuses[*].lastState.terminated.finishedAt}'
@@ -35,6 +42,7 @@ helix_read_workloads() (
   pods=$(get pods --all-namespaces --field-selector "spec.nodeName=$1" -o jsonpath="{range .items[*]}$pod{end}") ||
     exit 1
   printf '%s\n' "$conditions" "$pods"
+  ! grep -qs 'conf_dir.*/agent/etc/cni/net.d' "$helix_data/agent/etc/containerd/config.toml" || echo flannel
 )
 
 # `helix_save_baseline NODE FILE` records the workloads. A FILE that exists is from before an earlier change that was
@@ -43,7 +51,7 @@ helix_read_workloads() (
 # If the node cannot be read, there is no new baseline: a change that repairs a node must not need one.
 helix_save_baseline() (
   now=$(date +%s) attempts=0
-  until current=$(helix_read_workloads "$1"); do
+  until current=$(helix_read_workloads "$1") && ! printf '%s\n' "$current" | grep -qxF 'condition|Ready|Unknown'; do
     attempts=$((attempts + 1))
     if [ "$attempts" -ge 3 ]; then
       echo "cannot read the pods of $1 before the change, so they are not checked afterwards" >&2
@@ -58,7 +66,8 @@ helix_save_baseline() (
     LC_ALL=C awk -v now="$now" -v recently="$(date -u -d "@$((now - 600))" +%Y-%m-%dT%H:%M:%SZ)" \
       "$helix_baseline_program" >"$2.new" || exit 1
   sync "$2.new" 2>/dev/null || :
-  mv -f "$2.new" "$2"
+  mv -f "$2.new" "$2" || exit 1
+  sync "${2%/*}" 2>/dev/null || :
 )
 
 # `helix_baseline_time FILE` prints when a baseline was saved, in seconds since 1970.
@@ -71,6 +80,7 @@ helix_baseline_time() { sed -n 's/^saved|//p' "$1"; }
 #     1  The node is under new pressure, or its kubelet has evicted a pod.
 #     2  Something is worse but may recover.
 #     3  The node cannot be read.
+#     5  The node is no longer Ready, but may recover.
 #
 # A DaemonSet or StatefulSet deletes an evicted pod at once, so the kubelet's log is read too. Older kubelets log a
 # rejection only if its cause is pressure.
@@ -85,23 +95,3 @@ helix_compare_workloads() (
       sed 's/^/log|/'
   } | LC_ALL=C awk -v node="$1" -v scope="$4" "$helix_comparison_program"
 )
-
-# `helix_await_workloads NODE UNIT FILE SCOPE EARLIEST` waits until the comparison passes, at an uptime of EARLIEST or
-# later. Otherwise it sets `helix_failure` and returns the last status of the comparison.
-helix_await_workloads() {
-  [ -e "$3" ] || return 0
-  helix_deadline=$(($(helix_uptime) + helix_pod_timeout)) helix_is_reported=false
-  while :; do
-    helix_polled=$(helix_uptime) helix_status=0
-    helix_failure=$(helix_compare_workloads "$@") || helix_status=$?
-    case $helix_status in
-    0) [ "$helix_polled" -lt "$5" ] || return 0 ;;
-    1) return 1 ;;
-    *)
-      [ "$helix_polled" -lt "$helix_deadline" ] || return "$helix_status"
-      $helix_is_reported || echo "waiting until the workloads on $1 have recovered"
-      helix_is_reported=true ;;
-    esac
-    sleep 2
-  done
-}

@@ -256,6 +256,37 @@ struct K3sRestartTests {
     #expect(try host.read(Self.binary) == old)
   }
 
+  @Test("keeps k3s.prev if no automatic rollback is possible", arguments: ["good\n", "bad\n"])
+  func previousBinary(config: String) throws {
+    let old = try host.read(Self.binary)
+    let restart = try restart(with: [Self.binary: "new", Self.config: config], canRollBack: false)
+    try host.program("k3s.next", Self.healthy + " # new")
+    // A reboot repeats the step.
+    for _ in 1...2 { #expect(try run(restart).status == (config == "good\n" ? 0 : 84)) }
+    #expect(try host.read("\(Self.binary).prev") == old && host.read(Self.binary) != old)
+  }
+
+  @Test("syncs the decision to roll back before the rollback, and its record before the commit")
+  func durableRollback() throws {
+    try host.program(
+      "sync",
+      """
+      grep -qsx back "$ROOT/\(Self.trial)" || exit 0
+      echo "${1##*/} $(cat "$ROOT/\(Self.config)")" >>"$ROOT/synced"
+      """)
+    #expect(try run(restart(with: [Self.config: "bad\n"])).status == 81)
+    #expect(
+      try host.read("synced").hasPrefix("k3s-trial bad\nconfig.yaml old\nk3s-taken-back.new old\n"))
+  }
+
+  @Test("diagnoses programs of k3s that a power loss has emptied, but not those of containers")
+  func emptiedPrograms() {
+    let line = "exec /var/lib/rancher/k3s/data/9de9bfcf/bin/k3s-server failed: exec format error"
+    #expect(JoinDiagnosis.diagnosis.newestSign(in: [line])?.sign.isFatal == true)
+    #expect(
+      JoinDiagnosis.diagnosis.newestSign(in: ["exec /app: exec format error"])?.sign.cause == nil)
+  }
+
   @Test("an unhealthy version is rolled back to one that reports its own version")
   func release() throws {
     let old = try host.read(Self.binary)

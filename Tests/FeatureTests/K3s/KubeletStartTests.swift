@@ -6,10 +6,10 @@ struct KubeletStartTests {
   /// Restarts k3s, which starts in second 0, and returns the exit status.
   ///
   /// The API reports the renewals of the lease in turn and repeats the last. After a rollback, the kubelet is healthy.
-  private func restart(renewals: [Int], ready: String) throws -> Int32 {
+  private func restart(renewals: [Int], ready: String, year: Int = 2001) throws -> Int32 {
     let host = try WorkloadHost(before: WorkloadHost.healthy)
     for restart in 1...2 { try host.report(WorkloadHost.healthy, afterRestart: restart) }
-    let times = renewals.map { "2001-01-01T00:00:0\($0).500000Z\n" }
+    let times = renewals.map { "\(year)-01-01T00:00:0\($0).500000Z\n" }
     try host.shell.write(times.joined(), to: "renewals")
     try host.shell.program(
       "k3s",
@@ -33,6 +33,13 @@ struct KubeletStartTests {
     ])
   func started(renewals: [Int], ready: String) throws {
     #expect(try restart(renewals: renewals, ready: ready) == 0)
+  }
+
+  @Test("accepts only a lease that keeps changing after the clock was set back", arguments: [2, 3])
+  func clockStep(count: Int) throws {
+    let status = try restart(
+      renewals: Array(1...count), ready: "True 2000-01-01T00:00:01Z", year: 2000)
+    #expect(status == (count == 3 ? 0 : 81))
   }
 
   @Test(

@@ -148,6 +148,58 @@ struct SQLiteShellTests {
     #expect(try host.rows(inSnapshot: "before-restore-") == "old stop new")
   }
 
+  /// Upgrades the binary and the config, after which the kubelet evicts a pod.
+  private func upgradeWithEviction(crossesMinor: Bool) throws -> ProcessResult {
+    for (name, file, pod) in [
+      ("old", "k3s", WorkloadHost.web), ("new", "k3s.next", WorkloadHost.evictedWeb),
+    ] {
+      try host.install(name, as: file, check: "grep -q \(name) \"$ROOT/\(WorkloadHost.config)\"")
+      let body = try host.shell.read("usr/local/bin/\(file)")
+      try host.shell.program(
+        file,
+        """
+        case "$*" in
+        *'condition|'*) echo 'condition|Ready|True'; exit ;;
+        *'pod|'*) printf %s \(shellQuoted(pod)); exit ;;
+        esac
+        \(body)
+        """)
+    }
+    try host.shell.write("old\n", to: WorkloadHost.config)
+    try host.shell.write("new\n", to: "\(WorkloadHost.config).next")
+    let restart = K3sRestart(
+      node: node, service: "k3s", release: K3sVersion("v1.30.8+k3s1"),
+      files: [K3sPaths.binary, K3sPaths.config].map { StagedFile(path: $0, fingerprint: "new") },
+      canRollBack: true, watch: 0, snapshot: .init(name: "before-new", crossesMinor: crossesMinor))
+    let script = try #require(restart.instruction.script)
+    return try host.shell.apply([
+      .run(script: script.replacingBytes("helix_pressure_delay=30", with: "helix_pressure_delay=0"))
+    ])
+  }
+
+  @Test("keeps a minor upgrade if only workloads fail, and prints a manual rollback that works")
+  func keepsMinorUpgrade() throws {
+    let ran = try upgradeWithEviction(crossesMinor: true)
+    #expect(ran.status == 88 && ran.output.contains("evicted: default/web"), "\(ran.all)")
+    #expect(try host.rows == "old stop new" && host.isRunning)
+    let resumed = try host.shell.apply([K3sRestart.resume(on: node, service: "k3s")])
+    #expect(resumed.status == 88 && resumed.output.contains("to keep the new version"))
+
+    let revert = try #require(ran.output.firstMatch(of: /master-1 -- sh \S*(\/var\/lib\/\S+)/)).1
+    let snapshot = try #require(ran.output.firstMatch(of: /etcd restore (\S+)/)).1
+    for _ in 1...2 { try host.run("sh \(revert)") }
+    #expect(try restore(String(snapshot)).status == 0)
+    try host.run("systemctl --no-block start k3s.service")
+    #expect(try host.rows == "old stop old" && host.isRunning)
+  }
+
+  @Test("rolls back the binary of a patch upgrade if only workloads fail")
+  func rollsBackPatchUpgrade() throws {
+    let ran = try upgradeWithEviction(crossesMinor: false)
+    #expect(ran.status == 81, "\(ran.all)")
+    #expect(try host.rows == "old stop new stop old" && host.isRunning)
+  }
+
   @Test("a rollback restores the data if the old version fails with the new data")
   func restoresForOldBinary() throws {
     try host.install("old", as: "k3s", check: "! sql | grep -q new")

@@ -245,7 +245,7 @@ extension WorkloadCheckTests {
     #expect(try host.resume().status == 83)
     try host.runEtcd(voters: 3, connected: 2, leads: true)
     let ran = try host.resume()
-    #expect(ran.status == 81, "\(ran.all)")
+    #expect(ran.status == 81 && ran.output.contains("master-1: DiskPressure"), "\(ran.all)")
     #expect(try host.activeConfig == "old\n")
     let calls = try host.shell.calls.compactMap {
       $0.firstMatch(of: /transfer-leadership|block restart/).map { String($0.output) }
@@ -276,7 +276,11 @@ extension WorkloadCheckTests {
     try host.report(healthy + web, afterRestart: 2)
     #expect(try host.change().status == 81)
     let ran = try host.resume()
-    #expect(ran.status == 81, "\(ran.all)")
+    #expect(ran.status == 81 && ran.output.contains("worker-1: DiskPressure"), "\(ran.all)")
+    let record = try host.shell.read("var/lib/helix-infra/k3s-taken-back")
+    let files = try host.restart().files
+    let warning = RolledBackChange(record)?.confirmationReason(for: files, on: host.node)
+    #expect(warning?.reason?.contains("worker-1: DiskPressure") == true)
   }
 
   @Test("ignores a baseline that is older than an hour")
@@ -315,6 +319,7 @@ extension WorkloadCheckTests {
     let ran = try host.change()
     #expect(ran.status == 82, "\(ran.all)")
     #expect(ran.output.hasSuffix("after the rollback:\nnew condition on worker-1: DiskPressure\n"))
+    #expect(try host.resume().status == 82)
   }
 
   @Test("a failed rollback quotes both failures, claims no cause, and names the snapshot")

@@ -88,6 +88,18 @@ struct WorkloadHost {
     try shell.write(state, to: "api/\(restart)-\(String(10000 + seconds).dropFirst())")
   }
 
+  /// Runs shell before a program, with the number of restarts in `$count` and the seconds since the last in `$age`.
+  func intercept(_ program: String, _ script: String) throws {
+    let body = try shell.read(program == "k3s" ? "usr/local/bin/k3s" : "bin/\(program)")
+    try shell.program(
+      program,
+      """
+      read -r count started <"$ROOT/restarts"; read -r now _ <"$ROOT/uptime"; age=$((${now%.*} - started))
+      \(script)
+      \(body.split(separator: "\n").dropFirst(2).joined(separator: "\n"))
+      """)
+  }
+
   /// Gives the server an etcd member among `voters`.
   ///
   /// All others are active peers until k3s has restarted `fromRestart` times, and then only `connected` of them.

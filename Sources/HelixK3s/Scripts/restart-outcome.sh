@@ -1,0 +1,99 @@
+# The part of restart-k3s.sh that reports a failed change, and records it for a run that did not see the output. It uses
+# the inputs and libraries of that script.
+# shellcheck disable=SC2154
+
+. newest-snapshot.sh
+
+# The digest of the last change that was rolled back, and its known error or else its reason. Later plans ask before
+# they repeat it.
+rolled_back=/var/lib/helix-infra/k3s-taken-back
+# The reason and then the evidence of a failure whose rollback is due.
+pending_failure=$rollback_log.failure
+# The exit status and then the report of the last change, if it has failed.
+last_outcome=$rollback_log.outcome
+# One line that names the failed check, and the evidence of that failure.
+reason='' failure=''
+
+# `log_failure REASON` prints the end of the log of k3s, and then the reason.
+log_failure() {
+  helix_k3s_evidence | tail -n 15
+  printf '%s\n' "$1"
+}
+
+# A full disk must not prevent the rollback.
+save_failure() { write_durably "$pending_failure" "$reason" "$failure" || :; }
+
+# Older versions of helix-infra saved no failure.
+load_failure() {
+  failure='the node failed its health check in an earlier run'
+  [ -s "$pending_failure" ] || return 0
+  reason=$(head -n 1 "$pending_failure")
+  failure=$(sed 1d "$pending_failure")
+}
+
+# `finish STATUS REPORT` keeps the current files and exits. The record comes first, because the commit deletes the log.
+finish() {
+  write_durably "$last_outcome" "$1" "$2" || :
+  commit
+  printf '%s\n' "$2"
+  exit "$1"
+}
+
+# `repeat_outcome PATTERN` exits as the last change did, if it failed with a status that matches the pattern.
+repeat_outcome() {
+  status=$(head -n 1 "$last_outcome" 2>/dev/null | grep -xE "$1") || return 0
+  sed 1d "$last_outcome"
+  exit "$status"
+}
+
+# Prints the command that restores the etcd snapshot from before an upgrade, if this server has it.
+print_snapshot() {
+  [ -n "$etcd_snapshot_prefix" ] || return 0
+  snapshot=$(helix_newest_snapshot "$etcd_snapshot_prefix")
+  [ -z "$snapshot" ] || echo "to restore the snapshot from before the upgrade: helix-infra etcd restore ${snapshot##*/}"
+}
+
+# `excerpt LINES TEXT` prints the last known error in a text, unless it is among the last lines, and then those lines.
+excerpt() {
+  last=$(printf '%s\n' "$2" | tail -n "$1")
+  error=$(printf '%s\n' "$2" | grep -F -e "$known_errors" | tail -n 1)
+  case $last in *"$error"*) ;; *) printf '%s\n' "$error" ;; esac
+  printf '%s\n' "$last"
+}
+
+exit_rolled_back() {
+  error=$(printf '%s\n' "$failure" | grep -v '^> ' | grep -oF -e "$known_errors" | tail -n 1)
+  write_durably "$rolled_back" "$digest ${error:-$reason}" || :
+  finish 81 "$(printf '%s\n' "$failure" "$helix_sqlite_outcome")"
+}
+
+exit_unhealthy_after_rollback() {
+  finish 82 "$(
+    [ -z "$failure" ] || { echo 'with the change:'; excerpt 6 "$failure"; }
+    echo "$rollback_heading"
+    excerpt 8 "$rollback_failure"
+    [ -z "$helix_sqlite_outcome" ] || echo "$helix_sqlite_outcome"
+    print_snapshot
+  )"
+}
+
+# A restore discards writes, so it is not suggested for a server that works.
+exit_without_rollback() { finish 84 "$(printf '%s\n' "$failure"; $has_failed_workloads || print_snapshot)"; }
+
+# Keeps a minor upgrade with SQLite, and prints how to continue it and how to roll it back.
+exit_upgrade_kept() {
+  read -r _ snapshot <"$helix_sqlite_note"
+  previous=$("$binary.old" --version | awk 'NR == 1 { print $3 }')
+  revert="sh $revert_script"
+  # On a full disk, only the binary is kept.
+  save_revert_script || revert="'systemctl stop $unit && mv $binary.prev $binary'"
+  finish 88 "$(
+    printf '%s\n' "$failure" | head -n 12
+    echo 'to keep the new version, repair the workloads and then run: helix-infra apply'
+    echo "to return to $previous, which discards all changes to Kubernetes objects since the upgrade began:"
+    echo "  1. set k3s.version to $previous, and revert the settings that you changed with it"
+    echo "  2. helix-infra exec --become $host -- $revert"
+    echo "  3. helix-infra etcd restore ${snapshot##*/}"
+    echo '  4. helix-infra apply'
+  )"
+}
