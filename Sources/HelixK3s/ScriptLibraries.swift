@@ -48,7 +48,7 @@ extension ScriptLibrary {
     "remove-keepalived.sh", PackageResources.remove_keepalived_sh)
   static let serviceFiles = ScriptLibrary("service-files.sh", PackageResources.service_files_sh)
   static let sqliteUpgrade = ScriptLibrary(
-    "sqlite-upgrade.sh", PackageResources.sqlite_upgrade_sh, using: [.sqlite])
+    "sqlite-upgrade.sh", PackageResources.sqlite_upgrade_sh, using: [.sqlite, .containerRestart])
   static let etcdStatus = ScriptLibrary(
     "etcd-status.sh", PackageResources.etcd_status_sh,
     ["helix_unnamed_member": EtcdStatus.joining], using: [.etcdAPI, .localServer])

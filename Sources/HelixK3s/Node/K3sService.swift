@@ -191,6 +191,9 @@ package struct K3sService: K3sResource {
       change.canaryFields = RolloutChecks(on: node, watch: node.cluster.rollout.watch).fields
       change.confirmationReason = context.state.rolledBack?.confirmationReason(for: files, on: node)
     }
+    if steps.sqliteSnapshot != nil {
+      change.disruption? += "; a rollback that restores the data restarts the containers"
+    }
     // A stopped agent waits for no other node.
     if node.role == .server || need.kind != .resume {
       change.wait(for: context.clusterState.waitsForService(of: node, context.membership))

@@ -79,7 +79,7 @@ package struct ServiceSteps {
     return ClusterSnapshot.name(for: release.to, hasBegun: false)
   }
 
-  private var sqliteSnapshot: K3sRestart.SQLiteSnapshot? {
+  var sqliteSnapshot: K3sRestart.SQLiteSnapshot? {
     guard role == .server, usesSQLite, let release = context.release else { return nil }
     return K3sRestart.SQLiteSnapshot(
       name: ClusterSnapshot.name(for: release.to, hasBegun: context.round.hasBegun),

@@ -48,10 +48,10 @@ struct K3sRestart {
   /// conditions.
   ///
   /// Each of the restarts may wait for quorum. With SQLite, a rollback may restart k3s twice, and the data is copied up to
-  /// three times.
+  /// three times; the containers then get an hour to restart.
   private var timeout: Int {
     3 * Self.longest + verification.timeout + 840
-      + (snapshot == nil ? 0 : Self.longest + 3 * SQLiteServer.copyTimeout)
+      + (snapshot == nil ? 0 : Self.longest + 3 * SQLiteServer.copyTimeout + 3600)
   }
 
   private func pathPrefix(ofSnapshot name: String?) -> String {

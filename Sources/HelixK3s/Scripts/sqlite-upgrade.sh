@@ -2,6 +2,7 @@
 # requires staged-files.sh.
 
 . sqlite.sh
+. container-restart.sh
 
 # Exists from the snapshot until the upgrade is committed or the data is restored. It holds `WHEN SNAPSHOT`, where WHEN
 # is `always` or `if-needed`.
@@ -57,8 +58,14 @@ helix_sqlite_roll_back() {
     helix_sqlite_outcome="restored the SQLite datastore from $helix_snapshot; the replaced data is in $helix_saved"
     rm -f "$helix_sqlite_note"
     flush "$helix_sqlite_note"
+    "$@" || return
+    # The restore has recorded the restart as pending, so the next apply completes it.
+    helix_pending='on any agents'
+    helix_restart_containers "$helix_node" || helix_pending="on $helix_node and on any agents"
+    helix_sqlite_outcome="$helix_sqlite_outcome
+containers $helix_pending must still restart; revert k3s.version, then run: helix-infra apply"
   else
     helix_sqlite_outcome="cannot restore the SQLite datastore; to retry: helix-infra etcd restore ${helix_snapshot##*/}"
+    "$@"
   fi
-  "$@"
 }

@@ -68,6 +68,8 @@ struct SQLiteHost {
       """
       case "$*" in
       server) sql \(name); \(check) ;;
+      'crictl '*' ps '*) printf '%s\\n' '{' '  "containers": []' '}' ;;
+      *'get pods '*go-template*) ;;
       --version) echo 'k3s version v1.30.8+k3s1' ;;
       \(StartedKubelet.k3s)
       *) echo ready=True voter= version=v1.30.8+k3s1 ;;

@@ -48,6 +48,24 @@ struct SQLitePlanTests {
     return lines.filter { $0.contains("etcd") || $0.contains("voting") }
   }
 
+  @Test("the upgrade of a stopped agent keeps k3s.prev")
+  func stoppedAgent() throws {
+    let fixture = try K3sCase(folder: K3sCase.fixtures.appending(path: "k3s/sqlite-upgrade"))
+    var observation = try fixture.observation()
+    guard case .answered(var answers)? = observation.hosts["worker-1"] else {
+      throw Diagnostic("worker-1 has no answers")
+    }
+    let state = try #require(answers["k3s-state"]).output
+    answers["k3s-state"] = FactAnswer(
+      status: 0, output: state.replacing("k3s-agent active", with: "k3s-agent inactive"))
+    observation.hosts["worker-1"] = .answered(answers)
+    let instructions = try plan(fixture.cluster, observation).graph.steps.flatMap(\.instructions)
+    let kept = instructions.compactMap { instruction -> String? in
+      if case .install(let install) = instruction { install.keepingPreviousAt } else { nil }
+    }
+    #expect(kept == ["/usr/local/bin/k3s.prev"])
+  }
+
   @Test("an upgrade follows no rule of etcd, can be rolled back, and warns about removed APIs")
   func upgrade() throws {
     let fixture = try K3sCase(folder: K3sCase.fixtures.appending(path: "k3s/sqlite-upgrade"))

@@ -146,6 +146,8 @@ struct SQLiteShellTests {
     #expect(ran.status == 81 && ran.output.contains("the replaced data is in"), "\(ran.all)")
     #expect(try host.rows == "old stop old" && host.isRunning)
     #expect(try host.rows(inSnapshot: "before-restore-") == "old stop new")
+    let record = "var/lib/helix-infra/k3s-restore"
+    #expect(try host.shell.read("\(record).done") == host.shell.read(record))
   }
 
   /// Upgrades the binary and the config, after which the kubelet evicts a pod.
