@@ -79,6 +79,7 @@ to=$(field destination)
 [ -n "$to" ] && [ "$to" != "$here" ] || to=$place
 found "moved $to"
 echo "$to" >/etc/rancher/helix-moved
+sync /etc/rancher/helix-moved /etc/rancher 2>/dev/null
 echo "the cluster has moved to $to, so k3s does not run here; see: helix-infra failover status" >&2
 [ "$1" = leave ] || exit 1
 systemctl is-active --quiet k3s.service || exit 0

@@ -8,5 +8,6 @@ remember() {
   highest=$(seen)
   [ "${highest:--1}" -lt "$1" ] || return 0
   mkdir -p /var/lib/helix-infra && echo "$1" >/var/lib/helix-infra/place-generation.$$ &&
+    { sync /var/lib/helix-infra/place-generation.$$ 2>/dev/null || :; } &&
     mv /var/lib/helix-infra/place-generation.$$ /var/lib/helix-infra/place-generation
 }
