@@ -354,14 +354,15 @@ struct ConfigChecks {
     guard let written = node.scalarText else { return }
     // k3s removes two leading dashes before it adds its own (pkg/util/args.go, `GetArgs`).
     let text = written.trimmingPrefix("--")
-    // CHANGELOG-3.6 of etcd; k3s brings it from v1.33.8 and v1.34 on.
+    // CHANGELOG-3.6 of etcd; k3s brings it from v1.33.11 and v1.34 on.
     if key == "etcd-arg", text == "enable-v2" || text == "enable-v2=true",
-      let release, release >= K3sVersion(major: 1, minor: 33, patch: 8, build: 1)
+      let release, release >= K3sVersion(major: 1, minor: 33, patch: 11, build: 1)
     {
       problems.append(
         Diagnostic(
           "etcd no longer supports enable-v2", reason: "k3s would fail to start",
-          remedy: "remove it before you upgrade the servers to v1.33.8 or later", at: node.location)
+          remedy: "remove it before you upgrade the servers to v1.33.11 or later", at: node.location
+        )
       )
     }
     // For etcd, k3s removes all leading dashes (pkg/daemons/executor/executor.go).

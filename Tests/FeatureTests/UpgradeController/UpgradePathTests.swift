@@ -92,7 +92,7 @@ struct UpgradePathTests {
         ["v1.28.5+k3s1"], [], ["v1.29.15+k3s1"], "v1.31.14+k3s1",
         "through: [v1.29.15+k3s1, v1.30.14+k3s2]"
       ),
-      (["v1.33.1+k3s1"], [], [], "v1.35.4+k3s1", "through: [v1.33.7+k3s3, v1.34.13+k3s1]"),
+      (["v1.33.1+k3s1"], [], [], "v1.35.4+k3s1", "through: [v1.33.10+k3s1, v1.34.13+k3s1]"),
       // The servers' own release is the one to name.
       (["v1.29.9+k3s1"], ["v1.28.5+k3s1"], [], "v1.30.14+k3s2", "through: [v1.29.9+k3s1]"),
       (["v1.30.9+k3s1"], ["v1.28.5+k3s1"], [], "v1.30.14+k3s2", "k3s-agent-uninstall.sh"),
@@ -128,7 +128,7 @@ struct UpgradePathTests {
     "no server starts an etcd for which the others are too old",
     arguments: [
       ("v1.32.3+k3s1", "v1.33.13+k3s2", "through: [v1.32.13+k3s1]"),
-      ("v1.33.1+k3s1", "v1.34.13+k3s1", "through: [v1.33.7+k3s3]"),
+      ("v1.33.1+k3s1", "v1.34.13+k3s1", "through: [v1.33.10+k3s1]"),
       ("v1.36.1+k3s1", "v1.37.2+k3s1", "through: [v1.36.6+k3s1]"),
     ])
   func etcd(from: String, to: String, fix: String) throws {
@@ -137,6 +137,12 @@ struct UpgradePathTests {
     // One server has it already: there is nothing left to be careful of.
     let underWay = Self.words(try Self.next(servers: [to, from], wanted: to))
     #expect(underWay == "\(from) to \(to), hop 1 of 1")
+  }
+
+  @Test("etcd 3.6 starts with v1.33.11", arguments: [(8, 5), (9, 5), (10, 5), (11, 6)])
+  func firstWithEtcd36(patch: Int, etcdMinor: Int) {
+    let version = K3sVersion(major: 1, minor: 33, patch: patch, build: 1)
+    #expect(KnownReleases.etcd(of: version).minor == etcdMinor)
   }
 
   @Test("random ways up never start an etcd before every server is ready for it")
