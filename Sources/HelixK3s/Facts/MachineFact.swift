@@ -42,6 +42,10 @@ package struct MachineFacts: Sendable, Hashable {
     var path: String
     /// In KiB.
     var free: Int?
+    /// The capacity of the file system, in KiB.
+    var size: Int?
+    /// Whether a drop-in on the host may set other eviction thresholds than the inventory.
+    var hasEvictionOverride: Bool
     var isReadOnly: Bool
     var isNoexec: Bool
     var mountPoint: String
@@ -50,6 +54,8 @@ package struct MachineFacts: Sendable, Hashable {
     init(path: String, _ lines: FactLines, suffix: String) {
       self.path = path
       free = lines.number("free-\(suffix)")
+      size = lines.number("size-\(suffix)")
+      hasEvictionOverride = lines.has("eviction-override-\(suffix)")
       isReadOnly = lines.has("read-only-\(suffix)")
       isNoexec = lines.has("noexec-\(suffix)")
       mountPoint = lines["mount-\(suffix)"] ?? "/"
@@ -75,11 +81,18 @@ package struct MachineFacts: Sendable, Hashable {
   }
 
   /// The problem with the first directory that is read-only or lacks space, and a script that shows its cause.
+  ///
+  /// `threshold` is the free space in the data directory, in KiB, below which the kubelet evicts pods.
   func obstacle(
-    to purpose: Purpose
+    to purpose: Purpose, threshold: Int = 0
   ) -> (summary: String, reason: String, advice: String, script: String)? {
     let needed = purpose.needed
-    for (space, needed) in [(data, needed.data), (binary, needed.binary)] {
+    var demands: [(DiskSpace, Int?, Int)] = [(data, needed.data, 0), (binary, needed.binary, 0)]
+    if threshold > 0 {
+      let shared = data.mountPoint == binary.mountPoint ? needed.binary ?? 0 : 0
+      demands.insert((data, needed.data + shared, threshold), at: 0)
+    }
+    for (space, needed, threshold) in demands {
       guard let needed else { continue }
       if space.isReadOnly {
         return (
@@ -88,11 +101,13 @@ package struct MachineFacts: Sendable, Hashable {
           "findmnt -T \(shellQuoted(space.path)); journalctl -k -n 50"
         )
       }
-      if let free = space.free, free < needed {
+      if let free = space.free, free < needed + threshold {
+        let margin =
+          threshold > 0 ? " above the kubelet's eviction threshold of \(threshold >> 10) MiB" : ""
         return (
           "has insufficient disk space in \(space.path)",
           "\(purpose.needed.verb) k3s requires"
-            + " \(needed >> 10) MiB, but only \(free >> 10) MiB are free",
+            + " \(needed >> 10) MiB\(margin), but only \(free >> 10) MiB are free",
           "free or add disk space; to list the largest directories",
           "du -xh -d 3 \(shellQuoted(space.mountPoint)) | sort -h | tail"
         )

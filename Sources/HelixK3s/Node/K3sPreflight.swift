@@ -263,7 +263,8 @@ struct ClusterPeers: Sendable {
 extension K3sNode {
   /// Returns an error if the node's disks cannot hold k3s; callers check this before they drain the node.
   package func obstacle(to purpose: MachineFacts.Purpose, on machine: MachineFacts) -> Diagnostic? {
-    machine.obstacle(to: purpose).map { obstacle in
+    let threshold = EvictionThreshold(cluster.settings(of: host, role)).kibibytes(on: machine.data)
+    return machine.obstacle(to: purpose, threshold: threshold).map { obstacle in
       Diagnostic(
         "\(host) \(obstacle.summary)", reason: obstacle.reason,
         remedy: "\(obstacle.advice): \(FixCommand.asRoot(obstacle.script, on: host))",

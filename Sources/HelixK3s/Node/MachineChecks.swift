@@ -71,7 +71,8 @@ extension MachineChecks {
 
   private var diskSpace: HostProblem? {
     node.obstacle(to: isNewNode ? .install : .run, on: machine).map {
-      HostProblem(name: "disk", diagnostic: $0, host: node.host, fixedBy: Self.mountFiles)
+      HostProblem(
+        name: "disk", diagnostic: $0, host: node.host, fixedBy: Self.mountFiles + ["kubelet"])
     }
   }
 

@@ -2,14 +2,14 @@
 #
 # The input is `df -Pk` of k3s's data directory and of its binary's directory. `part` is the size of a partial upload
 # of the binary, in bytes.
-{ free[NR] = $4; at[NR] = $6 }
+{ size[NR] = $2; free[NR] = $4; at[NR] = $6 }
 END {
   while ((getline < "/proc/self/mounts") > 0) {
     closed[$2] = $4 ~ /^ro(,|$)/
     noexec[$2] = $4 ~ /,noexec(,|$)/
   }
   if (NR == 3) { print "free-data", free[2]; printf "free-binary %.0f\n", free[3] + part / 1024 }
-  if (NR == 3) { print "mount-data", at[2]; print "mount-binary", at[3] }
+  if (NR == 3) { print "size-data", size[2]; print "mount-data", at[2]; print "mount-binary", at[3] }
   if (noexec[at[2]]) print "noexec-data"
   if (noexec[at[3]]) print "noexec-binary"
   if (closed[at[2]]) print "read-only-data"

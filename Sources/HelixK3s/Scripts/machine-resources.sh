@@ -14,4 +14,10 @@ helix_resources_for() {
   helix_part=$({ wc -c </usr/local/bin/k3s.part; } 2>/dev/null)
   df -Pk "$(helix_directory "$1")" "$(helix_directory /usr/local/bin)" |
     awk -v part="$helix_part" "$helix_resources"
+  # These files can override the kubelet's eviction thresholds; see `EvictionThreshold`.
+  for helix_file in "$1"/agent/etc/kubelet.conf.d/*.conf /etc/rancher/k3s/config.yaml.d/*; do
+    if [ -f "$helix_file" ] && [ "${helix_file##*/}" != 00-k3s-defaults.conf ] &&
+      grep -qsE '^[^#]*(evictionHard|kubelet-arg)' "$helix_file"
+    then echo eviction-override-data; fi
+  done
 }
