@@ -169,10 +169,15 @@ extension K3sCluster {
     upgrade.flatMap { $0.strategy == .ssh ? $0.plan(for: role) : nil }
   }
 
-  /// The number of agents that restart at once without an `upgrade` section.
-  static let agentsAtOnceByDefault = 10
+  /// Returns the number of agents that restart at once without an `upgrade` section.
+  static func defaultAgentConcurrency(from running: K3sVersion?, to wanted: K3sVersion) -> Int {
+    running?.restartsContainers(upgradingTo: wanted) == true ? 1 : 10
+  }
 
-  var agentsAtOnce: Int { upgrade?.agents.concurrency ?? Self.agentsAtOnceByDefault }
+  /// Returns the number of agents that restart at once, given the version that they run.
+  func agentConcurrency(from running: K3sVersion?) -> Int {
+    upgrade?.agents.concurrency ?? Self.defaultAgentConcurrency(from: running, to: version.value)
+  }
 
   /// Returns the resources that complete the rollout on a host.
   func rolloutEnd(of host: HostName, _ role: K3sNodeRole) -> [ResourceAddress] {

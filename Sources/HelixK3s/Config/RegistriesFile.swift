@@ -7,6 +7,8 @@ package struct RegistriesFile: Sendable, Hashable {
   let location: SourceLocation
   /// The innermost keys whose values have a secret.
   let keysWithSecrets: [String]
+  /// The registries that have a mirror.
+  let mirrored: [String]
 
   /// Keys whose values must not be plain text in cluster.yaml; every other value is shown in plans.
   private static let secretKeys = ["password", "auth", "identity_token", "identitytoken"]
@@ -14,6 +16,7 @@ package struct RegistriesFile: Sendable, Hashable {
 
   init(_ declared: Located<Mapping>, _ problems: inout [Diagnostic]) {
     location = declared.location
+    mirrored = declared.value["mirrors"]?.mapping?.entries.map(\.key) ?? []
     for entry in declared.value.entries where !Self.topKeys.contains(entry.key) {
       problems.append(
         Diagnostic(

@@ -1,9 +1,9 @@
 import HelixKubernetes
-package import HelixModel
+import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// Deprecated APIs that clients have requested from a server and that a later version removes.
+/// The APIs and chart values that a cluster uses and that a later version removes or replaces.
 package struct DeprecatedAPIs: Sendable, Hashable {
   struct API: Sendable, Hashable {
     /// The group, version and resource, such as `policy/v1beta1 podsecuritypolicies`.
@@ -14,33 +14,41 @@ package struct DeprecatedAPIs: Sendable, Hashable {
     fileprivate var minor: Int? { removedIn.split(separator: ".").last.flatMap { Int($0) } }
   }
 
+  /// The deprecated APIs that clients have requested from the server.
   var apis: [API]
+  /// The Helm release of the Gateway API CRDs as `NAMESPACE/NAME`; `/` without Helm, and nil without the CRDs.
+  var gatewayAPIOwner: String?
+  /// Whether Traefik's HelmChartConfig has the key `kubernetesIngressNginx`.
+  var usesTraefikNginxProvider = false
 
   /// Returns the APIs that a version no longer serves.
   func missing(in version: K3sVersion) -> [API] {
     apis.filter { api in api.minor.map { $0 <= version.minor } ?? false }
   }
 
-  /// Returns a fact that reads the metrics only if the minor version changes, because they are many megabytes.
-  static func fact(_ wanted: K3sVersion) -> Fact<DeprecatedAPIs> {
-    Fact<DeprecatedAPIs>(
+  /// Returns a fact that queries the API only if the server has another version.
+  ///
+  /// With a channel the version usually differs, and a plan has no warnings about it.
+  static func fact(_ wanted: K3sVersion, followsChannel: Bool = false) -> Fact<DeprecatedAPIs> {
+    let readsGateway = !followsChannel && ReleaseFeature.gatewayAPI.isIn(wanted)
+    let readsTraefik = !followsChannel && ReleaseFeature.traefikChart40.isIn(wanted)
+    return Fact<DeprecatedAPIs>(
       "k3s-deprecated",
-      command: """
-        \(ScriptLibrary.kubectl)
-        if helix_served; then
-          case $(timeout 10 \(K3sPaths.binary) --version 2>/dev/null) in
-          'k3s version v\(wanted.major).\(wanted.minor).'*) ;;
-          *) helix_kubectl get --raw /metrics |
-            sed -n 's/^apiserver_requested_deprecated_apis{\\(.*\\)} 1.*/deprecated \\1/p' | sort -u ;;
-          esac
-        fi
-        """,
+      command: renderScript(
+        PackageResources.deprecated_fact_sh,
+        [
+          "helix_wanted": wanted.description, "helix_reads_gateway": readsGateway,
+          "helix_reads_traefik": readsTraefik,
+        ], using: [.kubectl]),
       parse: { answer throws(Diagnostic) in DeprecatedAPIs(answer) },
       summary: { $0.apis.map(\.name).joined(separator: ", ") })
   }
 
   private init(_ answer: FactAnswer) {
-    apis = FactLines(answer.output).all("deprecated").compactMap { line in
+    let lines = FactLines(answer.output)
+    gatewayAPIOwner = lines["gateway-api"]
+    usesTraefikNginxProvider = lines.has("traefik-nginx")
+    apis = lines.all("deprecated").compactMap { line in
       let labels = Self.labels(line)
       guard let resource = labels["resource"], let removed = labels["removed_release"],
         !removed.isEmpty
@@ -63,30 +71,16 @@ package struct DeprecatedAPIs: Sendable, Hashable {
   }
 }
 
-// MARK: - Minor version upgrades
+// MARK: - In a plan
 
 extension DeprecatedAPIs {
   /// Returns a query for every server, because each counts only the requests that it served.
   package static func requiredFacts(_ cluster: K3sCluster) -> [FactQuery] {
-    cluster.servers.map { FactQuery(fact(cluster.version.value), on: $0.host) }
+    let shared = fact(of: cluster)
+    return cluster.servers.map { FactQuery(shared, on: $0.host) }
   }
 
-  /// Returns a warning if an upgrade of the minor version, by either strategy, removes APIs that are in use.
-  package static func warning(
-    _ cluster: K3sCluster, from: K3sVersion, to: K3sVersion, _ facts: inout FactReader
-  ) throws(Diagnostic) -> Diagnostic? {
-    guard to.minor != from.minor else { return nil }
-    let fact = fact(cluster.version.value)
-    var missing: Set<API> = []
-    for server in try ClusterState.read(cluster, &facts).runningServers {
-      missing.formUnion(try facts.read(fact, on: server.host).missing(in: to))
-    }
-    guard !missing.isEmpty else { return nil }
-    let descriptions = missing.map { "\($0.name) (removed in \($0.removedIn))" }.sorted()
-    return Diagnostic(
-      "\(to) removes APIs that are still in use: \(descriptions.joined(separator: ", "))",
-      reason: "requests to these APIs will fail after the upgrade",
-      remedy: "migrate manifests and clients to the newer API first",
-      at: cluster.version.location, severity: .warning)
+  static func fact(of cluster: K3sCluster) -> Fact<DeprecatedAPIs> {
+    fact(cluster.version.value, followsChannel: cluster.upgrade?.channel != nil)
   }
 }

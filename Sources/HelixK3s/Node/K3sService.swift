@@ -182,7 +182,8 @@ package struct K3sService: K3sResource {
     let removals = files.filter(\.isRemoval).map { FieldChange($0.path, before: "present") }
     var change = ResourceChange(
       need.action, fields: [need.field] + removals, reason: need.reason,
-      disruption: need.isRestart ? context.clusterState.restartDescription(node) : nil,
+      disruption: need.isRestart
+        ? context.clusterState.restartDescription(node, release: context.release) : nil,
       warnings: [crashLoopWarning(context), irreversibleUpgradeWarning(context)].compactMap(\.self),
       steps: steps.all)
     if need.isRestart {

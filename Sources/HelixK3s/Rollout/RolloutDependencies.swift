@@ -39,7 +39,7 @@ extension ClusterState {
           .flatMap { cluster.rolloutEnd(of: $0.host, .server) }),
       position: RolloutPosition(
         group: "agents", index: group * agents.count + index,
-        concurrency: atOnce ?? cluster.agentsAtOnce,
+        concurrency: atOnce ?? cluster.agentConcurrency(from: nodes[node.name]?.version),
         isHealthy: isHealthy))
   }
 
@@ -144,8 +144,9 @@ extension ClusterState {
   }
 
   /// Describes the disruption that a restart causes.
-  func restartDescription(_ node: K3sNode) -> String {
-    let words = "restarts k3s on \(node.host)"
+  func restartDescription(_ node: K3sNode, release: ReleaseChange?) -> String {
+    let restartsContainers = release.map { $0.from.restartsContainers(upgradingTo: $0.to) } ?? false
+    let words = "restarts k3s\(restartsContainers ? " and every container" : "") on \(node.host)"
     guard node.role == .server else { return words }
     // Servers that precede this one in the rollout have joined by the time it restarts.
     let joined = servers(before: node).filter { unreachableServers[$0] == nil }

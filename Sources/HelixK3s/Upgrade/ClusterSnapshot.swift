@@ -32,14 +32,14 @@ package struct ClusterSnapshot: Resource {
         separator: ", ")
       return .unchanged(reason: "no server is upgraded while servers are unreachable: \(names)")
     }
-    let warnings = [try DeprecatedAPIs.warning(cluster, from: from, to: round.target, &facts)]
+    let warnings = try UpgradeWarnings.read(cluster, from: from, to: round.target, &facts)
     let name = Self.name(for: round.target, hasBegun: round.hasBegun)
     func change(_ step: Step, _ snapshot: String) -> ComparisonOutcome {
       .change(
         ResourceChange(
           .create, fields: [FieldChange("snapshot", after: snapshot)],
           reason: "servers will be upgraded from \(from) to \(round.target)",
-          warnings: warnings.compactMap(\.self), steps: [step]))
+          warnings: warnings, steps: [step]))
     }
     if let server = clusterState.sqliteServer {
       return change(

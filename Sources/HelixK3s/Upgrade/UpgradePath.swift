@@ -102,15 +102,17 @@ extension UpgradePath.Source {
   }
 
   /// Returns the edit of cluster.yaml that sets the intermediate versions and changes no other behavior.
-  fileprivate func edit(through versions: [K3sVersion]) -> String {
+  fileprivate func edit(through versions: [K3sVersion], from: K3sVersion, to: K3sVersion) -> String
+  {
     let through = "through: [\(versions.map(\.description).joined(separator: ", "))]"
     guard case .inventory(nil) = self else {
       return "set \(through) in the upgrade section of cluster.yaml"
     }
     // An `upgrade` section has other defaults for the strategy, cordons and concurrency.
+    let concurrency = K3sCluster.defaultAgentConcurrency(from: from, to: to)
     return "add this line to cluster.yaml, which also keeps the current upgrade settings:"
       + " upgrade: { \(through), strategy: ssh, plans: { servers: { cordon: false },"
-      + " agents: { cordon: false, concurrency: \(K3sCluster.agentsAtOnceByDefault) } } }"
+      + " agents: { cordon: false, concurrency: \(concurrency) } } }"
   }
 }
 
@@ -175,7 +177,8 @@ extension UpgradePath {
       switch source {
       case .channel: "upgrade with a \(next) channel first"
       case .inventory where releases.isEmpty: "upgrade to a \(next) version first"
-      case .inventory: source.edit(through: (listed + releases).sorted())
+      case .inventory:
+        source.edit(through: (listed + releases).sorted(), from: node.version, to: wanted.value)
       }
     return Diagnostic(
       "\(stop)\(source.ending) is more than one minor version ahead of \(version)",
@@ -205,7 +208,7 @@ extension UpgradePath {
         let remedy =
           switch source {
           case .channel: "upgrade through \(releases) first"
-          case .inventory: source.edit(through: Array(path))
+          case .inventory: source.edit(through: Array(path), from: lowest.version, to: wanted.value)
           }
         return Diagnostic(
           "\(stop)\(source.ending) includes etcd 3.\(minor) and cannot be installed directly over \(version)",

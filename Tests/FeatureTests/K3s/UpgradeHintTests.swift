@@ -41,7 +41,8 @@ struct UpgradeHintTests {
 
   private func expectOnlyPathDiffers(_ before: K3sCluster, _ after: K3sCluster) throws {
     #expect(after.upgradesOverSSH == before.upgradesOverSSH)
-    #expect(after.agentsAtOnce == before.agentsAtOnce)
+    let running = K3sVersion("v1.28.15+k3s1")
+    #expect(after.agentConcurrency(from: running) == before.agentConcurrency(from: running))
     #expect(K3sNodeRole.allCases.map(after.cordons) == K3sNodeRole.allCases.map(before.cordons))
     guard case .hop(let hop) = try next(after) else { throw Diagnostic("still refused") }
     #expect(hop.description == "hop 1 of 3")

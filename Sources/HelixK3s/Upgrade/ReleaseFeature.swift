@@ -1,0 +1,21 @@
+import HelixModel
+
+/// A change in k3s, and the versions that have it (docs.k3s.io/release-notes).
+struct ReleaseFeature: Sendable {
+  /// The first patch with the change, by minor version; all later minor versions have it too.
+  let firstPatches: [Int: Int]
+
+  static let traefik3 = ReleaseFeature(firstPatches: [32: 2])
+  static let traefikChart40 = ReleaseFeature(firstPatches: [33: 13, 34: 9, 35: 6, 36: 2])
+  /// The VACUUM at each start, which kine added in March 2026 (kine issue 607); these are the April releases.
+  static let startupVacuum = ReleaseFeature(firstPatches: [33: 11, 34: 7, 35: 4])
+  /// The packaged component `gateway-api-crd`, a chart with `takeOwnership` (k3s pull request 14565).
+  static let gatewayAPI = ReleaseFeature(firstPatches: [37: 0])
+  /// The announced move of the packaged images to ghcr.io (k3s issue 14561, pull request 14603).
+  static let githubRegistry = ReleaseFeature(firstPatches: [40: 0])
+
+  func isIn(_ version: K3sVersion) -> Bool {
+    if let patch = firstPatches[version.minor] { return version.patch >= patch }
+    return firstPatches.keys.allSatisfy { $0 < version.minor }
+  }
+}
