@@ -33,6 +33,11 @@ package struct Plan: Sendable, Codable {
 package struct LeftOut: Hashable, Sendable, Codable {
   package var host: String
   package var reason: String?
+
+  package init(host: String, reason: String? = nil) {
+    self.host = host
+    self.reason = reason
+  }
 }
 
 extension Diagnostic {

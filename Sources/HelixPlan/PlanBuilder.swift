@@ -53,6 +53,8 @@ struct PlanBuilder {
   private let isUnattended: Bool
   /// The resources of the latest item on each host.
   private var latest: [HostName: [ResourceAddress]] = [:]
+  /// The hosts with a step that can defer their change during the run.
+  private var deferrable: Set<HostName?> = []
 
   private struct Blockage {
     let blame: ResourceAddress
@@ -157,13 +159,13 @@ extension PlanBuilder {
       // A step may wait for one step of another change, which is then not in the plan.
       block(&change, .deferred(deferred("it depends on", blockage)), blockage)
     } else {
-      take(wanted, of: resource, into: &change, behind: barrier)
+      take(wanted, of: resource, into: &change, requiring: waits, behind: barrier)
     }
   }
 
   private mutating func take(
     _ wanted: ResourceChange, of resource: any Resource, into change: inout Change,
-    behind barrier: StepID?
+    requiring required: [ResourceAddress], behind barrier: StepID?
   ) {
     let address = resource.address
     if case .around(let type) = wanted.hook { hooks[address] = type }
@@ -174,14 +176,20 @@ extension PlanBuilder {
     let follows = ends(of: wanted.dependencies.targets(.finished))
     for warning in wanted.warnings + [wanted.confirmationReason].compactMap(\.self)
     where !warnings.contains(warning) { warnings.append(warning) }
+    // As in a plan, a deferred change does not block those that only come after it in a rollout.
+    let tolerated = (ends[address] ?? []).filter {
+      deferrable.contains($0.address.host) && !ends(of: required).contains($0)
+    }
     var awaited: Set<StepID> = []
     for var step in wanted.steps {
       if !step.after.contains(where: own.contains) {
         step.after = (step.after + waits).uniqued()
+        if !tolerated.isEmpty { step.toleratesDeferralOf = tolerated }
         if let barrier { step.follows.append(barrier) }
         step.follows += follows.filter { !step.after.contains($0) }
       }
       awaited.formUnion(step.after)
+      if step.mayDefer { deferrable.insert(address.host) }
       steps.append(step)
     }
     change.steps = wanted.steps.map(\.id)

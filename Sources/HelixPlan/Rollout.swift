@@ -2,7 +2,8 @@ import HelixModel
 
 /// The position of a host in a group of hosts that are not changed all at once.
 ///
-/// The first healthy host of a group is its canary: all later hosts wait for it.
+/// The first healthy host of a group is its canary: all later hosts wait for it. If it may be deferred during the
+/// run, the next healthy host is a canary too.
 package struct RolloutPosition: Sendable, Hashable {
   /// The hosts that roll out together: servers, agents.
   package var group: String
@@ -47,7 +48,7 @@ extension [ResourceComparison] {
           change.confirmationReason
           ?? group.confirmationReason(before: host, concurrency: position.concurrency)
       }
-      if group.canary == host, let steps = change.canarySteps {
+      if group.canaries.contains(host), let steps = change.canarySteps {
         change.steps = steps
         change.fields += change.canaryFields
       }
@@ -62,6 +63,7 @@ private struct HostChanges {
   private var changes: [ResourceAddress] = []
   private var awaited: Set<ResourceAddress> = []
   private(set) var confirmationReason: Diagnostic?
+  private(set) var mayDefer = false
 
   init(_ position: RolloutPosition) { self.position = position }
 
@@ -70,6 +72,7 @@ private struct HostChanges {
 
   mutating func add(_ comparison: ResourceComparison) {
     changes.append(comparison.address)
+    if comparison.change?.steps.contains(where: \.mayDefer) == true { mayDefer = true }
     awaited.formUnion(comparison.dependencies(.succeeded))
     confirmationReason = confirmationReason ?? comparison.change?.confirmationReason
   }
@@ -79,8 +82,8 @@ private struct HostChanges {
 private struct RolloutGroup {
   private let hosts: [HostChanges]
   private let indices: [HostName: Int]
-  private let canaryIndex: Int?
-  let canary: HostName?
+  private let canaryIndices: [Int]
+  let canaries: [HostName]
 
   init(_ changes: [HostName: HostChanges]) {
     var order = changes.sorted {
@@ -96,8 +99,13 @@ private struct RolloutGroup {
     }
     hosts = order.map(\.value)
     indices = Dictionary(order.enumerated().map { ($1.key, $0) }) { first, _ in first }
-    canaryIndex = hosts.firstIndex { $0.position.isHealthy }
-    canary = canaryIndex.map { order[$0].key }
+    var watched: [Int] = []
+    for (index, host) in order.enumerated() where host.value.position.isHealthy {
+      watched.append(index)
+      if !host.value.mayDefer { break }
+    }
+    canaryIndices = watched
+    canaries = watched.map { order[$0].key }
   }
 
   /// Returns the changes to wait for, with extra ones so that no host starts early if another is skipped later.
@@ -105,8 +113,8 @@ private struct RolloutGroup {
     guard let index = indices[host], index > 0, concurrency < .max else { return [] }
     let nearest = index - concurrency
     var waits = nearest < 0 ? [] : Array(max(0, nearest - max(concurrency, 8) + 1)...nearest)
-    if let canaryIndex, canaryIndex < index, !waits.contains(canaryIndex) {
-      waits.insert(canaryIndex, at: 0)
+    for canary in canaryIndices where canary < index && !waits.contains(canary) {
+      waits.insert(canary, at: 0)
     }
     return waits.flatMap { hosts[$0].last }
   }

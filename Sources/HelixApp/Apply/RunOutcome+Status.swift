@@ -6,7 +6,10 @@ extension RunOutcome {
   func status(skipsUnreachableHosts: Bool = false) -> ExitStatus {
     if summary?.verdict == .interrupted { return .interrupted }
     if summary?.verdict == .failed { return .failed }
-    if summary?.failures.isEmpty == false { return .partlyApplied }
+    if let summary, !summary.failures.isEmpty, !(skipsUnreachableHosts && summary.hasOnlyDeferrals)
+    {
+      return .partlyApplied
+    }
     if !plan.deferred.isEmpty, !skipsUnreachableHosts { return .partlyApplied }
     guard plan.notes.goals.contains(where: \.isFailure) else { return .success }
     return summary == nil ? .failed : .partlyApplied

@@ -13,7 +13,8 @@ struct OutcomeText {
     let hooks = outcome.summary?.pendingHooksMessage
     let sentences = [interruption] + goals.map(outcome.sentence) + [rollback, hooks, advice]
     let last = sentences.compactMap(\.self).map { printable($0) }.joined(separator: " ")
-    let skipped = RunText.rest(leftOut: outcome.plan.leftOut, rolledBackHosts: []) ?? ""
+    let leftOut = (outcome.plan.leftOut + (outcome.summary?.leftOut ?? [])).uniqued()
+    let skipped = RunText.rest(leftOut: leftOut, rolledBackHosts: []) ?? ""
     return [skipped, last].filter { !$0.isEmpty }.map { $0 + "\n" }.joined()
   }
 
@@ -38,6 +39,7 @@ struct OutcomeText {
       if summary.verdict == .failed {
         return "No step succeeded. Fix the errors, then run \(again)."
       }
+      if summary.hasOnlyDeferrals { return "Run \(again) when the deferred nodes can be drained." }
       if !summary.failures.isEmpty { return "Fix the errors, then run \(again)\(rest)" }
     }
     guard goals.allSatisfy(outcome.isReached) else {

@@ -78,6 +78,8 @@ enum OutputSchemas {
       "step": .object([
         "id": .string("address#name"), "title": .string(), "host?": .string(),
         "after": .reference("texts", "steps that must succeed before this step starts"),
+        "toleratesDeferralOf?": .reference(
+          "texts", "steps of after that do not block this step if the run defers them"),
         "follows": .reference(
           "texts", "steps that must finish, successfully or not, before this step starts"),
         "spends?": .string(

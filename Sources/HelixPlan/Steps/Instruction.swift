@@ -104,6 +104,8 @@ package struct BackgroundScript: Hashable, Sendable, Codable {
   package var keepsResult: Bool
   /// The exit status of one that has taken its change back, and left the host as it was.
   package static let rolledBackStatus = 81
+  /// The exit status that defers a change to a later run, if `failures` has it.
+  package static let deferredStatus = 75
   /// The line of output that separates the failure of a change from the failure of its rollback.
   package static let failedRollbackHeading = "after the rollback:"
   /// The start of a line that quotes a user's command, in which the diagnosis looks for no cause.

@@ -53,6 +53,8 @@ package struct Step: Hashable, Sendable, Codable {
   package var host: HostName?
   /// Must have succeeded.
   package var after: [StepID]
+  /// The steps of `after` that do not block this one if they are deferred during the run.
+  package var toleratesDeferralOf: [StepID]?
   /// Must have ended, however they ended.
   package var follows: [StepID]
   package var instructions: [Instruction]
@@ -88,6 +90,14 @@ package struct Step: Hashable, Sendable, Codable {
     self.spends = spends
     self.brings = brings
     self.timeout = timeout
+  }
+
+  /// Whether the step can defer its change during the run.
+  package var mayDefer: Bool {
+    instructions.contains { instruction in
+      guard case .launch(let script) = instruction else { return false }
+      return script.failures?[BackgroundScript.deferredStatus] != nil
+    }
   }
 
   /// Returns the step with the duration of its canary watch; 0 means that it has none.

@@ -206,11 +206,17 @@ extension Executor {
   private func summary(
     of walk: GraphWalk, seconds: Double, leftOut: [LeftOut]
   ) -> RunSummary {
-    RunSummary(
+    var summary = RunSummary(
       ends: walk.outcomes.map { step, outcome in
         RunSummary.End(step: step.id, title: step.title, host: step.host, outcome: outcome)
       },
       seconds: seconds, leftOut: leftOut, pendingHooks: HookStep.pending(in: walk.outcomes))
+    for (step, outcome) in walk.outcomes {
+      guard let why = outcome.deferral(of: step) else { continue }
+      summary.deferredSteps.insert(step.id)
+      summary.leftOut.append(LeftOut(host: step.id.address.scope.name, reason: why.summary))
+    }
+    return summary
   }
 }
 

@@ -251,7 +251,7 @@ extension GraphWalk {
       for (dependent, needsSuccess) in dependents[position] {
         pendings[dependent] -= 1
         guard case .waiting = states[dependent] else { continue }
-        if needsSuccess, let blame = blame(for: position) {
+        if needsSuccess, let blame = blame(for: position), !tolerates(dependent, position, blame) {
           states[dependent] = .ended(.skipped(blame: blame))
           skipped.append((steps[dependent], blame))
           queue.append(dependent)
@@ -261,6 +261,14 @@ extension GraphWalk {
       }
     }
     return skipped
+  }
+
+  /// Returns whether a step can run although a deferral has kept its dependency from succeeding.
+  private func tolerates(_ dependent: Int, _ dependency: Int, _ blame: StepID) -> Bool {
+    guard steps[dependent].toleratesDeferralOf?.contains(steps[dependency].id) == true,
+      let origin = positions[blame], case .ended(let outcome) = states[origin]
+    else { return false }
+    return outcome.deferral(of: steps[origin]) != nil
   }
 
   /// The step where the trouble began, if what ended there is trouble for those that need it.

@@ -28,6 +28,14 @@ package enum StepOutcome: Hashable, Sendable {
     guard case .failed(let why) = self else { return false }
     return why.evidence?.status == BackgroundScript.rolledBackStatus
   }
+
+  /// Returns the reason if the step failed in order to defer its change.
+  func deferral(of step: Step) -> Diagnostic? {
+    guard case .failed(let why) = self, why.evidence?.status == BackgroundScript.deferredStatus,
+      step.mayDefer
+    else { return nil }
+    return why
+  }
 }
 
 /// The outcome of a whole run.
@@ -64,10 +72,12 @@ package struct RunSummary: Hashable, Sendable {
   /// Every step, in the order of the plan.
   package let ends: [End]
   package let seconds: Double
-  /// What the plan has left for a later run.
+  /// What the plan or a step has left for a later run.
   package var leftOut: [LeftOut] = []
   /// The after and after-all hooks that the next run has to complete.
   var pendingHooks: [HookStep] = []
+  /// The failed steps that deferred their change during the run.
+  var deferredSteps: Set<StepID> = []
 }
 
 extension RunSummary {
@@ -78,7 +88,13 @@ extension RunSummary {
 
   package var verdict: Verdict {
     let verdict = Verdict(of: ends.map(\.outcome))
+    if verdict == .failed, hasOnlyDeferrals { return .partlyDone }
     return verdict == .done && !leftOut.isEmpty ? .partlyDone : verdict
+  }
+
+  /// Whether steps were deferred during the run, and none failed for another reason.
+  package var hasOnlyDeferrals: Bool {
+    !deferredSteps.isEmpty && failures.count == deferredSteps.count
   }
 
   /// The hosts that have taken a change back.
