@@ -52,6 +52,8 @@ extension DisruptionBudgets {
   /// Such a budget allows no eviction until all other pods have left the node, and Longhorn then deletes it, so it does
   /// not block a drain (longhorn-manager controller/instance_manager_controller.go).
   package static let liftedInDrain = #""longhorn.io/component":"instance-manager""#
+  /// A label selector that excludes the pods of those budgets.
+  package static let withoutLiftedPods = "longhorn.io/component!=instance-manager"
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> DisruptionBudgets? {

@@ -31,8 +31,8 @@ struct K3sDrain: K3sResource {
       guard let kubectlHost = self.kubectlHost(context.clusterState) else {
         return .unchanged(reason: "no server is available to cordon the node")
       }
-      if let blocked = try self.blocked(by: kubectlHost, &facts) { return .deferred(blocked) }
-      return .change(self.change(kubectlHost, context))
+      let drain = try self.drain.awaitingBudgets(on: kubectlHost, &facts)
+      return .change(self.change(drain, kubectlHost, context))
     }
   }
 
@@ -49,14 +49,9 @@ struct K3sDrain: K3sResource {
     return nil
   }
 
-  private func blocked(
-    by kubectlHost: HostName, _ facts: inout FactReader
-  ) throws(Diagnostic) -> Diagnostic? {
-    guard drain.drain?.respectsBudgets == true else { return nil }
-    return drain.obstacle(try facts.read(DisruptionBudgets.fact, on: kubectlHost))
-  }
-
-  private func change(_ kubectlHost: HostName, _ context: NodeContext) -> ResourceChange {
+  private func change(_ drain: NodeDrain, _ kubectlHost: HostName, _ context: NodeContext)
+    -> ResourceChange
+  {
     let verb = drain.drain == nil ? "cordon" : "drain"
     let release =
       context.release.map { "upgrade from \($0.from) to \($0.to)" } ?? "k3s version changes"
@@ -64,10 +59,11 @@ struct K3sDrain: K3sResource {
       .update, fields: [drain.field(context.clusterState.nodes[node.name])], reason: release,
       disruption: drain.disruption,
       dependencies: Dependency.on([ClusterState.service(node.host)], .planned),
+      warnings: drain.warnings,
       steps: [
         step(
           verb, "\(verb) \(node.name) using kubectl on \(kubectlHost)", on: kubectlHost,
-          drain.cordonAndDrain,
+          drain.cordonAndDrain + [drain.uncordonIfOnlyNode],
           undo: [drain.uncordon])
       ])
     change.wait(for: context.clusterState.rolloutDependencies(of: node))

@@ -61,12 +61,8 @@ package struct OSUpdate: K3sResource {
       {
         return .deferred(why)
       }
-      if self.spec.drain?.respectsBudgets == true,
-        let blocked = self.drain.obstacle(try facts.read(DisruptionBudgets.fact, on: kubectlHost))
-      {
-        return .deferred(blocked)
-      }
-      return .change(self.change(need, packages, kubectlHost, context))
+      let drain = try self.drain.awaitingBudgets(on: kubectlHost, &facts)
+      return .change(self.change(need, packages, drain, kubectlHost, context))
     }
   }
 
@@ -91,17 +87,17 @@ package struct OSUpdate: K3sResource {
 
 extension OSUpdate {
   private func change(
-    _ need: PendingPackages.Need, _ packages: PendingPackages, _ kubectlHost: HostName,
-    _ context: NodeContext
+    _ need: PendingPackages.Need, _ packages: PendingPackages, _ drain: NodeDrain,
+    _ kubectlHost: HostName, _ context: NodeContext
   ) -> ResourceChange {
     var change = ResourceChange(
       .update,
       fields: [drain.field(context.clusterState.nodes[node.name])] + fields(packages),
       reason: reason(packages),
       disruption: disruption(need, context),
-      warnings: packages.lists == .unverified ? [mayInstallMore] : [],
-      steps: steps(need, kubectlHost, context))
-    change.canarySteps = steps(need, kubectlHost, context, watch: node.cluster.rollout.watch)
+      warnings: drain.warnings + (packages.lists == .unverified ? [mayInstallMore] : []),
+      steps: steps(need, drain, kubectlHost, context))
+    change.canarySteps = steps(need, drain, kubectlHost, context, watch: node.cluster.rollout.watch)
     change.canaryFields = RolloutChecks(on: node, watch: node.cluster.rollout.watch).fields
     change.rollout =
       context.clusterState.rolloutDependencies(
@@ -136,7 +132,8 @@ extension OSUpdate {
   }
 
   private func steps(
-    _ need: PendingPackages.Need, _ kubectlHost: HostName, _ context: NodeContext, watch: Int = 0
+    _ need: PendingPackages.Need, _ drain: NodeDrain, _ kubectlHost: HostName,
+    _ context: NodeContext, watch: Int = 0
   ) -> [Step] {
     var sequence = [
       waitForLocks,
@@ -150,6 +147,7 @@ extension OSUpdate {
     let service = context.state.unit(node.role).name
     let health = HealthGate(node: node, service: service, usesSQLite: usesSQLite)
     var gate: [Instruction] = health.onNode.map { .wait($0) }
+    var agentWatch: Instruction?
     if watch > 0 {
       let canary = ChangeVerification(node: node, watch: watch).aroundOSUpdate(service: service)
       // It is a step of its own, so that the user's checks do not delay a reboot that the quorum check has allowed.
@@ -157,7 +155,10 @@ extension OSUpdate {
         step(
           "baseline", "record the workloads on \(node.host)", on: node.host,
           after: sequence.suffix(1).map(\.id), [canary.before]))
-      gate.append(canary.after)
+      switch node.role {
+      case .server: gate += [drain.uncordonIfOnlyNode, canary.after]
+      case .agent: agentWatch = canary.after
+      }
     }
     var before: [Instruction] = []
     if node.role == .server, !usesSQLite {
@@ -180,6 +181,14 @@ extension OSUpdate {
       add(
         "reboot", "reboot \(node.host) and wait until it is healthy", on: node.host,
         before + [.reboot(Reboot())] + gate)
+    }
+    if let agentWatch {
+      // An agent has no admin kubeconfig.
+      add(
+        "early-uncordon", "uncordon \(node.name) if it is the only schedulable node",
+        on: kubectlHost,
+        [drain.uncordonIfOnlyNode])
+      add("watch", "watch \(node.name)", on: node.host, [agentWatch])
     }
     if let last = sequence.popLast() { sequence.append(last.watching(for: watch)) }
     if node.role == .agent {

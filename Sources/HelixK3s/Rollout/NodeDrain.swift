@@ -13,6 +13,8 @@ package struct NodeDrain: Sendable {
   let purpose: String
   /// The drain options; nil only cordons the node.
   let drain: UpgradeSpec.Drain?
+  /// The budgets that blocked the drain when it was planned, with their pods.
+  private var blockers: String?
 
   package init(node: K3sNode, purpose: String, drain: UpgradeSpec.Drain?) {
     self.node = node
@@ -28,28 +30,37 @@ package struct NodeDrain: Sendable {
 
   /// The instructions that cordon the node, and drain it if configured.
   package var cordonAndDrain: [Instruction] {
-    [cordon] + (drain.map { [.launch(launch($0))] } ?? [])
+    cordonAndAwaitBudgets + (drain.map { [.launch(launch($0))] } ?? [])
+  }
+
+  /// The instructions that cordon the node, and defer it if a budget continues to block its drain.
+  package var cordonAndAwaitBudgets: [Instruction] {
+    guard let drain, let blockers else { return [cordon] }
+    return [cordon, .launch(awaitBudgets(blockers, drain))]
   }
 
   /// The instruction that uncordons the node, unless a user has cordoned it.
-  ///
-  /// It also removes the cordon state that a controller upgrade recorded, which is then stale.
   package var uncordon: Instruction {
     .run(
-      script: """
-        # uncordon \(node.name), if helix-infra cordoned it
-        set -e
-        \(ScriptLibrary.kubectl)
-        helix_for=$(helix_kubectl get node \(name) --ignore-not-found \\
-          -o jsonpath='{.metadata.annotations.\(Self.annotationPath)}')
-        [ -z "$helix_for" ] || helix_kubectl patch node \(name) --type merge \\
-          -p '\(Self.uncordonPatch)'
-        """)
+      titled: "uncordon \(node.name), if helix-infra cordoned it",
+      uncordonScript(onlyIfNeeded: false))
   }
 
-  private static let uncordonPatch =
-    #"{"metadata":{"annotations":{"\#(annotation)":null,"\#(NodeLabels.before)":null}},"#
-    + #""spec":{"unschedulable":null}}"#
+  /// The instruction that uncordons the node before its health check, if no other node can run its pods.
+  ///
+  /// Drained pods would stay pending, and so would CoreDNS, whose only pod an upgrade replaces (k3s
+  /// manifests/coredns.yaml). It decides on the server, because other nodes are cordoned during the run.
+  var uncordonIfOnlyNode: Instruction {
+    .run(
+      titled: "uncordon \(node.name), if it is the only schedulable node",
+      uncordonScript(onlyIfNeeded: true))
+  }
+
+  private func uncordonScript(onlyIfNeeded: Bool) -> String {
+    renderScript(
+      PackageResources.uncordon_node_sh, ["node": node.name, "only_if_needed": onlyIfNeeded],
+      using: [.kubectl])
+  }
 
   private var cordon: Instruction {
     .run(
@@ -90,36 +101,93 @@ package struct NodeDrain: Sendable {
 extension UpgradeSpec.Drain {
   /// Whether disruption budgets can block the drain; false with a pod selector, which is not evaluated.
   package var respectsBudgets: Bool { !disableEviction && podSelector == nil }
+
+  /// The seconds that an operator has to react to a cordon; kubectl treats 0 as no limit.
+  fileprivate var budgetTimeout: Int { timeout > 0 ? min(timeout, 120) : 120 }
+}
+
+// MARK: - Disruption budgets
+
+extension NodeDrain {
+  /// Returns a drain that first waits for the budgets that block it now.
+  ///
+  /// An operator may react to the cordon. CloudNativePG's budget never allows the eviction of a primary, but the
+  /// operator then promotes a replica on another node (cloudnative-pg internal/controller/replicas.go).
+  package func awaiting(_ budgets: DisruptionBudgets?) -> NodeDrain {
+    var copy = self
+    copy.blockers = Self.describe(budgets, blocking: drain, of: node.name)
+    return copy
+  }
+
+  /// Returns the same drain for the budgets that a server reports, which it reads only if they apply.
+  func awaitingBudgets(on server: HostName, _ facts: inout FactReader) throws(Diagnostic)
+    -> NodeDrain
+  {
+    guard drain?.respectsBudgets == true else { return self }
+    return awaiting(try facts.read(DisruptionBudgets.fact, on: server))
+  }
+
+  /// The warning that the node may be deferred; empty if no budget blocks the drain.
+  package var warnings: [Diagnostic] {
+    guard let drain, let blockers else { return [] }
+    return [
+      Diagnostic(
+        "\(node.name) may be deferred: eviction is blocked by \(blockers)",
+        reason: "apply cordons the node and waits up to \(drain.budgetTimeout) s without evicting,"
+          + " so that an operator such as CloudNativePG can move its primary",
+        remedy: "if no operator manages these pods, add healthy replicas or relax the budget",
+        at: node.place, severity: .warning)
+    ]
+  }
+
+  /// Returns an error if a budget currently blocks the drain of a node that another component drains.
+  package static func obstacle(
+    to drain: UpgradeSpec.Drain?, of node: String, _ evictions: DisruptionBudgets?,
+    at place: Diagnostic.Place
+  ) -> Diagnostic? {
+    describe(evictions, blocking: drain, of: node).map { blocked(node, by: $0, at: place) }
+  }
+
+  private static func describe(
+    _ budgets: DisruptionBudgets?, blocking drain: UpgradeSpec.Drain?, of node: String
+  ) -> String? {
+    guard drain?.respectsBudgets == true, let found = budgets?.obstacles(on: node), !found.isEmpty
+    else { return nil }
+    return found.map { "\($0.budget) (\($0.pods.joined(separator: ", ")))" }.joined(separator: "; ")
+  }
+
+  private static func blocked(_ node: String, by blockers: String, at place: Diagnostic.Place)
+    -> Diagnostic
+  {
+    Diagnostic(
+      "cannot drain \(node): eviction is blocked by \(blockers)",
+      reason:
+        "a PodDisruptionBudget that allows no disruptions blocks the drain until it times out",
+      remedy:
+        "add healthy replicas on other nodes, switch a database's primary over to one, or relax"
+        + " the budget, then run apply again; as a last resort, set disable-eviction: true, which"
+        + " ignores budgets and deletes even a primary or a sole replica",
+      at: place)
+  }
+
+  private func awaitBudgets(_ blockers: String, _ drain: UpgradeSpec.Drain) -> BackgroundScript {
+    var dryRun = drain
+    dryRun.timeout = drain.budgetTimeout
+    let selector = "--pod-selector=\(DisruptionBudgets.withoutLiftedPods)"
+    let status = BackgroundScript.deferredStatus
+    return BackgroundScript(
+      "wait until the PodDisruptionBudgets allow the drain of \(node.name)",
+      script: renderScript(
+        PackageResources.await_budgets_sh, ["node": node.name, "deferred": status],
+        arguments: Self.flags(dryRun) + [selector], using: [.disruptionBudgets]),
+      timeout: dryRun.timeout + 120,
+      failures: [status: Self.blocked(node.name, by: blockers, at: node.place)])
+  }
 }
 
 // MARK: - In a plan
 
 extension NodeDrain {
-  /// Returns an error if a disruption budget currently blocks the drain.
-  package func obstacle(_ evictions: DisruptionBudgets?) -> Diagnostic? {
-    Self.obstacle(
-      to: drain, of: node.name, evictions, at: node.place)
-  }
-
-  /// Returns the same error for a node that another component drains.
-  package static func obstacle(
-    to drain: UpgradeSpec.Drain?, of node: String, _ evictions: DisruptionBudgets?,
-    at place: Diagnostic.Place
-  ) -> Diagnostic? {
-    guard let drain, drain.respectsBudgets, let names = evictions?.obstacles(on: node),
-      !names.isEmpty
-    else { return nil }
-    let budgets = names.map { "\($0.budget) (\($0.pods.joined(separator: ", ")))" }
-    return Diagnostic(
-      "cannot drain \(node): eviction is blocked by \(budgets.joined(separator: "; "))",
-      reason:
-        "a PodDisruptionBudget that allows no disruptions blocks the drain until it times out",
-      remedy:
-        "add healthy replicas or relax the budget, then run apply again; as a last resort, set"
-        + " disable-eviction: true, which ignores budgets and deletes even a sole replica",
-      at: place)
-  }
-
   /// Returns the node's current and planned scheduling state.
   func field(_ live: LiveNode?) -> FieldChange {
     let isOthers = live?.isCordonedByOthers == true

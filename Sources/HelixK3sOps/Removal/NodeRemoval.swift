@@ -122,17 +122,16 @@ struct NodeRemoval: Resource {
       return .unchanged(reason: "node is not in the cluster")
     }
     if let refusal = refusal(live, state, failure, clusterState) { return .refused(refusal) }
-    let isDrained = live?.isReporting == true && !isLost
-    if isDrained, let held = drain.obstacle(try facts.read(DisruptionBudgets.fact, on: server.host))
-    {
-      return .refused(held)
+    var drain: NodeDrain?
+    if live?.isReporting == true, !isLost {
+      drain = self.drain.awaiting(try facts.read(DisruptionBudgets.fact, on: server.host))
     }
     let isMember = live?.etcd != nil || clusterState.tracker.votes.members?.contains(name) == true
     // After a machine was reinstalled, only its etcd member may remain.
     let isInstalled = state.map { live != nil || $0.hasK3s } ?? false
     let found = Findings(
       server: server.host, live: live, installed: isInstalled ? leaving.declared : nil,
-      drain: isDrained ? drain : nil, isEtcdMember: isMember,
+      drain: drain, isEtcdMember: isMember,
       isNeededForQuorum: isMember && live != nil && isOneOfTwoVoters(clusterState) && !isLost)
     return .change(
       ResourceChange(
@@ -140,7 +139,7 @@ struct NodeRemoval: Resource {
         reason: "node is being removed from cluster \(cluster.name)",
         disruption: disruption(found, clusterState),
         dependencies: Dependency.on(serverURLs, .succeededIfChanged),
-        warnings: warnings(state), steps: steps(found)))
+        warnings: warnings(state) + (drain?.warnings ?? []), steps: steps(found)))
   }
 
   private func refusal(

@@ -1,0 +1,16 @@
+# Waits until every pod of a cordoned node can be evicted, and evicts none. The arguments are flags of `kubectl drain`.
+#
+# A server-side dry run asks the eviction API, and repeats a request that a budget rejects until the timeout (kubectl
+# pkg/drain/drain.go, `evictPods`).
+
+node=${node?}
+# The exit status if a pod cannot be evicted.
+deferred=${deferred?}
+set -- "$@"
+
+. disruption-budgets.sh
+
+if output=$(NO_PROXY='*' /usr/local/bin/k3s kubectl drain "$node" --dry-run=server "$@" 2>&1); then exit 0; fi
+printf '%s\n' "$output" | awk '/^error/ && !seen[$0]++' >&2
+helix_report_blocking_budgets
+exit "$deferred"
