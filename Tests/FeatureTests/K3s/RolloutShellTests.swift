@@ -94,6 +94,12 @@ struct RolloutShellTests {
       }
       #expect(together.count <= 2 && worker.spends == nil, "\(place)")
     }
+    for canary: HostName in ["master-1", "worker-1"] {
+      let own = plan.graph.steps.filter { $0.id.address.host == canary }
+      let titles = own.flatMap(\.instructions).map(\.summary)
+      let rest = titles.drop { !$0.contains("only schedulable node") }
+      #expect(rest.dropFirst().first?.contains("watch \(canary)") == true, "\(titles)")
+    }
     for uncordon in plan.graph.steps where uncordon.id.name == "uncordon" {
       #expect(uncordon.after.map(\.name) == ["drain"] && uncordon.follows.count == 1)
     }

@@ -86,6 +86,7 @@ struct UpgradeLawTests {
     #expect(cordons.map(\.id.address.host) == uncordons.map(\.id.address.host))
     for (cordon, uncordon) in zip(cordons, uncordons) {
       #expect(!cordon.undo.isEmpty && uncordon.after == [cordon.id])
+      #expect(cordon.instructions.last?.summary.contains("only schedulable node") == true)
       let service = uncordon.follows.map(\.address)
       #expect(service == cordon.id.address.host.map { [ClusterState.service($0)] })
     }

@@ -64,6 +64,30 @@ struct UpgradeShellTests {
     #expect(patches.allSatisfy { $0.contains(#""helix.infra/before-upgrade":null"#) })
   }
 
+  @Test(
+    "uncordons a node before its check if no other node can run its pods",
+    arguments: [
+      ("", true), ("b|True||", false), ("b|True|true|", true), ("b|Unknown||", true),
+      (#"b|True||{"effect":"NoExecute","key":"CriticalAddonsOnly","value":"true"}"#, true),
+      (#"b|True||{"effect":"PreferNoSchedule","key":"spot"}"#, false),
+      (#"b|True||{"effect":"NoSchedule","key":"edge"}"#, false),
+    ])
+  func onlyNode(other: String, uncordons: Bool) throws {
+    for mark in ["", "upgrade"] {
+      try host.program(
+        "k3s",
+        """
+        case "$*" in
+        *' get node '*) echo '\(mark)' ;;
+        *' get nodes '*) echo 'worker-1|True|true|{"effect":"NoSchedule","key":"edge"}'; echo '\(other)' ;;
+        esac
+        """)
+      #expect(try host.apply([drain().uncordonIfOnlyNode]).status == 0)
+      let isPatched = try host.calls.contains { $0.contains(" patch ") }
+      #expect(isPatched == (uncordons && !mark.isEmpty))
+    }
+  }
+
   @Test("a failed drain names the budgets that allow no eviction")
   func drainBlocked() throws {
     try host.program(

@@ -1,0 +1,85 @@
+import HelixModel
+import HelixPlan
+import TestSupport
+import Testing
+
+@testable import HelixRun
+
+@Suite("a drain that a budget blocks")
+struct BlockedDrainTests {
+  static let upgrade = """
+    runs v1.29.1+k3s2
+    version v1.29.15+k3s1
+    upgrade-servers drain=300
+    upgrade-agents drain=300
+    """
+  private static let servers = ["master-1", "master-2", "master-3"]
+  private static let nodes = servers + ["worker-1", "worker-2"]
+
+  private func plan(_ lines: String, blocking node: String) throws -> Plan {
+    var scenario = try K3sScenario(
+      lines, "endpoint 192.0.2.10", "server-config secrets-encryption true",
+      "server master-1 server", "server master-2 server", "server master-3 server",
+      "agent worker-1 agent", "agent worker-2 agent")
+    for host in Self.nodes {
+      scenario.answers["\(host)/os-packages"] = "age 1\nupdate linux-image-amd64 2 1\nend\n"
+      scenario.answers["\(host)/k3s-evictions"] =
+        "budget\tshop\tdb\t{}\npod\tshop\tdb-1\t\(node)\tRunning\tCluster\t{}\tTrue\nanswered\n"
+    }
+    return try scenario.plan()
+  }
+
+  /// Returns the steps that succeed if the wait for the budget exits with a status.
+  private func completedSteps(of plan: Plan, status: Int) -> [Step] {
+    let failure = Diagnostic("blocked", evidence: .init(command: "", status: status, lastLines: []))
+    var walk = GraphWalk(plan.graph)
+    while true {
+      let batch = walk.begin(atMost: 1)
+      let steps = batch.begun + batch.undone.map(\.step)
+      if steps.isEmpty { return walk.outcomes.filter { $0.outcome == .done }.map(\.step) }
+      for step in steps {
+        _ = walk.end(step.id, step.mayDefer && status != 0 ? .failed(failure) : .done)
+      }
+    }
+  }
+
+  private func restarted(_ steps: [Step]) -> [String] {
+    steps.filter { ["restart", "reboot"].contains($0.id.name) }.compactMap { $0.host?.rawValue }
+      .sorted()
+  }
+
+  @Test("defers only that agent, and watches the next", arguments: [Self.upgrade, "os-update"])
+  func agent(lines: String) throws {
+    let blocked = try plan(lines, blocking: "worker-1")
+    #expect(blocked.warnings.contains { $0.summary.hasPrefix("worker-1 may be deferred") })
+    #expect(restarted(completedSteps(of: blocked, status: 0)) == Self.nodes)
+    #expect(restarted(completedSteps(of: blocked, status: 1)) == Self.servers)
+    let steps = completedSteps(of: blocked, status: BackgroundScript.deferredStatus)
+    #expect(restarted(steps) == Self.servers + ["worker-2"])
+    #expect(steps.contains { $0.host == "worker-2" && $0.watch != nil })
+  }
+
+  @Test("upgrades the other servers, and no agent")
+  func server() throws {
+    let blocked = try plan(Self.upgrade, blocking: "master-2")
+    let steps = completedSteps(of: blocked, status: BackgroundScript.deferredStatus)
+    #expect(restarted(steps) == ["master-1", "master-3"])
+  }
+
+  @Test("a removal waits for the budget too, and undoes its cordon")
+  func removal() throws {
+    let blocked = try plan("remove worker-1", blocking: "worker-1")
+    #expect(blocked.refusals.isEmpty)
+    #expect(blocked.graph.steps.contains { $0.mayDefer && !$0.undo.isEmpty })
+  }
+
+  @Test("the wait evicts nothing", arguments: [(0, 0), (1, BackgroundScript.deferredStatus)])
+  func wait(kubectlStatus: Int, expected: Int) throws {
+    let steps = try plan(Self.upgrade, blocking: "worker-1").graph.steps.filter(\.mayDefer)
+    let step = try #require(steps.first)
+    let host = try ShellHost()
+    try host.program("k3s", "exit \(kubectlStatus)")
+    #expect(Int(try host.apply([step.instructions[1]]).status) == expected)
+    #expect(try host.calls[0].hasPrefix("kubectl drain worker-1 --dry-run=server --timeout=120s"))
+  }
+}
