@@ -1,6 +1,7 @@
 import Foundation
 import HelixModel
 import HelixPlan
+import HelixRun
 import TestSupport
 import Testing
 

@@ -1,5 +1,6 @@
 import HelixModel
 import HelixPlan
+import HelixRun
 import Testing
 
 @testable import HelixK3s
