@@ -42,14 +42,18 @@ struct K3sPhases {
   private func rollout(on node: K3sNode) -> [any Resource] {
     let service = K3sService(node: node)
     let cordons = cluster.cordons(node.role)
+    let checksComponents = node.role == .server && cluster.upgradesOverSSH
     let phases: [[any Resource]] = [
+      checksComponents ? [ComponentBaseline(node: node)] : [],
       cordons ? [K3sDrain(node: node)] : [],  // cordon and drain, if the version changes
       service.parts,  // stage the files that k3s starts with; copy images
       [K3sStaleNode(node: node)],  // delete the old Node of a reinstalled host
       [service],  // start, or restart with health check and rollback: Scripts/restart-k3s.sh
       cordons ? [K3sUncordon(node: node)] : [],
     ]
-    return NodeHooks(restart: node).around(phases.flatMap(\.self))
+    // The check follows the after hook, which may be what makes the node schedulable again.
+    let check: [any Resource] = checksComponents ? [ComponentCheck(node: node)] : []
+    return NodeHooks(restart: node).around(phases.flatMap(\.self)) + check
   }
 
   private let call: RoleCall

@@ -38,6 +38,9 @@ package struct K3sNode: Sendable {
     if role == .server, cluster.upgradesOverSSH { prerequisites.append(ClusterSnapshot.address) }
     if cluster.rollout.hasCommands { prerequisites.append(NodeHooks.before(host, .restart)) }
     if cluster.cordons(role) { prerequisites.append(address(K3sDrain.kind)) }
+    if role == .server, cluster.upgradesOverSSH {
+      prerequisites.append(address(ComponentBaseline.kind))
+    }
     return prerequisites
   }
 }

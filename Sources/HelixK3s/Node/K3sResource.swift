@@ -23,6 +23,8 @@ extension K3sResource {
       let outcome = try self.decide(&facts)
       guard case .change(var change) = outcome else { return outcome }
       change.dependencies += K3sLabelsAndTaints.earlyUpdates(before: self.node, &facts)
+      let checks = try ComponentCheck.awaited(by: change, of: self.node, &facts)
+      change.dependencies += checks
       return .change(change)
     }
   }

@@ -116,7 +116,7 @@ struct ComponentCheck: K3sResource {
   static func awaited(
     by change: ResourceChange, of node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> [Dependency] {
-    guard node.role == .agent, change.rollout != nil,
+    guard change.rollout?.group == "agents",
       change.dependencies.targets(.finished).isEmpty,
       try UpgradeRound.read(node.cluster, &facts).changes[node.host] != nil,
       try !ImageRepair.isPlanned(around: node, &facts)

@@ -10,9 +10,6 @@ package struct PackagedComponents {
 
   package init(on server: HostName) { self.server = server }
 
-  /// The baseline, which exists on the server until its check has passed.
-  static let baseline = "/var/lib/helix-infra/k3s-components"
-
   /// The instruction that records the available components; it must precede the drain.
   package var record: Instruction {
     .launch(

@@ -41,7 +41,7 @@ read_manifests() {
     file=$helix_data/server/manifests/${entry#*:}.yaml
     if [ -e "$file.skip" ] || ! modified=$(stat -c %Y "$file" 2>/dev/null); then continue; fi
     checksum=stale
-    [ "$modified" -lt "$started" ] || checksum=$(sha256sum <"$file" | cut -c1-64)
+    [ "$modified" -lt "$k3s_start" ] || checksum=$(sha256sum <"$file" | cut -c1-64)
     echo "manifest|${entry%:*}|${entry##*[:/]}|$checksum"
   done
 }
@@ -97,7 +97,7 @@ evaluate() { { [ ! -e "$baseline" ] || cat "$baseline"; printf '%s\n' "$@"; } | 
 
 # An unreadable API does not prevent the upgrade, which may be the repair of this server.
 record() {
-  started=0 attempts=0
+  k3s_start=0 attempts=0
   until rows=$(read_components); do
     attempts=$((attempts + 1))
     if [ "$attempts" -ge 3 ]; then
@@ -118,8 +118,8 @@ record() {
 # Two polls in a row must pass, because a container without a readiness probe is ready until it crashes.
 check() {
   [ -e "$baseline" ] || return 0
-  started=$(helix_start_time "$(helix_k3s_service server).service")
-  started=$(date -u -d "${started:-@0}" +%s 2>/dev/null) || started=0
+  k3s_start=$(helix_start_time "$(helix_k3s_service server).service")
+  k3s_start=$(date -u -d "${k3s_start:-@0}" +%s 2>/dev/null) || k3s_start=0
   begin=$(uptime) passes=0 reported=
   responded=$begin
   while :; do
