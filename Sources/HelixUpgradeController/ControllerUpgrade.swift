@@ -24,17 +24,12 @@ struct ControllerUpgrade {
 
   /// Returns the steps that upgrade the nodes of one role; a phase with nothing to do has no step.
   static func steps(_ plan: UpgradePlanSteps) -> [Step] {
-    let phases: [Step?] =
-      switch plan.role {
-      case .server:
-        [plan.saveSnapshot, plan.markNodes, plan.applyPlan, plan.cancelObsoleteJobs]
-          + plan.rolloutOrder.map(plan.upgradeServer)
-      case .agent:
-        [plan.markNodes, plan.applyPlan, plan.cancelObsoleteJobs, plan.upgradeAgents]
-      }
-    var steps = phases.compactMap(\.self)
-    for index in steps.indices.dropFirst() { steps[index].after = [steps[index - 1].id] }
-    return steps
+    let phases: [Step?] = [
+      plan.role == .server ? plan.saveSnapshot : nil, plan.markNodes, plan.applyPlan,
+      plan.cancelObsoleteJobs,
+    ]
+    let preparation = phases.compactMap(\.self).inSequence()
+    return preparation + NodeUpgrades(plan).steps(after: preparation.suffix(1).map(\.id))
   }
 
   /// The controller's objects, each depending on the previous one; the CRD comes first unless the user supplies one.

@@ -4,18 +4,35 @@ import HelixPlan
 import HelixSpec
 
 extension RemainingControllerUpgrades {
-  /// The goal of one hop of an upgrade through intermediate versions.
+  /// The goal of an upgrade, or of one hop of an upgrade through intermediate versions.
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
-    guard !spec.through.isEmpty, case .available(let host) = try api.availability(&facts),
-      let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts),
-      case .hop(let hop) = rollout.next
+    guard case .available(let host) = try api.availability(&facts),
+      let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts)
     else { return nil }
     let roles = K3sNodeRole.allCases
-    var goal = hop.goal(resources: roles.map(UpgradePlanResource.address))
+    let resources = roles.map(UpgradePlanResource.address)
+    let version = rollout.wantedVersion?.description ?? "the channel's version"
+    var goal = Goal(
+      resources: resources, reached: "Upgraded to \(version).",
+      incomplete: "The upgrade to \(version) is incomplete.")
+    switch rollout.next {
+    case .refused: return nil
+    case .hop(let hop): goal = hop.goal(resources: resources)
+    // A channel has no hops, and the check of the last node may be all that remains.
+    case .arrived: if !rollout.isPending, !hasUnverifiedNode(rollout, facts) { return nil }
+    }
     // The UpgradePlans complete without the nodes that are excluded, blocked or unreachable.
     if roles.contains(where: { rollout.behind($0).count > rollout.pending($0).count }) {
       goal.isAttainable = false
     }
     return goal
+  }
+
+  private func hasUnverifiedNode(_ rollout: UpgradeRollout, _ facts: FactReader) -> Bool {
+    api.cluster.members.contains { member in
+      let answer = facts.observation.value(of: UpgradeVerification.fact, on: member.host)
+      guard case let before?? = answer else { return false }
+      return before != rollout.wantedVersion?.description
+    }
   }
 }

@@ -35,7 +35,10 @@ struct UpgradePlanResource: Resource {
     Self.requiredFacts(api, spec)
       + (role == .server ? DeprecatedAPIs.requiredFacts(api.cluster) : [])
       + members.flatMap {
-        [FactQuery(K3sProcesses.fact, on: $0.host), FactQuery(MachineFacts.fact, on: $0.host)]
+        [
+          FactQuery(K3sProcesses.fact, on: $0.host), FactQuery(MachineFacts.fact, on: $0.host),
+          FactQuery(UpgradeVerification.fact, on: $0.host),
+        ]
       }
   }
 
@@ -66,9 +69,22 @@ struct UpgradePlanResource: Resource {
       if let obstacle = try disk(rollout, &facts) { return obstacle }
       return outcome(
         UpgradePlanSteps(
-          resource: self, rollout: rollout, clusterState: clusterState, apiServer: host),
+          resource: self, rollout: rollout, clusterState: clusterState, apiServer: host,
+          hosts: try hosts(&facts)),
         warnings: lints.warnings + (try deprecated(rollout, &facts)))
     }
+  }
+
+  private func hosts(
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> [String: UpgradePlanSteps.Host] {
+    var hosts: [String: UpgradePlanSteps.Host] = [:]
+    for member in members where facts.isReachable(member.host) {
+      hosts[member.nodeName] = UpgradePlanSteps.Host(
+        node: api.cluster.node(member, role, at: plan.location),
+        versionBeforeUpgrade: try facts.read(UpgradeVerification.fact, on: member.host))
+    }
+    return hosts
   }
 
   /// Returns the k3s processes on the pending nodes, skipping unreachable hosts.
@@ -136,7 +152,8 @@ struct UpgradePlanResource: Resource {
     return .change(
       ResourceChange(
         steps.live == nil ? .create : .update, fields: fields, reason: steps.reason,
-        disruption: steps.disruption, dependencies: Dependency.on(api.waits), warnings: warnings,
+        disruption: steps.disruption, dependencies: Dependency.on(api.waits),
+        warnings: warnings + NodeUpgrades(steps).warnings,
         steps: ControllerUpgrade.steps(steps)))
   }
 

@@ -12,27 +12,56 @@ struct UpgradePlanSteps {
   let clusterState: ClusterState
   /// The server that runs kubectl.
   let apiServer: HostName
+  /// The reachable inventory hosts of the role, by node name.
+  let hosts: [String: Host]
+
+  struct Host {
+    let node: K3sNode
+    /// The version from which an earlier run began an upgrade that it did not verify.
+    let versionBeforeUpgrade: String?
+  }
 
   var role: K3sNodeRole { resource.role }
   private var address: ResourceAddress { resource.address }
   private var wanted: UpgradePlanObject { rollout.wanted(role) }
-  private var scripts: UpgradeScripts {
+  var scripts: UpgradeScripts {
     UpgradeScripts(plan: wanted, blocked: rollout.blocked(role).map(\.name))
   }
   private var pending: [UpgradeNode] { rollout.pending(role) }
-  /// The pending nodes: first those that the controller is already upgrading, then unhealthy servers.
+  /// The pending nodes: first those whose upgrade has begun, then unhealthy servers, or agents that can be the canary.
   var rolloutOrder: [UpgradeNode] {
-    let underWay = pending.filter(rollout.isUnderWay)
     let positions = clusterState.inRolloutOrder(rollout.cluster.servers).enumerated().map {
       ($1.nodeName, $0)
     }
     let order = Dictionary(positions, uniquingKeysWith: { first, _ in first })
-    return underWay
-      + pending.filter { !rollout.isUnderWay($0) }.enumerated().sorted { left, right in
-        (order[left.element.name] ?? .max, left.offset)
-          < (order[right.element.name] ?? .max, right.offset)
-      }.map(\.element)
+    func rank(_ node: UpgradeNode) -> Int {
+      if rollout.isUnderWay(node) { return -2 }
+      if let position = order[node.name] { return position }
+      if hosts[node.name]?.versionBeforeUpgrade != nil { return -1 }
+      return canBeCanary(node) ? 0 : Int.max
+    }
+    return pending.enumerated().sorted { left, right in
+      (rank(left.element), left.offset) < (rank(right.element), right.offset)
+    }.map(\.element)
   }
+
+  /// Returns whether a node was healthy before its upgrade, and its host can run the checks.
+  func canBeCanary(_ node: UpgradeNode) -> Bool {
+    hosts[node.name] != nil && (node.isReady || rollout.isUnderWay(node) || isUnverified(node))
+  }
+
+  /// Returns whether an earlier run has upgraded a node that has not passed its health check since.
+  func isUnverified(_ node: UpgradeNode) -> Bool {
+    guard let before = hosts[node.name]?.versionBeforeUpgrade else { return false }
+    // A k3s that fails to start never reports its new version.
+    return before != node.version?.description || (node.isUnreachable && rollout.isBehind(node))
+  }
+
+  func hasPendingComponentCheck(_ node: UpgradeNode) -> Bool {
+    guard let host = hosts[node.name]?.node.host else { return false }
+    return clusterState.states[host]?.hasPendingComponentCheck == true
+  }
+
   private var failed: [UpgradeJob] { rollout.failedJobs(role) }
   /// Failed Jobs that are retried immediately.
   ///
@@ -96,8 +125,9 @@ struct UpgradePlanSteps {
           ? "cordoned again"
           : rollout.isCordonedByFailedJob(node) ? "schedulable again" : "removed")
     }
-    return spec + [timeoutRepair?.field].compactMap(\.self) + nodes + jobs + held + cancelled
-      + noted
+    let repair: [FieldChange] = [timeoutRepair?.field].compactMap(\.self)
+    return [spec, repair, nodes, NodeUpgrades(self).fields, jobs, held, cancelled, noted]
+      .flatMap(\.self)
   }
 
   var reason: String {
@@ -114,6 +144,10 @@ struct UpgradePlanSteps {
       parts.append(
         "\(pending.count) of \(rollout.nodes(role).count) nodes do not run "
           + scripts.description)
+    }
+    let unchecked = NodeUpgrades(self).unchecked
+    if !unchecked.isEmpty {
+      parts.append("the health check has not passed since the upgrade of \(names(unchecked))")
     }
     if case .hop(let hop) = rollout.next, !hop.isLast {
       parts.append("\(hop.description), then run apply again")
@@ -147,10 +181,17 @@ struct UpgradePlanSteps {
     guard !pending.isEmpty else { return nil }
     let drains = wanted.spec.drain == nil ? "" : "drains and "
     let pace = role == .server ? "one at a time" : "\(wanted.spec.concurrency) at a time"
+    let order = rolloutOrder
     let restart =
-      "\(drains)restarts k3s on \(names(rolloutOrder))\(rolloutOrder.count > 1 ? ", \(pace)" : "")"
+      "\(drains)restarts k3s\(restartsContainers ? " and every container" : "") on \(names(order))"
+      + "\(order.count > 1 ? ", \(pace)" : ""); this strategy does not roll back a node that fails"
     guard role == .server, let outage = clusterState.sqliteServer?.outage else { return restart }
     return "\(outage); then \(restart)"
+  }
+
+  private var restartsContainers: Bool {
+    guard let target = rollout.wantedVersion else { return false }
+    return pending.contains { $0.version?.restartsContainers(upgradingTo: target) == true }
   }
 }
 
@@ -178,8 +219,10 @@ extension UpgradePlanSteps {
     let title =
       role == .server
       ? "hold the servers so that they upgrade one at a time"
-      : "label upgraded agents as done and hold unreachable agents"
-    return resource.step("mark", title, on: apiServer, [scripts.mark])
+      : "label upgraded agents as done and hold the others"
+    // Each node takes several kubectl calls.
+    return resource.step(
+      "mark", title, on: apiServer, [scripts.mark], timeout: 120 + 5 * rollout.nodes(role).count)
   }
 
   /// Applies the UpgradePlan; a channel's version is checked before any node is released, even if nothing else changes.
@@ -213,39 +256,6 @@ extension UpgradePlanSteps {
       "give-up", "cancel the Jobs for a different k3s version on \(nodes.joined(separator: ", "))",
       on: apiServer,
       [scripts.cancelJobs(on: nodes)])
-  }
-
-  /// Lets the controller upgrade one server, and waits until the server is healthy.
-  func upgradeServer(_ node: UpgradeNode) -> Step? {
-    guard let member = rollout.member(node) else { return nil }
-    let usesSQLite = clusterState.usesSQLite
-    let gate = HealthGate(
-      node: rollout.cluster.node(member, .server, at: wanted.spec.location), usesSQLite: usesSQLite)
-    var instructions: [Instruction] = usesSQLite ? [] : [.run(script: EtcdLeadership.handOver)]
-    instructions += [
-      scripts.release(server: node.name),
-      .wait(scripts.untilUpgraded(node.name, within: wanted.deadline + 120)),
-    ]
-    instructions += gate.onNode.map { .wait($0) } + [.wait(scripts.untilDone(node.name))]
-    if !usesSQLite { instructions.append(.wait(EtcdLeadership.settled)) }
-    if wanted.uncordons { instructions.append(scripts.restoreCordons(of: [node.name])) }
-    return resource.step(
-      "upgrade-\(node.name)",
-      "upgrade \(node.name) to \(scripts.description) and check that it is healthy",
-      on: member.host, instructions, spends: .voter(member.host), brings: member.host)
-  }
-
-  /// Releases all agents at once; the controller limits the concurrency.
-  var upgradeAgents: Step? {
-    guard !pending.isEmpty else { return nil }
-    let batches = (pending.count + wanted.spec.concurrency - 1) / wanted.spec.concurrency
-    let each = (wanted.spec.drain?.timeout ?? 0) + 600
-    let wait = scripts.untilAllDone(
-      pending.map(\.name), within: max(wanted.deadline, batches * each))
-    var instructions: [Instruction] = [scripts.releaseAgents, .wait(wait)]
-    if wanted.uncordons { instructions.append(scripts.restoreCordons(of: pending.map(\.name))) }
-    return resource.step(
-      "follow", "wait until the agents run \(scripts.description)", on: apiServer, instructions)
   }
 }
 

@@ -81,6 +81,9 @@ struct UpgradeRollout: Sendable {
     return Self.release(of: channel.value, view)
   }
 
+  /// The version that kubelets should report; nil until a channel is resolved.
+  var wantedVersion: K3sVersion? { wantedTag.flatMap(K3sVersion.init(imageTag:)) }
+
   /// Returns a channel's version as an image tag; nil until the controller has polled it.
   private static func release(of channel: String, _ view: UpgradeObjects) -> String? {
     guard let live = view.plan(UpgradePlanObject.serversName), live.hasResolved(channel)

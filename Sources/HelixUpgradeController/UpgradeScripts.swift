@@ -54,18 +54,11 @@ struct UpgradeScripts: Sendable {
         ["version_skew": renderScript(PackageResources.version_skew_awk)], using: [planLibrary]))
   }
 
-  /// Lets the controller upgrade the agents that run another version.
-  var releaseAgents: Instruction {
+  /// Deletes a node's failed Job, and lets the controller upgrade the node.
+  func release(_ node: String) -> Instruction {
     .run(
-      titled: "let the controller upgrade the agents",
-      renderScript(PackageResources.release_agents_sh, using: [nodesLibrary]))
-  }
-
-  /// Deletes a server's failed Job, and lets the controller upgrade the server.
-  func release(server: String) -> Instruction {
-    .run(
-      titled: "let the controller upgrade \(server)",
-      renderScript(PackageResources.release_server_sh, ["node": server], using: [nodesLibrary]))
+      titled: "let the controller upgrade \(node)",
+      renderScript(PackageResources.release_node_sh, ["node": node], using: [nodesLibrary]))
   }
 
   /// Cordons upgraded nodes again if a user had cordoned them.

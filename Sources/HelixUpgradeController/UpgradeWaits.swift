@@ -55,14 +55,13 @@ extension UpgradeScripts {
       timeout: 600, interval: 3, diagnosis: UpgradeDiagnosis.name, of: [name, node])
   }
 
-  /// Waits until agents report the target version, are ready and are schedulable again.
-  func untilAllDone(_ nodes: [String], within timeout: Int) -> Wait {
+  /// Waits until an agent reports the target version, is ready and is schedulable again.
+  func untilAgentIsDone(_ node: String, within timeout: Int) -> Wait {
     Wait(
-      "\(nodes.count == 1 ? "\(nodes[0]) runs" : "\(nodes.count) agents run") \(description)",
+      "\(node) runs \(description)",
       script: renderScript(
-        PackageResources.await_upgraded_agents_sh, ["nodes": nodes.joined(separator: " ")],
-        using: [planLibrary]),
-      timeout: timeout, interval: 5, diagnosis: UpgradeDiagnosis.name, of: [name])
+        PackageResources.await_upgraded_agent_sh, ["node": node], using: [planLibrary]),
+      timeout: timeout, interval: 3, diagnosis: UpgradeDiagnosis.name, of: [name, node])
   }
 
   /// The target version as text for titles.

@@ -55,9 +55,9 @@ helix_mark_upgraded() {
   [ -z "$before" ] || helix_has_active_job || helix_restore_cordon "$node" "$before"
 }
 
-# A server is held until its own step. That includes one that the controller has selected but has no active Job
+# A node is held until its own step. That includes one that the controller has selected but has no active Job
 # for: the controller would create one at once.
-helix_mark_server() {
+helix_mark_outdated() {
   [ "$mark" != disabled ] || return 0
   if ! helix_is_applying; then
     helix_hold
@@ -69,17 +69,20 @@ helix_mark_server() {
   fi
 }
 
-# An agent is held if it is unreachable, because it would occupy a concurrency slot forever, or if it cannot be
-# drained. A user's cordon is noted before the controller can have cordoned the node.
+# An agent that is unreachable or cannot be drained is held even if it has a Job, which would occupy a concurrency slot
+# forever. The origin of a cordon is noted first, because any cordon of a held node is otherwise attributed to a user.
 helix_mark_agent() {
   if helix_is_skipped "$node" "$ready"; then
     ! helix_is_touched || helix_note open
     helix_hold
-  elif [ "$cordoned" = true ] && ! helix_is_touched &&
-    { [ "$hold" = "$plan" ] || [ "$helix_noted" != "$target" ]; }
-  then
-    helix_note cordoned
+    return
   fi
+  if [ "$cordoned" = true ]; then
+    if ! helix_is_touched && { [ "$hold" = "$plan" ] || [ "$helix_noted" != "$target" ]; }
+    then helix_note cordoned
+    else helix_note open; fi
+  fi
+  helix_mark_outdated
 }
 
 printf '%s\n' "$helix_nodes" | while IFS='|' read -r node version mark hold ready hostname cordoned before; do
@@ -89,7 +92,7 @@ printf '%s\n' "$helix_nodes" | while IFS='|' read -r node version mark hold read
   if [ -n "$helix_tag" ] && helix_is_target "$version"; then
     helix_mark_upgraded
   elif [ "$role" = server ]; then
-    helix_mark_server
+    helix_mark_outdated
   else
     helix_mark_agent
   fi

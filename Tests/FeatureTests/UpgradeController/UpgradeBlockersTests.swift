@@ -164,7 +164,7 @@ struct UpgradeBlockersTests {
     #expect(scripts.untilProcessed.subject == ["server-plan"])
     #expect(scripts.untilUpgraded("master-1", within: 9).subject == ["server-plan", "master-1"])
     #expect(scripts.untilDone("master-1").subject == ["server-plan", "master-1"])
-    #expect(scripts.untilAllDone(["worker-1"], within: 9).subject == ["server-plan"])
+    #expect(scripts.untilAgentIsDone("worker-1", within: 9).subject == ["server-plan", "worker-1"])
   }
 
   @Test("the status reads the last log lines of the newest failed pod")

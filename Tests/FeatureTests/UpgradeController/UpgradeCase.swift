@@ -29,6 +29,9 @@ import Testing
 ///     controller absent
 ///     deprecated group="policy",removed_release="1.30",resource="things",version="v1beta1"
 ///     turns before: balancer drain
+///     check test -e /srv
+///     unverified worker-1 v1.29.1+k3s2
+///     components-unchecked master-1
 ///     fresh
 ///
 /// What a host answers otherwise than it would when all is well stands in `facts/HOST/FACT.txt`.
@@ -121,6 +124,9 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     get throws {
       var inventory = try cluster.inventory
       inventory.cluster?.upgrade = first("strategy")?[0] == "none" ? nil : upgrade
+      inventory.cluster?.rollout.checks = rows("check").map {
+        HookCommand($0.joined(separator: " "))
+      }
       return inventory
     }
   }
@@ -149,6 +155,9 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     let deprecated = rows("deprecated").map { "deprecated \($0[0])\n" }.joined()
     var observation = try cluster.observation { host, fact in
       if fact.rawValue == "k3s-deprecated" { return deprecated }
+      if fact.rawValue == "k3s-state", rows("components-unchecked").contains([host.rawValue]) {
+        return try? K3sScenario.profile("server", "k3s-state") + "components-unchecked\n"
+      }
       let file = folder.appending(path: "facts/\(host)/\(fact).txt")
       return try? String(contentsOf: file, encoding: .utf8)
     }
@@ -191,6 +200,9 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
   private func answer(_ id: FactID, _ host: HostName) throws -> String {
     let name = id.rawValue
     if name == K3sProcesses.fact.request.id.rawValue { return processes(host.rawValue) }
+    if id == UpgradeVerification.fact.request.id {
+      return rows("unverified").filter { $0[0] == host.rawValue }.map { "from \($0[1])\n" }.joined()
+    }
     if name == UpgradeObjects.fact.request.id.rawValue { return isFresh ? "silent" : try view() }
     if id == K3sHostState.fact.request.id { return try K3sScenario.profile("server", name) }
     if name == UpgradeBlockers.fact.request.id.rawValue { return trouble }

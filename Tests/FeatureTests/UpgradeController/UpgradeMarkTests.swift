@@ -47,7 +47,7 @@ struct UpgradeMarkTests {
     }
   }
 
-  @Test("agents: reachable ones are marked, unreachable ones are held, none is released too early")
+  @Test("agents: upgraded ones are marked as done, and all others are held")
   func markAgents() throws {
     let rows = [
       "done|v1.29.15+k3s1|\(Self.hash)||True|done", "fresh|v1.29.15+k3s1|||True|fresh",
@@ -62,11 +62,10 @@ struct UpgradeMarkTests {
         "label node held --overwrite agent-plan=\(Self.hash)", "annotate node held holds-plan-",
         "annotate node off --overwrite holds-plan=agent-plan",
         "label node off --overwrite agent-plan=disabled",
-      ])
-    #expect(
-      try said(UpgradeScripts(plan: plan(.agent)).releaseAgents, rows) == [
-        "label node unmarked --overwrite agent-plan=due",
-        "label node back --overwrite agent-plan=due", "annotate node back holds-plan-",
+        "annotate node behind --overwrite holds-plan=agent-plan",
+        "label node behind --overwrite agent-plan=disabled",
+        "annotate node unmarked --overwrite holds-plan=agent-plan",
+        "label node unmarked --overwrite agent-plan=disabled",
       ])
   }
 
@@ -90,7 +89,7 @@ struct UpgradeMarkTests {
   @Test("a node whose turn has come is marked, or the controller would skip it")
   func free() throws {
     #expect(
-      try said(UpgradeScripts(plan: plan(.agent)).release(server: "worker-1"), []) == [
+      try said(UpgradeScripts(plan: plan(.agent)).release("worker-1"), []) == [
         "label node worker-1 --overwrite agent-plan=due", "annotate node worker-1 holds-plan-",
       ])
   }
@@ -98,12 +97,11 @@ struct UpgradeMarkTests {
   @Test("no agent is released before the channel is resolved")
   func channel() throws {
     let channel = UpgradePlanObject.Target.channel("https://example.org/v1.29")
-    let script = UpgradeScripts(plan: plan(.agent, channel)).releaseAgents
-    let rows = ["worker-1|v1.29.1+k3s2|disabled|agent-plan|True|worker-1"]
-    #expect(try said(script, rows).isEmpty)
-    let asked = "https://example.org/v1.29||True|Channel|"
-    #expect(try said(script, rows, latest: asked + "v1.29.1-k3s2").isEmpty)
-    #expect(try said(script, rows, latest: asked + "v1.29.15-k3s1").count == 2)
+    let script = UpgradeScripts(plan: plan(.agent, channel)).mark
+    #expect(try said(script, ["worker-1|v1.29.1+k3s2|disabled|agent-plan|True|worker-1"]).isEmpty)
+    #expect(
+      try said(script, ["worker-1|v1.29.1+k3s2|||True|worker-1"]).last
+        == "label node worker-1 --overwrite agent-plan=disabled")
   }
 
   @Test("only nodes with a mark are selected; a channel is for every node")

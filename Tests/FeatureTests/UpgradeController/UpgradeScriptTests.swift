@@ -91,15 +91,15 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "waits until the listed agents run the version, are ready and are schedulable",
+    "waits until an agent runs the version, is ready and is schedulable",
     arguments: [
       ("v1.29.15+k3s1|True||", true), ("v1.29.1+k3s2|True||", false),
       ("v1.29.15+k3s1|False||", false), ("v1.29.15+k3s1|True|true|due", false),
-      ("v1.29.15+k3s1|True|true|" + Self.hash, true),
+      ("v1.29.15+k3s1|True|true|" + Self.hash, true), ("", true),
     ])
   func agentsAreDone(row: String, isDone: Bool) throws {
-    try kubectl(nodes: "worker-1|\(row)\nworker-11|v1.29.1+k3s2|Unknown||")
-    let result = try host.run(.wait(scripts(.agent).untilAllDone(["worker-1"], within: 1)))
+    try kubectl(node: row)
+    let result = try host.run(.wait(scripts(.agent).untilAgentIsDone("worker-1", within: 1)))
     #expect((result.status == 0) == isDone)
     #expect(result.output.contains("worker-1 runs") != isDone)
   }
@@ -126,7 +126,7 @@ struct UpgradeScriptTests {
   @Test("a failed job is deleted when its server's turn has come, before the server is released")
   func freesAfterFailure() throws {
     try kubectl(jobs: "apply-m1|True\napply-m1-old|", node: "server-plan||")
-    let calls = try told(scripts(.server).release(server: "master-1"))
+    let calls = try told(scripts(.server).release("master-1"))
     let words = ["delete job", "server-plan=due", "holds-plan-", "helix.infra/retried="]
     let places = words.map { word in calls.firstIndex { $0.contains(word) } }
     #expect(!places.contains(nil), "\(calls)")
@@ -142,7 +142,7 @@ struct UpgradeScriptTests {
     ])
   func notesServers(_ node: String, _ note: String?) throws {
     try kubectl(node: node)
-    let notes = try told(scripts(.server).release(server: "master-1")).filter {
+    let notes = try told(scripts(.server).release("master-1")).filter {
       $0.contains("before-upgrade")
     }
     #expect(
@@ -245,18 +245,18 @@ struct UpgradeScriptTests {
   /// The mark of a node that is done with v1.29.15-k3s1.
   private static let hash = "59d1797a56ad1e8f6fdd848c413812b6040ff19b489588930a0e545a"
 
-  @Test("an agent that cannot be drained now is held, and released when it can")
+  @Test("an agent that cannot be drained is held despite its Job, until its own step releases it")
   func marksAgents() throws {
-    let nodes = ["worker-1", "worker-2"].map { "\($0)|v1.29.1+k3s2|||True|\($0)||" }
-    try kubectl(nodes: nodes.joined(separator: "\n"))
+    let nodes = ["worker-1", "worker-2"].map { "\($0)|v1.29.1+k3s2|old||True|\($0)||" }
+    try kubectl(
+      plan: #"["worker-1","worker-2"]|"#, jobs: "worker-1||\nworker-2||",
+      nodes: nodes.joined(separator: "\n"))
     #expect(try held(told(scripts(.agent, blocked: ["worker-2"]).mark)) == ["worker-2"])
-    try kubectl(nodes: "worker-2|v1.29.1+k3s2|disabled|agent-plan|True|worker-2||")
-    let scripts = [
-      try scripts(.agent).mark, try scripts(.agent, blocked: ["worker-2"]).releaseAgents,
-    ]
-    for script in scripts { #expect(try !told(script).contains { $0.contains("=due") }) }
+    try kubectl(
+      nodes: "worker-2|v1.29.1+k3s2|disabled|agent-plan|True|worker-2||", node: "agent-plan||")
+    #expect(try !told(scripts(.agent).mark).contains { $0.contains("=due") })
     #expect(
-      try told(self.scripts(.agent).releaseAgents).suffix(2) == [
+      try told(scripts(.agent).release("worker-2")).suffix(2) == [
         "label node worker-2 --overwrite plan.upgrade.cattle.io/agent-plan=due",
         "annotate node worker-2 helix.infra/holds-plan-",
       ])

@@ -1,6 +1,6 @@
-# Releases the hold on a server, so that the controller upgrades it.
+# Releases the hold on a node, so that the controller upgrades it. An autoscaler may have removed the node.
 #
-# A failed Job of the server is deleted only now, because the controller replaces it at once.
+# A failed Job of the node is deleted only now, because the controller replaces it at once.
 
 node=${node?}
 
@@ -10,10 +10,10 @@ set -e
 helix_delete_jobs "$node" Failed
 # HOLD|BEFORE|CORDONED; the last is `true` if a user has cordoned the node, and longer if helix-infra has.
 helix_row='{.metadata.annotations.helix\.infra/holds-plan}|{.metadata.annotations.helix\.infra/before-upgrade}'
-helix_node=$(helix_kubectl get node "$node" \
+helix_node=$(helix_kubectl get node "$node" --ignore-not-found \
   -o jsonpath="$helix_row"'|{.spec.unschedulable}{.metadata.annotations.helix\.infra/cordoned}')
 if [ "${helix_node%%|*}" = "$plan" ]; then
-  # While a server is held, only a user cordons it.
+  # While a node is held, only a user cordons it.
   if "$uncordons"; then
     case ${helix_node#*|} in
     '|true') helix_annotate "$node" --overwrite helix.infra/before-upgrade=cordoned ;;

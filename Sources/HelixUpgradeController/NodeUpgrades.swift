@@ -1,0 +1,174 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The steps that release the nodes of one role to the controller and check them, starting with a canary.
+///
+/// Their addresses name the node, so that the live view and the report show one row for each.
+struct NodeUpgrades {
+  private let plan: UpgradePlanSteps
+  private let scripts: UpgradeScripts
+  /// The nodes that an earlier run has upgraded, and whose checks have not passed.
+  let unchecked: [UpgradeNode]
+  /// The nodes to upgrade, in order.
+  private let pending: [UpgradeNode]
+  private let canary: UpgradeNode?
+
+  init(_ plan: UpgradePlanSteps) {
+    let pending = plan.rolloutOrder
+    let names = Set(pending.map(\.name))
+    let unchecked = plan.rollout.nodes(plan.role).filter {
+      !names.contains($0.name) && (plan.isUnverified($0) || plan.hasPendingComponentCheck($0))
+    }
+    self.plan = plan
+    scripts = plan.scripts
+    self.pending = pending
+    self.unchecked = unchecked
+    let upgraded = unchecked.first { plan.isUnverified($0) && !plan.rollout.isBehind($0) }
+    canary = upgraded ?? pending.first(where: plan.canBeCanary)
+  }
+
+  /// The repeated checks and the user's checks of the canary.
+  var fields: [FieldChange] {
+    let repeated = unchecked.map {
+      FieldChange("health check of \($0.name)", before: "not passed", after: "repeated")
+    }
+    guard let canary, let verification = self.verification(of: canary), verification.watch > 0
+    else {
+      return repeated
+    }
+    let watch = FieldChange("canary", after: "\(canary.name), watched for \(verification.watch) s")
+    return repeated + [watch] + verification.fields
+  }
+
+  var warnings: [Diagnostic] {
+    guard canary == nil, !pending.isEmpty, plan.rollout.cluster.rollout.watch > 0 else { return [] }
+    return [
+      Diagnostic(
+        "no \(plan.role.rawValue) is watched as a canary during this upgrade",
+        reason: "rollout.watch and rollout.checks need a ready node that is in the inventory and"
+          + " reachable over SSH",
+        remedy: "check your applications during the upgrade; to follow it:"
+          + " helix-infra upgrade status --watch",
+        at: plan.rollout.spec.location, severity: .warning)
+    ]
+  }
+
+  /// Returns the steps of all nodes, which run one node at a time until the canary has passed.
+  ///
+  /// After that, a node starts when every node at least `concurrency` positions ahead of it has succeeded, as over SSH.
+  func steps(after preparation: [StepID]) -> [Step] {
+    let concurrency = plan.role == .server ? 1 : scripts.plan.spec.concurrency
+    let canaryIndex = (unchecked + pending).firstIndex { $0.name == canary?.name } ?? 0
+    let serial = max(unchecked.count, canaryIndex + 1)
+    var steps: [Step] = []
+    var ends: [StepID] = []
+    for own in unchecked.map(repeatedChecks) + pending.map(upgrade) {
+      let earlier = ends.prefix(max(serial, ends.count - concurrency + 1)).suffix(concurrency)
+      steps += own.inSequence(after: ends.isEmpty ? preparation : Array(earlier))
+      if let last = own.last { ends.append(last.id) }
+    }
+    return steps
+  }
+
+  // The controller has uncordoned the node before the checks, so replaced pods can start on the only schedulable node.
+  private func upgrade(_ node: UpgradeNode) -> [Step] {
+    let phases: [Step?] = [
+      recordBaseline(node), node.isServer ? upgradeServer(node) : upgradeAgent(node),
+      checkComponents(node), verify(node, .verify),
+    ]
+    return phases.compactMap(\.self)
+  }
+
+  private func repeatedChecks(_ node: UpgradeNode) -> [Step] {
+    let phases: [Step?] = [
+      plan.hasPendingComponentCheck(node) ? checkComponents(node) : nil,
+      plan.isUnverified(node) ? verify(node, .repeatCheck) : nil,
+    ]
+    return phases.compactMap(\.self)
+  }
+}
+
+// MARK: - Steps
+
+extension NodeUpgrades {
+  private func id(_ node: UpgradeNode, _ name: String) -> StepID {
+    let host = plan.hosts[node.name]?.node.host ?? HostName(node.name)
+    let address = plan.resource.address
+    return StepID(ResourceAddress(host: host, kind: address.kind, name: address.name), name)
+  }
+
+  /// Returns the verification of a server or a canary; other agents only have to become ready.
+  private func verification(of node: UpgradeNode) -> UpgradeVerification? {
+    let isWatched = node.name == canary?.name || plan.isUnverified(node)
+    guard let host = plan.hosts[node.name],
+      isWatched || node.isServer || host.versionBeforeUpgrade != nil
+    else { return nil }
+    return UpgradeVerification(
+      node: host.node, version: node.version,
+      watch: isWatched ? plan.rollout.cluster.rollout.watch : 0)
+  }
+
+  private func recordBaseline(_ node: UpgradeNode) -> Step? {
+    guard let host = plan.hosts[node.name]?.node.host,
+      let verification = self.verification(of: node)
+    else { return nil }
+    var instructions = [verification.instruction(plan.rollout.isUnderWay(node) ? .resume : .record)]
+    if node.isServer { instructions.append(PackagedComponents(on: host).record) }
+    return Step(
+      id(node, "record"), title: "record the workloads on \(node.name)", on: host, instructions)
+  }
+
+  /// Lets the controller upgrade one server, and waits until the server is healthy.
+  private func upgradeServer(_ node: UpgradeNode) -> Step? {
+    guard let server = plan.hosts[node.name]?.node else { return nil }
+    let usesSQLite = plan.clusterState.usesSQLite
+    let gate = HealthGate(node: server, usesSQLite: usesSQLite)
+    var instructions: [Instruction] = usesSQLite ? [] : [.run(script: EtcdLeadership.handOver)]
+    instructions += [
+      scripts.release(node.name),
+      .wait(scripts.untilUpgraded(node.name, within: scripts.plan.deadline + 120)),
+    ]
+    instructions += gate.onNode.map { .wait($0) } + [.wait(scripts.untilDone(node.name))]
+    if !usesSQLite { instructions.append(.wait(EtcdLeadership.settled)) }
+    if scripts.plan.uncordons { instructions.append(scripts.restoreCordons(of: [node.name])) }
+    return Step(
+      id(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.description)", on: server.host,
+      instructions, spends: .voter(server.host), brings: server.host)
+  }
+
+  /// Lets the controller upgrade one agent; it runs on a server, because the agent may not be in the inventory.
+  private func upgradeAgent(_ node: UpgradeNode) -> Step {
+    let wait = scripts.untilAgentIsDone(node.name, within: scripts.plan.deadline + 600)
+    var instructions: [Instruction] = [scripts.release(node.name), .wait(wait)]
+    if scripts.plan.uncordons { instructions.append(scripts.restoreCordons(of: [node.name])) }
+    return Step(
+      id(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.description)",
+      on: plan.apiServer, instructions)
+  }
+
+  private func checkComponents(_ node: UpgradeNode) -> Step? {
+    guard node.isServer, let host = plan.hosts[node.name]?.node.host else { return nil }
+    return PackagedComponents(on: host).check(id(node, "components"))
+  }
+
+  private func verify(_ node: UpgradeNode, _ action: UpgradeVerification.Action) -> Step? {
+    guard let host = plan.hosts[node.name]?.node.host,
+      let verification = self.verification(of: node)
+    else { return nil }
+    return Step(
+      id(node, "verify"), title: "check the workloads on \(node.name)", on: host,
+      [verification.instruction(action)]
+    ).watching(for: verification.watch)
+  }
+}
+
+extension [Step] {
+  /// Returns the steps with each depending on the previous one.
+  func inSequence(after first: [StepID] = []) -> [Step] {
+    var steps = self
+    for index in indices { steps[index].after = index == 0 ? first : [self[index - 1].id] }
+    return steps
+  }
+}
