@@ -46,6 +46,8 @@ package struct K3sHostState: Sendable, Hashable {
   var newerFiles: [String]
   /// Whether k3s was restarted with changed files and has not passed a health check since.
   var hasUnverifiedFiles = false
+  /// Whether the packaged components have not passed their check since the server's upgrade began.
+  package var hasPendingComponentCheck = false
   /// The latest change that was rolled back.
   var rolledBack: RolledBackChange?
   /// The active site, if a failover has stopped k3s on this host.
@@ -135,6 +137,7 @@ extension K3sHostState {
       passwordIsRejected: lines.has("password-rejected"),
       started: lines["started"].flatMap { Int($0) },
       newerFiles: lines.all("newer"), hasUnverifiedFiles: lines.has("on-trial"),
+      hasPendingComponentCheck: lines.has("components-unchecked"),
       rolledBack: lines["taken-back"].flatMap(RolledBackChange.init), movedTo: lines["moved"],
       settings: HostSettings(lines),
       dataDirectory: lines["data-dir"].map { K3sDataDirectory($0) } ?? .standard,
@@ -168,6 +171,7 @@ extension K3sHostState {
     if passwordIsRejected { parts.append("node password rejected") }
     if let tokenPassword { parts.append("token \(short(tokenPassword))") }
     if hasUnverifiedFiles { parts.append("health check pending") }
+    if hasPendingComponentCheck { parts.append("component check pending") }
     if let rolledBack { parts.append("rolled back \(rolledBack.digest)") }
     if let restoreTime { parts.append("datastore restored at \(restoreTime)") }
     if let movedTo { parts.append("failed over to \(movedTo)") }

@@ -112,7 +112,7 @@ extension ClusterState {
     guard votes.unwell.contains(server.nodeName) else {
       let state = states[server.host]
       if hasUnfinishedRollout(server) || state?.newerFiles.isEmpty == false
-        || state?.hasUnverifiedFiles == true
+        || state?.hasUnverifiedFiles == true || state?.hasPendingComponentCheck == true
       {
         return .begun
       }

@@ -77,6 +77,7 @@ for helix_file in /etc/rancher/k3s/helix-infra.env /etc/systemd/system/*.service
   [ ! -f "$helix_file" ] || printf 'environment-file %s\n' "$helix_file"
 done
 [ ! -s /var/lib/helix-infra/k3s-trial ] || echo on-trial
+[ ! -e /var/lib/helix-infra/k3s-components ] || echo components-unchecked
 [ ! -s /var/lib/helix-infra/k3s-taken-back ] ||
   printf 'taken-back %s\n' "$(head -n 1 /var/lib/helix-infra/k3s-taken-back)"
 [ ! -s /etc/rancher/helix-moved ] || printf 'moved %s\n' "$(head -n 1 /etc/rancher/helix-moved)"

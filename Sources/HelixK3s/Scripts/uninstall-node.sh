@@ -69,6 +69,7 @@ fi
 
 # The next owner of the machine must not learn the cluster's tokens.
 state=/var/lib/helix-infra
+rm -f "$state/k3s-components" "$state/k3s-upgrade" "$state"/k3s-upgrade.*
 rm -f "$state/k3s-trial" "$state"/k3s-trial.* "$state/k3s-taken-back" /usr/local/bin/k3s.next \
   "$state/k3s-tokens" "$state/k3s-tokens.key" "$state/k3s-authorities" "$state/k3s-service-files" \
   "$state/k3s-restore" "$state"/k3s-restore.*

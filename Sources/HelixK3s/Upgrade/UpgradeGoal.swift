@@ -22,7 +22,10 @@ extension RemainingUpgrades {
         || clusterState.nodes[member.nodeName]?.version.map { $0 < hop.to } == true
     }
     guard !behind.isEmpty else { return nil }
-    var goal = hop.goal(resources: behind.map { ClusterState.service($0.host) })
+    let checks = cluster.managedServers.map {
+      ResourceAddress(host: $0.host, kind: ComponentCheck.kind)
+    }
+    var goal = hop.goal(resources: behind.map { ClusterState.service($0.host) } + checks)
     // A node that is behind although its service needs no change is not upgraded by this run.
     if behind.contains(where: { facts.changing(ClusterState.service($0.host)) == nil }) {
       goal.isAttainable = false
