@@ -188,7 +188,9 @@ extension PlanBuilder {
         if let barrier { step.follows.append(barrier) }
         step.follows += follows.filter { !step.after.contains($0) }
       }
-      awaited.formUnion(step.after)
+      // The success of a step does not imply that of the steps whose deferral it tolerates.
+      let mayBeDeferred = step.toleratesDeferralOf ?? []
+      awaited.formUnion(step.after.filter { !mayBeDeferred.contains($0) })
       if step.mayDefer { deferrable.insert(address.host) }
       steps.append(step)
     }

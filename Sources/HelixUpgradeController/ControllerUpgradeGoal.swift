@@ -21,7 +21,7 @@ extension RemainingControllerUpgrades {
     // A channel has no hops, and the check of the last node may be all that remains.
     case .arrived: if !rollout.isPending, !hasUnverifiedNode(rollout, facts) { return nil }
     }
-    // The UpgradePlans complete without the nodes that are excluded, blocked or unreachable.
+    // The UpgradePlans complete without the nodes that are excluded or unreachable.
     if roles.contains(where: { rollout.behind($0).count > rollout.pending($0).count }) {
       goal.isAttainable = false
     }

@@ -14,6 +14,8 @@ struct NodeUpgrades {
   /// The nodes to upgrade, in order.
   private let pending: [UpgradeNode]
   private let canary: UpgradeNode?
+  /// The names of the pending nodes whose drain a budget blocks now.
+  private let blocked: Set<String>
 
   init(_ plan: UpgradePlanSteps) {
     let pending = plan.rolloutOrder
@@ -23,6 +25,7 @@ struct NodeUpgrades {
     }
     self.plan = plan
     scripts = plan.scripts
+    blocked = Set(plan.rollout.blocked(plan.role).map(\.name))
     self.pending = pending
     self.unchecked = unchecked
     let upgraded = unchecked.first { plan.isUnverified($0) && !plan.rollout.isBehind($0) }
@@ -43,6 +46,10 @@ struct NodeUpgrades {
   }
 
   var warnings: [Diagnostic] {
+    canaryWarnings + plan.rollout.blocked(plan.role).flatMap { plan.rollout.drain(of: $0).warnings }
+  }
+
+  private var canaryWarnings: [Diagnostic] {
     guard canary == nil, !pending.isEmpty, plan.rollout.cluster.rollout.watch > 0 else { return [] }
     return [
       Diagnostic(
@@ -64,10 +71,24 @@ struct NodeUpgrades {
     let serial = max(unchecked.count, canaryIndex + 1)
     var steps: [Step] = []
     var ends: [StepID] = []
-    for own in unchecked.map(repeatedChecks) + pending.map(upgrade) {
+    let unblocked = pending.filter { !blocked.contains($0.name) }
+    for own in unchecked.map(repeatedChecks) + unblocked.map(upgrade) {
       let earlier = ends.prefix(max(serial, ends.count - concurrency + 1)).suffix(concurrency)
       steps += own.inSequence(after: ends.isEmpty ? preparation : Array(earlier))
       if let last = own.last { ends.append(last.id) }
+    }
+    return steps + blockedSteps(after: ends.isEmpty ? preparation : ends)
+  }
+
+  /// Returns the steps of the blocked nodes, which run one node at a time and continue after a deferral.
+  private func blockedSteps(after others: [StepID]) -> [Step] {
+    var steps: [Step] = []
+    var ends: [StepID] = []
+    for node in pending where blocked.contains(node.name) {
+      var own = upgrade(node).inSequence(after: others + ends)
+      if !ends.isEmpty { own[0].toleratesDeferralOf = ends }
+      steps += own
+      ends += own.suffix(1).map(\.id)
     }
     return steps
   }
@@ -75,7 +96,8 @@ struct NodeUpgrades {
   // The controller has uncordoned the node before the checks, so replaced pods can start on the only schedulable node.
   private func upgrade(_ node: UpgradeNode) -> [Step] {
     let phases: [Step?] = [
-      recordBaseline(node), node.isServer ? upgradeServer(node) : upgradeAgent(node),
+      awaitBudgets(node), recordBaseline(node),
+      node.isServer ? upgradeServer(node) : upgradeAgent(node),
       checkComponents(node), verify(node, .verify),
     ]
     return phases.compactMap(\.self)
@@ -101,13 +123,33 @@ extension NodeUpgrades {
 
   /// Returns the verification of a server or a canary; other agents only have to become ready.
   private func verification(of node: UpgradeNode) -> UpgradeVerification? {
-    let isWatched = node.name == canary?.name || plan.isUnverified(node)
+    // If the canary is deferred, any later node may be the first with the new version.
+    let mayReplaceCanary = blocked.contains(node.name) && blocked.contains(canary?.name ?? "")
+    let isWatched = node.name == canary?.name || mayReplaceCanary || plan.isUnverified(node)
     guard let host = plan.hosts[node.name],
       isWatched || node.isServer || host.versionBeforeUpgrade != nil
     else { return nil }
     return UpgradeVerification(
       node: host.node, version: node.version,
       watch: isWatched ? plan.rollout.cluster.rollout.watch : 0)
+  }
+
+  /// Cordons a blocked node until its budgets allow the drain, or removes the cordon of an interrupted run.
+  ///
+  /// The Job cordons the node again, and would not remove helix-infra's annotation afterwards.
+  private func awaitBudgets(_ node: UpgradeNode) -> Step? {
+    if blocked.contains(node.name) {
+      let drain = plan.rollout.drain(of: node)
+      return Step(
+        id(node, "budgets"), title: "cordon \(node.name) until it can be drained",
+        on: plan.apiServer,
+        drain.cordonAndAwaitBudgets + [drain.uncordon], undo: [drain.uncordon])
+    }
+    guard node.cordonedFor == "upgrade", !plan.rollout.isUnderWay(node) else { return nil }
+    return Step(
+      id(node, "uncordon"), title: "uncordon \(node.name) after an interrupted run",
+      on: plan.apiServer,
+      [plan.rollout.drain(of: node).uncordon])
   }
 
   private func recordBaseline(_ node: UpgradeNode) -> Step? {

@@ -72,7 +72,7 @@ package enum SystemUpgradeRole: BuiltInRole {
   }
 }
 
-/// The upgrades that are deferred to a later run: further hops, nodes that cannot be drained, and unreachable agents.
+/// The upgrades that are deferred to a later run: further hops and unreachable agents.
 struct RemainingControllerUpgrades: Resource {
   let api: ClusterAPI
   let spec: UpgradeSpec
@@ -86,11 +86,6 @@ struct RemainingControllerUpgrades: Resource {
     guard case .available(let host) = try api.availability(&facts),
       let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts)
     else { return .unchanged(reason: "unknown until the cluster is available") }
-    // If no node of a role is pending, its `UpgradePlanResource` reports the blocked nodes.
-    let blocked = K3sNodeRole.allCases.flatMap { role in
-      rollout.pending(role).isEmpty ? [] : rollout.blocked(role)
-    }
-    if let block = blocked.first.flatMap(rollout.block) { return .deferred(block) }
     let absent = rollout.absent
     guard case .hop(let hop) = rollout.next, !hop.isLast else {
       return absent.isEmpty

@@ -71,7 +71,7 @@ struct UpgradePlanResource: Resource {
         UpgradePlanSteps(
           resource: self, rollout: rollout, clusterState: clusterState, apiServer: host,
           hosts: try hosts(&facts)),
-        warnings: lints.warnings + (try deprecated(rollout, &facts)))
+        warnings: lints.warnings + (try versionWarnings(rollout, &facts)))
     }
   }
 
@@ -123,16 +123,14 @@ struct UpgradePlanResource: Resource {
     return .deferred(why)
   }
 
-  /// Warns about deprecated APIs, except with a channel, whose version is not known yet.
-  private func deprecated(
+  /// Warns about the changes of the new version, except with a channel, whose version is not known yet.
+  private func versionWarnings(
     _ rollout: UpgradeRollout, _ facts: inout FactReader
   ) throws(Diagnostic) -> [Diagnostic] {
     guard role == .server, spec.channel == nil,
-      let from = rollout.pending(.server).compactMap(\.version).min(),
-      let warning = try DeprecatedAPIs.warning(
-        api.cluster, from: from, to: rollout.hop, &facts)
+      let from = rollout.pending(.server).compactMap(\.version).min()
     else { return [] }
-    return [warning]
+    return try UpgradeWarnings.read(api.cluster, from: from, to: rollout.hop, &facts)
   }
 
   static let noAnswer = Diagnostic(
@@ -144,7 +142,6 @@ struct UpgradePlanResource: Resource {
     let fields = steps.fields
     guard !fields.isEmpty else {
       let rollout = steps.rollout
-      if let block = rollout.blocked(role).first.flatMap(rollout.block) { return .deferred(block) }
       let excluded = rollout.excludedByUser(role)
       return excluded.isEmpty
         ? .unchanged(reason: unchanged(rollout)) : .deferred(Self.excluded(excluded, role, rollout))
@@ -215,13 +212,11 @@ extension UpgradePlanResource {
     return clusterState.objection(to: .server).map { .refused($0) }
   }
 
-  /// Defers the agents if a server is excluded or blocked, because their `prepare` would wait for it forever.
+  /// Defers the agents if a server is excluded, because their `prepare` would wait for it forever.
   private func agentObstacle(_ rollout: UpgradeRollout) -> ComparisonOutcome? {
     let excluded = rollout.excludedByUser(.server)
-    let block = rollout.blocked(.server).first.flatMap(rollout.block)
-    guard !rollout.pending(.agent).isEmpty,
-      var why = excluded.isEmpty ? block : Self.excluded(excluded, .server, rollout)
-    else { return nil }
+    guard !rollout.pending(.agent).isEmpty, !excluded.isEmpty else { return nil }
+    var why = Self.excluded(excluded, .server, rollout)
     why.reason =
       "agents must not be newer than the servers, so their upgrade Jobs would wait forever"
     return .deferred(why)

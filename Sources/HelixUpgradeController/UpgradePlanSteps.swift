@@ -29,16 +29,20 @@ struct UpgradePlanSteps {
   }
   private var pending: [UpgradeNode] { rollout.pending(role) }
   /// The pending nodes: first those whose upgrade has begun, then unhealthy servers, or agents that can be the canary.
+  ///
+  /// Nodes that may be deferred are last.
   var rolloutOrder: [UpgradeNode] {
+    let blocked = Set(rollout.blocked(role).map(\.name))
     let positions = clusterState.inRolloutOrder(rollout.cluster.servers).enumerated().map {
       ($1.nodeName, $0)
     }
     let order = Dictionary(positions, uniquingKeysWith: { first, _ in first })
     func rank(_ node: UpgradeNode) -> Int {
+      if blocked.contains(node.name) { return Int.max }
       if rollout.isUnderWay(node) { return -2 }
       if let position = order[node.name] { return position }
       if hosts[node.name]?.versionBeforeUpgrade != nil { return -1 }
-      return canBeCanary(node) ? 0 : Int.max
+      return canBeCanary(node) ? 0 : Int.max - 1
     }
     return pending.enumerated().sorted { left, right in
       (rank(left.element), left.offset) < (rank(right.element), right.offset)
@@ -163,7 +167,7 @@ struct UpgradePlanSteps {
     }
     let blocked = rollout.blocked(role)
     if !blocked.isEmpty {
-      parts.append("skipped because they cannot be drained now: \(names(blocked))")
+      parts.append("deferred if a budget still blocks the drain after a cordon: \(names(blocked))")
     }
     let excluded = rollout.excludedByUser(role)
     if !excluded.isEmpty {

@@ -13,8 +13,7 @@ struct UpgradeRollout: Sendable {
   /// The server that reported `view`.
   let server: HostName
   let next: UpgradePath.Next
-  /// The reasons that nodes cannot be drained now, by node name.
-  private let blocks: [String: Diagnostic]
+  private let budgets: DisruptionBudgets?
 
   /// Reads the rollout from a server; returns nil if its API is unavailable.
   static func read(
@@ -34,7 +33,7 @@ struct UpgradeRollout: Sendable {
     _ view: UpgradeObjects,
     _ evictions: DisruptionBudgets? = nil, from server: HostName, usesSQLite: Bool
   ) {
-    blocks = Self.blocks(cluster, spec, view, evictions)
+    budgets = evictions
     self.cluster = cluster
     self.spec = spec
     self.release = release
@@ -134,9 +133,8 @@ extension UpgradeRollout {
 
   /// Returns the nodes that this run upgrades, starting with those whose upgrade is in progress.
   func pending(_ role: K3sNodeRole) -> [UpgradeNode] {
-    let blocked = Set(blocked(role))
     let mine = behind(role).filter {
-      !isExcludedByUser($0) && !($0.isUnreachable && role == .agent) && !blocked.contains($0)
+      !isExcludedByUser($0) && !($0.isUnreachable && role == .agent)
     }
     return mine.filter(isUnderWay) + mine.filter { !isUnderWay($0) }
   }
@@ -162,30 +160,25 @@ extension UpgradeRollout {
 
   /// Returns the nodes whose drain a disruption budget blocks; a node with an active Job is already being drained.
   func blocked(_ role: K3sNodeRole) -> [UpgradeNode] {
-    guard !blocks.isEmpty else { return [] }
+    guard budgets != nil else { return [] }
     let active = Set(
       view.jobs(of: UpgradePlanObject.name(role)).filter(\.isUnfinished).map(\.node))
     return behind(role).filter { node in
-      blocks[node.name] != nil && !active.contains(node.name) && !isExcludedByUser(node)
+      drain(of: node).isBlocked && !active.contains(node.name) && !isExcludedByUser(node)
         && !node.isUnreachable
     }
   }
 
-  /// Returns the reason that a node cannot be drained now.
-  func block(on node: UpgradeNode) -> Diagnostic? { blocks[node.name] }
-
-  private static func blocks(
-    _ cluster: K3sCluster, _ spec: UpgradeSpec, _ view: UpgradeObjects,
-    _ evictions: DisruptionBudgets?
-  ) -> [String: Diagnostic] {
-    var blocks: [String: Diagnostic] = [:]
-    for node in view.nodes {
-      let member = cluster.members.first { $0.nodeName == node.name }
-      blocks[node.name] = NodeDrain.obstacle(
-        to: spec.plan(for: node.role).drain, of: node.name, evictions,
-        at: member?.place ?? .resource(UpgradePlanResource.address(node.role)))
-    }
-    return blocks
+  /// Returns the drain that a node's Job performs; helix-infra uses it only to wait for blocking budgets.
+  func drain(of node: UpgradeNode) -> NodeDrain {
+    let plan = spec.plan(for: node.role)
+    let member =
+      cluster.members(node.role).first { $0.nodeName == node.name }
+      ?? K3sCluster.Member(host: HostName(node.name), address: node.name, nodeName: node.name)
+    return NodeDrain(
+      node: cluster.node(member, node.role, at: plan.location), purpose: "upgrade",
+      drain: plan.drain
+    ).awaiting(budgets)
   }
 
   /// The outdated agents that are unreachable.

@@ -114,8 +114,12 @@ extension NodeDrain {
   /// An operator may react to the cordon. CloudNativePG's budget never allows the eviction of a primary, but the
   /// operator then promotes a replica on another node (cloudnative-pg internal/controller/replicas.go).
   package func awaiting(_ budgets: DisruptionBudgets?) -> NodeDrain {
+    guard drain?.respectsBudgets == true, let found = budgets?.obstacles(on: node.name),
+      !found.isEmpty
+    else { return self }
     var copy = self
-    copy.blockers = Self.describe(budgets, blocking: drain, of: node.name)
+    copy.blockers = found.map { "\($0.budget) (\($0.pods.joined(separator: ", ")))" }.joined(
+      separator: "; ")
     return copy
   }
 
@@ -126,6 +130,9 @@ extension NodeDrain {
     guard drain?.respectsBudgets == true else { return self }
     return awaiting(try facts.read(DisruptionBudgets.fact, on: server))
   }
+
+  /// Whether a budget blocked the drain when it was planned.
+  package var isBlocked: Bool { blockers != nil }
 
   /// The warning that the node may be deferred; empty if no budget blocks the drain.
   package var warnings: [Diagnostic] {
@@ -140,34 +147,16 @@ extension NodeDrain {
     ]
   }
 
-  /// Returns an error if a budget currently blocks the drain of a node that another component drains.
-  package static func obstacle(
-    to drain: UpgradeSpec.Drain?, of node: String, _ evictions: DisruptionBudgets?,
-    at place: Diagnostic.Place
-  ) -> Diagnostic? {
-    describe(evictions, blocking: drain, of: node).map { blocked(node, by: $0, at: place) }
-  }
-
-  private static func describe(
-    _ budgets: DisruptionBudgets?, blocking drain: UpgradeSpec.Drain?, of node: String
-  ) -> String? {
-    guard drain?.respectsBudgets == true, let found = budgets?.obstacles(on: node), !found.isEmpty
-    else { return nil }
-    return found.map { "\($0.budget) (\($0.pods.joined(separator: ", ")))" }.joined(separator: "; ")
-  }
-
-  private static func blocked(_ node: String, by blockers: String, at place: Diagnostic.Place)
-    -> Diagnostic
-  {
+  private func deferral(_ blockers: String) -> Diagnostic {
     Diagnostic(
-      "cannot drain \(node): eviction is blocked by \(blockers)",
+      "cannot drain \(node.name): eviction is blocked by \(blockers)",
       reason:
         "a PodDisruptionBudget that allows no disruptions blocks the drain until it times out",
       remedy:
         "add healthy replicas on other nodes, switch a database's primary over to one, or relax"
         + " the budget, then run apply again; as a last resort, set disable-eviction: true, which"
         + " ignores budgets and deletes even a primary or a sole replica",
-      at: place)
+      at: node.place)
   }
 
   private func awaitBudgets(_ blockers: String, _ drain: UpgradeSpec.Drain) -> BackgroundScript {
@@ -181,7 +170,7 @@ extension NodeDrain {
         PackageResources.await_budgets_sh, ["node": node.name, "deferred": status],
         arguments: Self.flags(dryRun) + [selector], using: [.disruptionBudgets]),
       timeout: dryRun.timeout + 120,
-      failures: [status: Self.blocked(node.name, by: blockers, at: node.place)])
+      failures: [status: deferral(blockers)])
   }
 }
 

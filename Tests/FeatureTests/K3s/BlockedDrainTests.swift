@@ -29,16 +29,17 @@ struct BlockedDrainTests {
     return try scenario.plan()
   }
 
-  /// Returns the steps that succeed if the wait for the budget exits with a status.
+  /// Returns the steps that succeed if the first wait for a budget exits with a status.
   private func completedSteps(of plan: Plan, status: Int) -> [Step] {
     let failure = Diagnostic("blocked", evidence: .init(command: "", status: status, lastLines: []))
+    let first = plan.graph.steps.first(where: \.mayDefer)?.id
     var walk = GraphWalk(plan.graph)
     while true {
       let batch = walk.begin(atMost: 1)
       let steps = batch.begun + batch.undone.map(\.step)
       if steps.isEmpty { return walk.outcomes.filter { $0.outcome == .done }.map(\.step) }
       for step in steps {
-        _ = walk.end(step.id, step.mayDefer && status != 0 ? .failed(failure) : .done)
+        _ = walk.end(step.id, step.id == first && status != 0 ? .failed(failure) : .done)
       }
     }
   }
@@ -64,6 +65,32 @@ struct BlockedDrainTests {
     let blocked = try plan(Self.upgrade, blocking: "master-2")
     let steps = completedSteps(of: blocked, status: BackgroundScript.deferredStatus)
     #expect(restarted(steps) == ["master-1", "master-3"])
+  }
+
+  @Test("the controller tries every blocked server, and its agents require all of them")
+  func controller() throws {
+    let fixture = UpgradeCase(
+      name: "blocked",
+      text: """
+        version v1.29.15+k3s1
+        servers drain=300
+        node master-1 v1.29.1+k3s2 server done
+        node master-2 v1.29.1+k3s2 server done
+        node master-3 v1.29.1+k3s2 server done
+        node worker-1 v1.29.1+k3s2 done
+        plan server-plan v1.29.1+k3s2
+        plan agent-plan v1.29.1+k3s2
+        blocks shop/db master-1
+        blocks blog/web master-2
+        """)
+    let blocked = try Planner.plan(
+      fixture.desired(), observation: fixture.observation(), fingerprints: PlainFingerprints())
+    func upgraded(_ status: Int) -> [String] {
+      completedSteps(of: blocked, status: status).filter { $0.id.name == "upgrade" }
+        .map(\.id.address.scope.name)
+    }
+    #expect(upgraded(0) == ["master-3", "master-1", "master-2", "worker-1"])
+    #expect(upgraded(BackgroundScript.deferredStatus) == ["master-3", "master-2"])
   }
 
   @Test("a removal waits for the budget too, and undoes its cordon")
