@@ -59,11 +59,9 @@ helix_sqlite_roll_back() {
     rm -f "$helix_sqlite_note"
     flush "$helix_sqlite_note"
     "$@" || return
-    # The restore has recorded the restart as pending, so the next apply completes it.
-    helix_pending='on any agents'
-    helix_restart_containers "$helix_node" || helix_pending="on $helix_node and on any agents"
-    helix_sqlite_outcome="$helix_sqlite_outcome
-containers $helix_pending must still restart; revert k3s.version, then run: helix-infra apply"
+    # `K3sContainers` restarts those of the agents, and repeats a restart that fails here.
+    helix_restart_containers "$helix_node" || helix_sqlite_outcome="$helix_sqlite_outcome
+containers on $helix_node must still restart; revert k3s.version, then run: helix-infra apply"
   else
     helix_sqlite_outcome="cannot restore the SQLite datastore; to retry: helix-infra etcd restore ${helix_snapshot##*/}"
     "$@"

@@ -148,6 +148,7 @@ struct SQLiteShellTests {
     #expect(try host.rows(inSnapshot: "before-restore-") == "old stop new")
     let record = "var/lib/helix-infra/k3s-restore"
     #expect(try host.shell.read("\(record).done") == host.shell.read(record))
+    #expect(!ran.output.contains("must still restart"))
   }
 
   /// Upgrades the binary and the config, after which the kubelet evicts a pod.
