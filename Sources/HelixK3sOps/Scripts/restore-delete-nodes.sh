@@ -42,3 +42,5 @@ others | while read -r name ready; do
 done
 
 rm -f "$helix_data/server/db/etcd/helix-restored"
+# A marker that reappears after a power loss would skip the next restore of the same snapshot.
+sync "$helix_data/server/db/etcd" 2>/dev/null || :

@@ -129,3 +129,4 @@ restore "$snapshot" "$@" ${s3_flag:+"$s3_flag"} || {
   exit 1
 } >&2
 printf '%s\n' "$marker" >"$helix_data/server/db/etcd/helix-restored"
+sync "$helix_data/server/db/etcd/helix-restored" "$helix_data/server/db/etcd" 2>/dev/null || :
