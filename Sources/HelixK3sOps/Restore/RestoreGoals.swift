@@ -17,7 +17,10 @@ extension SnapshotRestore {
       resources: [address], reached: "The snapshot was restored.",
       next: cluster.servers.count > 1
         ? "The other servers are stopped. To rejoin them, run: helix-infra apply" : forAgents,
-      incomplete: "The restore did not complete.")
+      // Repeating the restore would discard the writes since the server started.
+      incomplete: "The snapshot was restored, but not all containers were restarted."
+        + " To continue, run: helix-infra apply",
+      notStarted: Goal.NotStarted("The restore did not complete.") { $0.name == Self.readTimeStep })
   }
 }
 

@@ -150,8 +150,11 @@ extension SnapshotRestore {
       + peers.agents.map { prepare($0, .agent, title: "prepare \($0) to register again") }
   }
 
+  /// The name of the first step after the cluster has been restored.
+  static let readTimeStep = "read-restore"
+
   func readRestoreTime(on host: HostName) -> [Step] {
-    [ContainerRestart.readRecord(StepID(address, "read-restore"), on: host)]
+    [ContainerRestart.readRecord(StepID(address, Self.readTimeStep), on: host)]
   }
 
   /// Restarts the containers on the restored server and the reachable agents, one node at a time.
