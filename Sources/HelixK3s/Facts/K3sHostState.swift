@@ -48,6 +48,8 @@ package struct K3sHostState: Sendable, Hashable {
   var hasUnverifiedFiles = false
   /// Whether the packaged components have not passed their check since the server's upgrade began.
   package var hasPendingComponentCheck = false
+  /// Whether an upgrade was kept although workloads failed, and no run has completed its checks since.
+  var hasKeptFailedUpgrade = false
   /// The latest change that was rolled back.
   var rolledBack: RolledBackChange?
   /// The active site, if a failover has stopped k3s on this host.
@@ -138,6 +140,7 @@ extension K3sHostState {
       started: lines["started"].flatMap { Int($0) },
       newerFiles: lines.all("newer"), hasUnverifiedFiles: lines.has("on-trial"),
       hasPendingComponentCheck: lines.has("components-unchecked"),
+      hasKeptFailedUpgrade: lines.has("upgrade-kept"),
       rolledBack: lines["taken-back"].flatMap(RolledBackChange.init), movedTo: lines["moved"],
       settings: HostSettings(lines),
       dataDirectory: lines["data-dir"].map { K3sDataDirectory($0) } ?? .standard,

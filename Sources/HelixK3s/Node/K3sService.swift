@@ -52,7 +52,8 @@ package struct K3sService: K3sResource {
     let changing = changes.map(\.reason) + (try maintenance(&facts))
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       guard let need = RestartDecision(self.node, context, changing: changing) else {
-        return .unchanged(reason: "running and joined to the cluster")
+        return .unchanged(
+          reason: "running and joined to the cluster", warning: self.keptUpgradeWarning(context))
       }
       if let why = self.upgradeWhileStopped(context) { return .deferred(why) }
       if need.isRestart, let why = context.clusterState.runningUpgradeJob(on: self.node) {
@@ -164,6 +165,16 @@ package struct K3sService: K3sResource {
     var warning = crashLoop?.diagnostic(on: node.member, node.role, in: node.cluster)
     warning?.severity = .warning
     return warning
+  }
+
+  private func keptUpgradeWarning(_ context: NodeContext) -> Diagnostic? {
+    guard context.state.hasKeptFailedUpgrade else { return nil }
+    return Diagnostic(
+      "workloads on \(node.host) failed after its upgrade in an earlier run",
+      reason: "the new version was kept, and apply continues without checking them again",
+      remedy: "repair them first; to see the failure and the steps for a rollback, run: "
+        + FixCommand.asRoot("sed 1d /var/lib/helix-infra/k3s-trial.outcome", on: node.host),
+      at: node.place, severity: .warning)
   }
 
   private func irreversibleUpgradeWarning(_ context: NodeContext) -> Diagnostic? {

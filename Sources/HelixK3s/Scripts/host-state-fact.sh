@@ -78,6 +78,11 @@ for helix_file in /etc/rancher/k3s/helix-infra.env /etc/systemd/system/*.service
 done
 [ ! -s /var/lib/helix-infra/k3s-trial ] || echo on-trial
 [ ! -e /var/lib/helix-infra/k3s-components ] || echo components-unchecked
+# If the component check is still pending after status 88 of restart-k3s.sh, no run may have reported that status.
+# shellcheck disable=SC3013  # dash and BusyBox have -nt.
+if [ -e /var/lib/helix-infra/k3s-components ] &&
+  [ /var/lib/helix-infra/k3s-trial.outcome -nt /var/lib/helix-infra/k3s-components ]
+then sed -n '1s/^88$/upgrade-kept/p' /var/lib/helix-infra/k3s-trial.outcome; fi
 [ ! -s /var/lib/helix-infra/k3s-taken-back ] ||
   printf 'taken-back %s\n' "$(head -n 1 /var/lib/helix-infra/k3s-taken-back)"
 [ ! -s /etc/rancher/helix-moved ] || printf 'moved %s\n' "$(head -n 1 /etc/rancher/helix-moved)"

@@ -112,7 +112,7 @@ save_revert_script() {
     echo "sync $file ${file%/*} 2>/dev/null || :"
   done <"$rollback_log") || return 1
   write_durably "$revert_script" 'set -e' "systemctl stop $unit" "$commands" 'systemctl daemon-reload' \
-    "$binary --version" && has_revert_script=true
+    "rm -f $last_outcome" "$binary --version" && has_revert_script=true
 }
 
 # Keeps the current files, new or restored, and deletes the backups and the log. The previous binary becomes k3s.prev.

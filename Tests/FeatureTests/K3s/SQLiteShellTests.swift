@@ -182,7 +182,10 @@ struct SQLiteShellTests {
 
   @Test("keeps a minor upgrade if only workloads fail, and prints a manual rollback that works")
   func keepsMinorUpgrade() throws {
+    try host.shell.write("", to: "var/lib/helix-infra/k3s-components")
+    try host.run("touch -t 200101010000 /var/lib/helix-infra/k3s-components")
     let ran = try upgradeWithEviction(crossesMinor: true)
+    #expect(try host.shell.ask(K3sHostState.fact).hasKeptFailedUpgrade)
     #expect(ran.status == 88 && ran.output.contains("evicted: default/web"), "\(ran.all)")
     #expect(try host.rows == "old stop new" && host.isRunning)
     let resumed = try host.shell.apply([K3sRestart.resume(on: node, service: "k3s")])
@@ -191,6 +194,7 @@ struct SQLiteShellTests {
     let revert = try #require(ran.output.firstMatch(of: /master-1 -- sh \S*(\/var\/lib\/\S+)/)).1
     let snapshot = try #require(ran.output.firstMatch(of: /etcd restore (\S+)/)).1
     for _ in 1...2 { try host.run("sh \(revert)") }
+    #expect(try !host.shell.ask(K3sHostState.fact).hasKeptFailedUpgrade)
     #expect(try restore(String(snapshot)).status == 0)
     try host.run("systemctl --no-block start k3s.service")
     #expect(try host.rows == "old stop old" && host.isRunning)
