@@ -24,6 +24,13 @@ struct ContainerRestartPlanTests {
     #expect(plan.changes.first?.disruption?.contains("restarts the containers") == true)
     #expect(plan.warnings.contains { $0.summary.hasSuffix("next apply: worker-2") })
     #expect(plan.warnings.contains { $0.summary.hasSuffix("inventory hosts: burst-1") })
+
+    // The last line must not suggest another restore once only containers remain.
+    let goal = try #require(plan.notes.goals.first)
+    let earlyFailure = try #require(goal.notStarted)
+    let boundary = plan.graph.steps.map(\.id).filter { earlyFailure.isFirstStep($0) }
+    #expect(boundary == steps[0].after)
+    #expect(goal.incomplete?.hasPrefix("The snapshot was restored") == true)
   }
 
   @Test("apply restarts only the nodes that a recorded restore missed", arguments: [true, false])
