@@ -34,7 +34,7 @@ extension ScriptLibrary {
   package static let sqlite = ScriptLibrary(
     "sqlite.sh", PackageResources.sqlite_sh, using: [.restoreRecord])
   package static let restoreRecord = ScriptLibrary(
-    "restore-record.sh", PackageResources.restore_record_sh)
+    "restore-record.sh", PackageResources.restore_record_sh, using: [.atomicWrite])
   static let containerRestart = ScriptLibrary(
     "container-restart.sh", PackageResources.container_restart_sh,
     [

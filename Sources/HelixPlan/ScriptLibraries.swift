@@ -4,4 +4,6 @@ package import HelixModel
 extension ScriptLibrary {
   package static let selinuxLabel = ScriptLibrary(
     "selinux-label.sh", PackageResources.selinux_label_sh)
+  package static let atomicWrite = ScriptLibrary(
+    "atomic-write.sh", PackageResources.atomic_write_sh)
 }

@@ -127,5 +127,5 @@ helix_restart_containers() (
   helix_restart_group "$1" stateful 'pods with volume claims'
   # The longest back-off of a container is five minutes.
   helix_await_containers "$1" unreplaced '' 150 || exit 1
-  helix_write_time "$helix_restore_record.done" "$helix_restored" || exit 1
+  helix_write_atomically "$helix_restore_record.done" "$helix_restored" || exit 1
 )

@@ -230,9 +230,9 @@ if ! $resumes; then
   failure=
   require_quorum still_allows_stop 87
   helix_sqlite_before_upgrade "$snapshot_prefix" "$restores_data" "$binary" || exit 85
-  write_durably "$pending_digest" "$digest"
+  helix_write_atomically "$pending_digest" "$digest"
   if [ -n "$etcd_snapshot_prefix" ] && [ ! -s "$etcd_version" ] && helix_has_etcd; then
-    if current=$(helix_etcd_cluster_version); then write_durably "$etcd_version" "$current"; fi
+    if current=$(helix_etcd_cluster_version); then helix_write_atomically "$etcd_version" "$current"; fi
   fi
   activate_staged_files
 fi

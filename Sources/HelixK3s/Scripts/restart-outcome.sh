@@ -21,7 +21,7 @@ log_failure() {
 }
 
 # A full disk must not prevent the rollback.
-save_failure() { write_durably "$pending_failure" "$reason" "$failure" || :; }
+save_failure() { helix_write_atomically "$pending_failure" "$(printf '%s\n' "$reason" "$failure")" || :; }
 
 # Older versions of helix-infra saved no failure.
 load_failure() {
@@ -33,7 +33,7 @@ load_failure() {
 
 # `finish STATUS REPORT` keeps the current files and exits. The record comes first, because the commit deletes the log.
 finish() {
-  write_durably "$last_outcome" "$1" "$2" || :
+  helix_write_atomically "$last_outcome" "$(printf '%s\n' "$1" "$2")" || :
   commit
   printf '%s\n' "$2"
   exit "$1"
@@ -63,7 +63,7 @@ excerpt() {
 
 exit_rolled_back() {
   error=$(printf '%s\n' "$failure" | grep -v '^> ' | grep -oF -e "$known_errors" | tail -n 1)
-  write_durably "$rolled_back" "$digest ${error:-$reason}" || :
+  helix_write_atomically "$rolled_back" "$digest ${error:-$reason}" || :
   finish 81 "$(printf '%s\n' "$failure" "$helix_sqlite_outcome")"
 }
 

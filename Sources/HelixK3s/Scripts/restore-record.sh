@@ -3,6 +3,8 @@
 # The record holds that time in seconds since 1970. It is outside the datastore, so no restore changes it. The file with
 # the suffix `.done` holds the time of the last restore for which this node has restarted its containers.
 
+. atomic-write.sh
+
 helix_restore_record=/var/lib/helix-infra/k3s-restore
 
 # `helix_read_time FILE` prints the time in a file, or 0 if the file does not exist.
@@ -11,18 +13,13 @@ helix_read_time() {
   grep -xE -m 1 '0|[1-9][0-9]{0,11}' "$1" || { echo "$1 does not contain a time in seconds since 1970" >&2; return 1; }
 }
 
-# `helix_write_time FILE TIME` replaces a file durably.
-helix_write_time() {
-  mkdir -p "${1%/*}" && echo "$2" >"$1.new" && sync "$1.new" && mv -f "$1.new" "$1" || return
-  sync "${1%/*}" 2>/dev/null || :
-}
-
 # Records a restore. Call it after all servers have stopped, and before the data is replaced.
 helix_record_restore() (
   now=$(date +%s)
   previous=$(helix_read_time "$helix_restore_record" 2>/dev/null) || previous=0
+  mkdir -p "${helix_restore_record%/*}" || exit
   # The time increases with each restore, even if the clock was set back.
-  helix_write_time "$helix_restore_record" $((now > previous ? now : previous + 1))
+  helix_write_atomically "$helix_restore_record" $((now > previous ? now : previous + 1))
 )
 
 # Prints the time of the last restore, unless this node has restarted its containers for it.

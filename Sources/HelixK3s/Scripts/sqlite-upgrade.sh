@@ -31,7 +31,7 @@ helix_sqlite_before_upgrade() {
   helix_sqlite_write_note "$helix_when" "${helix_snapshot:-$helix_saved}"
 }
 
-helix_sqlite_write_note() { write_durably "$helix_sqlite_note" "$1 $2"; }
+helix_sqlite_write_note() { helix_write_atomically "$helix_sqlite_note" "$1 $2"; }
 
 # Succeeds if a rollback would have to restore the snapshot.
 helix_sqlite_rollback_loses_data() { grep -qs '^always ' "$helix_sqlite_note"; }

@@ -1,4 +1,4 @@
-# The part of restart-k3s.sh that activates, restores and commits files. It uses the inputs of that script.
+# The part of restart-k3s.sh that activates, restores and commits files. It uses the inputs and libraries of that script.
 #
 # A staged file is FILE.next, and the backup of the file that it replaces is FILE.old. The rollback log has one line
 # for each replaced file: `old FILE`, or `none FILE` if it did not exist. The line `back` means that a rollback is due
@@ -19,14 +19,6 @@ has_revert_script=false
 # `flush PATH` writes a file, if it exists, and its directory to disk. The files and the log may be on different file
 # systems, which keep no order between them.
 flush() { sync "$1" "${1%/*}" 2>/dev/null || :; }
-
-# `write_durably FILE LINE…` replaces a file, so that a power loss leaves the old or the new lines. Unlike printf, cat
-# reports a full disk as such.
-write_durably() {
-  written=$1
-  shift
-  printf '%s\n' "$@" | cat >"$written.new" && sync "$written.new" && mv -f "$written.new" "$written" && flush "$written"
-}
 
 # `back_up FILE BACKUP` keeps the mode and the owner, so that a rollback restores them.
 # shellcheck disable=SC3013  # dash and BusyBox have -ef.
@@ -111,8 +103,9 @@ save_revert_script() {
     echo "[ ! -e $copy ] || mv -f $copy $file"
     echo "sync $file ${file%/*} 2>/dev/null || :"
   done <"$rollback_log") || return 1
-  write_durably "$revert_script" 'set -e' "systemctl stop $unit" "$commands" 'systemctl daemon-reload' \
-    "rm -f $last_outcome" "$binary --version" && has_revert_script=true
+  commands=$(printf '%s\n' 'set -e' "systemctl stop $unit" "$commands" 'systemctl daemon-reload' \
+    "rm -f $last_outcome" "$binary --version")
+  helix_write_atomically "$revert_script" "$commands" && has_revert_script=true
 }
 
 # Keeps the current files, new or restored, and deletes the backups and the log. The previous binary becomes k3s.prev.

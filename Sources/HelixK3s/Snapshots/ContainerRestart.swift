@@ -45,7 +45,8 @@ package struct ContainerRestart: Sendable {
     let copy = """
       \(ScriptLibrary.restoreRecord)
       IFS=: read -r _ restored
-      [ "$restored" = 0 ] || helix_write_time "$helix_restore_record" "$restored"
+      mkdir -p "${helix_restore_record%/*}"
+      [ "$restored" = 0 ] || helix_write_atomically "$helix_restore_record" "$restored"
       """
     let script = renderScript(
       PackageResources.restart_containers_sh,

@@ -5,6 +5,7 @@
 
 api_port=${api_port?}
 
+. atomic-write.sh
 . etcd-api.sh
 . token-key.sh
 
@@ -24,8 +25,4 @@ data = "$(quoted "{\"newToken\":\"$(quoted "$new")\"}")"
 END
 fi
 # This file identifies the current token while etcd is unreachable.
-record=/var/lib/helix-infra/k3s-tokens.key
-echo "$key" >"$record.new"
-sync "$record.new" 2>/dev/null || sync
-mv -f "$record.new" "$record"
-sync "${record%/*}" 2>/dev/null || sync
+helix_write_atomically /var/lib/helix-infra/k3s-tokens.key "$key"

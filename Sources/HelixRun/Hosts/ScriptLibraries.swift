@@ -4,5 +4,4 @@ import HelixModel
 extension ScriptLibrary {
   static let shellEnvironment = ScriptLibrary(
     "shell-environment.sh", PackageResources.shell_environment_sh)
-  static let atomicWrite = ScriptLibrary("atomic-write.sh", PackageResources.atomic_write_sh)
 }
