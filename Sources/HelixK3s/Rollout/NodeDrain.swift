@@ -162,6 +162,10 @@ extension NodeDrain {
   private func awaitBudgets(_ blockers: String, _ drain: UpgradeSpec.Drain) -> BackgroundScript {
     var dryRun = drain
     dryRun.timeout = drain.budgetTimeout
+    // Without these, kubectl may reject a pod before it checks any budget. The real drain reports such pods.
+    dryRun.force = true
+    dryRun.ignoreDaemonSets = true
+    dryRun.deleteEmptyDirData = true
     let selector = "--pod-selector=\(DisruptionBudgets.withoutLiftedPods)"
     let status = BackgroundScript.deferredStatus
     return BackgroundScript(

@@ -4,13 +4,18 @@
 # pkg/drain/drain.go, `evictPods`).
 
 node=${node?}
-# The exit status if a pod cannot be evicted.
+# The exit status if a budget still blocks an eviction.
 deferred=${deferred?}
 set -- "$@"
 
 . disruption-budgets.sh
 
 if output=$(NO_PROXY='*' /usr/local/bin/k3s kubectl drain "$node" --dry-run=server "$@" 2>&1); then exit 0; fi
-printf '%s\n' "$output" | awk '/^error/ && !seen[$0]++' >&2
+printf '%s\n' "$output" | awk '!/^evicting pod/ && !seen[$0]++' >&2
+# The API rejects a pod with two budgets at once (kubernetes pkg/registry/core/pod/storage/eviction.go).
+case $output in
+*'global timeout reached'* | *'more than one PodDisruptionBudget'*) ;;
+*) exit 1 ;;
+esac
 helix_report_blocking_budgets
 exit "$deferred"

@@ -100,13 +100,21 @@ struct BlockedDrainTests {
     #expect(blocked.graph.steps.contains { $0.mayDefer && !$0.undo.isEmpty })
   }
 
-  @Test("the wait evicts nothing", arguments: [(0, 0), (1, BackgroundScript.deferredStatus)])
-  func wait(kubectlStatus: Int, expected: Int) throws {
+  @Test(
+    "the wait evicts nothing, and defers only for a budget",
+    arguments: [
+      ("node/worker-1 drained (server dry run)", 0),
+      ("error when evicting pods/db-1: global timeout reached: 2m0s", 75),
+      ("error when evicting pods/db-1: This pod has more than one PodDisruptionBudget", 75),
+      ("The connection to the server was refused", 1),
+    ])
+  func wait(output: String, expected: Int) throws {
     let steps = try plan(Self.upgrade, blocking: "worker-1").graph.steps.filter(\.mayDefer)
     let step = try #require(steps.first)
     let host = try ShellHost()
-    try host.program("k3s", "exit \(kubectlStatus)")
+    try host.program("k3s", "echo '\(output)' >&2; exit \(min(expected, 1))")
     #expect(Int(try host.apply([step.instructions[1]]).status) == expected)
     #expect(try host.calls[0].hasPrefix("kubectl drain worker-1 --dry-run=server --timeout=120s"))
+    #expect(try host.calls[0].contains("--force"))
   }
 }
