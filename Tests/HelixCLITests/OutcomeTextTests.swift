@@ -87,6 +87,38 @@ struct OutcomeTextTests {
     #expect(lines.last?.contains("Hooks NOT completed: after-all.") == true, "\(lines)")
   }
 
+  @Test("a drain that stays blocked defers an update, and refuses a removal")
+  func blockedDrain() throws {
+    let status = BackgroundScript.deferredStatus
+    let why = Diagnostic("blocked", evidence: .init(command: "", status: status, lastLines: []))
+    let wait = BackgroundScript("wait", script: "", timeout: 1, failures: [status: why])
+    let drain = Step(StepID(Self.service, "drain"), title: "", on: "master-1", [.launch(wait)])
+    let agent = ResourceAddress(host: "worker-1", kind: "k3s-service")
+    let restart = Step(StepID(agent, "restart"), title: "", on: "worker-1", [])
+    let outcomes: [(step: Step, outcome: StepOutcome)] = [
+      (drain, .failed(why)), (restart, .skipped(blame: drain.id)),
+    ]
+    let ends = outcomes.map {
+      RunSummary.End(step: $0.step.id, title: "", host: $0.step.host, outcome: $0.outcome)
+    }
+    var summary = RunSummary(ends: ends, seconds: 1)
+    summary.addDeferrals(in: outcomes)
+    #expect(summary.verdict == .partlyDone)
+    #expect(
+      summary.leftOut == [LeftOut(host: "master-1", reason: "blocked"), LeftOut(host: "worker-1")])
+
+    func outcome(_ action: Action) throws -> RunOutcome {
+      let change = Change(address: Self.service, action: action, reason: "", steps: [drain.id])
+      return RunOutcome(plan: Plan(changes: [change], graph: try StepGraph([])), summary: summary)
+    }
+    let update = try outcome(.update)
+    #expect(text(update).contains("master-1 (blocked)"))
+    #expect(text(update).hasSuffix("\nRun apply again when the deferred nodes can be drained.\n"))
+    #expect(update.status() == .partlyApplied)
+    #expect(update.status(skipsUnreachableHosts: true) == .success)
+    #expect(try outcome(.delete).status() == .refused)
+  }
+
   @Test("a run in which every step failed reports that")
   func failed() throws {
     let outcome = try run([.failed(Diagnostic("no room"))])

@@ -6,6 +6,7 @@ extension RunOutcome {
   func status(skipsUnreachableHosts: Bool = false) -> ExitStatus {
     if summary?.verdict == .interrupted { return .interrupted }
     if summary?.verdict == .failed { return .failed }
+    if isRemovalBlocked { return .refused }
     if let summary, !summary.failures.isEmpty, !(skipsUnreachableHosts && summary.hasOnlyDeferrals)
     {
       return .partlyApplied
@@ -13,5 +14,13 @@ extension RunOutcome {
     if !plan.deferred.isEmpty, !skipsUnreachableHosts { return .partlyApplied }
     guard plan.notes.goals.contains(where: \.isFailure) else { return .success }
     return summary == nil ? .failed : .partlyApplied
+  }
+
+  /// Whether a budget blocked the removal of a node before anything was removed.
+  private var isRemovalBlocked: Bool {
+    guard let summary, summary.hasOnlyDeferrals else { return false }
+    let removals = Set(plan.pending.filter { $0.action == .delete }.flatMap(\.steps))
+    return summary.failures.allSatisfy { removals.contains($0.step) }
+      && !summary.ends.contains { $0.outcome == .done && removals.contains($0.step) }
   }
 }

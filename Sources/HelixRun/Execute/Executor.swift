@@ -211,11 +211,7 @@ extension Executor {
         RunSummary.End(step: step.id, title: step.title, host: step.host, outcome: outcome)
       },
       seconds: seconds, leftOut: leftOut, pendingHooks: HookStep.pending(in: walk.outcomes))
-    for (step, outcome) in walk.outcomes {
-      guard let why = outcome.deferral(of: step) else { continue }
-      summary.deferredSteps.insert(step.id)
-      summary.leftOut.append(LeftOut(host: step.id.address.scope.name, reason: why.summary))
-    }
+    summary.addDeferrals(in: walk.outcomes)
     return summary
   }
 }

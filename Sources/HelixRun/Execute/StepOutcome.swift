@@ -97,6 +97,22 @@ extension RunSummary {
     !deferredSteps.isEmpty && failures.count == deferredSteps.count
   }
 
+  /// Records the steps that deferred their change, and adds their hosts and those that depend on them to `leftOut`.
+  mutating func addDeferrals(in outcomes: [(step: Step, outcome: StepOutcome)]) {
+    var found: [LeftOut] = []
+    for (step, outcome) in outcomes {
+      guard let why = outcome.deferral(of: step) else { continue }
+      deferredSteps.insert(step.id)
+      found.append(LeftOut(host: step.id.address.scope.name, reason: why.summary))
+    }
+    for (step, outcome) in outcomes {
+      guard case .skipped(let blame) = outcome, deferredSteps.contains(blame) else { continue }
+      found.append(LeftOut(host: step.id.address.scope.name))
+    }
+    var hosts = Set(leftOut.map(\.host))
+    for entry in found where hosts.insert(entry.host).inserted { leftOut.append(entry) }
+  }
+
   /// The hosts that have taken a change back.
   package var rolledBackHosts: [HostName] {
     Set(ends.filter(\.outcome.isRolledBack).compactMap(\.host)).sorted()
