@@ -104,11 +104,12 @@ package struct MachineFacts: Sendable, Hashable {
       if let free = space.free, free < needed + threshold {
         let margin =
           threshold > 0 ? " above the kubelet's eviction threshold of \(threshold >> 10) MiB" : ""
+        let alternative = threshold > 0 ? ", or lower the threshold in kubelet-arg" : ""
         return (
           "has insufficient disk space in \(space.path)",
           "\(purpose.needed.verb) k3s requires"
             + " \(needed >> 10) MiB\(margin), but only \(free >> 10) MiB are free",
-          "free or add disk space; to list the largest directories",
+          "free or add disk space\(alternative); to list the largest directories",
           "du -xh -d 3 \(shellQuoted(space.mountPoint)) | sort -h | tail"
         )
       }

@@ -263,7 +263,12 @@ struct ClusterPeers: Sendable {
 extension K3sNode {
   /// Returns an error if the node's disks cannot hold k3s; callers check this before they drain the node.
   package func obstacle(to purpose: MachineFacts.Purpose, on machine: MachineFacts) -> Diagnostic? {
-    let threshold = EvictionThreshold(cluster.settings(of: host, role)).kibibytes(on: machine.data)
+    var threshold = EvictionThreshold(cluster.settings(of: host, role)).kibibytes(on: machine.data)
+    // An upgrade starts no evictions on a node that is already below the threshold. A single node would lose DNS: the
+    // new CoreDNS pod does not tolerate the disk-pressure taint (k3s manifests/coredns.yaml).
+    if purpose == .upgrade, cluster.members.count > 1, (machine.data.free ?? 0) < threshold {
+      threshold = 0
+    }
     return machine.obstacle(to: purpose, threshold: threshold).map { obstacle in
       Diagnostic(
         "\(host) \(obstacle.summary)", reason: obstacle.reason,

@@ -43,6 +43,21 @@ struct EvictionThresholdTests {
   }
 
   @Test(
+    "with other nodes, an upgrade is refused only if it would cross the threshold",
+    arguments: [("5%", false), ("1900Mi", true)])
+  func crossing(threshold: String, isRefused: Bool) throws {
+    let lines = """
+      agent worker-1 agent
+      runs v1.29.1+k3s2
+      version v1.29.15+k3s1
+      config kubelet-arg [eviction-hard=imagefs.available<\(threshold)]
+      """
+    let upgrade = try plan("server", lines)
+    #expect(namesThreshold(upgrade.refusals) == isRefused)
+    #expect(isRefused || namesThreshold(upgrade.warnings))
+  }
+
+  @Test(
     "a user's kubelet drop-in overrides the default",
     arguments: [("00-k3s-defaults", 50), ("50-eviction", 0)])
   func dropIn(name: String, threshold: Int) throws {
