@@ -85,12 +85,22 @@ struct ComponentCheck: K3sResource {
     var change = self.change(
       "the check has not passed since the server's upgrade\(order)",
       after: Dependency.on(servers + agents, .succeededIfChanged))
+    if isRepair, !upgrades.isEmpty { change.warnings.append(upgradesBeforeCheck) }
     if precedesServers {
       change.rollout = clusterState.rolloutDependencies(of: node).position
       // A server that does not restart must not be the canary.
       change.rollout?.isHealthy = false
     }
     return change
+  }
+
+  private var upgradesBeforeCheck: Diagnostic {
+    Diagnostic(
+      "the remaining nodes are upgraded before the packaged components are checked again",
+      reason: "a node gets new registries, images or environment only with its upgrade; if CoreDNS"
+        + " is still unavailable, pods that are drained or restarted may not start",
+      remedy: "to try the repair on the upgraded server alone, add: --limit \(node.host)",
+      at: node.place, severity: .warning)
   }
 
   private func ends(_ members: [K3sCluster.Member], _ role: K3sNodeRole) -> [ResourceAddress] {

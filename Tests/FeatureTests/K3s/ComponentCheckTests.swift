@@ -78,6 +78,7 @@ struct ComponentCheckTests {
       adding: #"registries {"mirrors": {"docker.io": {"endpoint": ["https://example.org"]}}}"#)
     #expect(try plan.runs(Self.check, after: "worker-1/k3s-service#restart"))
     #expect(plan.graph.steps.filter { $0.id.address.kind == ComponentCheck.kind }.count == 1)
+    #expect(plan.warnings.contains { $0.summary.hasPrefix("the remaining nodes are upgraded") })
   }
 }
 
