@@ -4,6 +4,8 @@ package import HelixModel
 ///
 /// Add a new version to the month in which it was built (docs.k3s.io/release-notes). The second table lists the etcd
 /// version of each minor version, and of each later patch that changes it.
+///
+/// The months of v1.33.9 to v1.33.11, v1.33.13+k3s1, v1.35.7 and v1.36.5 are inferred from other minor versions.
 package enum KnownReleases {
   private static let months = """
     2024-05 v1.29.5+k3s1 v1.30.0+k3s1 v1.30.1+k3s1
