@@ -67,6 +67,20 @@ struct BlockedDrainTests {
     #expect(restarted(steps) == ["master-1", "master-3"])
   }
 
+  @Test("leaves no hook pending", arguments: [Self.upgrade, "os-update"])
+  func hooks(lines: String) throws {
+    let hooks = "turns before-all: a | before: b | after: c | after-all: d"
+    let blocked = try plan("\(lines)\n\(hooks)", blocking: "master-2")
+    let steps = completedSteps(of: blocked, status: BackgroundScript.deferredStatus)
+    let hooksRun = steps.compactMap { HookStep($0.id) }
+    for phase in [HookStep.Phase.before, .after] {
+      let hosts = hooksRun.filter { $0.phase == phase }.compactMap { $0.host?.rawValue }
+      #expect(hosts.sorted() == Self.servers)
+    }
+    #expect(hooksRun.contains { $0.phase == .afterAll })
+    #expect(restarted(steps) == ["master-1", "master-3"])
+  }
+
   @Test("the controller tries every blocked server, and its agents require all of them")
   func controller() throws {
     let fixture = UpgradeCase(
