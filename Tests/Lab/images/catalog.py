@@ -1,6 +1,7 @@
 """The container images and charts that the mirror serves. The same inputs always give the same bytes."""
 
 import functools
+import glob
 import gzip
 import io
 import json
@@ -13,6 +14,7 @@ import tarfile
 HERE = os.path.dirname(os.path.abspath(__file__))
 KUBECTL = "kubernetes-1.29.4"  # statically linked, unlike later builds; serves every tag of rancher/kubectl
 LOADER = {"x86_64": "/lib64/ld-linux-x86-64.so.2", "aarch64": "/lib/ld-linux-aarch64.so.1"}[platform.machine()]
+POSTGRES = "usr/lib/postgresql/17"
 CHARTS = {f"web-{tag}.0.0.tgz": {"apiVersion": "v2", "name": "web", "version": f"{tag}.0.0", "appVersion": tag}
           for tag in "12"}
 
@@ -46,7 +48,48 @@ def find(name, tag, mirror):
             # conda-forge's build needs no library, but it is position-independent and so needs the dynamic loader.
             layer = busybox({"usr/bin/restic": component("restic") + "/restic", LOADER.lstrip("/"): LOADER})
             return layer, {"Entrypoint": ["/usr/bin/restic"], "Env": ["PATH=/usr/bin:/bin", "HOME=/root"]}
+        case "rancher/mirrored-coredns-coredns", _ if tag.startswith("1.8.4-"):
+            layer = busybox({"bin/coredns": component("coredns") + "/coredns"})
+            return layer, {"Entrypoint": ["coredns"], "Env": [f"IMAGE_TAG={tag}", "GOMAXPROCS=1"]}
+        case "lab/postgres", "17":
+            files = application(
+                [f"{POSTGRES}/bin/postgres", f"{POSTGRES}/bin/initdb"], f"{POSTGRES}/lib/plpgsql.so",
+                f"{POSTGRES}/lib/dict_snowball.so", "usr/share/zoneinfo/UTC", "usr/share/postgresql/17/*",
+                "usr/share/postgresql/17/t*/*", "usr/share/postgresql/17/extension/plpgsql*")
+            layer = busybox(files | {"bin/start": f"{HERE}/postgres.sh", "etc/passwd": f"{HERE}/postgres.passwd"})
+            # SIGINT is PostgreSQL's fast shutdown, which does not wait for clients.
+            return layer, {"Cmd": ["start"], "Env": [f"PATH=/{POSTGRES}/bin:/bin"], "User": "999",
+                           "StopSignal": "SIGINT"}
+        case "lab/ledger", "1":
+            layer = busybox(application([f"{POSTGRES}/bin/psql"]) | {"www/cgi-bin/ledger": f"{HERE}/ledger.sh"})
+            return layer, {"Cmd": until_terminated("httpd -f -p 8080 -h /www"), "Env": [f"PATH=/{POSTGRES}/bin:/bin"]}
+        case "lab/webhook", "1":
+            layer = busybox(application(["usr/bin/socat"]) | {"bin/webhook": f"{HERE}/webhook.sh"})
+            listener = "OPENSSL-LISTEN:8443,fork,reuseaddr,verify=0,cert=/tls/tls.crt,key=/tls/tls.key"
+            return layer, {"Cmd": until_terminated(f"/usr/bin/socat -t 10 {listener} EXEC:webhook")}
+        case "lab/operator", "1":
+            layer = busybox({"bin/operator": f"{HERE}/operator.sh", "bin/kubectl": component(KUBECTL) + "/kubectl"})
+            return layer, {"Cmd": until_terminated("operator"), "Env": ["HOME=/tmp", "GOMAXPROCS=1"]}
     return None
+
+
+def until_terminated(command: str) -> list[str]:
+    """Return a command line that exits on SIGTERM, which process 1 otherwise ignores."""
+    return ["sh", "-c", f"trap 'exit 0' TERM; {command} & wait $!"]
+
+
+def application(programs: list[str], *patterns: str) -> dict[str, str]:
+    """Return programs of the component `applications`, their libraries, and the files that match the patterns."""
+    root = component("applications")
+    libraries = f"{root}/usr/lib/{platform.machine()}-linux-gnu"
+    loader = f"{libraries}/{os.path.basename(LOADER)}"
+    sources = [path for pattern in (*programs, *patterns) for path in glob.glob(f"{root}/{pattern}")]
+    for program in programs:
+        listing = subprocess.check_output(
+            [loader, "--inhibit-cache", "--library-path", libraries, "--list", f"{root}/{program}"], text=True)
+        sources += re.findall(rf"=> ({re.escape(root)}/\S+)", listing)
+    files = {os.path.relpath(path, root): path for path in sources if os.path.isfile(path)}
+    return files | {LOADER.lstrip("/"): loader}
 
 
 def chart_file(name):

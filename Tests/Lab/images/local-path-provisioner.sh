@@ -102,14 +102,27 @@ delete {{.metadata.name}} {{(or .spec.local .spec.hostPath).path}}
 {{- end}}{{end}}{{end}}
 {{end}}{{end}}'
 
+# report_changes RESOURCE: creates /tmp/changed for each event. A new watch starts with an event for every object.
+report_changes() {
+  while :; do
+    kubectl get --raw "/api/v1/$1?watch=true&timeoutSeconds=300" | while read -r _; do : >/tmp/changed; done
+    sleep 5
+  done
+}
+
 # Each operation runs in the background, because one for an unreachable node takes two minutes. A directory marks it
 # as running, and for 15 seconds more, which is the delay before a retry.
 trap 'exit 0' TERM
-while sleep 2; do
-  { kubectl get pvc -A -o "go-template=$CLAIMS" && kubectl get pv -o "go-template=$VOLUMES"; } >/tmp/operations
+report_changes persistentvolumeclaims &
+report_changes persistentvolumes &
+while sleep 1; do
+  [ -e /tmp/changed ] || continue
+  rm /tmp/changed
+  { kubectl get pvc -A -o "go-template=$CLAIMS" && kubectl get pv -o "go-template=$VOLUMES"; } >/tmp/operations ||
+    : >/tmp/changed
   while read -r operation volume arguments; do
     mkdir "/tmp/$operation-$volume" 2>/dev/null || continue
     # shellcheck disable=SC2086  # one word for each argument
-    { ("$operation" "$volume" $arguments); sleep 15; rmdir "/tmp/$operation-$volume"; } &
+    { ("$operation" "$volume" $arguments); sleep 15; rmdir "/tmp/$operation-$volume"; : >/tmp/changed; } &
   done </tmp/operations
 done

@@ -41,7 +41,7 @@ lab_up() {
   take_lock
   change_configuration
   ensure_base
-  "$LAB_HOME/components" runtime-trixie "runtime-$SUITE" >/dev/null
+  "$LAB_HOME/components" applications runtime-trixie "runtime-$SUITE" >/dev/null
   claim_name
   prepare_folder
   # shellcheck disable=SC2046  # one word for each node

@@ -7,7 +7,7 @@ from standin import faults, log
 from standin.version import VERSION
 
 MODULES = {"server": "server", "agent": "agent", "etcd-snapshot": "snapshot", "token": "tokens",
-           "secrets-encrypt": "encryption", "certificate": "authorities"}
+           "secrets-encrypt": "encryption", "certificate": "authorities", "crictl": "crictl"}
 
 
 def hide_arguments():

@@ -104,7 +104,7 @@ def start_kubernetes(name, program, flags, extra):
 
 
 def check_flags(program, extra):
-    """Exit if a component that the lab does not run would reject its arguments."""
+    """Exit if a component would reject its arguments."""
     if extra:
         ran = subprocess.run([f"{KUBERNETES}/{program}", *arguments({}, extra), "--version"],
                              capture_output=True, text=True)

@@ -9,7 +9,6 @@ import yaml
 
 from standin import components, paths
 
-SOCKET = "/run/k3s/containerd/containerd.sock"
 REGISTRIES = "/etc/rancher/k3s/registries.yaml"
 # What the lab has in place of Docker Hub.
 LAB_REGISTRY = "http://10.77.0.1:8000"
@@ -41,7 +40,7 @@ conf_dir = "{agent}/etc/cni/net.d"
 
 def start(settings, layout, flannel_backend):
     """Start containerd and wait for its socket."""
-    text = CONFIG.format(agent=layout.agent, socket=SOCKET,
+    text = CONFIG.format(agent=layout.agent, socket=paths.CONTAINERD_SOCKET,
                          pause=settings["pause-image"] or "rancher/mirrored-pause:3.6")
     # Without flannel, containerd waits for a plugin in its default directories, and the node is not Ready.
     if flannel_backend != "none":
@@ -56,7 +55,7 @@ def start(settings, layout, flannel_backend):
 
     def connect():
         with socket.socket(socket.AF_UNIX) as probe:
-            probe.connect(SOCKET)
+            probe.connect(paths.CONTAINERD_SOCKET)
     components.retry("Waiting for containerd startup", connect, 0.1)
 
 
@@ -68,7 +67,8 @@ def write_pod_network(layout):
     addresses = {"type": "host-local", "subnet": subnet, "dataDir": "/run/k3s/cni"}
     paths.write(f"{layout.agent}/etc/cni/net.d/10-lab.conflist", json.dumps({
         "cniVersion": "1.0.0", "name": "cbr0",
-        "plugins": [{"type": "bridge", "bridge": "cni0", "isDefaultGateway": True, "ipam": addresses}]}))
+        "plugins": [{"type": "bridge", "bridge": "cni0", "isDefaultGateway": True, "hairpinMode": True,
+                     "ipam": addresses}]}))
 
 
 def write_registries(settings, layout):

@@ -7,7 +7,7 @@ from standin import settings as config
 
 
 def api_port(settings):
-    """Return the API server's own port, on loopback."""
+    """Return the API server's own port."""
     return settings["https-listen-port"] + 1
 
 
@@ -22,7 +22,9 @@ def start_api_server(settings, layout):
     file = layout.tls_file
     issuer = f"https://kubernetes.default.svc.{settings['cluster-domain']}"
     flags = {
-        "bind-address": "127.0.0.1", "secure-port": api_port(settings), "profiling": "false",
+        # k3s binds loopback, and its fork of Kubernetes advertises the supervisor's port. The upstream API server
+        # advertises its own port as the endpoint of the Service `kubernetes`, so pods must reach that port.
+        "bind-address": "0.0.0.0", "secure-port": api_port(settings), "profiling": "false",
         "advertise-address": settings["advertise-address"] or config.node_address(settings),
         "tls-cert-file": file("serving-kube-apiserver.crt"), "tls-private-key-file": file("serving-kube-apiserver.key"),
         "client-ca-file": file("client-ca.crt"), "anonymous-auth": "false", "authorization-mode": "Node,RBAC",

@@ -1,6 +1,5 @@
-"""The node that every server and agent runs: its certificates, kubelet and Node object (k3s pkg/agent)."""
+"""The node that every server and agent runs: its certificates, kubelet, kube-proxy and Node object (k3s pkg/agent)."""
 
-import ipaddress
 import json
 import os
 import secrets
@@ -13,7 +12,6 @@ from standin import (
     httpclient,
     kubeconfig,
     log,
-    network,
     nodeconfig,
     paths,
     preflight,
@@ -21,7 +19,7 @@ from standin import (
 )
 from standin import settings as config
 
-# What the lab's nodes lack: cgroup controllers, iptables, DNS and a disk of their own.
+# What the lab's nodes lack: cgroup controllers, an upstream resolver and a disk of their own.
 LAB_CONFIG = {
     "cgroupsPerQOS": False, "enforceNodeAllocatable": [], "makeIPTablesUtilChains": False, "resolvConf": "",
     "imageMinimumGCAge": "1000h", "evictionHard": {"memory.available": "1Mi"},
@@ -60,14 +58,16 @@ class Node:
                                   lambda: self._fetch_configuration(cluster), timing.RETRY, (PasswordRejected,))
         preflight.check_node(self.settings, shared)
         subprocess.run(["sysctl", "--quiet", "net.ipv4.ip_forward=1"], check=True)
+        # k3s pkg/agent/syssetup/setup.go. Without it, a pod cannot reach a Service's endpoint on the same node.
+        subprocess.run(["modprobe", "--quiet", "br_netfilter"])
         if not self.settings["container-runtime-endpoint"]:
             containerd.start(self.settings, self.layout, shared["flannel-backend"])
         self._start_kubelet(shared)
-        components.check_flags("kube-proxy", self.settings["kube-proxy-arg"])
-        self._serve_api_to_pods(shared)
         tls = httpclient.context(cluster.ca_pem, (self._file("client-kubelet.crt"), self._file("client-kubelet.key")))
         api = httpclient.Client(self.url, tls)
         components.retry(f"Unable to configure node {self.name}", lambda: self._describe(api), 0.5)
+        if not shared["disable-kube-proxy"]:
+            self._start_kube_proxy(shared)
         return api
 
     def _file(self, name):
@@ -82,7 +82,7 @@ class Node:
         headers = {"Authorization": cluster.token.authorization("node"), "k3s-Node-Name": self.name,
                    "k3s-Node-Password": password(), "k3s-Node-IP": self.address}
         paths.write(self._file("client-ca.crt"), cluster.client.get("/v1-k3s/client-ca.crt", headers))
-        for name in ("serving-kubelet", "client-kubelet"):
+        for name in ("serving-kubelet", "client-kubelet", "client-kube-proxy"):
             try:
                 bundle = cluster.client.get(f"/v1-k3s/{name}.crt", headers)
             except httpclient.HTTPError as problem:
@@ -94,7 +94,7 @@ class Node:
 
     def _start_kubelet(self, shared):
         """Start the kubelet with k3s's flags (k3s pkg/daemons/agent/agent_linux.go)."""
-        endpoint = self.settings["container-runtime-endpoint"] or containerd.SOCKET
+        endpoint = self.settings["container-runtime-endpoint"] or paths.CONTAINERD_SOCKET
         paths.write(self._file("etc/kubelet.json"), json.dumps(LAB_CONFIG | {
             "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "failSwapOn": False,
             "containerRuntimeEndpoint": endpoint if "://" in endpoint else f"unix://{endpoint}",
@@ -113,11 +113,17 @@ class Node:
             flags["register-with-taints"] = ",".join(self.settings["node-taint"])
         components.start_kubernetes("kubelet", "kubelet", flags, self.settings["kubelet-arg"])
 
-    def _serve_api_to_pods(self, shared):
-        """Answer at the ClusterIP of the Service `kubernetes`, in place of kube-proxy."""
-        address = str(ipaddress.ip_network(shared["service-cidr"][0])[1])
-        subprocess.run(["ip", "route", "replace", "local", address, "dev", "lo"], check=True)
-        network.forward(address, 443, lambda: [("127.0.0.1", self.api_port)])
+    def _start_kube_proxy(self, shared: dict) -> None:
+        """Start kube-proxy with k3s's flags (k3s pkg/daemons/agent/agent_linux.go, kubeProxyArgs)."""
+        # k3s parses the flags in its own process, at once. A child process would fail only after READY.
+        components.check_flags("kube-proxy", self.settings["kube-proxy-arg"])
+        components.start_kubernetes("kube-proxy", "kube-proxy", {
+            "proxy-mode": "iptables", "healthz-bind-address": "127.0.0.1", "hostname-override": self.name,
+            "cluster-cidr": ",".join(shared["cluster-cidr"]), "conntrack-max-per-core": 0,
+            "conntrack-tcp-timeout-established": "0s", "conntrack-tcp-timeout-close-wait": "0s",
+            "kubeconfig": kubeconfig.write(self._file("kubeproxy.kubeconfig"), self.url, self._file("server-ca.crt"),
+                                           self._file("client-kube-proxy")),
+        }, self.settings["kube-proxy-arg"])
 
     def _describe(self, api):
         """Update labels and annotations at every start (k3s pkg/agent/run.go, configureNode)."""

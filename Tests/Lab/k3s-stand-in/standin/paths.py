@@ -9,6 +9,7 @@ import threading
 from standin.version import VERSION
 
 NODE_PASSWORD = "/etc/rancher/node/password"
+CONTAINERD_SOCKET = "/run/k3s/containerd/containerd.sock"
 
 
 class Layout:
@@ -24,6 +25,7 @@ class Layout:
         self.etcd = os.path.join(self.db, "etcd")
         self.wal = os.path.join(self.etcd, "member", "wal")
         self.snapshots = os.path.join(self.db, "snapshots")
+        self.manifests = os.path.join(self.server, "manifests")
         self.cred = os.path.join(self.server, "cred")
         self.agent = os.path.join(data_dir, "agent")
         self.tombstone = os.path.join(self.etcd, "tombstone")

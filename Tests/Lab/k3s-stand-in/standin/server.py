@@ -11,6 +11,7 @@ from standin import (
     components,
     controlplane,
     credentials,
+    deploy,
     encryption,
     etcd,
     frontdoor,
@@ -49,6 +50,7 @@ def start(settings, layout):
     components.in_background(nodepassword.follow_deleted_nodes, runtime.api, lambda: manager.is_leader)
     components.in_background(snapshot.start, runtime)
     components.in_background(encryption.start, runtime)
+    components.in_background(deploy.run, runtime.api, settings, layout, runtime.node_name)
     addons.start(functools.partial(controlplane.connect, settings, layout), settings, runtime.node_name,
                  lambda: manager.is_leader)
     log.info("k3s is up and running")

@@ -98,6 +98,16 @@ def client_certificate(runtime, request):
         pki.Authority(runtime.layout, "client-ca").issue(user, groups=["system:nodes"], client=True)).decode()
 
 
+def kube_proxy_certificate(runtime: Runtime, _: object) -> str:
+    """Return the certificate and key that every kube-proxy shares."""
+    return "".join(map(paths.read, runtime.layout.pair("client-kube-proxy")))
+
+
+def agent_configuration(runtime: Runtime, _: object) -> dict:
+    """Return the settings that nodes take from a server."""
+    return bootstrap.critical_values(runtime.settings) | {"disable-kube-proxy": runtime.settings["disable-kube-proxy"]}
+
+
 def api_servers(runtime, _):
     """Return the addresses of the running API servers."""
     endpoints = runtime.api.json("GET", "/api/v1/namespaces/default/endpoints/kubernetes")
@@ -123,10 +133,11 @@ def etcd_members(runtime, _):
 ROUTES = {
     "/ping": (ANYONE, lambda *_: "pong"),
     "/cacerts": (ANYONE, lambda runtime, _: runtime.server_ca),
-    "/v1-k3s/config": (AGENT, lambda runtime, _: bootstrap.critical_values(runtime.settings)),
+    "/v1-k3s/config": (AGENT, agent_configuration),
     "/v1-k3s/client-ca.crt": (AGENT, lambda runtime, _: paths.read(runtime.layout.tls_file("client-ca.crt"))),
     "/v1-k3s/serving-kubelet.crt": (AGENT, serving_certificate),
     "/v1-k3s/client-kubelet.crt": (AGENT, client_certificate),
+    "/v1-k3s/client-kube-proxy.crt": (AGENT, kube_proxy_certificate),
     "/v1-k3s/apiservers": (AGENT, api_servers),
     "/v1-k3s/server-bootstrap": (SERVER, bootstrap_data),
     "/v1-k3s/token": (SERVER, tokens.serve),

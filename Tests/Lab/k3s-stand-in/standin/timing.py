@@ -5,6 +5,7 @@ etcd and Kubernetes run with the timeouts, leases and grace periods that they ha
 
 READY_POLL = 0.3             # between checks of a component that is starting
 RETRY = 2.0                  # after a failed request to a server; k3s: 2 to 5
+DEPLOY_RETRY = 3.0           # after a manifest could not be applied; k3s: 15
 JOIN_RETRY = 1.0
 LOG_REPEAT = 5.0             # between identical messages of a wait
 MEMBER_PERIOD = 3.0          # the etcd leader promotes learners and reports votes; k3s: 15
