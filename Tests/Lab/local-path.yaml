@@ -17,7 +17,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: { name: local-path-provisioner-role }
 rules:
-  - { apiGroups: [""], resources: [nodes, persistentvolumeclaims], verbs: [get, list] }
+  - { apiGroups: [""], resources: [nodes, persistentvolumeclaims], verbs: [get, list, watch] }
   - { apiGroups: [""], resources: [persistentvolumes, pods], verbs: ["*"] }
   - { apiGroups: [storage.k8s.io], resources: [storageclasses], verbs: [get] }
 ---

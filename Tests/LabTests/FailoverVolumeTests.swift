@@ -18,7 +18,7 @@ extension OnRealMachines {
         playbooks/restic/volumes restore
         [ ! -e hold ] || { touch held; while [ -e hold ]; do sleep 1; done; exit 1; }
         """, to: "restore")
-      // The lab has no kube-proxy, so the check asks both nodes of the site.
+      // The shop has no Service, so the check asks both nodes of the site.
       try workingCopy.write(
         """
         case $HELIX_ADDRESS in 10.77.0.24) nodes='23 24' ;; *) nodes='11 21' ;; esac

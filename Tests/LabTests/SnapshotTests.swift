@@ -24,11 +24,11 @@ extension OnRealMachines {
         moto.environment.map { "\($0.key)=\($0.value)" } + ["aws", "s3", "mb", "s3://backups"])
       try #require(made.status == 0, "\(made.all)")
       try workingCopy.inventory(servers: 3, agents: 1)
-      try workingCopy.formCluster()
     }
 
-    @Test("a restored cluster has the data of the snapshot")
+    @Test("a restored cluster has the data of the snapshot, working DNS and new containers")
     func restored() throws {
+      let applications = try Applications(formingClusterOf: workingCopy)
       try note("before")
       let saved = try workingCopy.helix(
         "etcd", "save", "--auto-approve", "--name", "kept", "--copy", "backups")
@@ -42,7 +42,9 @@ extension OnRealMachines {
       #expect(try listed(name) == ["master": "matches", "s3:": "matches"])
 
       try refuseForeign()
-      try restore("backups/\(name)")
+      let containers = try RunningContainer.all(in: workingCopy)
+      try applications.expectToSurvive { try restore("backups/\(name)") }
+      try expectGracefulReplacement(of: containers)
       #expect(try notes() == ["before"])
       guard isLongRun else { return }
 
@@ -51,6 +53,7 @@ extension OnRealMachines {
       #expect(try listed(name) == ["s3:": "unknown"])
       try workingCopy.apply()
       try restore(name)
+      try workingCopy.expectNothingToDo()
       #expect(try notes() == ["before"])
       #expect(try workingCopy.identity(on: "master-3") == identity)
     }
@@ -91,7 +94,17 @@ extension OnRealMachines {
       try #require(restored.status == 0, "\(restored.all)")
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectNothingToDo()
+    }
+
+    /// DNS can also recover without a restart, so its answers do not prove one.
+    private func expectGracefulReplacement(of before: [RunningContainer]) throws {
+      let after = try RunningContainer.all(in: workingCopy)
+      let survivors = Set(before.map(\.id)).intersection(after.map(\.id))
+      #expect(!before.isEmpty && survivors.isEmpty, "\(survivors)")
+      let sandboxes = [before, after].map { $0.map(\.podSandboxId).sorted() }
+      #expect(sandboxes[0] == sandboxes[1])
+      let log = try workingCopy.kubectl("-n ledger logs db-0")
+      #expect(log.contains("database system was shut down at"), "\(log)")
     }
 
     private func refuseForeign() throws {

@@ -33,11 +33,14 @@ extension OnRealMachines {
       }
     }
 
-    @Test("over SSH drains each node, loses no write, and the web app keeps answering")
+    @Test("over SSH drains each node, loses no write, and the applications keep working")
     func overSSH() throws {
-      try freshCluster(agents: 2)
+      try workingCopy.inventory(servers: 3, agents: 2)
+      let plans = Self.plans.replacing("{ timeout: 60s }", with: Applications.drain)
+      try workingCopy.upgrade("  strategy: ssh\n\(plans)")
+      let applications = try Applications(formingClusterOf: workingCopy)
       let app = try WebApp(workingCopy)
-      try upgrade(with: workingCopy.apply)
+      try applications.expectToSurvive { try upgrade(with: workingCopy.apply) }
       #expect(try app.expectAlwaysAnswered().count > 3, "no pod was evicted")
     }
 
@@ -47,6 +50,7 @@ extension OnRealMachines {
     func interrupted() throws {
       try freshCluster(agents: 2)
       try upgrade(with: applyWhileConnectionsAreCut)
+      try workingCopy.expectNothingToDo()
       try goBack()
     }
 
@@ -58,7 +62,6 @@ extension OnRealMachines {
       try workingCopy.expectAllNodesReady()
       try workingCopy.expectEverywhere(Lab.nextMinor)
       try expectImages(of: Lab.nextMinor)
-      try workingCopy.expectNothingToDo()
       try writer.expectNothingLost()
     }
 

@@ -76,10 +76,10 @@ extension WorkingCopy {
   }
 
   /// Which release each node's kubelet reports, `cordoned` after it where it takes no pods.
-  func releases(from server: String = "master-2") throws -> [String: String] {
+  func releases(from server: String? = nil) throws -> [String: String] {
     let path =
       #"{range .items[*]}{.metadata.name} {.status.nodeInfo.kubeletVersion} {.spec.unschedulable}{"\n"}{end}"#
-    let ran = try lab.inside(server, "k3s kubectl get nodes -o jsonpath='\(path)'")
+    let ran = try lab.inside(server ?? witness, "k3s kubectl get nodes -o jsonpath='\(path)'")
     let lines = ran.output.split(separator: "\n").map { $0.split(separator: " ").map(String.init) }
     return Dictionary(
       lines.filter { $0.count >= 2 }.map { cells in
@@ -132,8 +132,10 @@ extension WorkingCopy {
   /// is done to clusters needs none.
   func inventory(servers: Int, agents: Int) throws {
     func hosts(_ name: String, _ count: Int, from first: Int) -> String {
-      (1...count).map { "            \(name)-\($0): { ansible_host: 10.77.0.\(first + $0) }\n" }
-        .joined()
+      (0...count).dropFirst().map {
+        "            \(name)-\($0): { ansible_host: 10.77.0.\(first + $0) }\n"
+      }
+      .joined()
     }
     let text = """
       all:

@@ -20,12 +20,18 @@ final class WorkingCopy {
     try writeSecret("k3s-token", Lab.token)
     // A minute for the first node of every change would be most of the tests' time.
     try editClusterFile { $0 = "rollout: { watch: 5s }\n" + $0 }
+    // Only tests with `Applications` need DNS.
+    try editClusterFile { $0 = $0.replacing("disable: [", with: "disable: [coredns, ") }
   }
 
   /// Starts from a copy of another directory instead of the example.
   init(_ lab: Lab, copying directory: URL) throws {
     self.lab = lab
     try FileManager.default.copyItem(at: directory, to: folder)
+  }
+
+  func enableCoreDNS() throws {
+    try editClusterFile { $0 = $0.replacing("disable: [coredns, ", with: "disable: [") }
   }
 
   func writeSecret(_ name: String, _ value: String) throws {
@@ -135,12 +141,20 @@ final class WorkingCopy {
   }
 
   var hosts: [String] {
-    (1...size.servers).map { "master-\($0)" } + (1...size.agents).map { "worker-\($0)" }
+    (1...size.servers).map { "master-\($0)" } + (0..<size.agents).map { "worker-\($0 + 1)" }
   }
 
   /// Runs a shell command as root on every host, and returns each host's output.
   func onEach(_ command: String) throws -> [String: String] {
     try Dictionary(uniqueKeysWithValues: hosts.map { ($0, try lab.inside($0, command).output) })
+  }
+
+  /// Runs a kubectl command that must succeed on the first server, and returns its output.
+  @discardableResult
+  func kubectl(_ arguments: String) throws -> String {
+    let ran = try lab.inside("master-1", "k3s kubectl \(arguments)")
+    try #require(ran.status == 0, "\(ran.all)")
+    return ran.output
   }
 
   /// Where tests ask: most of them do something to the first server.

@@ -60,7 +60,7 @@ extension OnRealMachines {
       )
       try deploy("crashing", on: "worker-1", container: "command: [sh, -c, 'sleep 10; exit 1']")
       let exits = "get pods -l app=crashing -o jsonpath='{..lastState.terminated.exitCode}'"
-      try #require(try waited { try kubectl(exits).contains("1") })
+      try #require(try waited { try workingCopy.kubectl(exits).contains("1") })
       let cluster = try workingCopy.clusterText()
         .replacing("watch: 5s", with: "watch: 5s, checks: [exit 7]")
       try workingCopy.set("kubelet-arg: [max-pods=80]", of: "agent", in: cluster)
@@ -77,11 +77,11 @@ extension OnRealMachines {
           systemd-run --on-active=75 --timer-property=AccuracySec=1s rm -f "/proc/$pid/root/tmp/busy"
         done
         """)
-      try kubectl("set image deployment/rolling main=lab/web:2")
+      try workingCopy.kubectl("set image deployment/rolling main=lab/web:2")
       let applied = running.finish()
       #expect(isActivated && applied.status == 0, "\(applied.all)")
       #expect(applied.all.contains("failed before the change and is ignored"), "\(applied.all)")
-      let slow = try kubectl("get pods -l app=slow --no-headers")
+      let slow = try workingCopy.kubectl("get pods -l app=slow --no-headers")
       #expect(slow.contains("1/1"), "apply did not wait for \(slow)")
     }
 
@@ -95,6 +95,24 @@ extension OnRealMachines {
         "kubelet-arg: [max-pods=80]", of: "agent", in: try workingCopy.clusterText())
       try workingCopy.apply()
       try workingCopy.expectNothingToDo()
+    }
+
+    @Test(
+      "with another network plugin, a node that is no longer Ready is rolled back", .long,
+      .injectsFault)
+    func notReadyWithOtherNetwork() throws {
+      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.set("flannel-backend: none", of: "server", in: try workingCopy.clusterText())
+      try workingCopy.formCluster()
+      let plugin = try String(
+        contentsOf: repository.appending(path: "Tests/Lab/programs/network-plugin"), encoding: .utf8
+      )
+      _ = try workingCopy.onEach(
+        "cat >/run/plugin <<'END'\n\(plugin)END\nsystemd-run sh /run/plugin max-pods=80")
+      try workingCopy.kubectl("wait --for=condition=Ready nodes --all --timeout=10m")
+      try workingCopy.set(
+        "kubelet-arg: [max-pods=80]", of: "agent", in: try workingCopy.clusterText())
+      try expectRollback(of: "worker-1", quoting: /worker-1 is no longer Ready/)
     }
 
     /// Applies, and requires that only one node restarts and that it ends with its previous config and no pressure.
@@ -118,7 +136,7 @@ extension OnRealMachines {
     private func deploy(
       _ name: String, on node: String, container: String = "", waits: Bool = true
     ) throws {
-      try kubectl(
+      try workingCopy.kubectl(
         """
         apply -f - <<'END'
         apiVersion: apps/v1
@@ -137,14 +155,7 @@ extension OnRealMachines {
                   \(container)
         END
         """)
-      if waits { try kubectl("rollout status deployment/\(name) --timeout=5m") }
-    }
-
-    @discardableResult
-    private func kubectl(_ arguments: String) throws -> String {
-      let ran = try lab.inside("master-1", "k3s kubectl \(arguments)")
-      try #require(ran.status == 0, "\(ran.all)")
-      return ran.output
+      if waits { try workingCopy.kubectl("rollout status deployment/\(name) --timeout=5m") }
     }
   }
 }

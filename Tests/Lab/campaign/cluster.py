@@ -13,6 +13,7 @@ ADDRESSES = {**{f"master-{n}": f"10.77.0.1{n}" for n in range(1, 5)}, "worker-1"
 VERSION, NEXT_VERSION = "v1.32.3+k3s1", "v1.33.4+k3s1"
 DATA = "/var/lib/rancher/k3s"
 KUBECONFIG = Path(".helix-infra/kubeconfig")
+ROWS = "acknowledged-rows"  # written by the fixture
 
 
 class Failure(Exception):
@@ -83,6 +84,9 @@ class Cluster:
         self.set_token("the-first-token-of-the-campaign")
         self.edit("strategy: controller", "strategy: ssh")
         self.edit("\nk3s:\n", "\nrollout: { watch: 5s }\nk3s:\n")
+        # The database's budget allows no eviction, so its node would be deferred for ever.
+        self.edit("drain: { timeout: 300s }", "drain: { timeout: 300s, pod-selector: app!=db }")
+        self.edit("\nk3s:\n", "\nos-update: { drain: { pod-selector: app!=db } }\nk3s:\n")
         self.set_servers(["master-1", "master-2", "master-3"])
 
     @property
@@ -132,6 +136,20 @@ class Cluster:
         """Run a command to its end, and return its exit code."""
         return self.finish(self.start(*arguments))
 
+    def fixture(self, *arguments: str | Path) -> None:
+        """Run a command of the fixture, which must succeed."""
+        self.note(f"fixture {arguments[0]}")
+        with self.log.open("a") as log:
+            process = self.lab.start([LAB / "fixture", "--node", self.servers[0], *arguments],
+                                     cwd=self.directory, stdout=log, stderr=subprocess.PIPE, text=True)
+        errors = process.communicate()[1]
+        if process.returncode:
+            raise Failure(f"fixture {arguments[0]}: {errors.strip()}")
+
+    def rows(self) -> int:
+        """Return the number of rows that the fixture's app has acknowledged."""
+        return len((self.directory / ROWS).read_text().split())
+
     def events(self):
         """Return the events of all runs so far."""
         texts = [file.read_text() for file in sorted(self.directory.glob(".helix-infra/runs/*.jsonl"))]
@@ -146,7 +164,7 @@ class Cluster:
         return {node: self.lab.inside(node, script).strip() for node in nodes}
 
     def form(self, disks):
-        """Install the cluster with a web app, and save the disks for the rounds."""
+        """Install the cluster with a web app and the fixture, and save the disks for the rounds."""
         for node in self.nodes:
             self.lab("wipe", node)
         if self.helix("apply", "--auto-approve"):
@@ -155,14 +173,17 @@ class Cluster:
             "master-1",
             'printf %s "$1" | k3s kubectl apply -f - && k3s kubectl rollout status deployment/web --timeout=10m',
             (LAB / "web-app.yaml").read_text())
+        self.fixture("install")
         self.lab("save", disks)
+        shutil.copy(self.directory / ROWS, disks)
         shutil.copy(self.directory / KUBECONFIG, disks)
 
     def boot(self, disks):
-        """Boot the saved cluster, and wait until the web app runs."""
+        """Boot the saved cluster, and wait until the applications run."""
         self.lab("load", disks)
         self.on_each(self.nodes, "systemctl is-system-running --wait || :")
         (self.directory / KUBECONFIG).parent.mkdir()
         shutil.copy(disks / KUBECONFIG.name, self.directory / KUBECONFIG)
+        shutil.copy(disks / ROWS, self.directory)
+        self.fixture("wait")
         wait_until("the cluster is healthy", lambda: self.helix("status") == 0)
-        self.lab.inside("master-1", "k3s kubectl rollout status deployment/web --timeout=10m")

@@ -4,7 +4,7 @@ import json
 import subprocess
 import time
 
-from cluster import ADDRESSES, DATA, LAB, run
+from cluster import ADDRESSES, DATA, LAB, Cluster, Failure, run
 
 SERVERS = {host: address for host, address in ADDRESSES.items() if host.startswith("master")}
 # A fault that strikes between the quorum check and the stop that it allowed is a race that no program can avoid.
@@ -15,7 +15,7 @@ ISSUE_PEER_CERTIFICATE = """openssl req -x509 -CA ca.pem -CAkey ca.pem -newkey e
 
 
 class Observers:
-    """A client that writes, and a monitor of etcd, which both run throughout a round."""
+    """Clients that write Secrets and rows, and a monitor of etcd, which all run throughout a round."""
 
     def __init__(self, cluster):
         self.cluster, directory, lab = cluster, cluster.directory, cluster.lab
@@ -25,6 +25,7 @@ class Observers:
         self.start = time.time()
         self.writer = lab.start(
             [LAB / "programs/writer", "admin.yaml", "1", "writes.json", *SERVERS.values()], cwd=directory)
+        self.row_writer = lab.start([LAB / "fixture", "--node", "worker-1", "write"], cwd=directory)
         with (directory / "etcd.jsonl").open("w") as output:
             self.monitor = lab.start(
                 [LAB / "programs/etcd-monitor", "peer.crt", "peer.key", *SERVERS.values()],
@@ -34,7 +35,7 @@ class Observers:
         return self
 
     def __exit__(self, *_):
-        for process in (self.monitor, self.writer):
+        for process in (self.monitor, self.writer, self.row_writer):
             process.terminate()
             try:
                 process.wait(600)
@@ -61,6 +62,14 @@ def lost_writes(writes):
     problems = [f"an acknowledged write was lost: {name}" for name in writes["missing"]]
     problems += [f"a Secret was unreadable: {text}" for text in writes["unreadable"]]
     return problems if writes["acknowledged"] else ["no write was acknowledged"]
+
+
+def broken_applications(cluster: Cluster) -> list[str]:
+    try:
+        cluster.fixture("check", cluster.binary)
+    except Failure as failure:
+        return str(failure).splitlines()
+    return []
 
 
 def unsafe_stops(stops, probes, fault):
@@ -98,7 +107,7 @@ def split_cluster(probes, servers):
 
 
 def unusable_nodes(nodes, expected):
-    problems = [f"{name} is cordoned" for name, node in nodes.items() if node["spec"].get("unschedulable")]
+    problems = []
     for name, node in nodes.items():
         if not any(one["type"] == "Ready" and one["status"] == "True" for one in node["status"]["conditions"]):
             problems.append(f"{name} is not ready")

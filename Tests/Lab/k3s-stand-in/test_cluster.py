@@ -12,7 +12,7 @@ VERSION = "v1.34.3+k3s1"
 FIRST, SECOND, WORKER = "master-1", "master-2", "worker-1"
 URL, SERVER = "https://10.77.0.11:6443", "/var/lib/rancher/k3s/server"
 UP = "is up and running"
-SHARED = {"token": "first-token", "secrets-encryption": True}
+SHARED = {"token": "first-token", "secrets-encryption": True, "disable": ["coredns"]}
 ETCD_GET = (f"/opt/lab-components/etcd/etcdctl --cacert {SERVER}/tls/etcd/server-ca.crt --cert {SERVER}/tls/etcd/client.crt "
             f"--key {SERVER}/tls/etcd/client.key --endpoints https://127.0.0.1:2379 get")
 
@@ -87,6 +87,17 @@ class ClusterTest(unittest.TestCase):
         self.start_first()
         self.assertNotEqual(self.shell(FIRST, certificate), before)
         self.assertEqual(self.shell(FIRST, f"cat {SERVER}/tls-*/client-admin.crt"), before)
+
+    def test_2_packaged_components_are_applied_at_each_start_unless_disabled(self):
+        kubectl, manifest = "k3s kubectl -n kube-system", f"{SERVER}/manifests/coredns.yaml"
+        self.start_first(disable=[])
+        self.wait(FIRST, f"{kubectl} get addon coredns -o yaml | grep -q $(sha256sum <{manifest} | cut -c 1-64)")
+        self.shell(FIRST, f"{kubectl} set image deployment/coredns coredns=other")
+        self.start_first(disable=[])
+        self.wait(FIRST, f"{kubectl} get deployment coredns -o wide | grep -q :1.8.4-v1.34.3-k3s1")
+        self.start_first()
+        self.wait(FIRST, f"test ! -e {manifest}")
+        self.assertEqual(self.shell(FIRST, f"{kubectl} get addons,deployments,services -o name"), "")
 
     def test_3_a_new_agent_token_needs_a_token_rotation(self):
         time.sleep(3)  # k3s tolerates files that are less than three seconds newer

@@ -1,0 +1,76 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  @Suite("upgrades that replace CoreDNS", .long)
+  struct PackagedComponentUpgradeTests {
+    private let lab: Lab
+    private let workingCopy: WorkingCopy
+
+    init() throws {
+      lab = try Lab.take()
+      workingCopy = try WorkingCopy(lab)
+    }
+
+    @Test("a single node is not rolled back, although its web app needs the new CoreDNS pod")
+    func singleNode() throws {
+      try workingCopy.inventory(servers: 1, agents: 0)
+      try workingCopy.upgrade("  strategy: ssh")
+      let applications = try Applications(formingClusterOf: workingCopy)
+      try workingCopy.setRelease(Lab.nextMinor)
+      try applications.expectToSurvive { try workingCopy.apply() }
+      try workingCopy.expectEverywhere(Lab.nextMinor)
+    }
+
+    @Test("over SSH, an image that cannot be pulled stops the rollout", .injectsFault)
+    func missingImageOverSSH() throws {
+      try upgradeWithMissingImage(strategy: "ssh", playbook: "playbooks/site.yaml")
+    }
+
+    @Test("with the controller, an image that cannot be pulled stops the rollout", .injectsFault)
+    func missingImageWithController() throws {
+      try upgradeWithMissingImage(strategy: "controller", playbook: "playbooks/upgrade.yaml")
+    }
+
+    private func upgradeWithMissingImage(strategy: String, playbook: String) throws {
+      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.upgrade("  strategy: \(strategy)")
+      // With users' pods on the server, its own health check would notice the outage first.
+      try workingCopy.set(
+        "node-taint: [\"CriticalAddonsOnly=true:NoSchedule\"]", of: "server",
+        in: try workingCopy.clusterText())
+      let applications = try Applications(formingClusterOf: workingCopy)
+      try workingCopy.setRelease(Lab.patchRelease)
+      try applications.expectToSurvive(playbooks: [playbook]) {
+        try withoutNewImage {
+          try expectStopAfterServer(playbook)
+          // The server needs no upgrade now, so only a repeated check can stop this run.
+          try expectStopAfterServer(playbook)
+        }
+        // A new pod does not wait for the kubelet's back-off of up to five minutes.
+        try workingCopy.kubectl("-n kube-system delete pods -l k8s-app=kube-dns")
+        try workingCopy.apply(playbook)
+      }
+      try workingCopy.expectEverywhere(Lab.patchRelease)
+    }
+
+    private func withoutNewImage(_ body: () throws -> Void) throws {
+      let tag = "1.8.4-" + Lab.patchRelease.replacing("+", with: "-")
+      let marker = ".lab/mirror/withheld/rancher/mirrored-coredns-coredns:\(tag)"
+      try workingCopy.write("", to: marker)
+      defer { try? FileManager.default.removeItem(at: workingCopy.folder.appending(path: marker)) }
+      try body()
+    }
+
+    private func expectStopAfterServer(_ playbook: String) throws {
+      let applied = try workingCopy.helix("apply", "--auto-approve", playbook)
+      try #require(applied.status == 1 || applied.status == 3, "\(applied.all)")
+      #expect(applied.all.contains("pod kube-system/coredns-"), "\(applied.all)")
+      #expect(applied.all.contains(/ErrImagePull|ImagePullBackOff/), "\(applied.all)")
+      let releases = try workingCopy.releases()
+      #expect(
+        releases == ["master-1": Lab.patchRelease, "worker-1": Lab.release], "\(applied.all)")
+    }
+  }
+}
