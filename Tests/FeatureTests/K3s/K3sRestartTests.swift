@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import HelixK3s
+@testable import HelixRun
 
 /// What a restart with changed files does on a host: a real shell, and programs that play systemd and k3s.
 @Suite("restarts with changed files, in a shell")
