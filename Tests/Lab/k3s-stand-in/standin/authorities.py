@@ -74,7 +74,7 @@ def _rotate(settings):
     backup = os.path.join(layout.server if is_server else layout.agent, f"tls-{int(time.time())}")
     own = [path for path in glob.glob(layout.tls_file("**/*.*"), recursive=True)
            if os.path.relpath(path, layout.tls) not in pki.bootstrap_files()]
-    nodes = glob.glob(os.path.join(layout.agent, "*-kubelet.*"))
+    nodes = glob.glob(os.path.join(layout.agent, "*-kube*.*"))
     if is_server:
         shutil.copytree(layout.tls, backup)
         paths.write(layout.tls_file(certificates.RENEW_SERVING), "")
