@@ -67,7 +67,7 @@ package struct ContainerRestart: Sendable {
       1: Diagnostic(
         "not all containers on \(node.host) were replaced after the restore",
         reason: "a container did not stop, or the kubelet did not start it again",
-        remedy: "check the listed pods with kubectl describe" + retry),
+        remedy: "check the events of the listed pods" + retry),
       2: Diagnostic(
         "cannot restart the containers on \(node.host) after the restore",
         reason: "k3s, its container runtime or the API does not respond on the node",

@@ -13,20 +13,30 @@ struct BlockedDrainTests {
     upgrade-servers drain=300
     upgrade-agents drain=300
     """
+  private static let cluster = """
+    endpoint 192.0.2.10
+    config kubelet-arg [image-gc-high-threshold=55]
+    server-config disable [traefik,servicelb]
+    server-config secrets-encryption true
+    server master-1 server
+    server master-2 server
+    server master-3 server
+    agent worker-1 agent
+    agent worker-2 agent
+    """
   private static let servers = ["master-1", "master-2", "master-3"]
   private static let nodes = servers + ["worker-1", "worker-2"]
 
   private func plan(_ lines: String, blocking node: String) throws -> Plan {
-    var scenario = try K3sScenario(
-      lines, "endpoint 192.0.2.10", "server-config secrets-encryption true",
-      "server master-1 server", "server master-2 server", "server master-3 server",
-      "agent worker-1 agent", "agent worker-2 agent")
-    for host in Self.nodes {
-      scenario.answers["\(host)/os-packages"] = "age 1\nupdate linux-image-amd64 2 1\nend\n"
-      scenario.answers["\(host)/k3s-evictions"] =
-        "budget\tshop\tdb\t{}\npod\tshop\tdb-1\t\(node)\tRunning\tCluster\t{}\tTrue\nanswered\n"
-    }
-    return try scenario.plan()
+    let cluster = try K3sCaseCluster(Self.cluster + "\n" + lines)
+    let answers = [
+      "os-packages": "age 1\nupdate linux-image-amd64 2 1\nend\n",
+      "k3s-evictions":
+        "budget\tshop\tdb\t{}\npod\tshop\tdb-1\t\(node)\tRunning\tCluster\t{}\tTrue\nanswered\n",
+    ]
+    let plan = try FeatureTests.plan(cluster, cluster.observation { answers[$1.rawValue] })
+    try #require(plan.refusals.isEmpty)
+    return plan
   }
 
   /// Returns the steps that succeed if the first wait for a budget exits with a status.

@@ -55,7 +55,8 @@ struct ComponentCheckTests {
     arguments: [[], ["worker-1"], ["master-1", "worker-1"]] as [[String]])
   func repeats(behind: [String]) throws {
     let plan = try afterFailure(behind: behind)
-    #expect(try plan.requireStep(Self.check).after.isEmpty)
+    let earlier = try plan.requireStep(Self.check).after.map(\.description)
+    #expect(earlier == (behind.contains("master-1") ? ["cluster/snapshot#save"] : []))
     #expect(plan.restartedHosts == behind)
     for host in behind {
       #expect(try plan.runs("\(host)/k3s-service#restart", after: Self.check))
