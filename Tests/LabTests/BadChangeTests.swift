@@ -17,8 +17,9 @@ extension OnRealMachines {
     }
 
     private static let settings = cases(
-      [("agent", "kubelet-arg: [max-pods=many]"), ("server", "kubelet-arg: [event-qps=high]")],
+      [("server", "kubelet-arg: [event-qps=high]")],
       long: [
+        ("agent", "kubelet-arg: [max-pods=many]"),
         ("agent", "kubelet-arg: [sync-frequency=often]"),
         ("agent", "kubelet-arg: [fail-swap-on=perhaps]"),
         ("agent", "kube-proxy-arg: [conntrack-tcp-timeout-established=long]"),

@@ -73,7 +73,7 @@ extension OnRealMachines {
       try workingCopy.write(Self.settings, to: "manifests/settings.yaml")
     }
 
-    @Test("come in the order they need, stay as written, and go when they left the files")
+    @Test("come in the order they need, stay as written, and go when they left the files", .long)
     func fromFilesToCluster() throws {
       try workingCopy.apply(Self.playbook)
       #expect(try told("-n shop get lamp hall -o jsonpath={.spec.colour}") == "green")

@@ -165,7 +165,7 @@ struct ContainerRestartTests {
     #expect(try host.calls.allSatisfy { $0.hasPrefix("show ") })
   }
 
-  @Test("classifies the pods of a real API", RealAPI.required, arguments: RealAPI.versions)
+  @Test("classifies the pods of a real API", .long, RealAPI.required, arguments: RealAPI.versions)
   func realPods(version: String) throws {
     let api = try RealAPI(version)
     let specs = [

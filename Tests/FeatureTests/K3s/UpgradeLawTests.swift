@@ -1,6 +1,7 @@
 import HelixModel
 import HelixPlan
 import HelixRun
+import TestSupport
 import Testing
 
 @testable import HelixK3s
@@ -8,7 +9,7 @@ import Testing
 /// What must hold for every upgrade over SSH, whatever cluster.yaml says of it.
 @Suite("laws of upgrades over SSH")
 struct UpgradeLawTests {
-  static let upgrades: [Upgrade] = [1, 2, 3].flatMap { concurrency in
+  static let upgrades: [Upgrade] = cases([2], long: [1, 3]).flatMap { concurrency in
     ["", " drain=60", " cordon=false"].flatMap { words in
       [0, 1, 3, 7].map { agents in
         Upgrade(concurrency: concurrency, words: words, agents: agents)
