@@ -54,6 +54,8 @@ extension ScriptLibrary {
     ["helix_unnamed_member": EtcdStatus.joining], using: [.etcdAPI, .localServer])
   static let etcdLeadership = ScriptLibrary(
     "etcd-leadership.sh", PackageResources.etcd_leadership_sh)
+  static let drain = ScriptLibrary(
+    "drain.sh", PackageResources.drain_sh, using: [.disruptionBudgets])
   static let etcdPeers = ScriptLibrary("etcd-peers.sh", PackageResources.etcd_peers_sh)
   static let upgradeJobs = ScriptLibrary("upgrade-jobs.sh", PackageResources.upgrade_jobs_sh)
   package static let hostSettings = ScriptLibrary(

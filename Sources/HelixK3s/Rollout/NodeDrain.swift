@@ -74,18 +74,18 @@ package struct NodeDrain: Sendable {
     BackgroundScript(
       "drain \(node.name)",
       script: """
-        \(ScriptLibrary.disruptionBudgets)
-        if ! NO_PROXY='*' \(K3sPaths.binary) kubectl drain \(name) \(Self.flags(drain).joined(separator: " ")); then
+        \(ScriptLibrary.drain)
+        if ! helix_drain \(name) \(drain.timeout) \(Self.flags(drain).joined(separator: " ")); then
           helix_report_blocking_budgets
           false
         fi
         """,
-      timeout: drain.timeout + 60)
+      // kubectl treats 0 as no limit, but every step needs one.
+      timeout: drain.timeout > 0 ? drain.timeout + 60 : 24 * 3600)
   }
 
   private static func flags(_ drain: UpgradeSpec.Drain) -> [String] {
     let flags: [String?] = [
-      "--timeout=\(drain.timeout)s",
       drain.ignoreDaemonSets ? "--ignore-daemonsets" : nil,
       drain.deleteEmptyDirData ? "--delete-emptydir-data" : nil,
       drain.force ? "--force" : nil,
@@ -161,7 +161,6 @@ extension NodeDrain {
 
   private func awaitBudgets(_ blockers: String, _ drain: UpgradeSpec.Drain) -> BackgroundScript {
     var dryRun = drain
-    dryRun.timeout = drain.budgetTimeout
     // Without these, kubectl may reject a pod before it checks any budget. The real drain reports such pods.
     dryRun.force = true
     dryRun.ignoreDaemonSets = true
@@ -171,9 +170,10 @@ extension NodeDrain {
     return BackgroundScript(
       "wait until the PodDisruptionBudgets allow the drain of \(node.name)",
       script: renderScript(
-        PackageResources.await_budgets_sh, ["node": node.name, "deferred": status],
-        arguments: Self.flags(dryRun) + [selector], using: [.disruptionBudgets]),
-      timeout: dryRun.timeout + 120,
+        PackageResources.await_budgets_sh,
+        ["node": node.name, "seconds": drain.budgetTimeout, "deferred": status],
+        arguments: Self.flags(dryRun) + [selector], using: [.drain]),
+      timeout: drain.budgetTimeout + 120,
       failures: [status: deferral(blockers)])
   }
 }

@@ -4,13 +4,14 @@
 # pkg/drain/drain.go, `evictPods`).
 
 node=${node?}
+seconds=${seconds?}
 # The exit status if a budget still blocks an eviction.
 deferred=${deferred?}
 set -- "$@"
 
-. disruption-budgets.sh
+. drain.sh
 
-if output=$(NO_PROXY='*' /usr/local/bin/k3s kubectl drain "$node" --dry-run=server "$@" 2>&1); then exit 0; fi
+if output=$(helix_drain "$node" "$seconds" --dry-run=server "$@" 2>&1); then exit 0; fi
 printf '%s\n' "$output" | awk '!/^evicting pod/ && !seen[$0]++' >&2
 # The API rejects a pod with two budgets at once (kubernetes pkg/registry/core/pod/storage/eviction.go).
 case $output in

@@ -136,9 +136,10 @@ struct BlockedDrainTests {
     let steps = try plan(Self.upgrade, blocking: "worker-1").graph.steps.filter(\.mayDefer)
     let step = try #require(steps.first)
     let host = try ShellHost()
+    try host.program("sleep", "true")
     try host.program("k3s", "echo '\(output)' >&2; exit \(min(expected, 1))")
     #expect(Int(try host.apply([step.instructions[1]]).status) == expected)
-    #expect(try host.calls[0].hasPrefix("kubectl drain worker-1 --dry-run=server --timeout=120s"))
+    #expect(try host.calls[0].hasPrefix("kubectl drain worker-1 --timeout=120s --dry-run=server"))
     #expect(try host.calls[0].contains("--force"))
   }
 }

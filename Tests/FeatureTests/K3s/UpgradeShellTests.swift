@@ -90,6 +90,7 @@ struct UpgradeShellTests {
 
   @Test("a failed drain names the budgets that allow no eviction")
   func drainBlocked() throws {
+    try host.program("sleep", "true")
     try host.program(
       "k3s",
       """
@@ -112,6 +113,33 @@ struct UpgradeShellTests {
         + " --disable-eviction --grace-period=20 --pod-selector=app notin (db)")
     try host.program("k3s", "true")
     #expect(try host.run(self.drain(drain).cordonAndDrain[1]).status == 0)
+  }
+
+  @Test(
+    "retries a drain after an API error, within its timeout",
+    arguments: [
+      (timeout: 300, failures: 1, limits: [300, 195]),
+      (timeout: 900, failures: 9, limits: [900, 795, 695]),
+      (timeout: 100, failures: 1, limits: [100]),
+      (timeout: 0, failures: 2, limits: [0, 0, 0]),
+    ])
+  func drainRetry(timeout: Int, failures: Int, limits: [Int]) throws {
+    let attempts = #"$(grep -c ' drain ' "$ROOT/calls")"#
+    try host.program("sleep", "true")
+    try host.program("date", "echo $((\(attempts) * 100))")
+    try host.program(
+      "k3s", "[ \(attempts) -gt \(failures) ] || { echo etcdserver: leader changed >&2; exit 1; }")
+    let result = try host.apply([drain(UpgradeSpec.Drain(timeout: timeout)).cordonAndDrain[1]])
+    #expect((result.status == 0) == (limits.count > failures))
+    let drains = try host.calls.filter { $0.contains(" drain ") }
+    #expect(drains.map { $0.split(separator: " ")[3] } == limits.map { "--timeout=\($0)s" })
+  }
+
+  @Test("does not stop a drain without a timeout after a minute")
+  func unlimitedDrain() throws {
+    guard case .launch(let script) = try drain(UpgradeSpec.Drain(timeout: 0)).cordonAndDrain[1]
+    else { throw Diagnostic("the drain is not a background script") }
+    #expect(script.timeout == 86400)
   }
 
   // MARK: - Facts
