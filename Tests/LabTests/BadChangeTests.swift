@@ -16,22 +16,23 @@ extension OnRealMachines {
       try workingCopy.newCluster()
     }
 
-    private static let settings = cases(
-      [("server", "kubelet-arg: [event-qps=high]")],
-      long: [
-        ("agent", "kubelet-arg: [max-pods=many]"),
-        ("agent", "kubelet-arg: [sync-frequency=often]"),
-        ("agent", "kubelet-arg: [fail-swap-on=perhaps]"),
-        ("agent", "kube-proxy-arg: [conntrack-tcp-timeout-established=long]"),
-        // Nothing ends for it: the node is never ready.
-        ("agent", "container-runtime-endpoint: /run/no-such-runtime.sock"),
-        ("server", "kube-apiserver-arg: [audit-log-maxage=old]"),
-        ("server", "kube-apiserver-arg: [request-timeout=long]"),
-        ("server", "kube-controller-manager-arg: [node-monitor-grace-period=soon]"),
-        ("server", "kube-scheduler-arg: [profiling=perhaps]"),
-      ])
+    private static let settings = [
+      ("server", "kubelet-arg: [event-qps=high]"),
+      ("agent", "kubelet-arg: [max-pods=many]"),
+      ("agent", "kubelet-arg: [sync-frequency=often]"),
+      ("agent", "kubelet-arg: [fail-swap-on=perhaps]"),
+      ("agent", "kube-proxy-arg: [conntrack-tcp-timeout-established=long]"),
+      // Nothing ends for it: the node is never ready.
+      ("agent", "container-runtime-endpoint: /run/no-such-runtime.sock"),
+      ("server", "kube-apiserver-arg: [audit-log-maxage=old]"),
+      ("server", "kube-apiserver-arg: [request-timeout=long]"),
+      ("server", "kube-controller-manager-arg: [node-monitor-grace-period=soon]"),
+      ("server", "kube-scheduler-arg: [profiling=perhaps]"),
+    ]
 
-    @Test("wrong settings are rolled back and a valid one is rolled out, while clients are served")
+    @Test(
+      "wrong settings are rolled back and a valid one is rolled out, while clients are served",
+      .long)
     func rollout() throws {
       let app = try WebApp(workingCopy)
       let writer = try APIWriter(workingCopy)
