@@ -70,7 +70,7 @@ struct QuorumRecovery: Resource {
     change.reason = "etcd has no quorum without the permanently lost \(names)"
     change.disruption =
       "restarts etcd from the data on \(server.host); writes that reached only \(names) are lost"
-      + "; \(SnapshotRestore.containerDisruption)"
+      + "; \(restore.containerDisruption)"
     return .change(change)
   }
 

@@ -10,17 +10,23 @@ extension SnapshotRestore {
   ) throws(Diagnostic) -> Goal? {
     // A failover reports its own outcome.
     guard part == .whole else { return nil }
+    let reached = "The snapshot was restored."
+    let failed = "The restore did not complete."
+    guard restartsContainers else {
+      return Goal(
+        resources: [address], reached: reached,
+        next: "The other servers are stopped. To rejoin them, run: helix-infra apply",
+        incomplete: failed)
+    }
     let forAgents: String? =
       cluster.agents.isEmpty
       ? nil : "To restart the containers of any agent that was not reached, run: helix-infra apply"
     return Goal(
-      resources: [address], reached: "The snapshot was restored.",
-      next: cluster.servers.count > 1
-        ? "The other servers are stopped. To rejoin them, run: helix-infra apply" : forAgents,
+      resources: [address], reached: reached, next: forAgents,
       // Repeating the restore would discard the writes since the server started.
       incomplete: "The snapshot was restored, but not all containers were restarted."
         + " To continue, run: helix-infra apply",
-      notStarted: Goal.NotStarted("The restore did not complete.") { $0.name == Self.readTimeStep })
+      notStarted: Goal.NotStarted(failed) { $0.name == Self.readTimeStep })
   }
 }
 

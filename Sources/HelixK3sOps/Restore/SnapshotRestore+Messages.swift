@@ -56,7 +56,10 @@ extension SnapshotRestore {
 // MARK: - Warnings
 
 extension SnapshotRestore {
-  static let containerDisruption = "restarts the containers of all nodes, one node at a time"
+  var containerDisruption: String {
+    (restartsContainers ? "" : "the next apply ")
+      + "restarts the containers of all nodes, one node at a time"
+  }
 
   func warnings(_ source: Source, _ peers: Peers) -> [Diagnostic] {
     let others = part == .whole ? cluster.servers.count - 1 : 0
@@ -71,7 +74,7 @@ extension SnapshotRestore {
 
   private func containersRestartLater(_ peers: Peers) -> Diagnostic? {
     let hosts = cluster.agents.map(\.host).filter { !peers.agents.contains($0) }.map(\.rawValue)
-    guard part == .whole, !hosts.isEmpty else { return nil }
+    guard restartsContainers, !hosts.isEmpty else { return nil }
     return Diagnostic(
       "the containers on unreachable nodes restart only at the next apply: \(shortList(hosts))",
       reason: ContainerRestart.reason,
@@ -108,8 +111,8 @@ extension SnapshotRestore {
     Diagnostic(
       "\(others) server\(others == 1 ? " rejoins" : "s rejoin") the cluster only at the"
         + " next apply",
-      reason: "until then, etcd has only one voting member, and the containers on the other servers"
-        + " are not restarted",
+      reason: "until then, etcd has only one voting member, and no containers are restarted;"
+        + " Kubernetes evicts the pods of stopped servers after five minutes",
       remedy: "after the restore, run: helix-infra apply", severity: .warning)
   }
 }

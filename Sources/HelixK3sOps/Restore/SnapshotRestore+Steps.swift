@@ -159,8 +159,8 @@ extension SnapshotRestore {
 
   /// Restarts the containers on the restored server and the reachable agents, one node at a time.
   ///
-  /// A failure does not stop later nodes, which may run the cluster's DNS. `K3sContainers` restarts those of the other
-  /// servers, and of agents that cannot connect until the next apply.
+  /// A failure does not stop later nodes, which may run the cluster's DNS. `K3sContainers` restarts those of agents
+  /// that cannot connect until the next apply.
   func restartContainers(_ server: K3sCluster.Member, _ peers: Peers) -> [Step] {
     let agents = cluster.agents.filter { peers.agents.contains($0.host) }.map { node($0, .agent) }
     var steps: [Step] = []

@@ -48,6 +48,12 @@ package struct SnapshotRestore: Resource {
     var machines: [(name: String, id: String)] = []
   }
 
+  /// Whether this run restarts the containers; otherwise `K3sContainers` does, after the other nodes have joined.
+  ///
+  /// The pods of stopped servers, which may include CoreDNS, leave their Services and are evicted after five minutes
+  /// (kubernetes.io/docs/concepts/scheduling-eviction/taint-and-toleration), so those servers rejoin first.
+  var restartsContainers: Bool { part == .whole && cluster.servers.count == 1 }
+
   /// The phases of a restore, in order.
   private func steps(from source: Source, _ peers: Peers) -> [Step] {
     let server = source.server
@@ -60,8 +66,9 @@ package struct SnapshotRestore: Resource {
       startServer(server),
       deleteStaleNodes(on: server.host, peers) + prepareToRejoin(server.host, peers),
     ]
-    // A failover restarts the containers when it joins the other nodes.
-    let restartPods = [readRestoreTime(on: server.host), restartContainers(server, peers)]
+    let restartPods =
+      restartsContainers
+      ? [readRestoreTime(on: server.host), restartContainers(server, peers)] : []
     switch part {
     case .whole: return inOrder(restoreData + startCluster + restartPods)
     case .data: return inOrder(restoreData)
@@ -148,7 +155,7 @@ package struct SnapshotRestore: Resource {
       fields: [FieldChange("data", before: "current", after: "snapshot \(name)")],
       reason: "requested",
       disruption: "stops all servers; changes made after the snapshot are lost"
-        + (part == .whole ? "; \(Self.containerDisruption)" : ""),
+        + (part == .whole ? "; \(containerDisruption)" : ""),
       warnings: warnings(source, peers), steps: steps)
   }
 }

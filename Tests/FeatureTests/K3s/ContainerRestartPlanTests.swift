@@ -33,6 +33,18 @@ struct ContainerRestartPlanTests {
     #expect(goal.incomplete?.hasPrefix("The snapshot was restored") == true)
   }
 
+  @Test("a restore of several servers leaves the restart to the apply that rejoins them")
+  func severalServers() throws {
+    let plan = try K3sScenario(
+      "endpoint 192.0.2.10", "server master-1 server", "server master-2 server",
+      "server master-3 server",
+      "agent worker-1 agent", "restore backups/on-demand-master-1-1 0123"
+    ).plan()
+    #expect(restarts(in: plan).isEmpty)
+    #expect(plan.changes.first?.disruption?.contains("next apply restarts the containers") == true)
+    #expect(plan.notes.goals.first?.incomplete == "The restore did not complete.")
+  }
+
   @Test("apply restarts only the nodes that a recorded restore missed", arguments: [true, false])
   func pending(isRestored: Bool) throws {
     var scenario = try K3sScenario(
