@@ -50,7 +50,7 @@ struct HostileClaimTests {
       let flood = "printf '\\n%s ' \"$helix_mark\"; head -c 200000000 /dev/zero"
       do {
         _ = try await link.run(
-          RemoteRequest(command: flood, isQuery: true, limit: .seconds(100)))
+          RemoteRequest(command: flood, isQuery: true, limit: .seconds(20)))
       } catch SSHError.commandTimedOut {
         Issue.record("the ending was looked through again and again")
       } catch is SSHError {}
