@@ -27,7 +27,8 @@ def read(log: pathlib.Path, tests: Tests) -> None:
     """Adds the events of one process, which ran its tests one after the other."""
     names, begun, issues, whole = {}, {}, {}, False
     events = log.with_suffix(".jsonl")
-    for line in events.read_text().splitlines() if events.exists() else []:
+    # splitlines() would also split at U+2028, which a JSON string may contain.
+    for line in events.read_text().split("\n") if events.exists() else []:
         if not line:
             continue
         record = json.loads(line)
