@@ -82,6 +82,18 @@ struct PersistentShellScriptTests {
     #expect(reader.collector.text == "\nhelix-\nhelix-x\n\n")
   }
 
+  @Test("does not scan a block again when the line of the mark never ends")
+  func endlessEnding() {
+    var reader = AnswerReader(mark: "m", limit: 100)
+    Array("\nm ".utf8).withUnsafeBytes { reader.take($0) }
+    var rescanned = 0
+    for _ in 0..<100 {
+      rescanned += reader.held.count
+      [UInt8](repeating: 0, count: 1024).withUnsafeBytes { reader.take($0) }
+    }
+    #expect(rescanned < 1024 && reader.ending == "")
+  }
+
   @Test("of an answer without end only the first part is kept")
   func endless() {
     var reader = AnswerReader(mark: "m", limit: 100)

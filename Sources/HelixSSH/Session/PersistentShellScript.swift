@@ -63,7 +63,7 @@ struct AnswerReader: Sendable {
   private(set) var ending: String?
   private let pattern: [UInt8]
   /// Bytes that may be the beginning of the ending.
-  private var held: [UInt8] = []
+  private(set) var held: [UInt8] = []
 
   /// Of the answer, `limit` bytes are kept.
   init(mark: String, limit: Int) {
