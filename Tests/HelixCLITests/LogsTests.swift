@@ -38,13 +38,16 @@ struct LogsTests {
   @Test("redacts a message before it is split into lines")
   func redaction() throws {
     let entry = JournalPage(try recording()).entries[2]
-    let redactor = TextRedactor(values: [(name: "x", value: SecretValue("first\nsecond"))])
-    let lines = JournalEntry.redactedLines(of: [(host: "a", entry: entry)], redactor)
+    var redactor = JournalRedactor(
+      TextRedactor(values: [(name: "x", value: SecretValue("first\nsecond"))]))
+    let lines = JournalEntry.redactedLines(of: [(host: "a", entry: entry)], &redactor)
     #expect(lines == [["2026-12-27T11:00:16.518Z k3s[338]: ‹secret x›"]])
   }
 
-  @Test("redacts a value that spans entries, and keeps the entries of other hosts between them")
-  func redactionAcrossEntries() {
+  @Test(
+    "redacts a value that spans entries, and keeps the entries of other hosts between them",
+    arguments: 1...6)
+  func redactionAcrossEntries(batchSize: Int) {
     let messages: [(host: HostName, text: String)] = [
       ("a", "EnvVar{Name:A,Value:§"), ("b", "other"), ("a", "§"), ("a", ""),
       ("a", "§,ValueFrom:nil,}"), ("a", "next"),
@@ -56,7 +59,11 @@ struct LogsTests {
       entries.append((host, JournalPage(json.replacing("§", with: "canary")).entries[0]))
       expected.append(JournalPage(json.replacing("§", with: "‹redacted›")).entries[0].lines())
     }
-    #expect(JournalEntry.redactedLines(of: entries, TextRedactor(values: [])) == expected)
+    var redactor = JournalRedactor(TextRedactor(values: []))
+    let lines = stride(from: 0, to: entries.count, by: batchSize).flatMap { start in
+      JournalEntry.redactedLines(of: Array(entries[start...].prefix(batchSize)), &redactor)
+    }
+    #expect(lines == expected)
   }
 
   @Test("skips an entry that the output limit has cut")

@@ -20,6 +20,8 @@ struct SupportRedactionTests {
       ("AWS_SECRET_ACCESS_KEY='can ary' x", "AWS_SECRET_ACCESS_KEY='‹redacted›' x"),
       (#"{"password": "can\"ary","a":1}"#, #"{"password": "‹redacted›","a":1}"#),
       (#"msg="{\"token\":\"canary\"}""#, #"msg="{\"token\":\"‹redacted›\"}""#),
+      ("Running kubelet --id canary=true --v=2", "Running kubelet --id ‹redacted› --v=2"),
+      ("Running kubelet --id=a --canary --v=2", "Running kubelet --id=a‹redacted› --v=2"),
       ("db_pass: canary12", "db_pass: ‹redacted›"),
       ("Authorization: Bearer canary12", "Authorization: Bearer ‹redacted›"),
       ("curl -u me:canary host", "curl -u ‹redacted› host"),
@@ -72,6 +74,20 @@ struct SupportRedactionTests {
   func loggedObject(form: String, value: String) {
     let text = patterns.redacted(form.replacing("§", with: value))
     #expect(text == form.replacing("§", with: "‹redacted›"))
+  }
+
+  @Test(
+    "a value that the start or end of a journal cuts is redacted, and other records are kept",
+    arguments: [
+      "{Name:ndots Value:5}\npanic: kept", "{Name:ndots Value:5}\nk3s.service: kept",
+      "canary\ncanary,ValueFrom:nil,}\nI1227 11:00:15.928 kept",
+      "E1227 11:00:15.928 kept EnvVar{Name:A,Value:canary\ncanary",
+      "EnvVar{Name:A,Value:canary\ntime=\"2026-12-27\" kept",
+      "{\"level\":\"info\"} kept\ncanary,ValueFrom:nil,}",
+    ], ["", "2026-12-27T11:00:15.928Z k3s[7]: "])
+  func cutValue(messages: String, prefix: String) {
+    let text = patterns.redacted(journal: prefix + messages.replacing("\n", with: "\n\(prefix)"))
+    #expect(!text.contains("canary") && text.contains("kept"), "\(text)")
   }
 
   @Test(

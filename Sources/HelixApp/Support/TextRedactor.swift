@@ -19,10 +19,20 @@ package struct TextRedactor: Sendable {
     return redactor.redacted(bytes, and: CredentialPatterns.ranges(in: bytes))
   }
 
+  /// Redacts the text of a journal, which may begin or end within a value.
+  package func redacted(journal: String) -> String {
+    let bytes = Array(journal.utf8)
+    return redactor.redacted(bytes, and: Self.ranges(inJournal: bytes))
+  }
+
+  private static func ranges(inJournal bytes: [UInt8]) -> [Range<Int>] {
+    CredentialPatterns.ranges(in: bytes) + LoggedObjects.cutValues(in: bytes)
+  }
+
   /// Redacts consecutive messages of a journal, which stores each line of a value as its own message.
-  package func redacted(messages: [String]) -> [String] {
+  func redacted(messages: [String]) -> [String] {
     let joined = Array(messages.joined(separator: "\n").utf8)
-    let ranges = CredentialPatterns.ranges(in: joined).sorted { $0.lowerBound < $1.lowerBound }
+    let ranges = Self.ranges(inJournal: joined).sorted { $0.lowerBound < $1.lowerBound }
     var pending = ranges[...]
     var current: [Range<Int>] = []
     var clean: [String] = []

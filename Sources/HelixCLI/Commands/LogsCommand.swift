@@ -90,10 +90,11 @@ struct LogsCommand: AsyncParsableCommand {
     let exec = ParallelExec(shells: shells, parallelism: hosts.count)
     let first = JournalQuery(lines: lines, since: since)
     return try await unlessStopped(stop) { [follow] in
+      var printer = printer
       var reader = JournalReader(
         hosts: hosts, query: first,
         read: { await exec.answer(of: $0, to: $1.command) },
-        isOutputClosed: { printer.console.isOutputClosed }, report: printer.show)
+        isOutputClosed: { printer.console.isOutputClosed }, report: { try printer.show($0) })
       try await reader.readExisting()
       if follow { try await reader.follow() }
       return reader.status
@@ -106,22 +107,21 @@ private struct LogsPrinter: Sendable {
   let console: Console
   private let text: ExecText
   private let since: String?
-  private let redactor: TextRedactor
+  private var redactor: JournalRedactor
 
   init(_ console: Console, hosts: [HostName], since: String?, redactor: TextRedactor) {
     self.console = console
     self.since = since
-    self.redactor = redactor
+    self.redactor = JournalRedactor(redactor)
     text = ExecText(hosts: hosts, output: console.output, errors: console.errors)
   }
 
   /// - Throws: `Diagnostics` if a host rejects `--since`.
-  func show(_ event: JournalReader.Event) throws {
+  mutating func show(_ event: JournalReader.Event) throws {
     switch event {
     case .entries(let entries):
-      let lines = zip(entries, JournalEntry.redactedLines(of: entries, redactor)).map {
-        text.output(lines: $1, of: $0.host)
-      }
+      let redacted = JournalEntry.redactedLines(of: entries, &redactor)
+      let lines = zip(entries, redacted).map { text.output(lines: $1, of: $0.host) }
       console.answer(lines.joined())
     case .empty(let host, let isInstalled):
       console.note(text.note(isInstalled ? "no entries" : "k3s is not installed", of: host))

@@ -9,15 +9,15 @@ extension JournalEntry {
 
   /// Returns the lines of each entry; a host's entries are redacted together, because a secret may span several.
   static func redactedLines(
-    of entries: [(host: HostName, entry: JournalEntry)], _ redactor: TextRedactor
+    of entries: [(host: HostName, entry: JournalEntry)], _ redactor: inout JournalRedactor
   ) -> [[String]] {
     var result = [[String]](repeating: [], count: entries.count)
     let byHost = Dictionary(grouping: entries.indices) { entries[$0].host }
-    for indices in byHost.values {
-      let messages = redactor.redacted(messages: indices.map { entries[$0].entry.message })
+    for (host, indices) in byHost {
+      let messages = redactor.redacted(indices.map { entries[$0].entry.message }, of: host)
       for (index, message) in zip(indices, messages) {
         let entry = entries[index].entry
-        result[index] = entry.lines(source: redactor.redacted(entry.source), message: message)
+        result[index] = entry.lines(source: redactor.text.redacted(entry.source), message: message)
       }
     }
     return result

@@ -56,11 +56,12 @@ struct SupportBundle {
     files["missing.txt"] = gaps.map { "# \($0.title)\n\(DiagnosticText().render($0.reason))\n" }
       .joined(separator: "\n")
     return files.sorted { $0.key < $1.key }.map { path, text in
-      let isJSON = path.hasSuffix(".json") || path.hasSuffix(".jsonl")
-      return (
-        path,
-        isJSON ? redactor.redacted(json: text) : sanitizedKeepingColours(redactor.redacted(text))
-      )
+      if path.hasSuffix(".json") || path.hasSuffix(".jsonl") {
+        return (path, redactor.redacted(json: text))
+      }
+      let clean =
+        path.hasSuffix(".log") ? redactor.redacted(journal: text) : redactor.redacted(text)
+      return (path, sanitizedKeepingColours(clean))
     }
   }
 

@@ -15,7 +15,11 @@ enum LoggedArguments {
     let starts = line.indices.filter { line[$0] == 0x20 && line[$0...].starts(with: " --".utf8) }
     let last = line.last == UInt8(ascii: "\"") ? line.endIndex - 1 : line.endIndex
     return zip(starts, starts.dropFirst() + [last]).compactMap { start, end in
-      guard let sign = line[start..<end].firstIndex(of: UInt8(ascii: "=")) else { return nil }
+      // k3s gives every argument a value, so it logs the item `name value` as `--name value=true` (`GetArgs`).
+      // Text without one is the rest of the previous value.
+      guard let sign = line[start + 1..<end].firstIndex(where: { " =".utf8.contains($0) }) else {
+        return start..<end
+      }
       return isPublic(String(decoding: line[sign + 1..<end], as: UTF8.self)) ? nil : sign + 1..<end
     }
   }

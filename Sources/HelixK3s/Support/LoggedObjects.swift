@@ -3,7 +3,7 @@
 /// Kubelets log the whole container when it fails to start (Kubernetes pkg/kubelet/kuberuntime/kuberuntime_manager.go),
 /// and kine logs the arguments of slow statements, which include Secrets (kine `ObserveSQL`). Go does not quote these
 /// values, so they can contain any delimiter and span lines. journald also splits lines after 48 KiB.
-struct LoggedObjects {
+package struct LoggedObjects {
   /// A field whose value ends where a fixed text follows.
   private struct Field {
     let opening: [UInt8]
@@ -47,9 +47,15 @@ struct LoggedObjects {
   ]
 
   /// Linux limits a variable or an argument to this length.
-  private static let longestValue = 128 * 1024
+  package static let longestValue: Int = 128 * 1024
   /// A list of this many numbers is taken for Go's form of a byte slice.
   private static let shortestByteList = 8
+
+  /// The first bytes of log records, with 0 for any digit.
+  private static let recordStarts: [String] = [
+    "time=\"0000-", "{\"level\":", "I0000 00:", "W0000 00:", "E0000 00:", "F0000 00:", "panic: ",
+    "fatal error: ", "k3s.service: ", "k3s-agent.service: ",
+  ]
 
   private let text: [UInt8]
   /// The ascending positions of each opening, each closing and the line feed.
@@ -77,9 +83,45 @@ struct LoggedObjects {
     return fields.flatMap { objects.values(of: $0) } + objects.byteLists
   }
 
+  /// Returns the byte ranges of the values that begin before an excerpt of a journal, or end after it.
+  package static func cutValues(in excerpt: [UInt8]) -> [Range<Int>] {
+    let lines = excerpt.split(separator: 0x0A)
+    let firstRecord = lines.first { startsRecord($0) }?.startIndex ?? excerpt.count
+    let lastRecord = lines.last { startsRecord($0) }?.startIndex ?? 0
+    let head = LoggedObjects(text: Array(excerpt[..<firstRecord]))
+    let tail = LoggedObjects(text: Array(excerpt[lastRecord...]))
+    var values: [Range<Int>] = []
+    for field in fields where field.isMultiline {
+      if let end = head.closings(of: field).first, end < head.starts(of: field).first ?? .max {
+        values.append(0..<end)
+      }
+      if let start = tail.starts(of: field).last, start > tail.closings(of: field).last ?? -1 {
+        values.append(lastRecord + start..<excerpt.count)
+      }
+    }
+    return values.filter { !$0.isEmpty }
+  }
+
+  /// Returns whether a line starts a record of k3s, Go or systemd, also after a journal's time and source.
+  package static func startsRecord(_ line: some Collection<UInt8>) -> Bool {
+    func matches(_ byte: UInt8, _ pattern: UInt8) -> Bool {
+      pattern == 0x30 ? (0x30...0x39).contains(byte) : byte == pattern
+    }
+    let hasPrefix = line.starts(with: "0000-00-00T".utf8, by: matches)
+    let message = line.split(separator: 0x20, maxSplits: hasPrefix ? 2 : 0).last
+    return recordStarts.contains { message?.starts(with: $0.utf8, by: matches) == true }
+  }
+
+  private func starts(of field: Field) -> [Int] {
+    (positions[field.opening] ?? []).compactMap { valueStart(of: field, at: $0) }
+  }
+
+  private func closings(of field: Field) -> [Int] {
+    field.closings.flatMap { positions[$0] ?? [] }.sorted()
+  }
+
   private func values(of field: Field) -> [Range<Int>] {
-    let starts = (positions[field.opening] ?? []).compactMap { valueStart(of: field, at: $0) }
-    let closings = field.closings.flatMap { positions[$0] ?? [] }.sorted()
+    let (starts, closings) = (starts(of: field), closings(of: field))
     var values: [Range<Int>] = []
     var rest = closings[...]
     var orphans: [Int] = []
