@@ -10,7 +10,7 @@ package enum SecretFiles {
 
   private static let prefix = "secret in "
 
-  /// Adds the files that have a secret after a run, and removes those that it has replaced without one.
+  /// Records 1 for the files that have a secret after a run, and 0 for those that it has written without one.
   package static func record(after plan: Plan, done: Set<StepID>, in records: inout Records) {
     let writes = Set(
       plan.graph.steps.filter {
@@ -23,7 +23,7 @@ package enum SecretFiles {
         } else if let path = path(in: used.fact, named: "file"),
           change.steps.contains(where: writes.contains)
         {
-          records[used.host]?[prefix + path] = nil
+          records[used.host]?[prefix + path] = "0"
         }
       }
     }
@@ -52,9 +52,31 @@ package enum SecretFiles {
       let plain = Set(declared.flatMap { lines(of: $0) })
       for file in differing {
         let removed = lines(of: file.content).filter { !plain.contains($0) }
-        guard !removed.isEmpty, hasSecret(removed.joined(separator: "\n")) else { continue }
+        guard !removed.isEmpty,
+          mayHaveFormerSecret(file, calls, record: records[host] ?? [:])
+            || hasSecret(removed.joined(separator: "\n"))
+        else { continue }
         records[host, default: [:]][prefix + file.path] = "1"
       }
+    }
+  }
+
+  /// Returns whether an earlier version last applied content that is neither the file's nor its task's.
+  ///
+  /// `AppliedState` has the digest of that content with secrets by name, so this needs no secret's value. It also
+  /// matches a plain file that has changed both on the host and in its task.
+  private static func mayHaveFormerSecret(
+    _ file: (path: String, content: String), _ calls: [TaskCall], record: [String: String]
+  ) -> Bool {
+    guard record[prefix + file.path] == nil else { return false }
+    return calls.contains { call in
+      guard let dest = try? Arguments(call).path("dest"),
+        file.path == dest || file.path == call.sourceName.map({ "\(dest)/\($0)" }),
+        case let address = ResourceAddress(host: call.host, kind: "file", name: dest),
+        let applied = record["\(address)\tcontent"]
+      else { return false }
+      return applied != shortDigest(file.content)
+        && applied != shortContent(of: call).map(shortDigest)
     }
   }
 
@@ -76,7 +98,7 @@ package enum SecretFiles {
     for (host, record) in records {
       guard case .answered(var answers) = observation.hosts[host] else { continue }
       for (id, answer) in answers {
-        guard let path = path(in: id, named: "file"), record[prefix + path] != nil,
+        guard let path = path(in: id, named: "file"), record[prefix + path] == "1",
           let checksum = answer.output.firstRange(of: "\nsha256 ")
         else { continue }
         answers[id]?.output = answer.output[..<checksum.upperBound] + "‹redacted›\n"

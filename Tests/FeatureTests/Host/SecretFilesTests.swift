@@ -1,0 +1,43 @@
+import HelixHost
+import HelixModel
+import HelixPlan
+import HelixSpec
+import Testing
+
+@Suite("files to which a released version may have written a secret")
+struct SecretFilesTests {
+  /// Returns whether a plan that writes `id=new` shows the host's `id=old`, when no secret is declared anymore.
+  private func showsOldContent(dest: String = "/etc/app/conf", record: [String: String]) -> Bool {
+    let place = SourceLocation(file: "site.yaml")
+    let entries = ["dest": dest, "content": "id=new"].map {
+      Mapping.Entry(key: $0, keyLocation: place, value: YAMLNode(.text($1), at: place))
+    }
+    var call = TaskCall(
+      module: "ansible.builtin.copy", arguments: Mapping(entries), host: "a", title: "copy",
+      become: .root, location: place)
+    call.sourceName = "conf"
+    let fact = Fact.file("/etc/app/conf").request.id
+    let answer = FactAnswer(status: 0, output: "file\nsha256 00\n\nid=old")
+    var observation = Observation(hosts: ["a": .answered([fact: answer])])
+    var records: SecretFiles.Records = ["a": record]
+    SecretFiles.detect(in: observation, tasks: [call], addingTo: &records) { _ in false }
+    SecretFiles.withhold(records, from: &observation)
+    return observation.answer(fact, on: "a")?.output.contains("id=old") == true
+  }
+
+  @Test(
+    "hides a file unless its last applied content is the installed or the declared one",
+    arguments: ["/etc/app/conf", "/etc/app"],
+    [("id=‹secret id›", false), ("id=old", true), ("id=new", true)])
+  func applied(dest: String, last: (content: String, isShown: Bool)) {
+    let record = ["a/file:\(dest)\tcontent": shortDigest(last.content)]
+    #expect(showsOldContent(dest: dest, record: record) == last.isShown)
+  }
+
+  @Test("shows a file that no run has written, or that is recorded as having no secret")
+  func plain() {
+    #expect(showsOldContent(record: [:]))
+    let record = ["a/file:/etc/app/conf\tcontent": "00", "secret in /etc/app/conf": "0"]
+    #expect(showsOldContent(record: record))
+  }
+}
