@@ -194,7 +194,7 @@ struct AppliedObjectsConfigMap: Resource {
     return ResourceChange(
       applied.entries.isEmpty ? .create : .update, fields: fields,
       reason: "the list of managed objects is updated before they are applied",
-      dependencies: Dependency.on(api.waits),
+      dependencies: api.writeDependencies,
       steps: [step("remember", "record the applied objects", on: host, [.feed(feed(wanted))])])
   }
 

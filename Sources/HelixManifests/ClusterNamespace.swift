@@ -64,7 +64,7 @@ struct ClusterNamespace: Resource {
       """
     return ResourceChange(
       .create, fields: [], reason: "namespace \(name) does not exist",
-      dependencies: Dependency.on(api.waits),
+      dependencies: api.writeDependencies,
       steps: [step("create", "create namespace \(name)", on: host, run: script)])
   }
 

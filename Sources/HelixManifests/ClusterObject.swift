@@ -351,7 +351,7 @@ extension ClusterObject {
     }
     return ResourceChange(
       action, fields: fields, reason: reason, disruption: disruption,
-      dependencies: Dependency.on(api.waits),
+      dependencies: api.writeDependencies,
       steps: [step("apply", "apply \(title)\(until)", on: host, instructions)])
   }
 

@@ -128,7 +128,7 @@ extension ClusterSecret {
       .feed(StdinScript(title, script: applyAndReadBack, input: manifest.json)),
     ]
     return ResourceChange(
-      action, fields: fields, reason: reason, dependencies: Dependency.on(api.waits),
+      action, fields: fields, reason: reason, dependencies: api.writeDependencies,
       steps: [step("apply", title, on: host, instructions)])
   }
 

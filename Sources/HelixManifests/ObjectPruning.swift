@@ -72,7 +72,7 @@ struct ObjectRemoval: Resource {
     _ = try record.applied(&facts)
     var change = ResourceChange(
       .delete, reason: "object was removed from the manifests",
-      disruption: disruption, dependencies: Dependency.on(record.api.waits), steps: steps)
+      disruption: disruption, dependencies: record.api.writeDependencies, steps: steps)
     // The rollout of its replacement may still be in progress.
     change.dependencies += Dependency.on(
       record.objects.map(ClusterObject.address), .succeededIfDetached)

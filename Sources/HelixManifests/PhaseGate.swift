@@ -57,7 +57,7 @@ struct PhaseGate: Resource {
     let left = phase.isOnce ? "; its objects are then handed over to other managers" : ""
     var change = ResourceChange(
       .update, reason: "later phases wait until this phase is ready\(left)",
-      dependencies: Dependency.on(api.waits + objects.map(\.address)),
+      dependencies: api.writeDependencies + Dependency.on(objects.map(\.address)),
       steps: [
         Step(
           StepID(address, "ready"), title: "wait until phase \(name) is ready", host: host,
@@ -73,7 +73,7 @@ struct PhaseGate: Resource {
   private func inOrder(on host: HostName) -> ResourceChange {
     var change = ResourceChange(
       .update, reason: "objects in this phase change; later phases are applied after them",
-      dependencies: Dependency.on(api.waits),
+      dependencies: api.writeDependencies,
       steps: [
         Step(
           StepID(address, "changed"), title: "complete phase \(name)", host: host,

@@ -149,7 +149,7 @@ struct UpgradePlanResource: Resource {
     return .change(
       ResourceChange(
         steps.live == nil ? .create : .update, fields: fields, reason: steps.reason,
-        disruption: steps.disruption, dependencies: Dependency.on(api.waits),
+        disruption: steps.disruption, dependencies: api.writeDependencies,
         warnings: warnings + NodeUpgrades(steps).warnings,
         steps: ControllerUpgrade.steps(steps)))
   }
@@ -178,7 +178,7 @@ struct UpgradePlanResource: Resource {
       ResourceChange(
         .create,
         fields: ObjectDifference.between(nil, ObjectDifference.written(in: wanted.object.body)),
-        reason: "UpgradePlan \(wanted.name) does not exist", dependencies: Dependency.on(api.waits),
+        reason: "UpgradePlan \(wanted.name) does not exist", dependencies: api.writeDependencies,
         steps: UpgradePlanSteps.creation(address, wanted, on: host)))
   }
 }

@@ -26,6 +26,15 @@ package struct ClusterAPI: Sendable {
     cluster.managedServers.map { ClusterState.service($0.host) }
   }
 
+  /// The dependencies of a change to objects: `waits`, and the restart of containers after a restore, before which
+  /// webhooks, operators and DNS may use stale data.
+  package var writeDependencies: [Dependency] {
+    let containers = cluster.members.map {
+      ResourceAddress(host: $0.host, kind: K3sContainers.kind)
+    }
+    return Dependency.on(waits) + Dependency.on(containers, .finished)
+  }
+
   package func availability(_ facts: inout FactReader) throws(Diagnostic) -> Availability {
     let clusterState = try ClusterState.read(cluster, &facts)
     switch clusterState.status {

@@ -8,6 +8,13 @@ import Testing
 
 @Suite("plans that restart containers after a restore")
 struct ContainerRestartPlanTests {
+  private static let installedSettings = """
+    endpoint 192.0.2.10
+    config kubelet-arg [image-gc-high-threshold=55]
+    server-config disable [traefik,servicelb]
+    server-config secrets-encryption true
+    """
+
   private func restarts(in plan: Plan) -> [Step] {
     plan.graph.steps.filter { $0.title.hasPrefix("restart the containers on") }
   }
@@ -48,8 +55,7 @@ struct ContainerRestartPlanTests {
   @Test("apply restarts only the nodes that a recorded restore missed", arguments: [true, false])
   func pending(isRestored: Bool) throws {
     var scenario = try K3sScenario(
-      "endpoint 192.0.2.10", "config kubelet-arg [image-gc-high-threshold=55]",
-      "server-config disable [traefik,servicelb]", "server-config secrets-encryption true",
+      Self.installedSettings,
       "server master-1 server", "server master-2 stopped-server", "server master-3 server",
       "agent worker-1 agent", "agent worker-2 agent", "agent worker-3 fresh")
     let states: [(host: String, profile: String, lines: String)] = [
@@ -69,6 +75,22 @@ struct ContainerRestartPlanTests {
     guard isRestored else { return }
     #expect(steps[0].after.map(\.address).contains(ClusterState.service("master-2")))
     #expect(steps[1].after.isEmpty && steps[1].follows.contains(steps[0].id))
+  }
+
+  @Test("objects in the same play wait for the restart, because webhooks and DNS may be stale")
+  func objects() throws {
+    var scenario = try K3sScenario(
+      Self.installedSettings, "server master-1 server", "agent worker-1 agent",
+      "bootstrap flux-system sops-age", "identities age1abc opens 12")
+    scenario.answers["master-1/k3s-state"] =
+      try K3sScenario.profile("server", "k3s-state") + "restored 1000\ncontainers-since 1000\n"
+    scenario.answers["worker-1/k3s-state"] =
+      try K3sScenario.profile("agent", "k3s-state") + "containers-since 500\n"
+    scenario.answers["master-1/namespace"] = "absent\n"
+    let plan = try scenario.plan()
+    let restart = try #require(restarts(in: plan).first)
+    let creation = try #require(plan.graph.steps.first { $0.id.address.kind == "namespace" })
+    #expect(creation.follows.contains(restart.id))
   }
 
   @Test("the agents of a SQLite server check for a restore even if its upgrade fails")
