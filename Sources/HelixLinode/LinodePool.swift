@@ -87,7 +87,9 @@ package struct LinodePool: Resource {
     guard state.unknownNodes.isEmpty else { return .deferred(otherAccount(state.unknownNodes)) }
     let problem = imageProblem(try facts.read(image, on: .linode), state)
     if let problem, problem.severity == .error { return .refused(problem) }
-    let warnings = [problem, others.isEmpty ? nil : ofOtherCluster(others)].compactMap { $0 }
+    let warnings = [
+      problem, others.isEmpty ? nil : ofOtherCluster(others), commaInLabel(template, ours),
+    ].compactMap { $0 }
     guard !state.created.isEmpty || !state.leaving.isEmpty || !state.lostNodes.isEmpty else {
       return .unchanged(reason: description(state, type), warning: warnings.first)
     }
@@ -174,6 +176,19 @@ extension LinodePool {
       remedy:
         "set secret \"\(spec.token.value.rawValue)\" to a token of the account that owns the instances",
       at: spec.token.location)
+  }
+
+  /// The config of a machine cannot be read or corrected, and its digest is the same with split labels.
+  private func commaInLabel(_ template: PoolTemplate, _ machines: [LinodeMachine]) -> Diagnostic? {
+    let labels = template.script.unsplitSettings["node-label"]?.texts ?? []
+    guard labels.contains(where: { $0.contains(",") }),
+      machines.contains(where: { $0.template == template.digest })
+    else { return nil }
+    return Diagnostic(
+      "a node-label of pool \(name) has a comma",
+      reason: "a machine that an earlier version created starts no pod network after a reboot",
+      remedy: "write one label per item in cluster.yaml; the next apply then replaces the machines",
+      at: pool.name.location, severity: .warning)
   }
 
   private func ofOtherCluster(_ machines: [LinodeMachine]) -> Diagnostic {

@@ -80,9 +80,10 @@ extension K3sCaseCluster {
 
   private func machine(_ words: [String]) -> LinodeMachine {
     let mark = words.contains("other") ? "another" : LinodeMachine.clusterMark(Self.ca)
+    let digest = words.first { $0.hasPrefix("template=") }?.replacing("template=", with: "")
     return LinodeMachine(
       id: Int(words[0]) ?? 0, name: words[1], pool: String(words[1].split(separator: "-")[0]),
-      cluster: mark, template: words.contains("old") ? "old" : Self.template,
+      cluster: mark, template: words.contains("old") ? "old" : digest ?? Self.template,
       status: words.contains("deleting") ? "deleting" : "running",
       created: Self.now - (Int(words[2]) ?? 0))
   }

@@ -33,6 +33,16 @@ struct PoolChecksTests {
     #expect(plan.warnings.map(\.summary) == ["unknown Linode image \"linode/debian12\""])
   }
 
+  @Test("warns about machines that may have a comma in a label, and keeps them")
+  func commaInLabel() throws {
+    let label = "agent-config node-label a=b,c=d"
+    #expect(try PoolPlanCase(label).planned().warnings.isEmpty)
+    let current = machine.replacing(" 600", with: " 600 template=ee1d31d9298ea01f")
+    let plan = try PoolPlanCase(label, current).planned()
+    #expect(plan.graph.steps.isEmpty)
+    #expect(plan.warnings.map(\.summary) == ["a node-label of pool burst has a comma"])
+  }
+
   @Test("accepts a private image, which it cannot read")
   func privateImage() throws {
     let plan = try PoolPlanCase("pool-image unverified").planned()
