@@ -30,15 +30,9 @@ extension OnRealMachines {
     func restored() throws {
       let applications = try Applications(formingClusterOf: workingCopy)
       try note("before")
-      let saved = try workingCopy.helix(
-        "etcd", "save", "--auto-approve", "--name", "kept", "--copy", "backups")
-      try #require(saved.status == 0, "\(saved.all)")
+      let name = try saveWithCopy()
       try note("after")
       let identity = try workingCopy.identity(on: "master-1")
-      let name = try #require(
-        FileManager.default.contentsOfDirectory(
-          atPath: workingCopy.folder.appendingPathComponent("backups").path
-        ).first { $0.hasPrefix("kept-") })
       #expect(try listed(name) == ["master": "matches", "s3:": "matches"])
 
       try refuseForeign()
@@ -56,6 +50,30 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
       #expect(try notes() == ["before"])
       #expect(try workingCopy.identity(on: "master-3") == identity)
+    }
+
+    @Test("the restore of a single server restarts the containers without an apply", .long)
+    func singleServer() throws {
+      try workingCopy.inventory(servers: 1, agents: 1)
+      let applications = try Applications(formingClusterOf: workingCopy)
+      let name = try saveWithCopy()
+      let containers = try RunningContainer.all(in: workingCopy)
+      try applications.expectToSurvive {
+        let restored = try workingCopy.helix("etcd", "restore", "--auto-approve", name)
+        try #require(restored.status == 0, "\(restored.all)")
+      }
+      try expectGracefulReplacement(of: containers)
+    }
+
+    /// Saves a snapshot, copies it to the directory `backups`, and returns its name.
+    private func saveWithCopy() throws -> String {
+      let saved = try workingCopy.helix(
+        "etcd", "save", "--auto-approve", "--name", "kept", "--copy", "backups")
+      try #require(saved.status == 0, "\(saved.all)")
+      return try #require(
+        FileManager.default.contentsOfDirectory(
+          atPath: workingCopy.folder.appendingPathComponent("backups").path
+        ).first { $0.hasPrefix("kept-") })
     }
 
     /// Where a snapshot is, and whether the token opens it.

@@ -54,6 +54,30 @@ extension OnRealMachines {
       try goBack()
     }
 
+    @Test("a budget defers the database's node without an eviction, and uncordons it", .long)
+    func blockedDrain() throws {
+      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.upgrade("  strategy: ssh\n  plans:\n    agents: { drain: { timeout: 60s } }")
+      // The taint keeps the database on the agent.
+      try workingCopy.set(
+        "node-taint: [\"CriticalAddonsOnly=true:NoSchedule\"]", of: "server",
+        in: try workingCopy.clusterText())
+      let applications = try Applications(formingClusterOf: workingCopy)
+      let query = "-n ledger get pods -o jsonpath='{.items[*].metadata.uid}'"
+      let pods = try workingCopy.kubectl(query)
+      try workingCopy.setRelease(Lab.patchRelease)
+      try applications.expectToSurvive {
+        let blocked = try workingCopy.helix("apply", "--auto-approve")
+        try #require(blocked.status == 3, "\(blocked.all)")
+        #expect(blocked.all.contains("cannot drain worker-1"), "\(blocked.all)")
+        #expect(try workingCopy.releases()["worker-1"] == Lab.release)
+        #expect(try workingCopy.kubectl(query) == pods)
+        try workingCopy.upgrade("  strategy: ssh")
+        try workingCopy.apply()
+      }
+      try workingCopy.expectEverywhere(Lab.patchRelease)
+    }
+
     private func upgrade(with apply: () throws -> Void) throws {
       try bringImages()
       let writer = try APIWriter(workingCopy)

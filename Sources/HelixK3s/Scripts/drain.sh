@@ -5,7 +5,8 @@
 # `helix_drain NODE SECONDS FLAG…` makes up to three attempts within one time limit; 0 means no limit.
 #
 # kubectl exits at the first API error, such as "etcdserver: leader changed" (kubectl pkg/drain/drain.go, `evictPods`
-# and `waitForDelete`). A rollout causes such errors, because it restarts servers.
+# and `waitForDelete`). A rollout causes such errors, because it restarts servers. Permanent errors have the same exit
+# status, so they are retried too.
 helix_drain() (
   node=$1 seconds=$2
   shift 2
