@@ -20,10 +20,13 @@ function is_credential(text) {
   return has_login(text) || tolower(text) ~ /(password|passwd|secret|token|(access|api|secret).?key)=/
 }
 function is_simple(text) { return text ~ /^[a-z-]+[+]?=[A-Za-z0-9_.,=<%*\/:-]*$/ }
-# The arguments of Kubernetes and etcd that select a limit, a feature, an address or a file.
+# The arguments of Kubernetes and etcd that select a limit or a feature, and accept no free text.
 function is_tuning(name) {
-  return name ~ /^(eviction-.*|feature-gates|controllers|cloud-provider|service-account-issuer|listen-metrics-urls)$/ ||
-    name ~ /(^|-)(address|bytes|conf|config|dir|file|mode|path|plugins|policy|port|reserved|suites|sysctls|version)$/
+  return name ~ /^(eviction-.*|feature-gates|controllers|cloud-provider)$/ ||
+    name ~ /(^|-)(bytes|mode|plugins|policy|port|reserved|suites|sysctls|version)$/
+}
+function is_location(name) {
+  return name ~ /^(service-account-issuer|listen-metrics-urls)$/ || name ~ /(^|-)(address|conf|config|dir|file|path)$/
 }
 function argument_name(text) { sub(/^-+/, "", text); sub(/[+]?=.*/, "", text); return text }
 # Returns PUBLIC, POSSIBLE or CERTAIN. `is_own` is set for a file that helix-infra wrote.
@@ -31,17 +34,19 @@ function secrecy(key, text, style, is_own,  name) {
   if (style == "secret" || is_in(secret, key)) return CERTAIN
   if (is_in(public, key)) return has_login(text) ? CERTAIN : PUBLIC
   if (is_credential(text)) return CERTAIN
+  name = argument_name(text)
   # Earlier versions put every secret in single quotes, but other values only if they had special characters.
   if (is_own && style == "single") {
     if (!is_simple(text) || text !~ /^-|[,<*]|:$/) return CERTAIN
+    # `ComponentArguments.needsStages` requires these two values to prevent an outage.
+    if (is_location(name) && name !~ /^(service-account-issuer|encryption-provider-config)$/) return POSSIBLE
     is_own = 0
   }
   if (is_quantity(text)) return PUBLIC
-  name = argument_name(text)
   # The name of a repeated argument does not show which of its values is declared in plain text.
   if (is_in(declared, key) && uses[key, name] > 1) is_own = 0
   if (form == "nodes" || !is_in(mixed, key) || is_in(declared, key) && !is_in(declared, key "=" name)) return POSSIBLE
-  return is_own || is_tuning(name) && is_simple(text) ? PUBLIC : POSSIBLE
+  return is_own || (is_tuning(name) || is_location(name)) && is_simple(text) ? PUBLIC : POSSIBLE
 }
 function keep(text) {
   if (length(text) >= 6) found[text]
@@ -69,7 +74,7 @@ function show_record() {
   else if ($1 == "key") {
     key = $2; prefix = lead ($3 == "list" ? "  - " : $4 ": ")
     if ($3 == "list") say(lead $4 ":")
-  } else if ($1 == "item") show(prefix, $3 == "nested" || $5 ~ /^(~|null)$/ ? PUBLIC : secrecy(key, $4, $3, is_main && has_token_file))
+  } else if ($1 == "item") show(prefix, $3 == "nested" || $5 ~ /^(~|null|Null|NULL)$/ ? PUBLIC : secrecy(key, $4, $3, is_main && has_token_file))
   else if ($1 == "variable") {
     if ($2 != "" && $4 != "") show("export " $3, secrecy($2, $4))
     else if ($4 !~ /^\//) keep_parts($4)

@@ -46,6 +46,14 @@ struct ServerSettingsTests {
   }
 
   @Test(
+    "refuses to remove a guarded argument that a released version has quoted",
+    arguments: ["encryption-provider-config", "service-account-issuer"])
+  func guardedArgument(name: String) throws {
+    let plan = try scenario(installed: "kube-apiserver-arg:\n  - '--\(name)=/a'").plan()
+    #expect(plan.refusals.contains { $0.summary.hasPrefix(name) })
+  }
+
+  @Test(
     "another agent-token-file is refused unless it has the current token",
     arguments: ["current", "other", ""])
   func agentTokenFile(content: String) throws {

@@ -24,7 +24,8 @@ struct SettingsRedactionTests {
     "hides a secret that a released version wrote, also when a plain value replaces it",
     arguments: [
       "client-id=canary", "client-id=canary's, canary", "client-id=a,b $canary", "v=7341",
-      "--client-id=canary", "client-id=canary,b", "canary",
+      "--client-id=canary", "client-id=canary,b", "canary", "--audit-log-path=/canary",
+      "listen-metrics-urls=http://a,http://canary",
     ])
   func released(value: String) throws {
     let text =
