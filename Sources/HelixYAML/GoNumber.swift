@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// Numbers as Go's strconv reads them.
+/// Numbers as Go's strconv reads and formats them.
 package enum GoNumber {
   /// `ParseInt` with base 0: the prefixes 0x, 0o, 0b, and 0 for octal.
   package static func integer(_ text: String) -> Int64? {
@@ -62,6 +62,21 @@ package enum GoNumber {
     guard let plain = withoutUnderscores(text), looksLikeFloat(plain) else { return nil }
     guard let value = Double(plain), value.isFinite else { return nil }
     return value
+  }
+
+  /// `FormatFloat` with the format `g` and the fewest digits, which `fmt.Sprint` also uses.
+  package static func formatted(_ number: some BinaryFloatingPoint) -> String {
+    guard number.isFinite else { return number.isNaN ? "NaN" : number < 0 ? "-Inf" : "+Inf" }
+    let text = "\(number)"
+    guard number.magnitude >= 1e6, !text.contains("e") else {
+      return text.hasSuffix(".0") ? String(text.dropLast(2)) : text
+    }
+    // Go uses an exponent for smaller numbers than Swift does.
+    let parts = "\(number.magnitude)".split(separator: ".")
+    let digits = parts.joined().dropLast { $0 == "0" }
+    let fraction = digits.count > 1 ? ".\(digits.dropFirst())" : ""
+    let exponent = String(parts[0].count - 1).zeroPadded(to: 2)
+    return "\(number < 0 ? "-" : "")\(digits.prefix(1))\(fraction)e+\(exponent)"
   }
 
   /// Underscores stand between digits only.

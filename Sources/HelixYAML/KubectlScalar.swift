@@ -46,16 +46,7 @@ enum KubectlScalar {
   /// Go's `FormatFloat(number, 'g', -1, 32)`, with the YAML names of infinity and NaN.
   private static func formatted(_ number: Float) -> String {
     guard number.isFinite else { return number.isNaN ? ".nan" : number < 0 ? "-.inf" : ".inf" }
-    let text = number.description
-    guard number.magnitude >= 1e6, !text.contains("e") else {
-      return text.hasSuffix(".0") ? String(text.dropLast(2)) : text
-    }
-    // Go uses an exponent for smaller numbers than Swift does.
-    let parts = number.magnitude.description.split(separator: ".")
-    let digits = parts.joined().dropLast { $0 == "0" }
-    let fraction = digits.count > 1 ? ".\(digits.dropFirst())" : ""
-    let exponent = String(parts[0].count - 1).zeroPadded(to: 2)
-    return "\(number < 0 ? "-" : "")\(digits.prefix(1))\(fraction)e+\(exponent)"
+    return GoNumber.formatted(number)
   }
 
   /// Decodes a `!!binary` scalar; like Go's JSON encoder, it replaces each byte that is not UTF-8.

@@ -54,8 +54,9 @@ struct TextToHostTests {
     #expect(read == .texts(texts.map { ExactText($0) }))
     // helix-infra's own reader, on what an editor of Windows made of the file.
     for text in [written, written.replacing("\n", with: "\r\n")] {
-      let own = K3sConfigReader.read(text)?["node-label"]?.texts.map { ExactText($0) }
-      #expect(own == texts.map { ExactText($0) })
+      let own = K3sConfigReader.entries(text)?["node-label"]?.texts.map { ExactText($0) }
+      // Like k3s, it trims each value.
+      #expect(own == texts.map { ExactText($0.trimmingBlanks) })
     }
   }
 

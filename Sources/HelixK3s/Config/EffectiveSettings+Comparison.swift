@@ -47,26 +47,9 @@ extension EffectiveSettings {
       if try fingerprints.areSame(own.comparable(key), wanted.comparable(key)) { continue }
       if try fingerprints.areSame(before.comparable(key), after.comparable(key)) { continue }
       if try fingerprints.areSame(before.comparable(key), wanted.comparable(key)) { continue }
-      if try isImportedNull(key, in: wanted, fingerprints) { continue }
       changed.append(key)
     }
     return changed
-  }
-
-  /// Returns whether a key differs only by a null, which earlier versions of `init` imported as text or as a secret.
-  private func isImportedNull(
-    _ key: String, in wanted: K3sSettings, _ fingerprints: any Fingerprinter
-  ) throws(Diagnostic) -> Bool {
-    guard hasEmptyValue(key) else { return false }
-    var kept: [K3sConfigValue.Word] = []
-    for word in wanted.comparable(key) {
-      var isNull = false
-      for spelling in K3sConfigReader.nullSpellings {
-        if try fingerprints.areSame([.text(spelling)], [word]) { isNull = true }
-      }
-      if !isNull { kept.append(word) }
-    }
-    return try fingerprints.areSame(declarable.comparable(key), kept)
   }
 
   /// Returns the refusal for a change of config.yaml that config.yaml.d would override.
@@ -78,7 +61,7 @@ extension EffectiveSettings {
     for key in wanted.without(ignored).values.keys.sorted() {
       guard let path = dropIn(replacing: key) else { continue }
       let value = wanted.comparable(key)
-      var isInEffect = try isImportedNull(key, in: wanted, fingerprints)
+      var isInEffect = false
       for settings in [replaceable, declarable, all, migrated(to: wanted).all] {
         if try fingerprints.areSame(settings.comparable(key), value) { isInEffect = true }
       }

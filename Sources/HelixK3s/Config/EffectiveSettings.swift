@@ -71,9 +71,6 @@ package struct EffectiveSettings: Sendable {
     return role == .server || all["server"] != nil && (all["token"] ?? all["token-file"]) != nil
   }
 
-  /// Returns whether the config files or the flags pass an empty value for a key.
-  func hasEmptyValue(_ key: String) -> Bool { arguments[key]?.words.contains(.text("")) == true }
-
   /// Returns the path of the last file of config.yaml.d that replaces a key.
   func dropIn(replacing key: String) -> String? {
     dropIns.last { $0.entries[key] != nil }.map { "\(K3sPaths.configDirectory)/\($0.name)" }
@@ -125,7 +122,8 @@ extension EffectiveSettings {
     _ fingerprints: (any Fingerprinter)?
   ) -> Bool {
     let areSame = { (one: K3sConfigValue.Word, other: K3sConfigValue.Word) -> Bool in
-      one == other || one == .text("********")
+      if case .text(let text) = other, one == .text(text.trimmingBlanks) { return true }
+      return one == other || one == .text("********")
         || (try? fingerprints?.areSame([one], [other])) == true
     }
     return running.comparable(key).elementsEqual(installed.comparable(key), by: areSame)

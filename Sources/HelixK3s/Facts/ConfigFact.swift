@@ -85,19 +85,22 @@ extension InstalledConfig {
       if line.hasPrefix("drop-in ") { name = String(line.dropFirst(8)) }
       if line.hasPrefix(":|") { config.dropInTexts[name, default: ""] += line.dropFirst(2) + "\n" }
     }
-    config.dropIns = config.dropInTexts.sorted {
-      $0.key.utf8.lexicographicallyPrecedes($1.key.utf8)
-    }
-    .map { DropIn(name: $0.key, entries: K3sConfigReader.entries($0.value)) }
-    if raw.last == "absent" { return config }
+    if raw.last == "absent" { return config.decoded(by: K3sConfigReader.entries) }
     guard raw.last == "end", let access = ConfigAccess.Installed(lines) else {
       throw Diagnostic("cannot read \(K3sPaths.config)", reason: "the host's output is incomplete")
     }
-    let text = raw.filter { $0.hasPrefix("|") }.map { $0.dropFirst() + "\n" }.joined()
-    config.text = text
-    config.settings = K3sConfigReader.read(text)
+    config.text = raw.filter { $0.hasPrefix("|") }.map { $0.dropFirst() + "\n" }.joined()
     config.access = access
     config.isAppendable = lines.has("appendable")
+    return config.decoded(by: K3sConfigReader.entries)
+  }
+
+  /// Returns a copy with the settings that a reader finds in the text of each file.
+  func decoded(by read: (String) -> K3sSettings?) -> InstalledConfig {
+    var config = self
+    config.dropIns = dropInTexts.sorted { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }
+      .map { DropIn(name: $0.key, entries: read($0.value)) }
+    if let text { config.settings = read(text).map(K3sSettings().overlaid) }
     return config
   }
 

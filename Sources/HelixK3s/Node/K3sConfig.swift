@@ -27,6 +27,7 @@ struct K3sConfig: CorrectableResource {
     let wanted: K3sSettings
     /// The same without corrections, which the user has not asked for.
     let declared: K3sSettings
+    let misimported: MisimportedSettings
     let access: ConfigAccess
     let comparison: K3sConfigComparison
 
@@ -53,11 +54,13 @@ struct K3sConfig: CorrectableResource {
     let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       let settings = try NodeSettings(self.node, context.membership.joinConfig, &facts)
-      let wanted = settings.settings(corrections)
+      let (wanted, declared) = (settings.settings(corrections), settings.settings(.postponed))
       let inputs = Inputs(
         corrections: corrections, installed: installed, unit: unit,
         effective: EffectiveSettings(installed, unit, self.node.role),
-        wanted: wanted, declared: settings.settings(.postponed),
+        wanted: wanted, declared: declared,
+        misimported: try MisimportedSettings(
+          self.node, installed, unit, declared: declared, facts.fingerprints),
         access: ConfigAccess(self.node, installed, unit, wanted: wanted),
         comparison: K3sConfigComparison(
           node: self.node, context: context, fingerprints: facts.fingerprints))
@@ -66,7 +69,7 @@ struct K3sConfig: CorrectableResource {
       if corrections == .postponed {
         postponed =
           try CertificateName(self.node)?.warning(settings, &facts)
-          ?? settings.kubeconfigModeWarning
+          ?? settings.kubeconfigModeWarning ?? inputs.misimported.warning
       }
       return try self.outcome(inputs, postponed: postponed, &facts)
     }
@@ -82,15 +85,17 @@ struct K3sConfig: CorrectableResource {
       // Flags that cluster.yaml lacks stay in effect until the migration.
       let kept = inputs.corrections == .postponed ? effective.command.flags : K3sSettings()
       let after = effective.migrated(to: kept.overlaid(by: inputs.wanted)).all
+      let ignored = inputs.corrections == .postponed ? inputs.misimported.keys : []
       let frozen = try ImmutableKeys(node, inputs.context, &facts)
-        .changed(from: effective.all, to: after, inputs.fingerprints)
+        .changed(
+          from: effective.all.without(ignored), to: after.without(ignored), inputs.fingerprints)
       let current = try inputs.fingerprints.resolve(effective.replaceable, against: inputs.wanted)
       if let refusal = frozen ?? ComponentArguments(node).needsStages(from: current) {
         return refusal
       }
     }
     return try inputs.effective?.overriddenChange(
-      to: inputs.declared, on: node, inputs.fingerprints)
+      to: inputs.declared.without(inputs.misimported.keys), on: node, inputs.fingerprints)
   }
 
   private func outcome(
@@ -107,7 +112,9 @@ struct K3sConfig: CorrectableResource {
     {
       let keys = try effective.changedKeys(
         for: inputs.declared, in: node.cluster.version.value, inputs.fingerprints)
-      if inputs.corrections == .postponed, keys.isEmpty, effective.canRejoin(as: node.role) {
+      if inputs.corrections == .postponed, inputs.misimported.keys.isSuperset(of: keys),
+        effective.canRejoin(as: node.role)
+      {
         return PartOutcome(
           MissingJoinAddress(node, inputs.context.state, effective, wanted: inputs.wanted)?.outcome(
             of: self, inputs.installed)

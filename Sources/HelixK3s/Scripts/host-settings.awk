@@ -12,7 +12,7 @@ $1 == "variable" { set($2, $5, $6 == "" ? unit : $6) }
 $1 == "flag" { flag[++flags] = $2; argument[flags] = $5 }
 $1 == "file" { file = $3 }
 $1 == "key" { current = $2 == "config" ? "" : $2; if ($4 !~ /[+]$/) set(current, "", file) }
-$1 == "item" && $5 !~ /^(~|null)$/ { set(current, $4, file, 1) }
+$1 == "item" && $5 !~ /^(~|null|Null|NULL)$/ { set(current, $4, file, 1) }
 END {
   for (i = 1; i <= flags; i++) set(flag[i], argument[i], unit, 1)
   for (key in origin) {

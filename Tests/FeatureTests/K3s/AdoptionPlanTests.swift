@@ -55,6 +55,25 @@ struct AdoptionPlanTests {
     #expect(try scenario(declared, server: server).plan().changedAddresses == [])
   }
 
+  @Test(
+    "a value that a released version imported wrongly causes a warning, and no restart",
+    arguments: [
+      ("debug: y", "debug true", "debug false"), ("debug: ' true'", "debug true", "debug false"),
+      ("etcd-s3-folder: 1.10", "etcd-s3-folder 1.1", "etcd-s3-folder 1.10"),
+      ("secrets-encryption: y", "secrets-encryption true", "secrets-encryption false"),
+      ("debug: y", "debug true", "selinux false"),
+      ("pause-image: NULL", "debug false", "pause-image NULL"),
+    ], [config, config + ".d/10.yaml"])
+  func misimported(value: (line: String, right: String, wrong: String), path: String) throws {
+    var server = Self.server
+    server.files[path, default: ""] += value.line + "\n"
+    let right = try scenario("server-config \(value.right)", server: server).plan()
+    #expect(right.changedAddresses == [] && right.warnings == [])
+    let wrong = try scenario("server-config \(value.wrong)", server: server).plan()
+    #expect(wrong.changedAddresses == [])
+    #expect(wrong.warnings.contains { $0.summary.hasPrefix("k3s on master-1 uses another value") })
+  }
+
   @Test("a changed setting migrates only its node, and all files roll back together")
   func migration() throws {
     let scenario = try scenario("agent-config debug true")

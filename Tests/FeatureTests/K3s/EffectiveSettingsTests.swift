@@ -24,7 +24,7 @@ struct EffectiveSettingsTests {
       files: [
         Self.config: "cluster-domain: base\nsnapshotter: native\nkubelet-arg: [a=0]\nlog:\n",
         "\(Self.config).d/01.yml":
-          "cluster-domain: first\nkubelet-arg: [a=1, b=2]\ntls-san: one\ndisable: [x, y]\netcd-arg: [p, q]\n",
+          "cluster-domain: first\nkubelet-arg: [a=1, b=2]\ntls-san: one\ndisable: [x, 'y']\netcd-arg: [p, q]\n",
         "\(Self.config).d/02-ignored.txt": "cluster-domain: ignored\n",
         "\(Self.config).d/02.YAML":
           "cluster-domain: last\ntls-san+: two\ndisable+: [z]\netcd-arg: [r, s]\nnode-label+: [k=v]\n",

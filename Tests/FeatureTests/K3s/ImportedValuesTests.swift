@@ -67,6 +67,29 @@ struct ImportedValuesTests {
     #expect(settings == ["disable": "traefik", "etcd-s3-folder": "null"])
   }
 
+  @Test(
+    "imports a scalar as k3s converts it",
+    arguments: [
+      ("debug", "y", "true"), ("debug", "' true '", "true"), ("flannel-iface", "NULL", nil),
+      ("etcd-s3-secret-key", "Null", nil), ("flannel-iface", "' eth1 '", "eth1"),
+      ("etcd-snapshot-retention", "1_0", "10"), ("etcd-snapshot-retention", "10.0", "10"),
+      ("etcd-snapshot-retention", "+0o12", "10"), ("etcd-s3-folder", "1.10", "1.1"),
+      ("etcd-s3-folder", "'1.10'", "1.10"), ("etcd-s3-folder", "22:30", "22:30"),
+      ("etcd-s3-folder", "1234567.0", "1.234567e+06"), ("etcd-s3-folder", "-.inf", "-Inf"),
+      ("etcd-s3-folder", "2026-01-02", "2026-01-02"),
+      ("etcd-s3-folder", "18446744073709551615", "18446744073709551615"),
+    ] as [(String, String, String?)])
+  func scalar(key: String, written: String, expected: String?) throws {
+    let result = try observe(ObservedHost("m1", "server").with { $0.config = "\(key): \(written)" })
+    #expect(result.cluster.serverSettings[key]?.plain == expected)
+  }
+
+  @Test("imports a secret that looks like a number as written, like its fingerprint")
+  func numericSecret() throws {
+    let server = ObservedHost("m1", "server").with { $0.config = "etcd-s3-secret-key: 12345e67" }
+    #expect(try observe(server).secrets.contains("etcd-s3-secret-key=12345e67"))
+  }
+
   @Test("does not import a join address that is not a valid endpoint")
   func endpoint() throws {
     let result = try observe(

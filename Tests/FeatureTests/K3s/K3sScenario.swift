@@ -99,7 +99,7 @@ struct K3sScenario {
   }
 
   func writtenConfig(on host: HostName) throws -> K3sSettings? {
-    try written(K3sPaths.config, on: host).flatMap(K3sConfigReader.read)
+    try written(K3sPaths.config, on: host).flatMap(K3sConfigReader.entries)
   }
 
   private mutating func answer<Value>(

@@ -253,7 +253,7 @@ struct K3sShellTests {
   @Test("`key+` adds to a list, in a file that has both as well")
   func additions() {
     let file = "node-label:\n  - a=b\nnode-label+:\n  - c=d\ntls-san+: [192.0.2.10]\n"
-    let settings = K3sConfigReader.read(file)
+    let settings = K3sConfigReader.entries(file).map(K3sSettings().overlaid)
     #expect(settings?["node-label"] == .list(["a=b", "c=d"]))
     #expect(settings?["tls-san"] == .list(["192.0.2.10"]) && settings?.values.count == 2)
     let host = K3sSettings(["node-label+": .list(["e=f"]), "flannel-iface": .text("eth1")])
