@@ -77,6 +77,19 @@ extension OnRealMachines {
       try workingCopy.expectNothingToDo()
     }
 
+    @Test("a server whose etcd data was moved aside rejoins with its Node", .long)
+    func lostEtcdData() throws {
+      try workingCopy.cluster(servers: 3)
+      let nodes = try workingCopy.nodeIdentities()
+      let moved = try lab.inside(
+        "master-3", "systemctl stop k3s && cd /var/lib/rancher/k3s/server/db && mv etcd etcd.old")
+      try #require(moved.status == 0, "\(moved.all)")
+      try workingCopy.apply()
+      try workingCopy.expectAllNodesReady()
+      try workingCopy.expectNothingToDo()
+      #expect(try workingCopy.nodeIdentities() == nodes)
+    }
+
     @Test(
       "an unreachable agent is a warning, an unreachable server a refusal that says why",
       .long)

@@ -37,7 +37,9 @@ extension OnRealMachines {
 
       try refuseForeign()
       let containers = try RunningContainer.all(in: workingCopy)
+      let nodes = try workingCopy.nodeIdentities()
       try applications.expectToSurvive { try restore("backups/\(name)") }
+      #expect(try workingCopy.nodeIdentities() == nodes)
       try expectGracefulReplacement(of: containers)
       #expect(try notes() == ["before"])
       guard isLongRun else { return }

@@ -157,6 +157,11 @@ final class WorkingCopy {
     return ran.output
   }
 
+  /// Returns the UID and the pod network of each Node, which change if it is deleted and registers again.
+  func nodeIdentities() throws -> String {
+    try kubectl("get nodes -o jsonpath='{.items[*].metadata.uid} {.items[*].spec.podCIDR}'")
+  }
+
   /// Where tests ask: most of them do something to the first server.
   var witness: String { size.servers > 1 ? "master-2" : "master-1" }
 

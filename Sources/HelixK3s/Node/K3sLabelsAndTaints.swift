@@ -77,10 +77,13 @@ struct K3sLabelsAndTaints: Resource {
       }
       return View(nodes: nodes)
     }
-    // If the host is not a member, a Node of its name is stale and is deleted before it joins.
-    guard let live = view.nodes[node.name],
-      clusterState.isMember(node.role, try facts.read(K3sHostState.fact, on: node.host))
-    else { return nil }
+    guard let live = view.nodes[node.name] else { return nil }
+    let state = try facts.read(K3sHostState.fact, on: node.host)
+    if !clusterState.isMember(node.role, state) {
+      // A stale Node of the host's name is deleted before it joins.
+      let machine = try facts.read(MachineFacts.fact, on: node.host)
+      guard clusterState.keepsNode(of: node, state, machine) else { return nil }
+    }
     let declared = wanted(node)
     // Settings that cannot be read may have any of the taints.
     var configured = declared

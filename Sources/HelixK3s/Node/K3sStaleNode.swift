@@ -40,6 +40,9 @@ struct K3sStaleNode: K3sResource {
       guard let apiServer = context.clusterState.apiServer(for: self.node) else {
         return .deferred(Diagnostic("no server of \(self.node.cluster.name) is responding"))
       }
+      if context.clusterState.keepsNode(of: self.node, context.state, machine) {
+        return .change(self.changeKeepingNode(apiServer, context))
+      }
       return .change(self.change(stale, apiServer, context))
     }
   }
@@ -79,7 +82,6 @@ struct K3sStaleNode: K3sResource {
       isVoter
       ? "; voting members after its removal: \(votes.voters - 1) (\(votes.wellOthers) healthy)" : ""
     let title = "delete the stale node \(node.name) using kubectl on \(apiServer.host)"
-    let waits = context.clusterState.waitsForService(of: node, context.membership)
     return ResourceChange(
       .replace,
       fields: [
@@ -90,15 +92,45 @@ struct K3sStaleNode: K3sResource {
       reason: "\(node.host) has no cluster data, but node \(node.name) is still registered"
         + arithmetic,
       disruption: isVoter ? "removes the stale etcd member of \(node.name)" : nil,
-      dependencies: waits.dependencies
-        + Dependency.on(
-          context.clusterState.waitsForRestart(of: apiServer, before: node), .succeededIfChanged),
+      dependencies: joinOrder(apiServer, context),
       steps: [
         step(
           "forget", title, on: apiServer.host,
           NodeDeletion(name: node.name).deletion(machineID: stale.machineID),
           spends: isVoter ? .membership : nil, timeout: 180)
       ])
+  }
+
+  /// Returns the removal of a server's old etcd member, if any, and of its password, which may be from a snapshot.
+  private func changeKeepingNode(
+    _ apiServer: K3sCluster.Member, _ context: NodeContext
+  ) -> ResourceChange {
+    let hasMember = context.clusterState.tracker.votes.members?.contains(node.name) == true
+    let removal: [Instruction] =
+      hasMember ? [.run(script: EtcdAPI.removal(ofMember: node.name))] : []
+    return ResourceChange(
+      .replace,
+      fields: [
+        FieldChange(
+          "etcd", before: hasMember ? "member without data" : "no member", after: "rejoins"),
+        FieldChange("\(node.name).node-password.k3s", after: "registered again"),
+      ],
+      reason: "\(node.host) has no etcd data; it keeps its Node and its pods",
+      disruption: hasMember ? "removes the stale etcd member of \(node.name)" : nil,
+      dependencies: joinOrder(apiServer, context),
+      steps: [
+        step(
+          "forget", "prepare \(node.name) to rejoin etcd using \(apiServer.host)",
+          on: apiServer.host,
+          removal + [.run(script: NodeDeletion(name: node.name).deletePassword)],
+          spends: hasMember ? .membership : nil, timeout: 180)
+      ])
+  }
+
+  private func joinOrder(_ apiServer: K3sCluster.Member, _ context: NodeContext) -> [Dependency] {
+    context.clusterState.waitsForService(of: node, context.membership).dependencies
+      + Dependency.on(
+        context.clusterState.waitsForRestart(of: apiServer, before: node), .succeededIfChanged)
   }
 
   /// Returns the removal of an orphaned etcd member, which blocks a server of the same name from joining.
@@ -143,6 +175,23 @@ struct K3sStaleNode: K3sResource {
       remedy:
         "rename one of the hosts; if this host was reinstalled, wait a minute until the old node is marked unreachable",
       at: node.place)
+  }
+}
+
+extension ClusterState {
+  /// Returns whether a server that has lost only its etcd data, as after a restore, rejoins with its existing Node.
+  ///
+  /// Its pods are still running. Kubernetes force-deletes the pods of a Node that is missing for 40 s
+  /// (pkg/controller/podgc), and allocates a pod network again for a new one. k3s's own restore keeps the Nodes too.
+  func keepsNode(of node: K3sNode, _ state: K3sHostState, _ machine: MachineFacts) -> Bool {
+    guard node.role == .server, state.serverCA.map(isOurs) == true, !machine.machineID.isEmpty,
+      let live = nodes[node.name], live.machineID == machine.machineID,
+      // With an old address on its Node, k3s can exit in its network policy controller (k3s-io/k3s#12844).
+      machine.addresses.isEmpty || live.addresses.allSatisfy(machine.addresses.contains),
+      let members = tracker.votes.members
+    else { return false }
+    // Only the deletion of the Node removes a learner, or a member that is not named after it.
+    return members.isSubset(of: nodes.keys) && !tracker.votes.learners.contains(node.name)
   }
 }
 

@@ -22,8 +22,11 @@ for member in $(named | cut -d ' ' -f 1); do
     echo 'the etcd member is still active: k3s is running on its host' >&2
     exit 1
   fi
-  # A request that times out can still take effect, so the list decides.
-  helix_etcd_api cluster/member/remove "{\"ID\":\"$member\"}" >/dev/null || true
+  # A request fails during a leader election. One that times out can still take effect, so the list decides.
+  for _ in 1 2 3; do
+    if helix_etcd_api cluster/member/remove "{\"ID\":\"$member\"}" >/dev/null; then break; fi
+    sleep 3
+  done
 done
 list
 if named >/dev/null; then

@@ -115,6 +115,16 @@ struct EtcdAPITests {
     #expect(ran.status == 1 && ran.errors.contains("still an etcd member"), "\(ran.all)")
   }
 
+  @Test("repeats a removal that etcd has rejected")
+  func repeatedRemoval() throws {
+    let server = try Server()
+    try server.replay("members-after-removal", as: Self.list, after: "cluster-member-remove")
+    try FileManager.default.removeItem(atPath: server.host.path("etcd/cluster-member-remove"))
+    try server.host.program("sleep", #"echo '{}' >"$ROOT/etcd/cluster-member-remove""#)
+    let ran = try server.run(EtcdAPI.removal(ofMember: "master-3"))
+    #expect(ran.status == 0, "\(ran.all)")
+  }
+
   @Test("a removal fails if the response lists no member")
   func unreadableMembers() throws {
     let server = try Server()
