@@ -187,7 +187,8 @@ extension LinodePool {
     return Diagnostic(
       "a node-label of pool \(name) has a comma",
       reason: "a machine that an earlier version created starts no pod network after a reboot",
-      remedy: "write one label per item in cluster.yaml; the next apply then replaces the machines",
+      remedy: "write one label per item in cluster.yaml; the next apply then replaces the machines,"
+        + " which deletes their local volumes, so move that data first",
       at: pool.name.location, severity: .warning)
   }
 
