@@ -46,6 +46,15 @@ struct FingerprintTests {
       try fingerprinter.fingerprint(of: named) == fingerprinter.fingerprint(of: filled))
   }
 
+  @Test("fingerprints the rest of a secret only after its own prefix")
+  func afterPrefix() throws {
+    let token = SecretName("token")
+    #expect(
+      try fingerprinter.fingerprint(of: token, after: "canary-")
+        == fingerprinter.fingerprint(of: "7f3c9a51"))
+    #expect(try fingerprinter.fingerprint(of: token, after: "7f") == nil)
+  }
+
   @Test("another key gives another fingerprint")
   func keyed() throws {
     let other = try FingerprintKeyFile(path: "\(scratch.path)/other-key").key()

@@ -111,7 +111,7 @@ package struct ClusterDescription {
       "!unsafe \(yamlText(text))"
     case .text(let text): yamlScalar(text)
     case .secret(let name): "{ secret: \(yamlText(name.rawValue)) }"
-    case .hidden(let fingerprint): yamlText(RedactedText.hiddenMark + fingerprint)
+    case .hidden(let fingerprint, _): yamlText(RedactedText.hiddenMark + fingerprint)
     }
   }
 }

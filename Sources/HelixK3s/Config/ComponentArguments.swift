@@ -14,10 +14,9 @@ struct ComponentArguments {
     settings = node.cluster.settings(of: node.host, node.role)
   }
 
-  /// The arguments whose installed values the checks below need, as `KEY=NAME`.
+  /// The arguments whose installed values the checks below need.
   static let inspected: [String] =
-    ["kube-apiserver-arg=service-account-issuer", "kube-apiserver-arg=encryption-provider-config"]
-    + policies.keys.map { "kubelet-arg=\($0)" }
+    ["service-account-issuer", "encryption-provider-config"] + policies.keys.sorted()
 
   /// The argument names, sorted and without duplicates.
   private var names: [String] {
@@ -91,47 +90,65 @@ extension ComponentArguments {
 // MARK: - Arguments that servers must agree on
 
 extension ComponentArguments {
-  private static func values(_ name: String, in settings: K3sSettings) -> [String] {
-    (settings["kube-apiserver-arg"]?.texts ?? []).map(halves).filter { $0.name == name }
-      .map(\.value)
+  private static func shown(_ value: K3sConfigValue.Word?, as age: String) -> String {
+    switch value {
+    case .text(let text): text
+    case .secret, .hidden: "the \(age) hidden value"
+    case nil: "none"
+    }
   }
 
   /// Returns the refusal for an API server argument that needs a staged change, as servers restart one at a time.
-  func needsStages(from installed: K3sSettings) -> Diagnostic? {
+  func needsStages(from installed: K3sSettings, _ fingerprints: any Fingerprinter)
+    throws(Diagnostic) -> Diagnostic?
+  {
     guard node.role == .server, node.cluster.servers.count > 1 else { return nil }
-    return issuers(from: installed) ?? encryption(from: installed)
+    if let refusal = try issuers(from: installed, fingerprints) { return refusal }
+    return try encryption(from: installed, fingerprints)
   }
 
   /// Checks a change of issuers, of which the first signs and all are accepted.
   ///
   /// Source: kubernetes.io/docs/reference/command-line-tools-reference/kube-apiserver
-  private func issuers(from installed: K3sSettings) -> Diagnostic? {
+  private func issuers(from installed: K3sSettings, _ fingerprints: any Fingerprinter)
+    throws(Diagnostic) -> Diagnostic?
+  {
     let name = "service-account-issuer"
     let domain = settings["cluster-domain"]?.plain ?? "cluster.local"
     let defaultIssuer = "https://kubernetes.default.svc.\(domain)"
-    let accepted = { (settings: K3sSettings) in
-      let values = Self.values(name, in: settings)
-      return values.isEmpty ? [defaultIssuer] : values
+    func accepted(_ settings: K3sSettings) throws(Diagnostic) -> [K3sConfigValue.Word] {
+      let values = try fingerprints.values(ofArgument: name, in: settings["kube-apiserver-arg"])
+      return values.isEmpty ? [.text(defaultIssuer)] : values
     }
-    let (old, new) = (accepted(installed), accepted(settings))
-    guard !old.contains(new[0]) || !new.contains(old[0]) else { return nil }
+    func accepts(_ issuers: [K3sConfigValue.Word], _ signer: K3sConfigValue.Word) throws(Diagnostic)
+      -> Bool
+    {
+      for issuer in issuers where try fingerprints.areSame([issuer], [signer]) { return true }
+      return false
+    }
+    let (old, new) = try (accepted(installed), accepted(settings))
+    if try accepts(old, new[0]), try accepts(new, old[0]) { return nil }
+    let (before, after) = (Self.shown(old[0], as: "old"), Self.shown(new[0], as: "new"))
     return Diagnostic(
-      "\(name) of cluster \(node.cluster.name) cannot be changed from \(old[0]) to"
-        + " \(new[0]) in one step",
+      "\(name) of cluster \(node.cluster.name) cannot be changed from \(before) to"
+        + " \(after) in one step",
       reason: "servers that have not restarted yet would reject service account tokens from the"
         + " new issuer",
       remedy:
-        "list both issuers with \(old[0]) first and apply; move \(new[0]) to the front"
+        "list both issuers with \(before) first and apply; move \(after) to the front"
         + " and apply again; remove the old issuer when its tokens have expired", at: node.location)
   }
 
-  private func encryption(from installed: K3sSettings) -> Diagnostic? {
+  private func encryption(from installed: K3sSettings, _ fingerprints: any Fingerprinter)
+    throws(Diagnostic) -> Diagnostic?
+  {
     let name = "encryption-provider-config"
-    let (old, new) = (Self.values(name, in: installed), Self.values(name, in: settings))
-    guard old != new else { return nil }
+    let old = try fingerprints.values(ofArgument: name, in: installed["kube-apiserver-arg"])
+    let new = try fingerprints.values(ofArgument: name, in: settings["kube-apiserver-arg"])
+    if try fingerprints.areSame(old, new) { return nil }
     return Diagnostic(
       "\(name) of cluster \(node.cluster.name) cannot be changed from"
-        + " \(old.first ?? "none") to \(new.first ?? "none")",
+        + " \(Self.shown(old.first, as: "old")) to \(Self.shown(new.first, as: "new"))",
       reason:
         "servers without the new key could not read the Secrets that other servers encrypt with it",
       remedy: "keep the file path and rotate the keys in the file; see"
@@ -151,13 +168,17 @@ extension ComponentArguments {
   ]
 
   /// Returns warnings for changes that need manual steps and cannot be rolled back automatically.
-  func warnings(from installed: K3sSettings) -> [Diagnostic] {
-    Self.policies.sorted { $0.key < $1.key }.compactMap { name, file in
-      let value = { (settings: K3sSettings) in
-        (settings["kubelet-arg"]?.texts ?? []).map(Self.halves).last { $0.name == name }?.value
-      }
-      guard value(installed) != value(settings) else { return nil }
-      return Diagnostic(
+  func warnings(from installed: K3sSettings, _ fingerprints: any Fingerprinter) throws(Diagnostic)
+    -> [Diagnostic]
+  {
+    var changed = Self.policies
+    for name in Self.policies.keys {
+      let old = try fingerprints.values(ofArgument: name, in: installed["kubelet-arg"])
+      let new = try fingerprints.values(ofArgument: name, in: settings["kubelet-arg"])
+      if try fingerprints.areSame(old.suffix(1), new.suffix(1)) { changed[name] = nil }
+    }
+    return changed.sorted { $0.key < $1.key }.map { name, file in
+      Diagnostic(
         "changing \(name) on \(node.host) requires manual steps",
         reason:
           "the kubelet fails to start while \(file) belongs to a different policy, and a"

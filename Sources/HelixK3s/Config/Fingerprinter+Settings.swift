@@ -29,11 +29,34 @@ extension Fingerprinter {
     return resolved
   }
 
+  /// Returns the values of one of `ComponentArguments.inspected`, with fingerprints in place of the secret ones.
+  func values(ofArgument name: String, in list: K3sConfigValue?) throws(Diagnostic)
+    -> [K3sConfigValue.Word]
+  {
+    var values: [K3sConfigValue.Word] = []
+    for word in list?.words ?? [] {
+      switch word {
+      case .text(let text):
+        let argument = ComponentArguments.halves(text)
+        if argument.name == name { values.append(.text(argument.value)) }
+      case .hidden(_, let argument):
+        if let argument, argument.name == name { values.append(.hidden(argument.value)) }
+      case .secret(let secret):
+        for prefix in ["", "-", "--"].flatMap({ ["\($0)\(name)=", "\($0)\(name)+="] }) {
+          if let value = try fingerprint(of: secret.coded(.trimmed), after: prefix) {
+            values.append(.hidden(value))
+          }
+        }
+      }
+    }
+    return values
+  }
+
   /// Returns the fingerprints of a word as it is written, and as k3s trims it (pkg/configfilearg, `ToString`).
   func fingerprints(of word: K3sConfigValue.Word) throws(Diagnostic) -> Set<String> {
     let text: TemplateText
     switch word {
-    case .hidden(let known): return [known]
+    case .hidden(let known, _): return [known]
     case .text(let plain): text = TemplateText(plain)
     case .secret(let name): text = "\(secret: name)"
     }

@@ -7,13 +7,28 @@ package struct K3sConfigValue: Sendable, Hashable {
     /// A secret that is resolved when the file is written.
     case secret(SecretName)
     /// The keyed fingerprint of a secret that stays on the host.
-    case hidden(String)
+    case hidden(String, argument: HiddenArgument? = nil)
 
     /// Creates the word that a fact reports, which is a fingerprint for a secret.
     init(reported text: String) {
       let mark = RedactedText.hiddenMark
-      self = text.hasPrefix(mark) ? .hidden(String(text.dropFirst(mark.count))) : .text(text)
+      guard text.hasPrefix(mark) else {
+        self = .text(text)
+        return
+      }
+      let reported = String(text.dropFirst(mark.count))
+      let parts = reported.split(separator: "+").map(String.init)
+      self =
+        parts.count == 3
+        ? .hidden(parts[0], argument: HiddenArgument(name: parts[1], value: parts[2]))
+        : .hidden(reported)
     }
+  }
+
+  /// One of `ComponentArguments.inspected`, with the fingerprint of its value.
+  package struct HiddenArgument: Sendable, Hashable {
+    let name: String
+    let value: String
   }
 
   package var words: [Word]

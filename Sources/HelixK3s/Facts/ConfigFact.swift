@@ -71,7 +71,9 @@ extension InstalledConfig {
   private static func command(_ redaction: HostRedaction) -> String {
     renderScript(
       PackageResources.config_fact_sh,
-      redaction.inputs.merging(["helix_adopted_line": ConfigAccess.adoptedLine]) { $1 },
+      redaction.inputs.merging([
+        "helix_adopted_line": ConfigAccess.adoptedLine, "helix_secret_lines": redaction.secretLines,
+      ]) { $1 },
       using: [.hostSettings, .redact])
   }
 

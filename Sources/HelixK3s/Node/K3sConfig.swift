@@ -90,9 +90,8 @@ struct K3sConfig: CorrectableResource {
         .changed(
           from: effective.all.without(ignored), to: after.without(ignored), inputs.fingerprints)
       let current = try inputs.fingerprints.resolve(effective.replaceable, against: inputs.wanted)
-      if let refusal = frozen ?? ComponentArguments(node).needsStages(from: current) {
-        return refusal
-      }
+      let staged = try ComponentArguments(node).needsStages(from: current, inputs.fingerprints)
+      if let refusal = frozen ?? staged { return refusal }
     }
     return try inputs.effective?.overriddenChange(
       to: inputs.declared.without(inputs.misimported.keys), on: node, inputs.fingerprints)
@@ -216,8 +215,8 @@ struct K3sConfig: CorrectableResource {
       warnings.append(arguments.warning(try facts.read(fact, on: node.host)))
     }
     if inputs.context.membership.isMember, let current = inputs.effective?.replaceable {
-      warnings += arguments.warnings(
-        from: try inputs.fingerprints.resolve(current, against: inputs.wanted))
+      warnings += try arguments.warnings(
+        from: inputs.fingerprints.resolve(current, against: inputs.wanted), inputs.fingerprints)
     }
     return warnings.compactMap(\.self)
   }

@@ -11,6 +11,8 @@ struct HostRedaction: Sendable {
 
   private let form: String
   private let declared: Set<String>
+  /// The lines of config.yaml whose keys are always secret, with the names of the secrets as values.
+  private(set) var secretLines: String = ""
 
   /// The `declared` input of redact.awk.
   var declaredWords: String {
@@ -23,7 +25,7 @@ struct HostRedaction: Sendable {
 extension HostRedaction {
   /// Also hides the keys that have a secret in the inventory, and shows the arguments that it has in plain text.
   init(_ cluster: K3sCluster) {
-    var declared = Set(ComponentArguments.inspected + (cluster.registries?.keysWithSecrets ?? []))
+    var declared = Set(cluster.registries?.keysWithSecrets ?? [])
     for settings in [cluster.serverSettings, cluster.agentSettings] + cluster.hostSettings.values {
       for (written, value) in settings.values where K3sFlags[written]?.secrecy == .sometimes {
         let key = String(written.dropLast { $0 == "+" })
@@ -31,7 +33,9 @@ extension HostRedaction {
         declared.formUnion(value.texts.map { "\(key)=\(ComponentArguments.halves($0).name)" })
       }
     }
-    self.init(form: "settings", declared: declared)
+    let secrets = cluster.agentSettings.overlaid(by: cluster.serverSettings).values
+      .filter { K3sFlags[$0.key]?.secrecy == .always && !$0.value.isList && $0.value.texts.isEmpty }
+    self.init(form: "settings", declared: declared, secretLines: K3sSettings(secrets).shown)
   }
 }
 
@@ -43,6 +47,7 @@ extension ScriptLibrary {
       "helix_redact_program": renderScript(PackageResources.redact_awk),
       "helix_secret_keys": keys(.always), "helix_mixed_keys": keys(.sometimes),
       "helix_public_keys": keys(.never),
+      "helix_inspected_arguments": ComponentArguments.inspected.joined(separator: " "),
       "helix_hidden_mark": RedactedText.hiddenMark, "helix_generated_mark": GeneratedFile.mark,
     ])
 

@@ -6,11 +6,33 @@ helix_form=${helix_form?}
 helix_declared=${helix_declared?}
 # The first line of a file that has kept its mode since its adoption.
 helix_adopted_line=${helix_adopted_line?}
+# The lines of config.yaml whose keys are always secret, with the names of the secrets as values.
+helix_secret_lines=${helix_secret_lines?}
 
 . host-settings.sh
 . redact.sh
 
+# Succeeds if an earlier version wrote config.yaml without a secret argument, so that its single quotes hide nothing.
+#
+# `AppliedState` has the FNV-1a digest of the content with secrets by name. The first server's digest can be that of the
+# file with which it initialized the cluster.
+helix_has_plain_arguments() {
+  for helix_is_first in 0 1; do
+    helix_digest=-3750763034362895579
+    for helix_byte in $(named=$helix_secret_lines LC_ALL=C awk -v is_first=$helix_is_first '
+      BEGIN { for (n = split(ENVIRON["named"], lines, "\n"); n; n--) { $0 = lines[n]; named[$1] = $0 } }
+      is_first && $1 > "cluster-init" && !added++ { print "cluster-init: true" }
+      !(is_first && $1 == "server:") { print (($1 in named) ? named[$1] : $0) }' /etc/rancher/k3s/config.yaml | od -An -v -tu1); do
+      helix_digest=$(((helix_digest ^ helix_byte) * 1099511628211))
+    done
+    helix_digest=$(printf %08x $((helix_digest >> 32 & 0xffffffff)) $((helix_digest & 0xffffffff)))
+    ! grep -qs "^$helix_digest	.*/k3s-config	" /var/lib/helix-infra/applied || return 0
+  done
+  return 1
+}
+
 helix_entries=$(helix_with_config_files helix_file_records) || exit
+case $helix_entries in *'	single	'*=*) ! helix_has_plain_arguments 2>/dev/null || helix_declared="$helix_declared =plain" ;; esac
 printf '%s\n' "$helix_entries" | helix_report "$helix_form" "$helix_declared"
 if [ -f /etc/rancher/k3s/config.yaml ]; then
   stat -L -c 'mode %a %U

@@ -10,7 +10,8 @@
 #   nodes       lines with the annotation k3s.io/node-args
 #
 # `secret`, `mixed` and `public` list the keys whose values are always, sometimes and never secret. `declared` lists the
-# keys that have a secret in the inventory, and `KEY=NAME` for each argument that it has in plain text.
+# keys that have a secret in the inventory, and `KEY=NAME` for each argument that it has in plain text; `=plain` means
+# that config.yaml has no secret argument. `inspected` lists the arguments whose values a plan compares.
 function is_in(list, name) { return index(" " list " ", " " name " ") }
 function is_quantity(text) { return text ~ /^(-*[a-z][a-z0-9-]*=)?(true|false|[0-9][0-9]?[0-9]?[0-9]?(%|[smh]|[KMG]i)?)$/ }
 # A password in a URL may contain any character, so it ends at the last `@`. Go also accepts a proxy without a scheme.
@@ -36,12 +37,7 @@ function secrecy(key, text, style, is_own,  name) {
   if (is_credential(text)) return CERTAIN
   name = argument_name(text)
   # Earlier versions put every secret in single quotes, but other values only if they had special characters.
-  if (is_own && style == "single") {
-    if (!is_simple(text) || text !~ /^-|[,<*]|:$/) return CERTAIN
-    # `ComponentArguments.needsStages` requires these two values to prevent an outage.
-    if (is_location(name) && name !~ /^(service-account-issuer|encryption-provider-config)$/) return POSSIBLE
-    is_own = 0
-  }
+  if (is_own && style == "single" && !is_in(declared, "=plain")) return is_simple(text) && text ~ /^-|[,<*]|:$/ ? POSSIBLE : CERTAIN
   if (is_quantity(text)) return PUBLIC
   # The name of a repeated argument does not show which of its values is declared in plain text.
   if (is_in(declared, key) && uses[key, name] > 1) is_own = 0
@@ -57,7 +53,9 @@ function keep_parts(text,  part, n) {
   if (match(text, /joinKey=[^,]*/)) keep(substr(text, RSTART + 8, RLENGTH - 8))
   for (n = split(text, part, /["\\]/); n; n--) keep(part[n])
 }
-function show(prefix, level) {
+function show(prefix, level,  name) {
+  name = argument_name($4)
+  if (form == "settings" && level && name !~ / / && is_in(inspected, name)) print "named\t" name
   if (level == CERTAIN || level == POSSIBLE && form == "log") keep_parts($4)
   if (form == "secrets" && level == CERTAIN) print "credential\t-\t" $4
   else if (form == "settings" && level) print (level == CERTAIN ? "secret" : "hidden") "\t" prefix "\t" $4

@@ -46,6 +46,8 @@ package protocol Fingerprinter: Sendable {
   ///
   /// - Throws: a `Diagnostic` when a secret is unknown; nil when a part is still to be learned.
   func fingerprint(of text: TemplateText) throws(Diagnostic) -> String?
+  /// Returns the fingerprint of the rest of a secret that starts with a prefix, and otherwise nil.
+  func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String?
   /// The plain SHA-256 of bytes, in lower-case hex.
   func digest(of bytes: [UInt8]) -> String
   /// Whether there is no such secret at all.
@@ -53,6 +55,8 @@ package protocol Fingerprinter: Sendable {
 }
 
 extension Fingerprinter {
+  package func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String?
+  { nil }
   package func isMissing(_ name: SecretName) -> Bool { false }
   package func digest(of text: String) -> String { digest(of: Array(text.utf8)) }
 }

@@ -18,6 +18,13 @@ package struct KeyedFingerprinter: Fingerprinter {
     return filled.missing == nil ? fingerprint(ofValue: filled.value.reveal()) : nil
   }
 
+  package func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String?
+  {
+    let value = try secrets.fill("\(secret: name)").value.reveal()
+    return value.starts(with: prefix.utf8)
+      ? fingerprint(ofValue: Array(value.dropFirst(prefix.utf8.count))) : nil
+  }
+
   /// The fingerprint of a value at hand.
   package func fingerprint(ofValue value: [UInt8]) -> String {
     let prefix = key.reveal() + [UInt8(ascii: ":")]

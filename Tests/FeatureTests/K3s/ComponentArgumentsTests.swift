@@ -64,8 +64,8 @@ struct ComponentArgumentsTests {
     }
     let arguments = try arguments(
       "server-config kube-apiserver-arg [\(list(after).joined(separator: ","))]")
-    let refusal = arguments.needsStages(
-      from: K3sSettings(["kube-apiserver-arg": .list(list(before))]))
+    let refusal = try arguments.needsStages(
+      from: K3sSettings(["kube-apiserver-arg": .list(list(before))]), PlainFingerprints())
     #expect((refusal == nil) == isFine, "\(String(describing: refusal))")
   }
 
@@ -73,12 +73,15 @@ struct ComponentArgumentsTests {
   func others() throws {
     let encrypted = try arguments(
       "server-config kube-apiserver-arg [encryption-provider-config=/etc/keys.yaml]")
-    #expect(encrypted.needsStages(from: K3sSettings())?.remedy?.contains("encrypt-data") == true)
-    let pinned = try arguments("config kubelet-arg [cpu-manager-policy=static]", .agent)
-    #expect(pinned.needsStages(from: K3sSettings()) == nil)
     #expect(
-      pinned.warnings(from: K3sSettings()).first?.remedy?.contains("cpu_manager_state") == true)
+      try encrypted.needsStages(from: K3sSettings(), PlainFingerprints())?.remedy?.contains(
+        "encrypt-data") == true)
+    let pinned = try arguments("config kubelet-arg [cpu-manager-policy=static]", .agent)
+    #expect(try pinned.needsStages(from: K3sSettings(), PlainFingerprints()) == nil)
+    #expect(
+      try pinned.warnings(from: K3sSettings(), PlainFingerprints()).first?.remedy?.contains(
+        "cpu_manager_state") == true)
     let same = K3sSettings(["kubelet-arg": .list(["cpu-manager-policy=static"])])
-    #expect(pinned.warnings(from: same).isEmpty)
+    #expect(try pinned.warnings(from: same, PlainFingerprints()).isEmpty)
   }
 }

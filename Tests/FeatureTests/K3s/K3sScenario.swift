@@ -123,6 +123,9 @@ private struct ValueFingerprints: Fingerprinter {
   let values: [String: String]
 
   func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? { "fp-\(filled(text))" }
+  func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {
+    value(of: name).hasPrefix(prefix) ? "fp-\(value(of: name).dropFirst(prefix.count))" : nil
+  }
   func digest(of bytes: [UInt8]) -> String { PlainFingerprints().digest(of: bytes) }
 
   func filled(_ text: TemplateText) -> String {

@@ -54,6 +54,37 @@ struct ServerSettingsTests {
   }
 
   @Test(
+    "refuses to add, change or remove a guarded argument that is a secret",
+    arguments: ["encryption-provider-config", "service-account-issuer"],
+    [(nil, "/canary"), ("/canary", nil), ("/canary", "/canary2"), ("/canary", "/canary")]
+      as [(String?, String?)])
+  func guardedSecret(name: String, value: (old: String?, new: String?)) throws {
+    var scenario = try scenario(
+      value.new == nil ? "" : "server-config kube-apiserver-arg [{argument}]",
+      installed: value.old.map { "kube-apiserver-arg:\n  - \"\(name)=\($0)\" # secret" } ?? "")
+    scenario.secrets["argument"] = "--\(name)=\(value.new ?? "")"
+    let refusals = try scenario.plan().refusals
+    #expect(refusals.contains { $0.summary.hasPrefix(name) } == (value.old != value.new))
+    #expect(!"\(refusals)".contains("canary"))
+  }
+
+  @Test("accepts a secret issuer after the default one")
+  func stagedSecretIssuer() throws {
+    var scenario = try scenario("server-config kube-apiserver-arg [{first},{second}]")
+    scenario.secrets["first"] =
+      "service-account-issuer=https://kubernetes.default.svc.cluster.local"
+    scenario.secrets["second"] = "service-account-issuer=https://canary"
+    #expect(try scenario.plan().refusals == [])
+  }
+
+  @Test("warns about a kubelet policy that is a secret")
+  func secretPolicy() throws {
+    var scenario = try scenario("config kubelet-arg [{argument}]")
+    scenario.secrets["argument"] = "cpu-manager-policy=static"
+    #expect(try "\(scenario.plan())".contains("changing cpu-manager-policy on master-1"))
+  }
+
+  @Test(
     "another agent-token-file is refused unless it has the current token",
     arguments: ["current", "other", ""])
   func agentTokenFile(content: String) throws {

@@ -25,18 +25,41 @@ struct SettingsRedactionTests {
     arguments: [
       "client-id=canary", "client-id=canary's, canary", "client-id=a,b $canary", "v=7341",
       "--client-id=canary", "client-id=canary,b", "canary", "--audit-log-path=/canary",
-      "listen-metrics-urls=http://a,http://canary",
+      "listen-metrics-urls=http://a,http://canary", "--service-account-issuer=https://canary",
+      "--encryption-provider-config=/canary", "feature-gates=canary,b", "--v=7341",
     ])
   func released(value: String) throws {
-    let text =
-      "kubelet-arg:\n  - '\(value)'\n  - 'eviction-hard=a<5%'\n  - removed=plain\n\(Self.own)"
+    let text = "kubelet-arg:\n  - '\(value)'\n  - removed=plain\n\(Self.own)"
     let report = try report(
-      of: AdoptedHost(command: "server", files: [Self.config: text]),
+      of: releasedHost(text, applied: text.replacing(value, with: "‹secret argument›")),
       declaring: "config kubelet-arg [client-id=b,v=2]")
     #expect(
       !report.contains("canary") && !report.contains("v=7341") && !report.contains("unreadable"),
       "\(report)")
-    #expect(report.contains("eviction-hard=a<5%") && report.contains("removed=plain"), "\(report)")
+    #expect(report.contains("removed=plain"), "\(report)")
+  }
+
+  @Test(
+    "shows a released version's quoted arguments if none of them was a secret",
+    arguments: [false, true])
+  func releasedPlain(isFirstServer: Bool) throws {
+    let arguments = "kubelet-arg:\n  - 'eviction-hard=a<5%'\n  - '--id=a,b'\n"
+    let (named, server) = (
+      "etcd-s3-secret-key: '‹secret s3›'\n\(arguments)", "server: https://a:6443\n"
+    )
+    let host = releasedHost(
+      "etcd-s3-secret-key: 'canary'\n\(arguments)\(server)\(Self.own)",
+      applied: (isFirstServer ? "cluster-init: true\n" + named : named + server) + Self.own)
+    let report = try report(of: host, declaring: "server-config etcd-s3-secret-key {s3}")
+    #expect(
+      report.contains("eviction-hard=a<5%") && report.contains("--id=a,b")
+        && !report.contains("canary"), "\(report)")
+  }
+
+  private func releasedHost(_ config: String, applied: String) -> AdoptedHost {
+    let record = "\(shortDigest(applied))\tmaster-1/k3s-config\t\(K3sPaths.config)\n"
+    return AdoptedHost(
+      command: "server", files: [Self.config: config, "var/lib/helix-infra/applied": record])
   }
 
   @Test("shows only quantities and tuning arguments of another tool's settings")
