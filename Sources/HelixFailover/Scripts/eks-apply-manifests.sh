@@ -6,14 +6,47 @@ program=${program?}
 inventory=${inventory?}
 
 . kubectl.sh
+
+is_encrypted() {
+  case ${1##*/} in *.sops.*) [ "$1" != "$path" ] || return 0 ;; esac
+  # The block of SOPS is at the top level; a ConfigMap may contain an encrypted file.
+  grep -Eq '^sops:|"sops": *\{' "$1" && grep -Eq 'mac"?: *"?ENC\[AES256_GCM,' "$1"
+}
+
+apply_encrypted() {
+  text=$("$program" secrets decrypt --inventory "$inventory" -- "$1") || exit
+  # For its default field manager, kubectl copies the values into an existing last-applied annotation.
+  printf '%s\n' "$text" |
+    helix_kubectl apply --server-side --force-conflicts --field-manager=helix-infra -f - 2>/dev/null && return
+  printf '%s\n' "kubectl failed to apply $1; its error is hidden, because it may contain secret values" \
+    "to see it, pipe helix-infra secrets decrypt into kubectl apply --server-side --dry-run=server -f -" >&2
+  return 1
+}
+
+files=$path
+if [ -d "$path" ]; then
+  files=$(find -H "$path" ! -type d \( -name '*.yaml' -o -name '*.yml' -o -name '*.json' \) | LC_ALL=C sort)
+fi
+IFS='
+'
+set -f
+has_encrypted=
+for file in $files; do
+  if is_encrypted "$file"; then has_encrypted=yes; fi
+done
+# One call is faster, so a directory is applied file by file only if necessary.
+[ -n "$has_encrypted" ] || files=$path
+
 apply() {
-  case ${path##*/} in
-  *.sops.*)
-    text=$("$program" secrets decrypt --inventory "$inventory" -- "$path") || exit
-    printf '%s\n' "$text" | helix_kubectl apply --server-side --force-conflicts -f -
-    ;;
-  *) helix_kubectl apply --server-side --force-conflicts --recursive -f "$path" ;;
-  esac
+  status=0
+  for file in $files; do
+    if [ -n "$has_encrypted" ] && is_encrypted "$file"; then
+      apply_encrypted "$file" || status=1
+    else
+      helix_kubectl apply --server-side --force-conflicts --recursive -f "$file" || status=1
+    fi
+  done
+  return "$status"
 }
 # An object fails until its namespace exists and its CRD is established.
 for pause in 2 5 15; do

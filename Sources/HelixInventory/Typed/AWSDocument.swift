@@ -133,8 +133,8 @@ enum AWSDocument {
     .optional(
       "manifests", .list(of: .text(example: "playbooks/eks")),
       "The files and directories that kubectl applies to an `eks` target, in this order,"
-        + " before the restore. They must install Velero and its schedule. A file with"
-        + " `.sops.` in its name is decrypted first."),
+        + " before the restore. They must install Velero and its schedule. Files that"
+        + " are encrypted with SOPS are decrypted first."),
     .optional(
       "storage-classes", .list(of: .text(example: "local-path")),
       "The storage classes of the primary site that an `eks` target maps to EBS volumes.",
