@@ -72,9 +72,7 @@ package struct Project {
     project.vault = vault
     project.sources = reader.sources
     // Uses its own reader, so that a saved plan does not depend on other playbooks.
-    if let unapplied = try project.unappliedManifests(DiskSourceReader(vault: vault)) {
-      project.warnings.append(unapplied)
-    }
+    project.warnings += try project.unappliedSections(DiskSourceReader(vault: vault))
     return project
   }
 
@@ -218,27 +216,44 @@ extension Inventory {
 }
 
 extension Project {
-  /// Returns a warning if cluster.yaml has manifests and no playbook in the playbooks' directories applies them.
-  func unappliedManifests(_ reader: some SourceReader) throws(Diagnostics) -> Diagnostic? {
+  /// Returns a warning for each section of cluster.yaml whose role is in no playbook.
+  func unappliedSections(_ reader: some SourceReader) throws(Diagnostics) -> [Diagnostic] {
+    var warnings: [Diagnostic] = []
+    let (manifests, age) = (ManifestsRole.role.name, SOPSAgeRole.role.name)
+    let remedy = "add it to the roles of a play, after \(K3sRole.role.name)"
+    if let section = inventory.cluster?.manifests, try isMissing(role: manifests, reader) {
+      warnings.append(
+        Diagnostic(
+          "the manifests in cluster.yaml will not be applied",
+          reason: "no playbook includes the role \(manifests)", remedy: remedy,
+          at: section.location, severity: .warning))
+    }
+    if let section = inventory.cluster?.secrets?.bootstrap, try isMissing(role: age, reader) {
+      warnings.append(
+        Diagnostic(
+          "apply will not create the Secrets of secrets.bootstrap",
+          reason: "no playbook includes the role \(age)", remedy: remedy,
+          at: section.name.location, severity: .warning))
+    }
+    return warnings
+  }
+
+  /// Returns whether the run installs k3s, and no playbook in the playbooks' directories has the role.
+  private func isMissing(role: String, _ reader: some SourceReader) throws(Diagnostics) -> Bool {
     let roles = plays.flatMap(\.roles)
-    guard let manifests = inventory.cluster?.manifests, request.tags.isEmpty,
-      request.skipTags.isEmpty, roles.contains(K3sRole.role.name),
-      !roles.contains(ManifestsRole.role.name)
-    else { return nil }
+    guard request.tags.isEmpty, request.skipTags.isEmpty, roles.contains(K3sRole.role.name),
+      !roles.contains(role)
+    else { return false }
     do throws(Diagnostic) {
       for parent in Set(request.playbooks.map { ($0 as NSString).deletingLastPathComponent }) {
         let directory = parent.isEmpty ? "." : parent
         for name in try reader.names(in: directory) ?? [] {
           guard name.hasSuffix(".yaml") || name.hasSuffix(".yml") else { continue }
           let text = try? reader.text(of: "\(directory)/\(name)")
-          if text?.contains(ManifestsRole.role.name) == true { return nil }
+          if text?.contains(role) == true { return false }
         }
       }
     } catch { throw Diagnostics(error) }
-    return Diagnostic(
-      "the manifests in cluster.yaml will not be applied",
-      reason: "no playbook includes the role \(ManifestsRole.role.name)",
-      remedy: "add it to the roles of a play, after \(K3sRole.role.name)",
-      at: manifests.location, severity: .warning)
+    return true
   }
 }
