@@ -15,12 +15,16 @@ struct AppliedObjects: Sendable, Hashable {
     /// Only other field managers own its fields now.
     case others
     case gone
+    /// `secrets.bootstrap` declares it now.
+    case bootstrap
   }
 
   /// The identity of each object, by key.
   var entries: [String: String]
   /// The ownership of the objects that are no longer in the files, by key.
   var stale: [String: Ownership]
+  /// What the deletion of those objects also affects, by key.
+  var losses: [String: PruningLosses] = [:]
 
   /// Returns the object's ConfigMap key, which does not depend on its API version.
   static func key(of object: ManifestObject) -> String {
@@ -86,6 +90,14 @@ extension AppliedObjects {
       guard let ownership = Ownership(rawValue: cells[1]) else { throw LiveObject.incompleteAnswer }
       applied.stale[cells[0]] = ownership
     }
+    for cells in lines.all("volume").map({ words(of: $0) }) {
+      guard cells.count == 4 else { throw LiveObject.incompleteAnswer }
+      applied.losses[cells[0], default: PruningLosses()].volumes.append(
+        .init(claim: cells[1], name: cells[2], reclaimPolicy: cells[3]))
+    }
+    for cells in lines.all("content").map({ words(of: $0) }) where cells.count == 2 {
+      applied.losses[cells[0], default: PruningLosses()].contents.append(cells[1])
+    }
     return applied
   }
 
@@ -93,7 +105,8 @@ extension AppliedObjects {
     let stale = stale.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     let names = entries.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     let digest = shortDigest(names.joined(separator: "\n"))
-    return (["\(entries.count) tracked, \(digest)"] + stale).joined(separator: ", ")
+    let volumes = losses.values.flatMap(\.volumeEffects).sorted().uniqued()
+    return (["\(entries.count) tracked, \(digest)"] + stale + volumes).joined(separator: ", ")
   }
 }
 
@@ -105,6 +118,8 @@ struct AppliedObjectsConfigMap: Resource {
   let objects: [ManifestObject]
   let prune: Bool
   let location: SourceLocation?
+  /// The Secrets of `secrets.bootstrap`, which have the same field manager and must not be pruned.
+  var bootstrap: [SecretManifest] = []
 
   var address: ResourceAddress { Self.address }
   var dependencies: [Dependency] { Dependency.on(api.waits, .selected) }
@@ -142,6 +157,12 @@ struct AppliedObjectsConfigMap: Resource {
     _ facts: inout FactReader, on host: HostName
   ) throws(Diagnostic) -> AppliedObjects {
     var applied = try facts.read(fact, on: host)
+    for (key, ownership) in applied.stale where ownership == .ours {
+      guard let object = applied.entries[key].flatMap(AppliedObjects.object), object.isSecret,
+        bootstrap.contains(where: { $0.namespace == object.namespace && $0.name == object.name })
+      else { continue }
+      applied.stale[key] = .bootstrap
+    }
     for key in try facts.read(PhaseRecord.fact, on: host).left { applied.stale[key] = nil }
     return applied
   }
@@ -178,9 +199,11 @@ struct AppliedObjectsConfigMap: Resource {
       objects.map { (AppliedObjects.key(of: $0), AppliedObjects.value(of: $0)) },
       uniquingKeysWith: { first, _ in first })
     var fields: [FieldChange] = []
-    for (key, value) in wanted.sorted(by: { $0.key < $1.key }) where applied.entries[key] != value {
+    let added = wanted.filter { applied.entries[$0.key] != $0.value }.values.map(shown).sorted()
+    if !added.isEmpty {
       fields.append(
-        FieldChange("tracked object", before: applied.entries[key].map(shown), after: shown(value)))
+        FieldChange(
+          "tracked objects", after: added.joined(separator: ", "), note: "\(added.count) added"))
     }
     for (key, value) in applied.entries.sorted(by: { $0.key < $1.key }) where wanted[key] == nil {
       switch applied.stale[key] {
@@ -188,6 +211,8 @@ struct AppliedObjectsConfigMap: Resource {
       case .others:
         fields.append(
           FieldChange("untracked (has another manager)", before: shown(value)))
+      case .bootstrap:
+        fields.append(FieldChange("untracked (moved to secrets.bootstrap)", before: shown(value)))
       case .ours, nil: wanted[key] = value
       }
     }

@@ -3,7 +3,7 @@ import HelixSpec
 
 /// The stage in which an object is applied, so that its prerequisites exist.
 enum ApplyPhase: Comparable {
-  case namespaces, definitions, configuration, workloads
+  case namespaces, definitions, configuration, secrets, workloads
   /// Webhooks and API services, which intercept requests for other objects, so their backends must run first.
   case gates
 
@@ -25,6 +25,8 @@ enum ApplyPhase: Comparable {
       self = .namespaces
     } else if object.defined != nil || kind == "apiextensions.k8s.io/CustomResourceDefinition" {
       self = .definitions
+    } else if object.isSecret {
+      self = .secrets
     } else if Self.gateKinds.contains(kind) {
       self = .gates
     } else if Self.configurationKinds.contains(kind)
@@ -44,6 +46,7 @@ struct ApplyOrder {
   private var definitions: [String: ManifestObject] = [:]
   /// Configuration objects by namespace; cluster-scoped objects have the empty key.
   private var configuration: [String: [ResourceAddress]] = [:]
+  private var secrets: [String: [ResourceAddress]] = [:]
   private var chartConfigs: [String: ResourceAddress] = [:]
   private var servers: [String: [ResourceAddress]] = [:]
 
@@ -59,6 +62,7 @@ struct ApplyOrder {
       case .configuration where object.kind == "HelmChartConfig":
         chartConfigs["\(namespace)/\(object.name)"] = address
       case .configuration: configuration[namespace, default: []].append(address)
+      case .secrets: secrets[namespace, default: []].append(address)
       case .workloads:
         if ObjectRollout(of: object) != nil { servers[namespace, default: []].append(address) }
       case .gates: break
@@ -79,8 +83,17 @@ struct ApplyOrder {
     ].compactMap(\.self)
     switch ApplyPhase(of: object) {
     case .namespaces, .definitions, .configuration: break
+    case .secrets:
+      // Kubernetes deletes the token of a missing ServiceAccount (kubernetes/kubernetes
+      // pkg/controller/serviceaccount/tokens_controller.go, `syncSecret`).
+      if object.secret?.type == "kubernetes.io/service-account-token" {
+        waits += configuration[object.namespace ?? ""] ?? []
+      }
     case .workloads:
       waits += configuration[""] ?? []
+      for namespace in [object.namespace, object.targetNamespace].compactMap(\.self).uniqued() {
+        waits += secrets[namespace] ?? []
+      }
       if let namespace = object.namespace, !namespace.isEmpty {
         waits += configuration[namespace] ?? []
       }

@@ -53,6 +53,11 @@ package struct ClusterObject: Resource {
 
   /// Returns an address such as `cluster/object:deployment.apps/NAMESPACE/NAME` or `cluster/object:namespace/NAME`.
   package static func address(of manifest: ManifestObject) -> ResourceAddress {
+    // A Secret keeps its address when it moves from or to `secrets.bootstrap`.
+    if manifest.isSecret, let namespace = manifest.namespace {
+      return ResourceAddress(
+        .cluster, kind: ClusterSecret.kind, name: "\(namespace)/\(manifest.name)")
+    }
     let group = manifest.group.isEmpty ? "" : ".\(manifest.group)"
     let words = [manifest.kind.lowercased() + group, manifest.namespace, manifest.name]
     return ResourceAddress(
@@ -297,8 +302,10 @@ extension ClusterObject {
   private func creation(
     _ missing: LiveObject.Missing, and more: String? = nil, on host: HostName
   ) -> ResourceChange {
-    let fields = ObjectDifference.between(
+    var fields = ObjectDifference.between(
       nil, ObjectDifference.written(in: Self.applied(manifest)))
+    // A short plan truncates the manifest before its containers.
+    if phase != nil { fields += manifest.images.map { FieldChange("image", after: $0) } }
     let reason =
       switch missing {
       case .nothing: "\(title) does not exist" + (more.map { ", and \($0)" } ?? "")

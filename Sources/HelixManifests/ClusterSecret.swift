@@ -10,10 +10,12 @@ import HelixSpec
 struct ClusterSecret: Resource {
   static let kind = "secret"
   let api: ClusterAPI
-  let manifest: SecretManifest
+  var manifest: SecretManifest
   /// Whether the Secret holds the age identities, which a plan shows by their public keys.
   let holdsIdentities: Bool
   var existing = Existing.replace
+  /// The jsonpath of the phase record's entry that makes the step skip the Secret, or empty.
+  var leftPath: String = ""
 
   /// What the step does with a Secret that exists.
   enum Existing: String { case replace, keep, append }
@@ -59,24 +61,32 @@ struct ClusterSecret: Resource {
       on: host)
   }
 
-  private func comparison(
-    with live: LiveSecret, on host: HostName, _ facts: inout FactReader
+  /// Compares with an existing Secret; `adoption` is a change of its field managers.
+  func comparison(
+    with live: LiveSecret, adoption: FieldChange? = nil, on host: HostName,
+    _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
-    let fields = try changes(from: live, &facts)
-    guard !fields.isEmpty else { return .unchanged(reason: "already up to date") }
     guard live.type == manifest.type else { return .refused(otherType(live, on: host)) }
-    guard !live.isImmutable else { return .refused(immutable(on: host)) }
-    return .change(
-      change(.update, fields, reason: "Secret differs from the configuration", on: host))
+    var fields = try dataChanges(from: live, &facts)
+    // The metadata of an immutable Secret can change.
+    guard fields.isEmpty || !live.isImmutable else { return .refused(immutable(on: host)) }
+    fields += try metadataChanges(from: live, &facts)
+    let reason =
+      fields.isEmpty
+      ? "Secret is not managed by helix-infra yet" : "Secret differs from the configuration"
+    if let adoption { fields.append(adoption) }
+    guard !fields.isEmpty else { return .unchanged(reason: "already up to date") }
+    var writer = self
+    // The API rejects an apply that removes the field.
+    if live.isImmutable { writer.manifest.isImmutable = true }
+    return .change(writer.change(.update, fields, reason: reason, on: host))
   }
 
-  private func changes(
+  /// Returns the changes of values, each named after its key.
+  func dataChanges(
     from live: LiveSecret, _ facts: inout FactReader
   ) throws(Diagnostic) -> [FieldChange] {
     var fields: [FieldChange] = []
-    if live.type != manifest.type {
-      fields.append(FieldChange("type", before: live.type, after: manifest.type))
-    }
     for entry in manifest.data {
       let print = try facts.fingerprints.fingerprint(of: entry.value)
       guard live.values[entry.key] != print else { continue }
@@ -87,6 +97,16 @@ struct ClusterSecret: Resource {
     for key in live.owned.intersection(live.values.keys).subtracting(wanted).sorted() {
       fields.append(FieldChange(key, before: "‹previous value›"))
     }
+    return fields
+  }
+
+  private func metadataChanges(
+    from live: LiveSecret, _ facts: inout FactReader
+  ) throws(Diagnostic) -> [FieldChange] {
+    var fields: [FieldChange] = []
+    if manifest.isImmutable, !live.isImmutable {
+      fields.append(FieldChange("immutable", after: "true"))
+    }
     for (key, text) in manifest.labels.sorted(by: { $0.key < $1.key })
     where live.labels[key] != text {
       fields.append(FieldChange("label \(key)", before: live.labels[key], after: text))
@@ -95,6 +115,13 @@ struct ClusterSecret: Resource {
       let print = try facts.fingerprints.fingerprint(of: TemplateText(text))
       guard live.annotations[key] != print else { continue }
       fields.append(FieldChange("annotation \(key)", before: "different value", after: text))
+    }
+    for key in live.keys(in: ["metadata", "labels"]).sorted() where manifest.labels[key] == nil {
+      fields.append(FieldChange("label \(key)", before: live.labels[key]))
+    }
+    for key in live.keys(in: ["metadata", "annotations"]).sorted()
+    where manifest.annotations[key] == nil && key != LiveSecret.lastApplied {
+      fields.append(FieldChange("annotation \(key)", before: "previous value"))
     }
     if live.hasLastApplied {
       fields.append(
@@ -121,35 +148,19 @@ extension ClusterSecret {
     _ action: Action, _ fields: [FieldChange], reason: String, on host: HostName
   ) -> ResourceChange {
     let title = "apply Secret \(manifest.namespace)/\(manifest.name)"
-    // The annotation is removed first. Otherwise kubectl adopts the fields of the annotation's owner, and deletes those
-    // that are not in the manifest.
-    let instructions = [
-      Instruction.run(script: removeCopy),
-      .feed(StdinScript(title, script: applyAndReadBack, input: manifest.json)),
-    ]
+    let feed = StdinScript(title, script: applyAndReadBack, input: manifest.json)
     return ResourceChange(
       action, fields: fields, reason: reason, dependencies: api.writeDependencies,
-      steps: [step("apply", title, on: host, instructions)])
-  }
-
-  private var kubectlHere: String {
-    "helix_kubectl -n \(shellQuoted(manifest.namespace))"
+      steps: [step("apply", title, on: host, [.feed(feed)])])
   }
 
   private var applyAndReadBack: String {
     renderScript(
       PackageResources.apply_secret_sh,
-      ["namespace": manifest.namespace, "name": manifest.name, "existing": existing.rawValue],
-      using: [.kubectl])
-  }
-
-  private var removeCopy: String {
-    """
-    \(ScriptLibrary.kubectl)
-    [ -z "$(\(kubectlHere) get secret \(shellQuoted(manifest.name)) --ignore-not-found -o name)" ] ||
-      \(kubectlHere) annotate secret \(shellQuoted(manifest.name)) \\
-        \(shellQuoted(LiveSecret.lastApplied + "-")) >/dev/null
-    """
+      [
+        "namespace": manifest.namespace, "name": manifest.name, "existing": existing.rawValue,
+        "left_path": leftPath,
+      ], using: [.kubectl, .phaseRecord])
   }
 }
 
@@ -159,7 +170,8 @@ extension ClusterSecret {
   private func deletionAdvice(on server: HostName) -> String {
     let arguments =
       "-n \(shellQuoted(manifest.namespace)) delete secret \(shellQuoted(manifest.name))"
-    return "check who created it, then delete it: \(FixCommand.kubectl(arguments, on: server))"
+    return "use another name, or delete the Secret, which loses its current values: "
+      + FixCommand.kubectl(arguments, on: server)
   }
 
   private func otherType(_ live: LiveSecret, on server: HostName) -> Diagnostic {
@@ -182,7 +194,9 @@ extension SecretManifest {
     var meta = "\"name\":\(quoted(name)),\"namespace\":\(quoted(namespace))"
     if !labels.isEmpty { meta += ",\"labels\":\(fields(labels))" }
     if !annotations.isEmpty { meta += ",\"annotations\":\(fields(annotations))" }
-    let head = "{\"apiVersion\":\"v1\",\"kind\":\"Secret\",\"metadata\":{\(meta)},"
+    let head =
+      "{\"apiVersion\":\"v1\",\"kind\":\"Secret\",\"metadata\":{\(meta)},"
+      + (isImmutable ? "\"immutable\":true," : "")
     var text: TemplateText = "\(head)\"type\":\(quoted(type)),\"data\":\n{"
     for (number, entry) in data.enumerated() {
       text =

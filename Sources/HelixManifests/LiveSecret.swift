@@ -14,8 +14,8 @@ struct LiveSecret: Sendable, Hashable {
   var identitiesByEntry: [String: [String]]
   /// The public keys that comments give for those identities, by fingerprint.
   var recipients: [String: String]
-  /// The keys that helix-infra owns.
-  var owned: Set<String>
+  /// An object with only the Secret's `metadata.managedFields`.
+  var ownership: Mapping
   var labels: [String: String]
   /// Keyed fingerprints of the annotations that the manifest sets.
   var annotations: [String: String]
@@ -24,6 +24,22 @@ struct LiveSecret: Sendable, Hashable {
   var isImmutable: Bool
 
   static let lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
+
+  /// The keys of the data that helix-infra owns.
+  var owned: Set<String> { keys(in: ["data"]) }
+  /// Whether helix-infra has applied the Secret.
+  var isOurs: Bool { LiveObject.isOurs(ownership) }
+
+  /// Returns the keys that a field manager owns in the map at a path.
+  func keys(in path: [String], of manager: String = LiveObject.manager) -> Set<String> {
+    var keys: [String] = []
+    for entry in LiveObject.managedFields(of: ownership) where entry["manager"]?.text == manager {
+      var fields = entry["fieldsV1"]?.mapping
+      for step in path { fields = fields?["f:\(step)"]?.mapping }
+      keys += fields?.keys ?? []
+    }
+    return Set(keys.filter { $0.hasPrefix("f:") }.map { String($0.dropFirst(2)) })
+  }
 
   /// Returns the fact that reads a Secret; its value is nil if the Secret does not exist.
   static func fact(_ manifest: SecretManifest) -> Fact<LiveSecret?> {
@@ -54,10 +70,12 @@ struct LiveSecret: Sendable, Hashable {
       entries[cells[1], default: []].append(cells[0])
       if cells.count > 2 { recipients[cells[0]] = cells[2] }
     }
+    let managers = lines["managers"] ?? "[]"
+    let ownership = try JSONReader.read(#"{"metadata":{"managedFields":\#(managers)}}"#).mapping
     return LiveSecret(
       type: type, values: pairs(lines.all("value")),
       identities: Set(identities.compactMap(\.first)),
-      identitiesByEntry: entries, recipients: recipients, owned: Set(lines.all("owned")),
+      identitiesByEntry: entries, recipients: recipients, ownership: ownership ?? Mapping(),
       labels: pairs(lines.all("label")), annotations: pairs(lines.all("annotation")),
       hasLastApplied: lines.has("copied"), isImmutable: lines.has("immutable"))
   }

@@ -5,6 +5,16 @@ extension ManifestObject {
   /// The display name, for example `Deployment shop/web`.
   var title: String { "\(kind) \(namespace.map { "\($0)/" } ?? "")\(name)" }
 
+  /// The container images of a pod or a workload.
+  var images: [String] {
+    var spec = body["spec"]?.mapping
+    for key in ["jobTemplate", "template"] { spec = spec?[key]?.mapping?["spec"]?.mapping ?? spec }
+    return (spec?["containers"]?.list ?? []).compactMap { $0.mapping?["image"]?.text }.uniqued()
+  }
+
+  /// The namespace into which a HelmChart or a Flux object installs its workloads, if it sets one.
+  var targetNamespace: String? { body["spec"]?.mapping?["targetNamespace"]?.text }
+
   /// Defines `helix_on_object` and `helix_object_exists` for this object.
   var library: ScriptLibrary {
     ScriptLibrary("object.sh", PackageResources.object_sh, ["helix_object_stub": stub])

@@ -18,17 +18,22 @@ package enum ManifestsRole: BuiltInRole {
     let api = ClusterAPI(cluster: cluster)
     let whole = ApplyOrder(manifests.objects)
     let record = AppliedObjectsConfigMap(
-      api: api, objects: whole.objects, prune: manifests.prune, location: manifests.location)
+      api: api, objects: whole.objects, prune: manifests.prune, location: manifests.location,
+      bootstrap: spec.secrets?.bootstrap?.allSecrets ?? [])
     var resources: [any Resource] = [record]
     var earlier: [ResourceAddress] = []
     for phase in manifests.phases {
       let order = ApplyOrder(phase.objects)
-      let objects = order.objects.map { object in
-        ClusterObject(
-          api: api, manifest: object, after: [record.address] + order.waits(of: object) + earlier,
-          definition: whole.definition(of: object), phase: phase)
+      let objects = order.objects.map { object -> any PhaseMember in
+        let after = [record.address] + order.waits(of: object) + earlier
+        if let secret = ManifestSecret(api: api, object: object, after: after, phase: phase) {
+          return secret
+        }
+        return ClusterObject(
+          api: api, manifest: object, after: after, definition: whole.definition(of: object),
+          phase: phase)
       }
-      resources += objects as [any Resource]
+      for object in objects { resources.append(object) }
       guard phase.name != nil else { continue }
       let gate = PhaseGate(
         api: api, phase: phase, objects: objects, after: earlier, location: manifests.location)

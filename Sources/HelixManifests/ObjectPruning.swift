@@ -23,10 +23,12 @@ struct ObjectPruning: Resource {
       return .unchanged(reason: "no object was removed from the manifests")
     }
     let names = stale.map { ClusterObject.address(of: $0).name }.joined(separator: ", ")
+    let kept = try keptNamespaces(among: stale, &facts)
     return .unchanged(
       reason: record.prune
         ? "objects removed from the manifests: \(stale.count)"
-        : "removed from the manifests, but kept because prune is disabled: \(names)")
+        : "removed from the manifests, but kept because prune is disabled: \(names)",
+      warning: record.prune ? warning(about: kept) : nil)
   }
 
   func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
@@ -34,7 +36,8 @@ struct ObjectPruning: Resource {
     guard record.prune, let host else { return [] }
     var later: [ApplyPhase: [ResourceAddress]] = [:]
     var found: [any Resource] = []
-    for object in objects {
+    let kept = try keptNamespaces(among: objects, &facts).map(\.namespace)
+    for object in objects where !kept.contains(object) {
       let phase = ApplyPhase(of: object)
       // Objects are deleted in the reverse of the apply order.
       let before = later.filter { $0.key > phase }.flatMap(\.value).sorted()
@@ -44,6 +47,40 @@ struct ObjectPruning: Resource {
       found.append(removal)
     }
     return found
+  }
+
+  /// A namespace that is no longer in the files, and an object that still needs it.
+  private typealias KeptNamespace = (namespace: ManifestObject, user: String)
+
+  private func keptNamespaces(
+    among stale: [ManifestObject], _ facts: inout FactReader
+  ) throws(Diagnostic) -> [KeptNamespace] {
+    guard let (applied, host) = try record.applied(&facts) else { return [] }
+    let handedOver = try facts.read(PhaseRecord.fact, on: host).left.sorted().compactMap {
+      applied.entries[$0].flatMap(AppliedObjects.object)
+    }
+    let objects = record.objects + handedOver
+    return stale.filter { ApplyPhase(of: $0) == .namespaces }.compactMap {
+      namespace -> KeptNamespace? in
+      let name = namespace.name
+      if let secret = record.bootstrap.first(where: { $0.namespace == name }) {
+        return (namespace, "Secret \(name)/\(secret.name)")
+      }
+      let user = objects.first { $0.namespace == name || $0.targetNamespace == name }
+      return user.map { (namespace, $0.title) }
+    }
+  }
+
+  private func warning(about kept: [KeptNamespace]) -> Diagnostic? {
+    guard !kept.isEmpty else { return nil }
+    let names = kept.map(\.namespace.name).joined(separator: ", ")
+    return Diagnostic(
+      kept.count == 1 ? "namespace \(names) is not pruned" : "namespaces \(names) are not pruned",
+      reason: kept.map { "\($0.user) needs namespace \($0.namespace.name)" }.joined(
+        separator: "; "),
+      remedy:
+        "restore the Namespace in the manifests; otherwise it is deleted, with everything in it,"
+        + " once no object needs it", at: .resource(address), severity: .warning)
   }
 
   private func stale(
@@ -69,10 +106,11 @@ struct ObjectRemoval: Resource {
   var requiredFacts: [FactQuery] { record.requiredFacts }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    _ = try record.applied(&facts)
+    let losses = try record.applied(&facts)?.objects.losses[AppliedObjects.key(of: object)]
     var change = ResourceChange(
       .delete, reason: "object was removed from the manifests",
-      disruption: disruption, dependencies: record.api.writeDependencies, steps: steps)
+      disruption: disruption(losses ?? PruningLosses()), dependencies: record.api.writeDependencies,
+      steps: steps)
     // The rollout of its replacement may still be in progress.
     change.dependencies += Dependency.on(
       record.objects.map(ClusterObject.address), .succeededIfDetached)
@@ -89,13 +127,14 @@ struct ObjectRemoval: Resource {
 
   private var title: String { object.title }
 
-  private var disruption: String? {
+  private func disruption(_ losses: PruningLosses) -> String? {
     switch (object.group, object.kind) {
-    case ("", "Namespace"): "also deletes everything in namespace \(object.name)"
+    case ("", "Namespace"): losses.description(ofNamespace: object.name)
     case ("apiextensions.k8s.io", "CustomResourceDefinition"):
       "also deletes all custom resources of type \(object.name)"
     case ("", "PersistentVolumeClaim"):
-      "also deletes the volume's data, unless its reclaim policy is Retain"
+      losses.volumes.isEmpty
+        ? "deletes \(title), which has no volume yet" : losses.volumeEffects.joined(separator: "; ")
     case ("apps", _), ("batch", _): "deletes the pods of \(title)"
     case ("helm.cattle.io", "HelmChart"): "uninstalls the chart \(object.name)"
     default: nil

@@ -4,6 +4,16 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
+/// An object of a phase.
+protocol PhaseMember: Resource {
+  /// The instructions that wait until it is ready.
+  var untilReady: [Instruction] { get }
+  /// Returns whether it was handed over to other managers, or was installed by them before its `once` phase.
+  func isHandedOver(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool
+}
+
+extension ClusterObject: PhaseMember {}
+
 /// The barrier between a phase and the next one.
 ///
 /// It waits until the whole phase is ready, unless the phase is recorded as ready. Then it only orders the changes of a
@@ -13,7 +23,7 @@ struct PhaseGate: Resource {
   static let kind = "phase"
   let api: ClusterAPI
   let phase: ManifestPhase
-  let objects: [ClusterObject]
+  let objects: [any PhaseMember]
   /// The gate of the previous phase.
   let after: [ResourceAddress]
   let location: SourceLocation?
@@ -40,7 +50,7 @@ struct PhaseGate: Resource {
     case .unavailable(let why): return .deferred(why)
     case .starting(let host): return .change(untilReady(objects, on: host))
     case .available(let host):
-      var own: [ClusterObject] = []
+      var own: [any PhaseMember] = []
       for object in objects where try !object.isHandedOver(&facts, on: host) { own.append(object) }
       // Objects that are added to a `once` phase later must be handed over too.
       guard try facts.read(PhaseRecord.fact, on: host).ready.contains(name),
@@ -53,7 +63,7 @@ struct PhaseGate: Resource {
     }
   }
 
-  private func untilReady(_ own: [ClusterObject], on host: HostName) -> ResourceChange {
+  private func untilReady(_ own: [any PhaseMember], on host: HostName) -> ResourceChange {
     let left = phase.isOnce ? "; its objects are then handed over to other managers" : ""
     var change = ResourceChange(
       .update, reason: "later phases wait until this phase is ready\(left)",

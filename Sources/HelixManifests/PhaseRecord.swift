@@ -19,7 +19,7 @@ struct PhaseRecord: Sendable, Hashable {
   /// Returns whether the object is a HelmChart whose release is already deployed.
   func isInstalled(_ object: ManifestObject) -> Bool {
     guard object.kind == "HelmChart" else { return false }
-    let namespace = object.body["spec"]?.mapping?["targetNamespace"]?.text ?? object.namespace ?? ""
+    let namespace = object.targetNamespace ?? object.namespace ?? ""
     return releases.contains("\(namespace)/\(object.name)")
   }
 

@@ -27,14 +27,16 @@ package enum YAMLReader {
     case encrypted
   }
 
-  /// Reads Kubernetes manifests as kubectl does (see `KubectlScalar`), and omits empty documents.
+  /// Reads Kubernetes manifests as kubectl does (see `KubectlScalar`).
+  ///
+  /// Empty documents are omitted, except in encrypted files, whose values are addressed by document number.
   package static func readManifests(
     _ text: String, file: String, source: ManifestSource = .plain
   ) throws(Diagnostics) -> (documents: [YAMLNode], warnings: [Diagnostic]) {
     // kubectl terminates the last line, which may belong to a block scalar (k8s.io/apimachinery, `LineReader`).
     let (documents, warnings) = try convert(
       text.hasSuffix("\n") ? text : text + "\n", file: file, .kubectl(source))
-    return (documents.filter { $0.value != .null }, warnings)
+    return (documents.filter { source == .encrypted || $0.value != .null }, warnings)
   }
 
   private static func convert(

@@ -53,10 +53,11 @@ package struct KnownSecrets {
   static func names(usedBy inventory: Inventory) -> [SecretName] {
     var names = (inventory.cluster?.k3s.secrets ?? []) + inventory.variableSecrets
     if let token = inventory.linode?.token { names.append(token.value) }
-    for manifest in inventory.cluster?.secrets?.bootstrap?.manifests ?? [] {
-      names += manifest.data.flatMap(\.value.secrets)
-    }
-    return names.map(\.bare)
+    var manifests = inventory.cluster?.secrets?.bootstrap?.manifests ?? []
+    manifests += inventory.cluster?.manifests?.objects.compactMap(\.secret) ?? []
+    // An application prints the decoded form of a value in `data`.
+    let values = manifests.flatMap(\.data).flatMap(\.value.secrets)
+    return (names + values).map(\.bare) + values.filter { $0 != $0.bare }
   }
 
   private static func literals(in inventory: Inventory) -> [SecretValue] {

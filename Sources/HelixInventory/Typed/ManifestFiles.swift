@@ -37,7 +37,8 @@ struct ManifestFiles {
     for paths in groups {
       for path in paths {
         for file in files(below: path, nothing) where seen.insert(ExactText(file)).inserted {
-          objects += documents(of: file, at: path.location).compactMap { object($0) }
+          guard let source = source(file, at: path.location) else { continue }
+          objects += source.documents.compactMap { object($0, in: source) }
         }
       }
       ends.append(objects.count)
@@ -51,6 +52,14 @@ struct ManifestFiles {
 // MARK: - Files
 
 extension ManifestFiles {
+  /// The content of a file or a kustomization.
+  private struct Source {
+    var documents: [YAMLNode]
+    var origin: SecretDocument.Origin
+    /// The secret names by ciphertext.
+    var names: [String: SecretName] = [:]
+  }
+
   private mutating func files(
     below path: Located<String>, _ nothing: EmptyFolderMessage
   ) -> [String] {
@@ -81,21 +90,34 @@ extension ManifestFiles {
     String(file[..<(file.lastIndex(of: "/").map(file.index(after:)) ?? file.startIndex)])
   }
 
-  private mutating func documents(of file: String, at place: SourceLocation) -> [YAMLNode] {
+  private mutating func source(_ file: String, at place: SourceLocation) -> Source? {
     do {
       guard let text = try reader.text(of: file) else {
         refuse(
           "file or directory \(file) does not exist",
           "paths are relative to the parent of the inventory directory",
           "correct the path, or create the file", place)
-        return []
+        return nil
       }
       if isKustomization(file) { return try kustomized(Self.folder(of: file), at: file) }
-      return try parse(text, file: file)
+      if let source = try encrypted(text, file: file) { return source }
+      return Source(documents: try parse(text, file: file), origin: .plainFile)
     } catch {
       problems += Diagnostics(of: error, at: place).all
     }
-    return []
+    return nil
+  }
+
+  /// Returns nil for a file that is not encrypted.
+  private mutating func encrypted(_ text: String, file: String) throws(Diagnostics) -> Source? {
+    guard text.contains(EncryptedVariables.ciphertextPrefix) else { return nil }
+    var found = EncryptedManifests()
+    try found.add(text, file: file)
+    guard found.documents.contains(where: EncryptedManifests.isEncrypted) else { return nil }
+    warnings += found.warnings
+    return Source(
+      documents: found.documents.flatMap(items).map { keepingStrings(in: $0, at: []) },
+      origin: .encryptedFile, names: found.names)
   }
 
   private mutating func parse(_ text: String, file: String) throws(Diagnostics) -> [YAMLNode] {
@@ -128,7 +150,7 @@ extension ManifestFiles {
   }
 
   /// What kubectl makes of a folder; places in it are those in its output.
-  private mutating func kustomized(_ folder: String, at file: String) throws -> [YAMLNode] {
+  private mutating func kustomized(_ folder: String, at file: String) throws -> Source? {
     let folder = folder.isEmpty ? "." : String(folder.dropLast())
     let text: String
     do throws(Diagnostic) {
@@ -137,14 +159,15 @@ extension ManifestFiles {
       var placed = error
       placed.place = .source(SourceLocation(file: file))
       unbuilt.append(placed)
-      return []
+      return nil
     }
     let objects = try parse(text, file: "kubectl kustomize \(folder)")
     // Flux's own definitions describe such variables.
     for object in objects
     where object.mapping?["kind"]?.text != "CustomResourceDefinition" {
-      let isConfigMap = object.mapping?["kind"]?.text == "ConfigMap"
-      for entry in object.mapping?.entries ?? [] where !isConfigMap || entry.key != "data" {
+      let hasData = ["ConfigMap", "Secret"].contains(object.mapping?["kind"]?.text ?? "")
+      for entry in object.mapping?.entries ?? []
+      where !hasData || !SecretDocument.valueFields.contains(entry.key) {
         guard let open = Self.substitution(in: entry.value) else { continue }
         refuse(
           "\"\(open.value)\" contains a Flux variable, which helix-infra does not substitute",
@@ -152,7 +175,11 @@ extension ManifestFiles {
           "let Flux apply the object, or replace the variable with its value", open.location)
       }
     }
-    return objects
+    var sources = EncryptedManifests()
+    if objects.contains(where: EncryptedManifests.containsCiphertext) {
+      try sources.add(kustomization: folder, reader: reader)
+    }
+    return Source(documents: objects, origin: .kustomization, names: sources.names)
   }
 
   /// The first text with a variable of Flux's (`postBuild.substitute`).
@@ -178,7 +205,7 @@ extension ManifestFiles {
 // MARK: - Objects
 
 extension ManifestFiles {
-  private mutating func object(_ document: YAMLNode) -> ManifestObject? {
+  private mutating func object(_ document: YAMLNode, in source: Source) -> ManifestObject? {
     guard let top = Fields(document) else {
       refuse(
         "this YAML document is not a Kubernetes object",
@@ -186,9 +213,27 @@ extension ManifestFiles {
         "use a mapping with apiVersion, kind and metadata", document.location)
       return nil
     }
-    let version = word("apiVersion", of: top, "v1", at: document.location)
-    let kind = word("kind", of: top, "ConfigMap", at: document.location)
-    guard let version, let kind, isOpen(top, kind), let name = name(of: top) else { return nil }
+    let secret = SecretDocument(top: top, origin: source.origin, names: source.names)
+    let isEncrypted = source.origin == .encryptedFile || EncryptedManifests.isEncrypted(document)
+    do throws(Diagnostic) {
+      if isEncrypted { try secret.requireReadableMetadata() }
+      guard let object = self.object(top) else { return nil }
+      // With a mistyped apiVersion, the values of a Secret would otherwise be shown in the plan.
+      let hasValues = SecretDocument.valueFields.contains { top[$0] != nil }
+      if object.isSecret || object.kind == "Secret" && hasValues {
+        return try attaching(secret, to: object)
+      }
+      return isEncrypted ? try withoutSOPSBlock(object) : object
+    } catch {
+      problems.append(error)
+      return nil
+    }
+  }
+
+  private mutating func object(_ top: Fields) -> ManifestObject? {
+    let version = word("apiVersion", of: top, "v1", at: top.location)
+    let kind = word("kind", of: top, "ConfigMap", at: top.location)
+    guard let version, let kind, let name = name(of: top) else { return nil }
     checkMetadata(top.fields("metadata"))
     return ManifestObject(
       apiVersion: version.value, kind: kind.value,
@@ -235,27 +280,32 @@ extension ManifestFiles {
     return nil
   }
 
-  /// The values of a Secret must not appear in plans or in the repository.
-  private mutating func isOpen(_ top: Fields, _ kind: Located<String>) -> Bool {
-    let isEncrypted = top.fields("sops")?.text("mac") != nil
-    if kind.value == "Secret" {
-      refuse(
-        "Secrets are not allowed in manifests",
-        isEncrypted
-          ? "its values are encrypted with SOPS" : "its values would appear in plans and logs",
-        "list the file under secrets.bootstrap.secrets in cluster.yaml"
-          + (isEncrypted
-            ? ""
-            : ", and encrypt it: helix-infra secrets encrypt -i \(shellQuoted(kind.location.file))"),
-        kind.location)
-      return false
-    }
-    if isEncrypted {
-      refuse(
-        "this object is encrypted with SOPS", "helix-infra decrypts only Secrets",
-        "move the secret values into a Secret", kind.location)
-    }
-    return !isEncrypted
+  /// Moves the content of a Secret from the object's body to its `secret`.
+  private mutating func attaching(
+    _ document: SecretDocument, to object: ManifestObject
+  ) throws(Diagnostic) -> ManifestObject {
+    try document.requireKnownFields()
+    var secret = try document.manifest()
+    warnings += document.warnings
+    secret.isImmutable = document.top.bool("immutable") ?? false
+    secret.annotations = secret.annotations.filter { !ManifestOptions.annotations.contains($0.key) }
+    var object = object
+    object.secret = secret
+    object.body = Mapping(object.body.entries.filter { $0.key == "metadata" })
+    return object
+  }
+
+  /// Accepts an object that only shares an encrypted file with a Secret.
+  private func withoutSOPSBlock(_ object: ManifestObject) throws(Diagnostic) -> ManifestObject {
+    var object = object
+    object.body = Mapping(object.body.entries.filter { $0.key != "sops" })
+    guard object.body.entries.map(\.value).contains(where: EncryptedManifests.containsCiphertext)
+    else { return object }
+    throw Diagnostic(
+      "this object is encrypted with SOPS", reason: "helix-infra decrypts only Secrets",
+      remedy: "open the file with helix-infra secrets edit, and move the \(object.kind) to an"
+        + " unencrypted file; keep its secret values in a Secret",
+      at: object.body["kind"]?.location ?? object.location)
   }
 
   private mutating func checkMetadata(_ metadata: Fields?) {

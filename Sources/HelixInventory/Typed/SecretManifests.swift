@@ -1,9 +1,7 @@
 internal import HelixModel
 import HelixSpec
-internal import HelixYAML
 
-/// Reads Kubernetes Secrets that SOPS has encrypted: what they are is plain, what they hold stays
-/// named.
+/// Reads the files of `secrets.bootstrap.secrets`.
 struct SecretManifests {
   private let reader: any SourceReader
   private(set) var problems: [Diagnostic] = []
@@ -41,101 +39,75 @@ struct SecretManifests {
           reason: "paths are relative to the parent of the inventory directory",
           remedy: "correct the path, or create the file", at: file.location))
     }
-    let (documents, found) = try YAMLReader.readManifests(text, file: path, source: .encrypted)
-    warnings += found
-    return documents.enumerated().compactMap { number, document in
-      let place = documents.count > 1 ? "\(path)#\(number + 1)" : path
-      return manifest(document, in: place)
-    }
-  }
-
-  private mutating func manifest(_ document: YAMLNode, in place: String) -> SecretManifest? {
-    guard let top = Fields(document), top.text("kind")?.value == "Secret",
-      top.text("apiVersion")?.value == "v1"
-    else {
-      refuse(
-        "files in secrets.bootstrap.secrets may contain only v1 Secrets",
-        "the document has another kind or apiVersion, or those fields are encrypted",
-        at: document.location)
-      return nil
-    }
-    guard top.fields("sops") != nil else {
-      refuse(
-        "this Secret is not encrypted", "anyone with access to the repository can read its values",
-        remedy: "encrypt it: helix-infra secrets encrypt -i \(shellQuoted(document.location.file))",
-        at: document.location)
-      return nil
-    }
-    guard let meta = top.fields("metadata"), let name = meta.text("name"),
-      !isEncrypted(name.value)
-    else {
-      refuse(
-        "a Secret must have an unencrypted name", "metadata.name is missing or encrypted",
-        remedy:
-          "set encrypted_regex: ^(data|stringData)$ in .sops.yaml, and encrypt the file again",
-        at: document.location)
-      return nil
-    }
-    var manifest = SecretManifest(
-      namespace: meta.text("namespace")?.value ?? "default", name: name.value,
-      type: top.text("type")?.value ?? "Opaque", labels: texts(meta.fields("labels")),
-      annotations: texts(meta.fields("annotations")), data: [], location: name.location)
-    let words = [manifest.namespace, manifest.type] + manifest.labels.values
-    guard !(words + manifest.annotations.values).contains(where: isEncrypted) else {
-      refuse(
-        "only the values of a Secret may be encrypted",
-        "the namespace, the type, a label or an annotation is encrypted, so Kubernetes would"
-          + " receive ciphertext",
-        remedy:
-          "set encrypted_regex: ^(data|stringData)$ in .sops.yaml, and encrypt the file again",
-        at: document.location)
-      return nil
-    }
-    manifest.data = entries(of: top, in: place)
-    return manifest
-  }
-
-  private func texts(_ fields: Fields?) -> [String: String] {
-    let entries = fields?.mapping.entries ?? []
-    return Dictionary(
-      entries.map { ($0.key, $0.value.scalarText ?? "") }, uniquingKeysWith: { $1 })
-  }
-
-  /// What Kubernetes makes of `data` and `stringData`: the second outweighs the first.
-  private mutating func entries(of top: Fields, in place: String) -> [SecretManifest.Entry] {
-    var values: [String: TemplateText] = [:]
-    for field in ["data", "stringData"] {
-      for entry in top.fields(field)?.mapping.entries ?? [] {
-        guard let text = entry.value.scalarText else {
-          refuse("the values of a Secret must be strings", nil, at: entry.value.location)
-          continue
-        }
-        guard text.isEmpty || isEncrypted(text) else {
-          refuse(
-            "a value of this Secret is not encrypted",
-            "\(entry.key) is in plain text, or was added after the file was encrypted",
-            remedy:
-              "remove the value, then add it with: helix-infra secrets edit "
-              + shellQuoted(entry.value.location.file),
-            at: entry.value.location)
-          continue
-        }
-        let name = SecretName(place: place, [field, entry.key])
-        values[entry.key] =
-          text.isEmpty ? "" : "\(secret: field == "data" ? name.coded(.decodedFromBase64) : name)"
+    var encrypted = EncryptedManifests()
+    try encrypted.add(text, file: path)
+    warnings += encrypted.warnings
+    var manifests: [SecretManifest] = []
+    for document in encrypted.documents {
+      do throws(Diagnostic) {
+        manifests.append(try manifest(document, in: encrypted))
+      } catch {
+        problems.append(error)
       }
     }
-    return values.map { SecretManifest.Entry(key: $0.key, value: $0.value) }
-      .sorted { $0.key < $1.key }
+    return manifests
   }
 
-  private func isEncrypted(_ text: String) -> Bool {
-    text.hasPrefix(EncryptedVariables.ciphertextPrefix)
+  private mutating func manifest(
+    _ document: YAMLNode, in file: EncryptedManifests
+  ) throws(Diagnostic) -> SecretManifest {
+    let otherKind = Diagnostic(
+      "files in secrets.bootstrap.secrets may contain only v1 Secrets",
+      reason: "the document has another kind or apiVersion",
+      remedy: "list the file under manifests in cluster.yaml instead", at: document.location)
+    guard let top = Fields(document) else { throw otherKind }
+    let secret = SecretDocument(
+      top: top, origin: top["sops"] == nil ? .plainFile : .encryptedFile, names: file.names)
+    try secret.requireReadableMetadata()
+    guard top.text("kind")?.value == "Secret", top.text("apiVersion")?.value == "v1" else {
+      throw otherKind
+    }
+    warnings += secret.warnings
+    return try secret.manifest()
+  }
+}
+
+extension SecretManifests {
+  /// Reports Secrets that are declared twice, or in the upgrade controller's manifests.
+  static func misplaced(in cluster: ClusterSpec) -> [Diagnostic] {
+    var problems: [Diagnostic] = []
+    let bootstrap = cluster.secrets?.bootstrap?.allSecrets ?? []
+    for secret in cluster.manifests?.objects.compactMap(\.secret) ?? [] {
+      for other in bootstrap where other.namespace == secret.namespace && other.name == secret.name
+      {
+        problems.append(
+          Diagnostic(
+            "Secret \(secret.namespace)/\(secret.name) is declared twice",
+            reason: "it is in manifests, and secrets.bootstrap declares it at \(other.location)",
+            remedy: "remove one of the declarations; the Secret stays in the cluster",
+            at: secret.location))
+      }
+    }
+    for object in cluster.upgrade?.controller.objects ?? [] where object.isSecret {
+      problems.append(
+        Diagnostic(
+          "Secrets are not allowed in upgrade.controller.manifests",
+          reason: "these files are not decrypted",
+          remedy: "move the Secret to a file that is listed under manifests in cluster.yaml",
+          at: object.location))
+    }
+    return problems
   }
 
-  private mutating func refuse(
-    _ summary: String, _ reason: String?, remedy: String? = nil, at location: SourceLocation
-  ) {
-    problems.append(Diagnostic(summary, reason: reason, remedy: remedy, at: location))
+  /// Adds an alternative to the errors of a `bootstrap` section that only lists Secrets.
+  static func suggestManifests(in problems: inout [Diagnostic], of cluster: YAMLNode) {
+    guard let bootstrap = Fields(cluster)?.fields("secrets")?.fields("bootstrap"),
+      bootstrap.mapping.keys == ["secrets"]
+    else { return }
+    for index in problems.indices where problems[index].location == bootstrap.location {
+      let withFlux = problems[index].remedy ?? ""
+      problems[index].remedy =
+        "without Flux, remove bootstrap and list the files under manifests; with Flux, \(withFlux)"
+    }
   }
 }

@@ -78,6 +78,8 @@ struct TypedDocuments {
             )
           ).first
       }
+      SecretManifests.suggestManifests(in: &problems, of: document)
+      problems += inventory.cluster.map(SecretManifests.misplaced) ?? []
       inventory.warnings += manifests.warnings + objects.warnings
       problems += manifests.problems + objects.problems + objects.unbuilt.dropFirst(unbuilt.count)
     }

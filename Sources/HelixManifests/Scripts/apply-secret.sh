@@ -6,15 +6,25 @@ namespace=${namespace?}
 name=${name?}
 # What to do with an existing Secret: `replace` its values, `keep` it, or `append` to its age identities.
 existing=${existing?}
+# The jsonpath of the phase record's entry that marks the Secret as handed over, or empty.
+left_path=${left_path?}
 
 . kubectl.sh
+. phase-record.sh
 
 umask 077
 manifest=$(cat)
+if [ -n "$left_path" ]; then
+  left=$(helix_read_record "$left_path")
+  [ -z "$left" ] || exit 0
+fi
+# The annotation is removed first. Otherwise kubectl adopts the fields of the annotation's owner, and deletes those
+# that are not in the manifest.
+live=$(helix_kubectl -n "$namespace" get secret "$name" --ignore-not-found -o name)
+[ -z "$live" ] ||
+  helix_kubectl -n "$namespace" annotate secret "$name" kubectl.kubernetes.io/last-applied-configuration- >/dev/null
 case $existing in
-keep)
-  live=$(helix_kubectl -n "$namespace" get secret "$name" --ignore-not-found -o name)
-  [ -z "$live" ] || exit 0 ;;
+keep) [ -z "$live" ] || exit 0 ;;
 append)
   live=$(helix_kubectl -n "$namespace" get secret "$name" -o jsonpath='{.data.age\.agekey}')
   added=$(printf '%s\n' "$manifest" | sed -n '2s/^{"age\.agekey":"\(.*\)"}$/\1/p')

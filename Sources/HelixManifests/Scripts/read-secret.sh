@@ -1,5 +1,5 @@
 # Prints a Secret without its values: `type`, `value KEY FINGERPRINT`, `identity FINGERPRINT KEY [PUBLIC-KEY]`,
-# `label KEY VALUE`, `owned KEY`, `immutable`, `copied`, `annotation KEY FINGERPRINT` and `whole`; or `absent`, or
+# `label KEY VALUE`, `managers JSON`, `immutable`, `copied`, `annotation KEY FINGERPRINT` and `whole`; or `absent`, or
 # `unserved`.
 
 namespace=${namespace?}
@@ -12,8 +12,7 @@ set -- "$@"
 # One call returns all parts, each followed by a line with the observation's nonce.
 helix_separator='{"\n"}'${helix_nonce:?}'{"\n"}'
 helix_paths=
-for helix_path in '{.type}' '{.data}' '{.metadata.labels}' \
-  "{.metadata.managedFields[?(@.manager==\"helix-infra\")].fieldsV1['f:data']}" '{.immutable}' \
+for helix_path in '{.type}' '{.data}' '{.metadata.labels}' '{.metadata.managedFields}' '{.immutable}' \
   '{.metadata.annotations.kubectl\.kubernetes\.io/last-applied-configuration}'
 do
   helix_paths=$helix_paths$helix_path$helix_separator
@@ -58,8 +57,8 @@ elif [ -n "$helix_all" ]; then
     esac
   done
   helix_entries 3 | sed 's/^/label /'
-  # shellcheck disable=SC2020  # Each of the three characters becomes a newline.
-  { helix_part 4; echo; } | tr ',{}' '\n\n\n' | sed -n 's/^"f:\([^"]*\)":*$/owned \1/p'
+  # Managed fields contain keys, but no values.
+  printf 'managers %s\n' "$(helix_part 4)"
   [ "$(helix_part 5)" != true ] || echo immutable
   [ -z "$(helix_part 6)" ] || echo copied
   helix_number=7

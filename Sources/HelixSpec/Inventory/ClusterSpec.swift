@@ -188,6 +188,13 @@ package struct BootstrapSpec: Sendable {
     self.name = name
     self.manifests = manifests
   }
+
+  /// The Secret for the identities, without its data, followed by `manifests`.
+  package var allSecrets: [SecretManifest] {
+    let identities = SecretManifest(
+      namespace: namespace.value, name: name.value, data: [], location: name.location)
+    return [identities] + manifests
+  }
 }
 
 /// A Kubernetes Secret as a manifest declares it, its values by name.
@@ -212,6 +219,7 @@ package struct SecretManifest: Hashable, Sendable {
   package var annotations: [String: String]
   /// The entries, sorted by key.
   package var data: [Entry]
+  package var isImmutable: Bool = false
   package var location: SourceLocation
 
   package init(

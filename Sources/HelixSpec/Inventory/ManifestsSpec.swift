@@ -77,6 +77,8 @@ package struct ManifestObject: Hashable, Sendable {
   package var name: String
   /// The whole object, including `apiVersion` and `kind`.
   package var body: Mapping
+  /// The content of a Secret, whose `body` has no values.
+  package var secret: SecretManifest?
   /// The location of the manifest, or of the setting that generated the object.
   package var location: SourceLocation
 
@@ -97,6 +99,9 @@ package struct ManifestObject: Hashable, Sendable {
     let halves = apiVersion.split(separator: "/")
     return halves.count > 1 ? String(halves[0]) : ""
   }
+
+  /// Whether it is a core Secret, and not a custom resource of the same kind name.
+  package var isSecret: Bool { group.isEmpty && kind == "Secret" }
 
   /// The kind that a CustomResourceDefinition defines; nil for any other object.
   package var defined: (group: String, kind: String)? {

@@ -37,6 +37,17 @@ struct ApplyScriptTests {
     #expect(calls == words(of: verbs))
   }
 
+  @Test("skips a Secret that was handed over before the cluster stopped")
+  func handedOverSecret() throws {
+    let script = renderScript(
+      PackageResources.apply_secret_sh,
+      ["namespace": "a", "name": "b", "existing": "replace", "left_path": "{.data.left}"],
+      using: [.kubectl, .phaseRecord])
+    try kubectl.answer("get", "found")
+    #expect(try kubectl.perform("exec </dev/null\n\(script)").status == 0)
+    #expect(kubectl.calls.count == 1)
+  }
+
   @Test("marks a chart as unmanaged before its phase is recorded as ready")
   func unmanagedChart() throws {
     let objects = try ["helm.cattle.io/v1 HelmChart", "v1 Pod"].map { try WaitCase.manifest($0) }

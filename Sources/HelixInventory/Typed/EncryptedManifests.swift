@@ -1,0 +1,71 @@
+internal import HelixModel
+internal import HelixYAML
+
+/// The documents of SOPS-encrypted manifest files, and the secret name of each encrypted value.
+///
+/// Values are found by their ciphertext, which is unique and which kustomize preserves. The source file is
+/// decrypted, because its MAC does not match kustomize's output.
+struct EncryptedManifests {
+  /// The documents that have content.
+  private(set) var documents: [YAMLNode] = []
+  private(set) var warnings: [Diagnostic] = []
+  private(set) var names: [String: SecretName] = [:]
+
+  static func isCiphertext(_ text: String) -> Bool {
+    text.hasPrefix(EncryptedVariables.ciphertextPrefix)
+  }
+
+  static func containsCiphertext(_ node: YAMLNode) -> Bool {
+    if let text = node.text { return isCiphertext(text) }
+    return (node.list ?? node.mapping?.entries.map(\.value) ?? []).contains(
+      where: containsCiphertext)
+  }
+
+  /// Returns whether a document has the metadata block of SOPS.
+  static func isEncrypted(_ document: YAMLNode) -> Bool {
+    Fields(document)?.fields("sops")?.text("mac") != nil
+  }
+
+  mutating func add(_ text: String, file: String) throws(Diagnostics) {
+    let (all, found) = try YAMLReader.readManifests(text, file: file, source: .encrypted)
+    warnings += found
+    // sops also adds its block to empty documents, such as the one after a final `---`.
+    for (number, document) in all.enumerated()
+    where document.value != .null && document.mapping?.keys != ["sops"] {
+      documents.append(document)
+      index(document, as: SecretName(all.count > 1 ? "\(file)#\(number + 1)" : file))
+    }
+  }
+
+  /// Adds the local files of a kustomization that kubectl has built, which therefore has no cycle.
+  mutating func add(kustomization directory: String, reader: any SourceReader) throws {
+    for name in ["kustomization.yaml", "kustomization.yml", "Kustomization"] {
+      let file = "\(directory)/\(name)"
+      guard let text = try reader.text(of: file),
+        let top = Fields(try YAMLReader.readManifests(text, file: file).documents.first)
+      else { continue }
+      let patches = (top["patches"]?.list ?? []).compactMap { Fields($0)?.text("path") }
+      let lists = ["resources", "bases", "components", "patchesStrategicMerge"]
+      for entry in lists.flatMap(top.texts) + patches {
+        let path = "\(directory)/\(entry.value)"
+        if reader.isFolder(path) {
+          try add(kustomization: path, reader: reader)
+          continue
+        }
+        // An entry can also be a URL or an inline patch.
+        guard let text = try? reader.text(of: path),
+          text.contains(EncryptedVariables.ciphertextPrefix)
+        else { continue }
+        try add(text, file: path)
+      }
+    }
+  }
+
+  private mutating func index(_ node: YAMLNode, as name: SecretName) {
+    if let text = node.text, Self.isCiphertext(text), names[text] == nil { names[text] = name }
+    for entry in node.mapping?.entries ?? [] { index(entry.value, as: name.entry(entry.key)) }
+    for (number, element) in (node.list ?? []).enumerated() {
+      index(element, as: name.element(number))
+    }
+  }
+}

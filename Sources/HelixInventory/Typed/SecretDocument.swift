@@ -1,0 +1,145 @@
+internal import HelixModel
+import HelixSpec
+
+/// Converts a YAML document to a Secret whose values are secret names; it needs no key.
+struct SecretDocument {
+  /// Where a document comes from, which determines the fix for its errors.
+  enum Origin {
+    case plainFile, encryptedFile, kustomization
+  }
+
+  static let valueFields: [String] = ["data", "stringData"]
+  private static let lastApplied: String = "kubectl.kubernetes.io/last-applied-configuration"
+
+  let top: Fields
+  let origin: Origin
+  /// The secret names by ciphertext.
+  let names: [String: SecretName]
+
+  /// Diagnostics point at `kind`, because they quote the source line, which must not be that of a value.
+  private var location: SourceLocation { top["kind"]?.location ?? top.location }
+  private var file: String { shellQuoted(location.file) }
+
+  /// The annotation of an exported Secret repeats its values, and the usual rule does not encrypt it.
+  var warnings: [Diagnostic] {
+    guard top.fields("metadata")?.fields("annotations")?[Self.lastApplied] != nil else { return [] }
+    return [
+      Diagnostic(
+        "an annotation of this Secret may contain its values in plain text",
+        reason: "\(Self.lastApplied) is a copy of an earlier manifest; it is not applied",
+        remedy: "remove the annotation with helix-infra secrets edit, and change the values if the"
+          + " file was shared", at: location, severity: .warning)
+    ]
+  }
+
+  /// Rejects a document of any kind whose identity or metadata is encrypted.
+  func requireReadableMetadata() throws(Diagnostic) {
+    let metadata = ["name", "namespace", "labels", "annotations"].map {
+      top.fields("metadata")?[$0]
+    }
+    let nodes = [top["apiVersion"], top["kind"], top["type"]] + metadata
+    guard nodes.compactMap({ $0 }).contains(where: EncryptedManifests.containsCiphertext) else {
+      return
+    }
+    let commands =
+      origin == .kustomization
+      ? "" : ": helix-infra secrets decrypt -i \(file) && helix-infra secrets encrypt -i \(file)"
+    // Adding the setting to a shared rule would leave files such as the cluster token unencrypted.
+    throw Diagnostic(
+      "the kind, type or metadata of this object is encrypted",
+      reason: "only the values of a Secret may be encrypted, which takes a separate creation rule"
+        + " with encrypted_regex: ^(data|stringData)$; init writes one for manifests/",
+      remedy: "make sure that such a rule is the first in .sops.yaml to match the file, then"
+        + " encrypt it again\(commands)", at: location)
+  }
+
+  /// Rejects what the API would reject, because a Secret gets no dry run.
+  func requireKnownFields() throws(Diagnostic) {
+    guard top.text("apiVersion")?.value == "v1" else {
+      throw Diagnostic(
+        "invalid apiVersion for a Secret", remedy: "set apiVersion: v1", at: location)
+    }
+    let known = ["apiVersion", "kind", "metadata", "type", "immutable", "sops"] + Self.valueFields
+    if let key = top.mapping.keys.first(where: { !known.contains($0) }) {
+      throw Diagnostic(
+        "unknown key \"\(key)\" in a Secret",
+        remedy: correction(of: key, among: known) ?? "remove it, or move it into stringData",
+        at: location)
+    }
+    for field in Self.valueFields where top[field] != nil && top.fields(field) == nil {
+      throw Diagnostic(
+        "\(field) of a Secret must be a mapping", remedy: "use \(field): { KEY: VALUE }",
+        at: location)
+    }
+    if top["immutable"] != nil, top.bool("immutable") == nil {
+      throw Diagnostic(
+        "immutable must be true or false", remedy: "use an unencrypted value without quotes",
+        at: location)
+    }
+  }
+
+  func manifest() throws(Diagnostic) -> SecretManifest {
+    guard let metadata = top.fields("metadata"), let name = metadata.text("name") else {
+      throw Diagnostic("the Secret has no name", remedy: "set metadata.name", at: location)
+    }
+    return SecretManifest(
+      namespace: metadata.text("namespace")?.value ?? "default", name: name.value,
+      type: top.text("type")?.value ?? "Opaque", labels: texts(metadata.fields("labels")),
+      annotations: texts(metadata.fields("annotations")).filter { $0.key != Self.lastApplied },
+      data: try entries(), location: name.location)
+  }
+
+  private func texts(_ fields: Fields?) -> [String: String] {
+    let entries = fields?.mapping.entries ?? []
+    return Dictionary(
+      entries.map { ($0.key, $0.value.scalarText ?? "") }, uniquingKeysWith: { $1 })
+  }
+
+  /// Merges the values as Kubernetes does: `stringData` overrides `data`.
+  private func entries() throws(Diagnostic) -> [SecretManifest.Entry] {
+    var values: [String: TemplateText] = [:]
+    for field in Self.valueFields {
+      for entry in top.fields(field)?.mapping.entries ?? [] {
+        guard let text = entry.value.value == .null ? "" : entry.value.scalarText else {
+          throw Diagnostic(
+            "the values of a Secret must be strings",
+            reason: "\"\(entry.key)\" is \(entry.value.value.typeName)",
+            remedy: "write it as a block scalar, with | after the key", at: location)
+        }
+        // SOPS does not encrypt empty values.
+        if text.isEmpty {
+          values[entry.key] = TemplateText("")
+          continue
+        }
+        guard origin != .plainFile, let name = names[text] else { throw unencrypted(entry.key) }
+        let value: TemplateText =
+          "\(secret: field == "data" ? name.coded(.decodedFromBase64) : name)"
+        values[entry.key] = value
+      }
+    }
+    return values.map { SecretManifest.Entry(key: $0.key, value: $0.value) }
+  }
+
+  private func unencrypted(_ key: String) -> Diagnostic {
+    switch origin {
+    case .plainFile:
+      Diagnostic(
+        "this Secret is not encrypted",
+        reason: "anyone with access to the repository can read its values",
+        remedy: "encrypt it: helix-infra secrets encrypt -i \(file)", at: location)
+    case .encryptedFile:
+      Diagnostic(
+        "a value of this Secret is not encrypted",
+        reason: "\(key) is in plain text, or was added after the file was encrypted",
+        remedy: "remove the value, then add it with: helix-infra secrets edit \(file)",
+        at: location)
+    case .kustomization:
+      Diagnostic(
+        "key \"\(key)\" of Secret \(top.fields("metadata")?.text("name")?.value ?? "") is not from"
+          + " a local encrypted manifest",
+        reason: "plain text, secretGenerator and remote bases are not supported for Secrets",
+        remedy: "list the Secret's file under resources, and encrypt it with helix-infra secrets"
+          + " encrypt", at: location)
+    }
+  }
+}

@@ -1,0 +1,37 @@
+import HelixModel
+
+/// What the deletion of a namespace or a volume claim also affects.
+struct PruningLosses: Sendable, Hashable {
+  /// A PersistentVolume and its claim.
+  struct Volume: Sendable, Hashable {
+    var claim: String
+    var name: String
+    var reclaimPolicy: String
+  }
+
+  private static let shownContents: Int = 10
+
+  var volumes: [Volume] = []
+  /// The workloads and Secrets of a namespace, as `TYPE/NAME`.
+  var contents: [String] = []
+
+  /// One clause for each volume; the list is never truncated.
+  var volumeEffects: [String] {
+    volumes.map { volume in
+      let verb = volume.reclaimPolicy == "Retain" ? "keeps" : "deletes"
+      return "\(verb) the data of claim \(volume.claim) (volume \(volume.name), reclaim policy"
+        + " \(volume.reclaimPolicy))"
+    }
+  }
+
+  func description(ofNamespace name: String) -> String {
+    var text = "also deletes everything in namespace \(name)"
+    if !contents.isEmpty {
+      text += ", including " + contents.prefix(Self.shownContents).joined(separator: ", ")
+    }
+    if contents.count > Self.shownContents {
+      text += " and \(contents.count - Self.shownContents) more"
+    }
+    return ([text] + volumeEffects).joined(separator: "; ")
+  }
+}

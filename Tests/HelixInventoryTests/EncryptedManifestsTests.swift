@@ -1,0 +1,138 @@
+import HelixModel
+import HelixSpec
+import Testing
+
+@testable import HelixInventory
+
+@Suite("Encrypted Secrets in manifests")
+struct EncryptedManifestsTests {
+  private static let block: String = "sops: { mac: \(value("mac")) }\n"
+  private static let head: String = "apiVersion: v1\nkind: Secret\nmetadata: { name: db }\n"
+  private static let secret: String = "\(head)stringData: { a: \(value("a")) }\n\(block)"
+  private static let listed: String = "manifests: { files: [m] }"
+  private static let bootstrap: String =
+    "secrets: { bootstrap: { namespace: a, name: b, secrets: [m/a.yaml] } }"
+
+  private static func value(_ data: String) -> String { "\"ENC[AES256_GCM,data:\(data)]\"" }
+
+  /// The file `built` is the output of kustomize.
+  private struct Reader: SourceReader {
+    let files: [String: String]
+    func text(of path: String) -> String? { files[path] }
+    func names(in folder: String) -> [String]? { ConfiguredReader(files: files).names(in: folder) }
+    func kustomized(_ folder: String) throws(Diagnostic) -> String { files["built"] ?? "" }
+  }
+
+  private func read(_ files: [String: String], _ section: String = Self.listed) throws(Diagnostics)
+    -> Inventory
+  {
+    var files = files
+    files["inventory/hosts.yaml"] = "server: { hosts: { server-1: } }"
+    files["inventory/cluster.yaml"] = """
+      cluster: home
+      k3s: { version: v1.29.1+k3s2, servers: server, token: { secret: k3s-token } }
+      \(section)
+      """
+    return try InventoryReader.read(folder: "inventory", reader: Reader(files: files))
+  }
+
+  private func objects(_ files: [String: String]) throws -> [ManifestObject] {
+    try #require(try read(files).cluster?.manifests?.objects)
+  }
+
+  private func names(in objects: [ManifestObject]) -> [String] {
+    objects.compactMap(\.secret).flatMap(\.data).flatMap(\.value.secrets).map(\.rawValue)
+  }
+
+  private func problems(_ files: [String: String], _ section: String = Self.listed) -> [Diagnostic]
+  {
+    do {
+      _ = try read(files, section)
+      return []
+    } catch { return error.all }
+  }
+
+  @Test("reads a file with empty documents and other objects, as sops 3.11 writes it")
+  func documents() throws {
+    let text = """
+      \(Self.block)---
+      ---
+      apiVersion: v1
+      kind: Namespace
+      metadata: { name: shop }
+      \(Self.block)---
+      \(Self.head)immutable: true
+      data: { a: \(Self.value("1")), b: \(Self.value("2")) }
+      stringData: { b: \(Self.value("3")), c: "", d: null }
+      \(Self.block)---
+      \(Self.block)
+      """
+    let found = try objects(["m/a.yaml": text])
+    #expect(found.map(\.body.keys) == [["apiVersion", "kind", "metadata"], ["metadata"]])
+    #expect(found.last?.secret?.isImmutable == true)
+    #expect(found.last?.secret?.data.map(\.key) == ["a", "b", "c", "d"])
+    #expect(
+      names(in: found) == [
+        #"m/a.yaml#4["data"]["a"]|b64decode"#, #"m/a.yaml#4["stringData"]["b"]"#,
+      ])
+  }
+
+  @Test("reads a Secret in a JSON List")
+  func list() throws {
+    let text = """
+      {"apiVersion": "v1", "kind": "List", "items": [{"apiVersion": "v1", "kind": "Secret",
+      "metadata": {"name": "db"}, "stringData": {"a": \(Self.value("a"))}}], "sops": {"mac": "a"}}
+      """
+    #expect(
+      names(in: try objects(["m/a.json": text])) == [#"m/a.json["items"][0]["stringData"]["a"]"#])
+  }
+
+  @Test("takes a kustomized Secret's name from the build, and its values from the source file")
+  func kustomization() throws {
+    var files = [
+      "m/kustomization.yaml": "resources: [base]\nnamePrefix: shop-",
+      "m/base/kustomization.yaml": "resources: [a.yaml]", "m/base/a.yaml": Self.secret,
+      "built": Self.secret.replacing("name: db", with: "name: shop-db"),
+    ]
+    let found = try objects(files)
+    #expect(found.map(\.secret?.name) == ["shop-db"])
+    #expect(names(in: found) == [#"m/base/a.yaml["stringData"]["a"]"#])
+    files["built"] = Self.head + "stringData: { a: 'canary${A}' }"
+    #expect(
+      problems(files).map(\.summary) == [
+        "key \"a\" of Secret db is not from a local encrypted manifest"
+      ])
+  }
+
+  @Test("omits options and the last-applied annotation, and accepts a plain Secret without values")
+  func annotations() throws {
+    let annotations =
+      "a: b, helix.infra/wait: 'false', kubectl.kubernetes.io/last-applied-configuration: canary"
+    let files = ["m/a.yaml": Self.head.replacing("db", with: "db, annotations: { \(annotations) }")]
+    #expect(try objects(files).first?.secret?.annotations == ["a": "b"])
+    #expect(try read(files).warnings.contains { $0.summary.contains("in plain text") })
+  }
+
+  @Test("reports an invalid Secret with a fix, and never points at a value")
+  func invalid() {
+    let encryptedKind = Self.secret.replacing("Secret", with: Self.value("kind"))
+    let plain = Self.head + "stringData: { a: canary }\n"
+    let cases: [(text: String, section: String, fix: String)] = [
+      (plain, Self.listed, "secrets encrypt -i m/a.yaml"),
+      (plain + Self.block, Self.listed, "secrets edit m/a.yaml"),
+      (plain.replacing("v1", with: "core/v1"), Self.listed, "apiVersion: v1"),
+      (plain.replacing("stringData", with: "stringDta"), Self.listed, "stringData"),
+      (Self.head + "data: canary", Self.listed, "KEY: VALUE"),
+      (encryptedKind, Self.listed, "secrets decrypt -i m/a.yaml && "),
+      (encryptedKind, Self.bootstrap, "secrets decrypt -i m/a.yaml && "),
+      (Self.secret, "\(Self.listed)\n\(Self.bootstrap)", "remove one of the declarations"),
+      (Self.secret, "secrets: { bootstrap: { secrets: [m/a.yaml] } }", "without Flux"),
+      (Self.secret, "upgrade: { controller: { manifests: m } }", "listed under manifests"),
+    ]
+    for (text, section, fix) in cases {
+      let found = problems(["m/a.yaml": text], section)
+      #expect(found.contains { $0.remedy?.contains(fix) == true }, "\(fix): \(found)")
+      #expect(!"\(found)".contains("canary") && !found.contains { $0.location?.line == 4 })
+    }
+  }
+}
