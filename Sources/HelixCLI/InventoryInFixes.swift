@@ -3,7 +3,7 @@ import HelixModel
 
 /// Adds the `--inventory` of this process to the commands in `fix:` lines, which would otherwise act on another cluster.
 struct InventoryInFixes: Sendable {
-  private let path: String
+  let path: String
   private let isFailover: Bool
 
   /// Returns nil if the arguments, without the program's name, select no inventory.

@@ -49,7 +49,9 @@ package enum InventoryReader {
         "inventory directory \(path)/ does not exist",
         reason: "helix-infra reads hosts.yaml and cluster.yaml from it",
         remedy:
-          "select the directory with --inventory, or run helix-infra from its parent directory",
+          "select the directory with --inventory, or run helix-infra from its parent directory"
+          + (path == InventorySelection.defaultDirectory
+            ? "; to create a project, see: helix-infra init --help" : ""),
         at: SourceLocation(file: path))
     }
     return Diagnostic(
@@ -64,6 +66,24 @@ package enum InventoryReader {
   package static func secrets(
     folder: String, reader: any SourceReader
   ) throws(Diagnostics) -> SecretsSpec? {
+    guard let (document, source) = try clusterDocument(folder, reader) else { return nil }
+    return ClusterDocument.secrets(document)?.resolved(from: source)
+  }
+
+  /// Returns the files and directories in the `manifests` section of cluster.yaml, without reading them.
+  package static func manifestPaths(
+    folder: String, reader: any SourceReader
+  ) throws(Diagnostics) -> [String] {
+    guard let (document, source) = try clusterDocument(folder, reader),
+      let section = Fields(document)?.fields("manifests")
+    else { return [] }
+    let phases = (section.mapping["phases"]?.list ?? []).compactMap(Fields.init)
+    return ([section] + phases).flatMap { $0.texts("files") }.map { source.resolved($0).value }
+  }
+
+  private static func clusterDocument(
+    _ folder: String, _ reader: any SourceReader
+  ) throws(Diagnostics) -> (YAMLNode, InventorySource)? {
     let inventorySource: InventorySource
     let path: String
     let text: String?
@@ -75,7 +95,7 @@ package enum InventoryReader {
       throw Diagnostics(error)
     }
     guard let text, let document = try YAMLReader.readOne(text, file: path) else { return nil }
-    return ClusterDocument.secrets(document)?.resolved(from: inventorySource)
+    return (document, inventorySource)
   }
 }
 

@@ -101,11 +101,24 @@ struct InitAdoptionTests {
       config: "etcd-s3-proxy: \(quoted("me:\(password)@proxy:3128"))\nunknown: canary\n"
         + "kube-apiserver-arg:\n" + values.map { "- \(quoted($0))\n" }.joined())
     #expect(result.status == 0 && !result.all.contains("canary"), "\(result.all)")
-    for path in scratch.files(below: "project") where !path.hasPrefix("secrets/") {
+    for path in scratch.files(below: "project") {
       #expect(!scratch.text(of: "project/\(path)").contains("canary"), "\(path)")
     }
     for (index, value) in values.enumerated() {
-      #expect(scratch.text(of: "project/secrets/kube-apiserver-arg-\(index + 1)") == value + "\n")
+      let key = #"["kube-apiserver-arg-\#(index + 1)"]"#
+      #expect(
+        try helix("secrets", "decrypt", "--extract", key, "secrets/cluster.sops.yaml").output
+          == value)
     }
+    #expect(result.output.contains("Back it up"))
+    #expect(scratch.text(of: "project/.sops.yaml").contains("path_regex: ^manifests/"))
+  }
+
+  @Test("stores the token in a private file if the user's age key is unusable")
+  func unusableKey() throws {
+    try scratch.write("not a key\n", to: ".config/sops/age/keys.txt")
+    let result = try helix("init", "home")
+    #expect(result.status == 0 && result.errors.contains("stored in plaintext"), "\(result.all)")
+    #expect(try scratch.mode(of: "project/secrets/k3s-token") == 0o600)
   }
 }

@@ -70,12 +70,53 @@ struct NewProjectTests {
     #expect(
       scratch.files(below: "project") == [
         ".gitignore", ".schemas/cluster.json", ".sops.yaml", "Taskfile.yml",
-        "inventory/cluster.yaml", "inventory/hosts.yaml", "playbooks/site.yaml", Self.secretsFile,
+        "inventory/cluster.yaml", "inventory/hosts.yaml", "playbooks/site.yaml",
+        "playbooks/upgrade.yaml", Self.secretsFile,
       ])
     #expect(try !succeed(helixInfra, ["validate"]).errors.contains("warning"))
     #expect(scratch.text(of: "project/inventory/cluster.yaml").contains("secrets-encryption: true"))
-    let tasks = try succeed("task", ["--list"]).output
-    #expect(tasks.contains("* plan:") && tasks.contains("* apply:"), "\(tasks)")
+    let tasks = try succeed("task", []).output
+    for name in ["plan", "apply", "status", "upgrade", "upgrade:controller"] {
+      #expect(tasks.contains("* \(name): "), "\(tasks)")
+    }
+  }
+
+  @Test("sets the version and the virtual IP, and writes a valid upgrade playbook")
+  func options() throws {
+    try succeed(
+      helixInfra,
+      ["init", "home", "--k3s-version", "v1.33.1+k3s1", "--vip", "192.0.2.10"] + Self.hosts)
+    let text = scratch.text(of: "project/inventory/cluster.yaml")
+    #expect(
+      text.contains("version: v1.33.1+k3s1\n") && text.contains(/endpoint: . address: '?192.0.2.10/)
+    )
+    try scratch.write(
+      text + "upgrade: { strategy: controller }\n", to: "project/inventory/cluster.yaml")
+    try succeed(helixInfra, ["validate", "playbooks/site.yaml", "playbooks/upgrade.yaml"])
+  }
+
+  @Test("validate warns about a misspelled secret, without a key")
+  func misspelledSecret() throws {
+    try initialize()
+    try succeed("sed", ["-i", "s/k3s-token/k3s-tokn/", "inventory/cluster.yaml"])
+    let errors = try succeed(helixInfra, ["validate"], ["HOME": scratch.path]).errors
+    #expect(
+      errors.contains(#"cluster.yaml:8:20: warning: no secret named "k3s-tokn""#), "\(errors)")
+    #expect(errors.contains(#"did you mean "k3s-token"?"#), "\(errors)")
+  }
+
+  @Test("suggests and completes the names of hosts and groups")
+  func names() throws {
+    try initialize()
+    for (given, meant) in [("worker", "agent"), ("worker-1", "agent-1"), ("master", "server")] {
+      let errors = try execute(helixInfra, ["validate", "--limit", given]).errors
+      #expect(errors.contains("did you mean \"\(meant)\"?"), "\(errors)")
+    }
+    let request = [
+      "---completion", "logs", "--", "positional@0", "2", "2", "helix-infra", "logs", "ag",
+    ]
+    let words = try succeed(helixInfra, request, ["SAP_SHELL": "bash"]).output
+    #expect(words == "agent\nagent-1\n")
   }
 
   @Test("the schema line resolves to the schema of cluster.yaml")
@@ -162,7 +203,8 @@ struct NewProjectTests {
     try initialize()
     #expect(
       scratch.text(of: "project/.gitignore")
-        == "*.kubeconfig\nbuild\n/.helix-infra/\n/secrets/*\n!/secrets/*.sops.yaml\n")
+        == "*.kubeconfig\nbuild\n/.helix-infra/\n/secrets/**\n!/secrets/**/\n!/secrets/**/*.sops.yaml\n"
+    )
   }
 
   @Test(
@@ -226,6 +268,10 @@ struct NewProjectTests {
       ("My.Home --server 192.0.2.11", "use a name such as my-home"),
       ("--server 192.0.2.11 home", "not as the cluster name"),
       ("--server 192.0.2.11 --agent a.example home --user ops", "not as the cluster name"),
+      ("home --server 192.0.2.11 --version v1.33.1+k3s1", "Did you mean '--k3s-version'?"),
+      ("home --server 192.0.2.11 --k3s-version 1.33", "is not a k3s version"),
+      ("home --server 192.0.2.11 --vip 192.0.2.300", "192.0.2.300"),
+      ("home --vip 192.0.2.10", "require --server"),
       ("home --agent 192.0.2.21", "require --server"),
       ("home --server 192.0.2.11 --user {{x}}", "invalid user name"),
       ("home --server 192.0.2.11 -i staging", "cannot use --inventory"),

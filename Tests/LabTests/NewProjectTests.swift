@@ -79,6 +79,7 @@ extension OnRealMachines {
       try expectNodes()
       try succeed([helixInfra, "plan", "--detailed-exitcode"] + login)
       try expectNoSecretIsStaged()
+      try expectEmptyPlanForSecondOperator()
 
       let printed = try succeed([helixInfra, "kubeconfig"] + login)
       #expect(printed == scratch.text(of: "home/.kube/config"))
@@ -94,6 +95,23 @@ extension OnRealMachines {
       for secret in [String(token), "AGE-SECRET-KEY-", "client-key-data", "b/.helix-infra/"] {
         #expect(!staged.contains(secret))
       }
+    }
+
+    /// Runs the commands that helix-infra prints, from `git clone` on.
+    private func expectEmptyPlanForSecondOperator() throws {
+      let script = #"""
+        PATH=${0%/*}:$PATH
+        commit() { git -c user.name=a -c user.email=a@example.org commit -qam change; }
+        second() (cd ../clone && export HOME="$PWD/../second" && "$@")
+        commit; mkdir ../second; git clone -q . ../clone
+        keygen=$(second helix-infra plan "$@" 2>&1 | grep -m 1 -o 'helix-infra secrets keygen .*')
+        grant=$(second sh -c "$keygen" 2>&1 | grep -o 'helix-infra secrets updatekeys .*')
+        $grant --yes; commit
+        second git pull -q
+        second helix-infra kubeconfig --merge "$@"
+        second helix-infra plan --detailed-exitcode "$@"
+        """#
+      try succeed(["sh", "-exc", script, helixInfra] + login)
     }
 
     private func expectMergeWithoutFirstServer() throws {

@@ -18,10 +18,13 @@ package struct SecretsContext {
   package let tools: EncryptionTools
   private let environment: [String: String]
   private let vaultedValues: (any SecretStore)?
+  /// The paths in which a scan looks for plaintext Secrets.
+  private var manifests: [String] = []
 
   /// - Throws: a `Diagnostic` when cluster.yaml exists but cannot be read.
   package init(inventory: String) throws {
     self.init(try InventoryReader.secrets(folder: inventory, reader: DiskSourceReader()))
+    manifests = try InventoryReader.manifestPaths(folder: inventory, reader: DiskSourceReader())
   }
 
   /// Unless `isInteractive`, it omits the keys that may wait for the user: locked keys, key commands and GnuPG.
@@ -94,7 +97,8 @@ extension SecretsContext {
       of: files.isEmpty ? git.files() : files, config: config, workingFolder: workingDirectory,
       isRepository: git.isRepository,
       unencrypted: UnencryptedFiles(
-        secretsFolder: secretsFolder, fingerprintKey: FingerprintKeyFile(environment: environment)))
+        secretsFolder: secretsFolder, fingerprintKey: FingerprintKeyFile(environment: environment),
+        manifests: manifests))
   }
 
   /// Selects the age identities that the cluster may get.
@@ -183,14 +187,19 @@ extension SecretsContext {
 
   private func noRecipients(_ path: String, _ config: SOPSConfig?) -> Diagnostic {
     let own = findings.flatMap(\.recipients).first { $0.hasPrefix("age1") }
-    let rule = "creation_rules: [{ age: \(own ?? "PUBLIC_KEY") }]"
+    let remedy = own.map { own in
+      guard config == nil, let directory = manifestDirectory(of: path) else {
+        return "add this line to .sops.yaml: creation_rules: [{ age: \(own) }]"
+      }
+      return ProjectRules.remedy(
+        appending: ProjectRules.text(for: own, manifests: directory), to: ProjectRules.file)
+    }
     return Diagnostic(
       "no recipients are configured for \(path)",
       reason: (config.map { "\($0.file) has no creation_rules" }
         ?? "no .sops.yaml was found in this directory or its parents")
         + ", and no recipient was specified",
-      remedy: (own == nil ? "create a key with helix-infra secrets keygen, then " : "")
-        + "add this line to .sops.yaml: \(rule)")
+      remedy: remedy ?? "first " + AccessAdvice.generation)
   }
 
   private func noRule(_ path: String, _ config: SOPSConfig) -> Diagnostic {
@@ -198,7 +207,39 @@ extension SecretsContext {
       "no creation rule in \(config.file) matches \(path)",
       reason:
         "rules match paths relative to the directory of \(config.file), and the first match applies",
-      remedy: "add a rule whose path_regex matches the path, or move the file")
+      remedy: manifestRuleRemedy(path, config)
+        ?? "add a rule whose path_regex matches the path, or move the file")
+  }
+
+  /// Returns the directory of manifests that a file is in, if its name is safe in a pattern.
+  private func manifestDirectory(of path: String) -> String? {
+    let file = URL(fileURLWithPath: path).standardizedFileURL.path
+    return ([ProjectRules.manifests] + manifests).lazy.compactMap { listed -> String? in
+      let absolute = URL(fileURLWithPath: listed).standardizedFileURL.path
+      let directory = absolute == file ? (file as NSString).deletingLastPathComponent : absolute
+      guard file.hasPrefix(directory + "/"), directory.hasPrefix(workingDirectory + "/") else {
+        return nil
+      }
+      return String(directory.dropFirst(workingDirectory.count + 1))
+    }.first { isPlain($0, and: "/_-") }
+  }
+
+  /// Returns a command that adds the rule for a manifest, with the recipients of this operator's first rule.
+  private func manifestRuleRemedy(_ path: String, _ config: SOPSConfig) -> String? {
+    let own = Set(findings.flatMap(\.recipients))
+    let keys = (config.rules ?? []).filter { $0.keyGroups.count == 1 }.map { $0.keyGroups[0].keys }
+      .first { $0.allSatisfy { $0.kind == "age" } && $0.contains { own.contains($0.name) } }
+    guard let keys, let directory = manifestDirectory(of: path),
+      let text = try? DiskSourceReader().text(of: config.file)
+    else { return nil }
+    let rules = ["  ", "", "    "].map { indent in
+      (text.hasSuffix("\n") ? "" : "\n")
+        + ProjectRules.manifestRule(in: directory, for: keys.map(\.name), indent: indent)
+    }
+    return rules.first { rule in
+      (try? SOPSConfig.read(text + rule, file: config.file))?
+        .decision(for: path, workingFolder: workingDirectory)?.rule != nil
+    }.map { ProjectRules.remedy(appending: $0, to: config.file) }
   }
 }
 

@@ -1,6 +1,7 @@
 import Foundation
 package import HelixK3s
 package import HelixModel
+import HelixSOPS
 import HelixSSH
 package import HelixSecrets
 package import HelixSpec
@@ -10,6 +11,8 @@ package struct AdoptedProject {
   package private(set) var notes: [Diagnostic]
   private(set) var files: [(path: String, text: String)] = []
   private(set) var additions: [(path: String, text: String)] = []
+  /// The key for the new `.sops.yaml`; nil if none is written.
+  package let key: UserAgeKey?
   private let secrets: NewSecrets
   private let inventory: Inventory
 
@@ -32,18 +35,20 @@ package struct AdoptedProject {
     return checked
   }
 
-  /// Prepares the files without writing them.
+  /// Prepares the files without writing them, and generates the user's age key if it is needed.
   package init(_ cluster: RunningCluster, named name: String, in inventory: Inventory) throws {
+    let (key, keyWarnings) = try Self.keyForNewRules()
+    self.key = key
     var description = ClusterDescription(cluster)
-    if let secrets = try? NewSecrets(description.secrets) {
+    if let secrets = try? NewSecrets(description.secrets, recipient: key?.recipient) {
       self.secrets = secrets
     } else {
       // The names may belong to another cluster in the same repository. Any other error recurs here.
       description = ClusterDescription(cluster, secretPrefix: "\(name)-")
-      secrets = try NewSecrets(description.secrets)
+      secrets = try NewSecrets(description.secrets, recipient: key?.recipient)
     }
     self.inventory = inventory
-    notes = description.notes + secrets.warnings
+    notes = description.notes + keyWarnings + secrets.warnings
     let playbook = try playbookPath(name)
     let prefix = Self.pathPrefix(from: inventory.directory)
     files.append(
@@ -56,6 +61,22 @@ package struct AdoptedProject {
       files.append((playbook, description.playbook))
     }
     for variable in description.hostVariables { try add(variable) }
+    if let key { files.append((ProjectRules.file, ProjectRules.text(for: key.recipient))) }
+  }
+
+  /// Returns no key if the repository already uses SOPS. A key problem does not prevent the adoption.
+  private static func keyForNewRules() throws -> (UserAgeKey?, [Diagnostic]) {
+    guard try !AtomicFile.exists(NewSecrets.sopsFile),
+      try SecretsContext(SecretsSpec(), isInteractive: false).config().config == nil
+    else { return (nil, []) }
+    do {
+      return (try UserAgeKey.findOrCreate(), [])
+    } catch let problem as Diagnostic {
+      let warning = Diagnostic(
+        "the secrets are stored in plaintext in \(NewSecrets.directory)/, where git ignores them",
+        reason: problem.summary, remedy: problem.remedy, severity: .warning)
+      return (nil, [warning])
+    }
   }
 
   /// Loads the project as it will be once it is written.
@@ -83,7 +104,9 @@ package struct AdoptedProject {
 
   /// Writes everything or nothing, and returns the paths.
   package func write() throws -> [String] {
-    try ProjectWriter.write(files, appending: additions, secrets: secrets)
+    try ProjectWriter.write(
+      files, appending: additions, secrets: secrets,
+      ignoring: [key?.file].compactMap(ProjectWriter.pattern))
   }
 
   /// A play sees the variables in the working directory, with which `init` connected, only if its playbook is there.

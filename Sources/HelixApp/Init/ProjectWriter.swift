@@ -59,6 +59,14 @@ package enum ProjectWriter {
     }
   }
 
+  /// Returns the `.gitignore` pattern for a path; nil unless it is in the project, which may be the home directory.
+  static func pattern(for path: String?) -> String? {
+    guard let path else { return nil }
+    let root = LocalFile.workingFolder + "/"
+    let absolute = path.hasPrefix("/") ? path : root + path.trimmingPrefix("./")
+    return absolute.hasPrefix(root) ? "/" + absolute.dropFirst(root.count) : nil
+  }
+
   /// Appends the patterns that `.gitignore` lacks, and returns its path if it changed.
   private static func ignore(_ patterns: [String]) throws -> [String] {
     let file = try AtomicFile.exists(gitignore) ? try AtomicFile(reading: gitignore) : nil

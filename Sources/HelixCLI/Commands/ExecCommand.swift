@@ -22,10 +22,11 @@ struct ExecCommand: AsyncParsableCommand {
 
       Examples:
         helix-infra exec all -- uptime
-        helix-infra exec worker --become -- systemctl is-active k3s-agent
+        helix-infra exec agent --become -- systemctl is-active k3s-agent
       """)
 
-  @Argument(help: "Ansible host pattern that selects the hosts.")
+  @Argument(
+    help: "Ansible host pattern that selects the hosts.", completion: HostCompletion.patterns)
   var pattern: String
 
   @Argument(parsing: .postTerminator, help: "Command to run, after --.")

@@ -15,10 +15,11 @@ struct FactsCommand: AsyncParsableCommand {
 
       Examples:
         helix-infra facts
-        helix-infra facts worker --json
+        helix-infra facts agent --json
       """)
 
-  @Argument(help: "Ansible host pattern that selects the hosts.")
+  @Argument(
+    help: "Ansible host pattern that selects the hosts.", completion: HostCompletion.patterns)
   var pattern = "all"
 
   @Flag(help: "Print the facts as JSON; see `helix-infra schema facts`.")

@@ -62,7 +62,9 @@ package struct HelixInfra: AsyncParsableCommand {
   package static func runProcess() async -> Never {
     HomeDirectory.export()
     var status = ExitCode.success
+    let hints = UsageHints(arguments: Array(CommandLine.arguments.dropFirst()))
     do {
+      if let mistake = hints.misusedVersion { throw ValidationError(mistake) }
       var command = try await asyncParseAsRoot()
       if var command = command as? any AsyncParsableCommand {
         try await command.run()
@@ -72,11 +74,9 @@ package struct HelixInfra: AsyncParsableCommand {
     } catch {
       status = exitCode(for: error)
       var text = HelpSections.movingSharedLast(in: fullMessage(for: error))
-      if status == .validationFailure, let typo = misspelledSubcommand {
+      if status == .validationFailure, let hint = hints.unknownCommand {
         let unexpected = text.prefix { $0 != "\n" }
-        text =
-          "Error: Unknown command '\(typo.given)'. Did you mean '\(typo.nearest)'?"
-          + text.dropFirst(unexpected.count)
+        text = "Error: \(hint)" + text.dropFirst(unexpected.count)
       }
       let stream = status.isSuccess ? FileHandle.standardOutput : FileHandle.standardError
       if !text.isEmpty { try? stream.write(contentsOf: Data("\(text)\n".utf8)) }
@@ -84,20 +84,6 @@ package struct HelixInfra: AsyncParsableCommand {
     restoreTerminals()
     fflush(nil)
     _exit(status.rawValue)
-  }
-
-  /// The argument in the place of a subcommand that is none, if a subcommand has a similar name.
-  private static var misspelledSubcommand: (given: String, nearest: String)? {
-    var command: any ParsableCommand.Type = Self.self
-    for word in CommandLine.arguments.dropFirst().prefix(while: { !$0.hasPrefix("-") }) {
-      let subcommands = command.configuration.subcommands
-      guard let next = subcommands.first(where: { $0._commandName == word }) else {
-        return nearestName(to: word, among: subcommands.map { $0._commandName }, edits: 2)
-          .map { (printable(word), $0) }
-      }
-      command = next
-    }
-    return nil
   }
 }
 

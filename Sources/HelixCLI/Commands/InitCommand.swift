@@ -11,16 +11,19 @@ struct InitCommand: AsyncParsableCommand {
     commandName: "init",
     abstract: "Write the project for a new cluster, or adopt a running one.",
     discussion: """
-      With --server, writes an inventory, cluster.yaml, a playbook, a Taskfile and an encrypted \
-      token for a new cluster, without contacting any host. Uses your age key, or generates one \
-      in ~/.config/sops/age/keys.txt. Run apply afterwards.
+      With --server, writes an inventory, cluster.yaml, playbooks, a Taskfile and an encrypted \
+      token for a new cluster, without contacting any host. Run apply afterwards.
 
       Otherwise, reads how k3s runs on the inventory's hosts, and writes cluster.yaml, host \
       variables, a playbook and the cluster's secrets. Does not change any host or overwrite any \
       file. Run plan afterwards to see what apply would change.
 
+      Unless .sops.yaml exists, also writes SOPS rules for secrets/ and manifests/. They use your age \
+      key, which init generates in ~/.config/sops/age/keys.txt if you have none.
+
       Examples:
         helix-infra init home --server 10.0.0.11 --agent 10.0.0.21 10.0.0.22
+        helix-infra init home --server 10.0.0.11 10.0.0.12 10.0.0.13 --vip 10.0.0.10
         helix-infra init production
         helix-infra init production -i inventory/production
       """)
@@ -62,6 +65,7 @@ struct InitCommand: AsyncParsableCommand {
         remedy: "compare the file with the running cluster: \(planCommand(for: source))")
     }
     let project = try AdoptedProject(try await observe(hosts, console), named: name, in: hosts)
+    if let key = project.key { console.answer(NewClusterOptions.text(about: key)) }
     console.report(inventory.selection.warnings + project.notes)
     try project.validate(extraVariables: inventory.extraVars, catalogue: .all, vault: vault)
     for path in try project.write() { console.answer("Wrote \(path).\n") }

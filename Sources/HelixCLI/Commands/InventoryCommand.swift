@@ -13,7 +13,7 @@ struct InventoryCommand: AsyncParsableCommand {
 
       Examples:
         helix-infra inventory
-        helix-infra inventory --host master-1
+        helix-infra inventory --host server-1
       """)
 
   enum Form: EnumerableFlag {
@@ -29,7 +29,7 @@ struct InventoryCommand: AsyncParsableCommand {
 
   @Flag var form: Form = .graph
 
-  @Option(help: "Print the variables of this host as JSON.")
+  @Option(help: "Print the variables of this host as JSON.", completion: HostCompletion.hosts)
   var host: String?
 
   @OptionGroup var inventory: InventoryOptions

@@ -20,11 +20,12 @@ struct LogsCommand: AsyncParsableCommand {
       the status of journalctl if it failed; 64 for invalid input; 130 if interrupted.
 
       Examples:
-        helix-infra logs master-1
-        helix-infra logs master --since 10m --follow
+        helix-infra logs server-1
+        helix-infra logs server --since 10m --follow
       """)
 
-  @Argument(help: "Ansible host pattern that selects the hosts.")
+  @Argument(
+    help: "Ansible host pattern that selects the hosts.", completion: HostCompletion.patterns)
   var pattern: String
 
   @Flag(name: .shortAndLong, help: "Keep printing new entries.")

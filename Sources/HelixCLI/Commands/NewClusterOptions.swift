@@ -21,7 +21,19 @@ struct NewClusterOptions: ParsableArguments {
   @Option(help: "SSH user on a new cluster's hosts: root, or a user with sudo.")
   var user: String?
 
-  var isRequested: Bool { !server.isEmpty || !agent.isEmpty || user != nil }
+  @Option(
+    name: .customLong("k3s-version"),
+    help: ArgumentHelp(
+      "k3s version of a new cluster (default: a recent stable one).", valueName: "tag"))
+  var k3sVersion: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "Virtual IP for a new cluster's API: an unused address in the servers' network.",
+      valueName: "address"))
+  var vip: String?
+
+  var isRequested: Bool { !server.isEmpty || !agent.isEmpty || (user ?? k3sVersion ?? vip) != nil }
 
   /// Writes the project into the working directory, without contacting any host.
   func writeProject(named name: String, _ options: InventoryOptions, _ console: Console) throws {
@@ -35,7 +47,8 @@ struct NewClusterOptions: ParsableArguments {
     }
     let ambiguities = misplacedNames(in: Array(CommandLine.arguments.dropFirst()), name: name)
     if ambiguities.contains(where: { $0.severity == .error }) { throw Diagnostics(ambiguities) }
-    let project = try NewProject(inventory, vault: options.vault.vault())
+    let project = try NewProject(
+      inventory, version: k3sVersion, virtualIP: vip, vault: options.vault.vault())
     if let key = project.key { console.answer(Self.text(about: key)) }
     let (paths, warnings) = try project.write()
     console.answer(paths.map { "Wrote \($0).\n" }.joined())
@@ -67,7 +80,7 @@ struct NewClusterOptions: ParsableArguments {
     }
   }
 
-  private static func text(about key: UserAgeKey) -> String {
+  static func text(about key: UserAgeKey) -> String {
     key.isNew
       ? "Generated the age key \(key.source).\n"
         + "Back it up: without it, the cluster token cannot be decrypted.\n"
@@ -80,9 +93,9 @@ struct NewClusterOptions: ParsableArguments {
     return """
 
       Next: helix-infra apply
-        Add --accept-new-host-keys if you have never connected to the hosts, and
-        --ask-become-pass if sudo requires a password.
+        Add --ask-become-pass if sudo requires a password.
       Then: kubectl\(file) --context \(name) get nodes
+      To deploy applications, see the comment in \(NewProject.inventoryDirectory)/cluster.yaml.
 
       """
   }

@@ -9,7 +9,7 @@ struct NodeCommand: AsyncParsableCommand {
       To add a node, add its host to the inventory and run apply.
 
       Examples:
-        helix-infra node remove worker-3
+        helix-infra node remove agent-3
       """,
     subcommands: [NodeRemoveCommand.self])
 }
@@ -29,11 +29,13 @@ struct NodeRemoveCommand: AsyncParsableCommand {
       Does not accept --limit, --target, --tags or --skip-tags.
 
       Examples:
-        helix-infra node remove worker-3
-        helix-infra node remove worker-3 worker-4 --auto-approve
+        helix-infra node remove agent-3
+        helix-infra node remove agent-3 agent-4 --auto-approve
       """)
 
-  @Argument(help: "Nodes to remove, by inventory host name or Kubernetes node name.")
+  @Argument(
+    help: "Nodes to remove, by inventory host name or Kubernetes node name.",
+    completion: HostCompletion.hosts)
   var names: [String]
 
   @OptionGroup var options: ApplyOptions

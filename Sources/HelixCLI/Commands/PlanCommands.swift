@@ -234,7 +234,7 @@ struct ValidateCommand: AsyncParsableCommand {
       let vault = try self.project.vault.vault(isLocked: true)
       let project = try Project.load(
         self.project.request(playbooks: playbooks), catalogue: .all, vault: vault)
-      console.report(project.warnings)
+      console.report(project.warnings + project.unknownSecrets())
       for plays in project.desired.resources.compactMap({ $0 as? AnsiblePlays }) {
         // It needs no password, unless the tasks themselves are encrypted.
         let environment =

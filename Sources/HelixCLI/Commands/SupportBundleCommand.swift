@@ -19,7 +19,7 @@ struct SupportBundleCommand: AsyncParsableCommand {
 
       Examples:
         helix-infra support-bundle
-        helix-infra support-bundle --limit worker-1 --output outage.tar.gz
+        helix-infra support-bundle --limit agent-1 --output outage.tar.gz
       """)
 
   @Option(
@@ -33,7 +33,7 @@ struct SupportBundleCommand: AsyncParsableCommand {
     name: .shortAndLong,
     help: ArgumentHelp(
       "Collect only from nodes that match this Ansible host pattern, and from all servers.",
-      valueName: "pattern"))
+      valueName: "pattern"), completion: HostCompletion.patterns)
   var limit = "all"
 
   @OptionGroup var inventory: InventoryOptions

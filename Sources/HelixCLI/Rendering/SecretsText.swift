@@ -15,8 +15,9 @@ struct DoctorText {
   }
 
   private func identities(_ reading: DoctorInput) -> String {
-    let lines = reading.findings.flatMap { finding in
-      finding.recipients.isEmpty
+    let lines = reading.findings.flatMap { finding -> [String] in
+      if finding.isAbsent { return ["  \(finding.source): does not exist"] }
+      return finding.recipients.isEmpty
         ? ["  \(finding.source): \(finding.problem == nil ? "no identities" : "cannot be read")"]
         : finding.recipients.map { "  \(finding.source): \(short($0))" }
     }

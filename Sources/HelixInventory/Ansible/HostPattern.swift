@@ -150,7 +150,7 @@ private struct HostLookup {
       reason: term.part.map { _ in
         "numbers in brackets at the end select a group's hosts by position"
       },
-      remedy: suggestion(for: expression, among: Set(candidates).sorted())
+      remedy: RoleNames.remedy(for: expression, among: Set(candidates).sorted())
         ?? "list hosts and groups: helix-infra inventory --graph",
       at: term.location)
   }

@@ -29,7 +29,7 @@ package enum InventoryListing {
     guard let host = inventory.host(name) else {
       throw Diagnostic(
         "unknown host \"\(name)\"",
-        remedy: suggestion(for: name.rawValue, among: inventory.hosts.map(\.name.rawValue))
+        remedy: RoleNames.remedy(for: name.rawValue, among: inventory.hosts.map(\.name.rawValue))
           ?? "list hosts and groups: helix-infra inventory --graph")
     }
     return JSONText.write(.mapping(listed(host)))
@@ -46,7 +46,7 @@ package enum InventoryListing {
     guard groups[group] != nil else {
       throw Diagnostic(
         "unknown group \"\(group)\"",
-        remedy: suggestion(for: group, among: Array(groups.keys))
+        remedy: RoleNames.remedy(for: group, among: Array(groups.keys))
           ?? "list hosts and groups: helix-infra inventory --graph")
     }
     return lines(of: group, in: groups).joined(separator: "\n")

@@ -42,11 +42,11 @@ enum ClusterDocument {
       "The k3s version that every node runs. Use the full tag, such as"
         + " `v1.36.6+k3s1`."),
     .required(
-      "servers", patterns("master"),
+      "servers", patterns("server"),
       "The hosts that are servers (control-plane nodes). The value is an Ansible host"
         + " pattern or a list of patterns."),
     .optional(
-      "agents", patterns("worker"),
+      "agents", patterns("agent"),
       "The hosts that are agents (worker nodes). The value is an Ansible host pattern"
         + " or a list of patterns. If unset, the cluster has only servers."),
     .optional(

@@ -58,7 +58,8 @@ package struct NewInventory: Sendable {
   private var serversProblem: Diagnostic? {
     guard servers.isEmpty else { return nil }
     return Diagnostic(
-      "--agent and --user require --server", reason: "a new cluster needs at least one server",
+      "--agent, --user, --k3s-version and --vip require --server",
+      reason: "a new cluster needs at least one server",
       remedy: "add --server ADDRESS, or omit these options to adopt a running cluster")
   }
 

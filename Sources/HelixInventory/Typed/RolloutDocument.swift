@@ -57,7 +57,7 @@ enum RolloutDocument {
   ]
 
   private static let hosts = Schema.Field.optional(
-    "hosts", .either(.list(of: .text(example: "worker")), .text(example: "worker")),
+    "hosts", .either(.list(of: .text(example: "agent")), .text(example: "agent")),
     "A host pattern that selects the nodes for which the command runs. Defaults to"
       + " all nodes.")
 

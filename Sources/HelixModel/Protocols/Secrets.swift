@@ -71,7 +71,7 @@ package struct IdentityCheck: Hashable, Sendable, Codable {
   package var closedFiles: [String] = []
   /// Why the cluster could not decrypt with them what it should.
   package var problems: [Diagnostic] = []
-  /// Nil if `secrets.identity` is set.
+  /// Nil if this machine has the file in `secrets.identity`.
   package var personal: Personal?
 
   /// The public data for judging a cluster's identities when each operator may have different ones.

@@ -92,6 +92,11 @@ extension EncryptedDocument {
   /// How the file is written.
   package var format: SOPSFormat { text.format }
 
+  /// The top-level keys of the first document, which SOPS does not encrypt.
+  package var topLevelKeys: [String] {
+    text.items.filter { $0.document == 0 }.compactMap(\.keys.first).uniqued()
+  }
+
   /// How many of several key groups are needed; nil when nothing is said.
   package var threshold: Int? { metadata.threshold }
 

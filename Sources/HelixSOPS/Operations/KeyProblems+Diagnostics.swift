@@ -25,6 +25,12 @@ extension MetadataProblem {
 }
 
 extension DataKeyProblem {
+  /// Whether the file has age recipients, and this machine has the identity of none of them.
+  package var lacksAgeIdentity: Bool {
+    let ages = attempts.joined().filter { $0.key.kind == "age" }
+    return !ages.isEmpty && ages.allSatisfy { $0.outcome == .noIdentity }
+  }
+
   func diagnostic(in file: String) -> Diagnostic {
     let lines = attempts.enumerated().flatMap { number, group in
       group.map { attempt in

@@ -124,22 +124,24 @@ extension SOPSText {
   /// Values of a plain file that a rule would encrypt.
   package func valuesToEncrypt(by rule: SelectionRule) -> [ValueLocation] {
     let selection = ValueSelection(lenient: format == .binary ? .standard : rule)
-    let open = rule.namesSecrets ? configMaps : []
+    let objects = KubernetesObjects(rule.namesSecrets ? items : [])
+    // The name of such a file asks for encryption, whatever objects it has.
+    let isMarked = file.contains(".sops.")
     return items.filter { item in
       guard item.isUnencrypted, selection.selects(item) else { return false }
-      let keys = item.keys
-      guard keys.first == "data", open.contains(item.document) else { return true }
-      // What the other keys say.
-      return selection.selects(keys: Array(keys.dropFirst()), comments: item.comments)
+      guard let kind = objects.kind(of: item), kind == "ConfigMap" || !isMarked,
+        !objects.isSecretValue(item)
+      else { return true }
+      let ordinary = KubernetesObjects.ordinaryKeys(of: kind)
+      return selection.selects(
+        keys: item.keys.filter { !ordinary.contains($0) }, comments: item.comments)
     }.map(\.valueLocation)
   }
 
-  /// The documents that are ConfigMaps: who names `data` in a rule, as Flux's guide does, means that
-  /// of Secrets. Source: https://fluxcd.io/flux/guides/mozilla-sops/
-  private var configMaps: Set<Int> {
-    Set(
-      items.filter { $0.keys == ["kind"] && $0.value == .text(Array("ConfigMap".utf8)) }
-        .map(\.document))
+  /// The unencrypted values of the Kubernetes Secrets in a file.
+  package var plaintextSecretValues: [ValueLocation] {
+    let objects = KubernetesObjects(items)
+    return items.filter { $0.isUnencrypted && objects.isSecretValue($0) }.map(\.valueLocation)
   }
 }
 

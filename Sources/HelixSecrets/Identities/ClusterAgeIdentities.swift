@@ -19,7 +19,8 @@ package struct ClusterAgeIdentities: Sendable {
       }
       return usable
     }
-    chosen = usable.first { !$0.identities.isEmpty }
+    // A personal key never replaces the project's key.
+    chosen = findings.contains(where: \.isAbsent) ? nil : usable.first { !$0.identities.isEmpty }
   }
 
   /// The identities; empty when there is none to be used.
@@ -33,6 +34,13 @@ package struct ClusterAgeIdentities: Sendable {
 
   /// - Throws: a `Diagnostic` when there is none, told with the places that were looked at.
   package func text() throws(Diagnostic) -> SecretValue {
+    if let absent = findings.first(where: \.isAbsent) {
+      throw Diagnostic(
+        "the project's age key is not on this machine",
+        reason: "the cluster needs the key from \(absent.source), and that file does not exist",
+        remedy:
+          "let an operator who has the file apply this change, or restore the file from its backup")
+    }
     // The place that cluster.yaml names is meant, even when another one would do.
     if let first = findings.first, let problem = first.problem, !first.isFromEnvironment {
       throw problem
@@ -55,6 +63,6 @@ package struct ClusterAgeIdentities: Sendable {
         ? "no identity is configured, and none was found in the default locations"
         : "no AGE-SECRET-KEY in \(places) is named by a creation rule or an encrypted file",
       remedy: "set secrets.identity in cluster.yaml to the key file, or add your public key to"
-        + " .sops.yaml; to generate a key: helix-infra secrets keygen")
+        + " .sops.yaml; to " + AccessAdvice.generation)
   }
 }

@@ -1,6 +1,7 @@
 internal import Foundation
 package import HelixAge
 package import HelixModel
+internal import HelixSystem
 
 /// A source of identities, and what was found there.
 package struct IdentityFinding: Sendable {
@@ -13,6 +14,8 @@ package struct IdentityFinding: Sendable {
   package var isFromEnvironment: Bool
   /// Whether it is the file that `secrets.identity` names.
   package var isConfigured = false
+  /// Whether it is that file, and the file does not exist; an operator with a personal key does not need it.
+  package var isAbsent: Bool = false
 
   /// The public keys of what was found.
   package var recipients: [String] { identities.flatMap(\.recipients) }
@@ -75,14 +78,23 @@ package struct IdentitySources: Sendable {
   }
 
   /// The file that sops and age users keep their identities in.
-  package var usualFile: String {
-    let folder = variable("XDG_CONFIG_HOME") ?? "\(home)/.config"
+  package var usualFile: String { Self.usualFile(environment: environment, home: home) }
+
+  /// The same file for the environment of this process.
+  package static var usualFile: String {
+    usualFile(environment: ProcessInfo.processInfo.environment, home: HomeDirectory.path)
+  }
+
+  private static func usualFile(environment: [String: String], home: String) -> String {
+    let folder =
+      environment["XDG_CONFIG_HOME"].flatMap { $0.isEmpty ? nil : $0 } ?? "\(home)/.config"
     return "\(folder)/sops/age/keys.txt"
   }
 
   private func configured(_ path: String) -> IdentityFinding {
     var finding = file(path, as: "cluster.yaml (\(path))")
     finding.isConfigured = true
+    finding.isAbsent = present(path) == nil
     return finding
   }
 

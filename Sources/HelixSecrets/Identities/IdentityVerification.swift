@@ -16,7 +16,7 @@ package struct IdentityVerification {
 
   /// Returns the proof, with what a plan needs to compare the identities with those of a cluster.
   ///
-  /// - Throws: a `Diagnostic` when `secrets.identity` is set and there is no identity.
+  /// - Throws: a `Diagnostic` when the file in `secrets.identity` exists and has no identity.
   package func check(_ fingerprints: KeyedFingerprinter) throws(Diagnostic) -> IdentityCheck {
     func recipients(of identities: [any AgeIdentity]) -> [String: String] {
       identities.reduce(into: [:]) { result, identity in
@@ -24,16 +24,17 @@ package struct IdentityVerification {
         result[fingerprints.fingerprint(ofValue: key.reveal())] = identity.recipients.first
       }
     }
+    let hasProjectKey = text.findings.contains { $0.isConfigured && !$0.isAbsent }
     var check = IdentityCheck(recipients: [])
     do throws(Diagnostic) {
       check = try proof()
     } catch {
-      guard !text.findings.contains(where: \.isConfigured) else { throw error }
+      guard !hasProjectKey else { throw error }
       // An operator needs no identity for a Secret that another one has installed.
       check.problems = [error]
     }
     check.fingerprints = Set(recipients(of: text.identities).keys)
-    if !text.findings.contains(where: \.isConfigured) {
+    if !hasProjectKey {
       check.personal = IdentityCheck.Personal(
         source: text.source, files: scan.filesByAgeRecipient(config),
         recipients: recipients(of: text.findings.flatMap(\.identities)))

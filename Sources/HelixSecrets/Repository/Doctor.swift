@@ -68,14 +68,13 @@ extension DoctorInput {
   // MARK: - Keys of this machine
 
   private var identityProblems: [Diagnostic] {
-    var problems = findings.compactMap(\.problem)
+    var problems = findings.filter { !$0.isAbsent }.compactMap(\.problem)
     if recipients.isEmpty, needsAge {
       problems.append(
         Diagnostic(
           "this machine has no age identity",
           reason: "an identity is required to decrypt age-encrypted files",
-          remedy: "set SOPS_AGE_KEY_FILE or secrets.identity in cluster.yaml to the key file, or"
-            + " generate a key: helix-infra secrets keygen"))
+          remedy: AccessAdvice.remedy(findings)))
     }
     if let (path, isTaken) = configuredIdentity, isTaken {
       problems.append(
@@ -124,9 +123,7 @@ extension DoctorInput {
       return Diagnostic(
         "this creation rule matches no age identity on this machine",
         reason: "the rule's recipients are \(ages.map(\.name).joined(separator: ", "))",
-        remedy: "copy a matching identity to this machine, or add this machine's public key to the"
-          + " rule and run helix-infra secrets check on a machine that can decrypt the files; it"
-          + " prints the command that updates each file",
+        remedy: AccessAdvice.remedy(findings),
         at: rule.location, severity: .warning)
     }
   }

@@ -24,6 +24,7 @@ package enum RepositoryCheck {
     switch file.content {
     case .identities(let lines): lines.map { keyFile(file.path, $0) }
     case .secret: [secretFile(file.path)]
+    case .secretManifest(let place): [secretManifest(file, place)]
     case .fingerprintKey: [fingerprintKey(file.path)]
     case .broken(let problem): problem.diagnostics
     case .plain(let places): places.first.map { [plain(file, $0, places.count)] } ?? []
@@ -82,7 +83,22 @@ package enum RepositoryCheck {
     return Diagnostic(
       "this file is not encrypted, but its SOPS creation rule requires encryption",
       reason: "the rule encrypts \(place.steps.sopsPath)\(others)",
-      remedy: "helix-infra secrets encrypt -i \(shellQuoted(file.path))", at: place.location)
+      remedy: encrypting(file), at: place.location)
+  }
+
+  private static func secretManifest(_ file: RepositoryScan.File, _ place: ValueLocation)
+    -> Diagnostic
+  {
+    Diagnostic(
+      "git would commit this plaintext Secret", reason: "every clone would contain its values",
+      remedy: encrypting(file), at: place.location)
+  }
+
+  private static func encrypting(_ file: RepositoryScan.File) -> String {
+    let path = shellQuoted(file.path)
+    return file.isStaged
+      ? "the staged version is plaintext; once the file is encrypted, stage it again: git add \(path)"
+      : "helix-infra secrets encrypt -i \(path)"
   }
 
   private static func addedInPlain(_ place: ValueLocation) -> Diagnostic {

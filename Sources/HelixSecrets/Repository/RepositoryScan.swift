@@ -13,6 +13,8 @@ package struct RepositoryScan: Sendable {
     /// The file's rule, and why it is that one; nil without a config.
     package var decision: RuleDecision?
     package var content: Content
+    /// Whether this is the version in git's index, which differs from the file on disk.
+    package var isStaged: Bool = false
   }
 
   /// What a file is.
@@ -26,6 +28,8 @@ package struct RepositoryScan: Sendable {
     case identities(lines: [Int])
     /// It is a plaintext file of the secrets directory.
     case secret
+    /// It is one of the cluster's manifests, and has a plaintext Secret that no rule covers.
+    case secretManifest(ValueLocation)
     case fingerprintKey
   }
 
@@ -57,7 +61,7 @@ package struct RepositoryScan: Sendable {
     let staged = isRepository ? GitWorkingTree().stagedContents() : []
     files =
       scanned.withLock { $0.sorted { $0.key < $1.key }.map(\.value) }
-      + staged.compactMap { scanner.file(at: $0.bytes, of: $0.path) }
+      + staged.compactMap { scanner.file(at: $0.bytes, of: $0.path, isStaged: true) }
   }
 
   /// Returns the files that are encrypted for each age recipient that a rule or a file names.
@@ -105,10 +109,10 @@ private struct FileScanner: Sendable {
     }
   }
 
-  func file(at bytes: [UInt8], of path: String) -> RepositoryScan.File? {
+  func file(at bytes: [UInt8], of path: String, isStaged: Bool = false) -> RepositoryScan.File? {
     let decision = decision(for: path)
     return content(of: bytes, path, decision?.rule).map {
-      RepositoryScan.File(path: path, decision: decision, content: $0)
+      RepositoryScan.File(path: path, decision: decision, content: $0, isStaged: isStaged)
     }
   }
 
@@ -155,7 +159,8 @@ private struct FileScanner: Sendable {
         guard case .notEncrypted = error else { return .broken(error) }
       }
     }
-    let secret: RepositoryScan.Content? = unencrypted?.isSecret(path, bytes) == true ? .secret : nil
+    let secret: RepositoryScan.Content? =
+      unencrypted?.isSecret(path, bytes) == true ? .secret : secretManifest(bytes, path)
     guard let rule, isSecret(path, by: rule) else { return secret }
     do throws(Diagnostic) {
       let places = try SOPSText.parse(withoutExpressions(bytes), format: format, file: path)
@@ -169,6 +174,12 @@ private struct FileScanner: Sendable {
       // Nobody can tell then whether it holds what its rule says is secret.
       return .broken(.text(error))
     }
+  }
+
+  private func secretManifest(_ bytes: [UInt8], _ path: String) -> RepositoryScan.Content? {
+    guard unencrypted?.isManifest(path) == true, holds(bytes, "Secret") else { return nil }
+    let text = try? SOPSText.parse(bytes, format: SOPSFormat(path: path), file: path)
+    return text?.plaintextSecretValues.first.map { .secretManifest($0) }
   }
 
   /// Whether a file is below the templates/ directory of a Helm chart, where it need not be YAML before it is rendered.

@@ -5,8 +5,12 @@ internal import HelixModel
 package struct UnencryptedFiles: Sendable {
   private let secretsFolder: String
   private let keyFile: String
+  /// The files and directories in the `manifests` section of cluster.yaml.
+  private let manifests: [String]
 
-  package init(secretsFolder: String, fingerprintKey: FingerprintKeyFile) {
+  package init(secretsFolder: String, fingerprintKey: FingerprintKeyFile, manifests: [String] = [])
+  {
+    self.manifests = manifests.map(Self.absolute)
     self.secretsFolder = Self.absolute(secretsFolder)
     keyFile = Self.absolute(fingerprintKey.path)
   }
@@ -27,6 +31,10 @@ package struct UnencryptedFiles: Sendable {
       ![".md", ".j2", ".pub"].contains(where: { name.hasSuffix($0) })
     else { return false }
     return bytes.split(separator: 0x0A).count { line in line.contains { $0 > 0x20 } } == 1
+  }
+
+  func isManifest(_ path: String) -> Bool {
+    manifests.contains { (Self.absolute(path) + "/").hasPrefix($0 + "/") }
   }
 
   private static func absolute(_ path: String) -> String {

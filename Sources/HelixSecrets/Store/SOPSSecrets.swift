@@ -119,7 +119,7 @@ package struct SOPSFileDecryptor: Sendable {
   /// The messages for a problem; when keys are missing, with the places where keys were looked for.
   package func diagnostics(for problem: SOPSProblem) -> [Diagnostic] {
     var diagnostics = problem.diagnostics
-    guard case .noDataKey = problem, !diagnostics.isEmpty else { return diagnostics }
+    guard case .noDataKey(let keys, _) = problem, !diagnostics.isEmpty else { return diagnostics }
     let places = findings.map { finding in
       finding.problem.map { "\(finding.source): \($0.summary)" }
         ?? "\(finding.source): \(finding.recipients.joined(separator: ", "))"
@@ -127,6 +127,7 @@ package struct SOPSFileDecryptor: Sendable {
     let told = places.isEmpty ? "no identity was found on this machine" : "identities checked: "
     diagnostics[0].reason = [diagnostics[0].reason, told + places.joined(separator: "; ")]
       .compactMap { $0 }.joined(separator: "; ")
+    if keys.lacksAgeIdentity { diagnostics[0].remedy = AccessAdvice.remedy(findings) }
     return diagnostics
   }
 }

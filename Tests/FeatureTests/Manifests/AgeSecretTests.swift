@@ -39,6 +39,17 @@ struct AgeSecretTests {
     #expect(try installed() == [key(alice)])
   }
 
+  @Test("an operator without the file in secrets.identity keeps the Secret, and installs no key")
+  func absentProjectKey() throws {
+    let (absent, refusal) = (
+      project.file("absent.key"), "the project's age key is not on this machine"
+    )
+    #expect(try apply(.keep, as: [bob], projectKey: absent) == refusal)
+    try install("# public key: \(alice.recipient)\n\(key(alice))\n")
+    #expect(try apply(.keep, as: [bob], projectKey: absent) == "unchanged")
+    #expect(try apply(.replace, as: [bob], projectKey: absent) == refusal)
+  }
+
   @Test("apply warns about an unrelated key, and bootstrap removes it by name")
   func unrelatedKey() throws {
     try install([alice, unrelated].map { "# public key: \($0.recipient)\n\(key($0))\n" }.joined())
@@ -110,11 +121,12 @@ struct AgeSecretTests {
 
   /// Plans and applies the Secret with identities in `SOPS_AGE_KEY`, and describes the outcome.
   private func apply(
-    _ policy: ClusterAgeSecret.Policy, as pairs: [AgeKeyPair], profile: String = "server"
+    _ policy: ClusterAgeSecret.Policy, as pairs: [AgeKeyPair], profile: String = "server",
+    projectKey: String? = nil
   ) throws -> String {
     let sources = IdentitySources(
       environment: ["SOPS_AGE_KEY": pairs.map(key).joined(separator: "\n")], home: project.path,
-      keys: AgeKeys(), run: { _ in [] })
+      configuredFile: projectKey, keys: AgeKeys(), run: { _ in [] })
     let scan = RepositoryScan(
       of: project.files(below: ".").map { project.file($0) }, config: nil, workingFolder: "/",
       isRepository: false)

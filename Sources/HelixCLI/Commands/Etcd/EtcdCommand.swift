@@ -86,8 +86,8 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
       Does not accept --limit, --target, --tags or --skip-tags.
 
       Examples:
-        helix-infra etcd restore on-demand-master-1-1795239932
-        helix-infra etcd restore backups/on-demand-master-1-1795239932
+        helix-infra etcd restore on-demand-server-1-1795239932
+        helix-infra etcd restore backups/on-demand-server-1-1795239932
       """)
 
   @Argument(

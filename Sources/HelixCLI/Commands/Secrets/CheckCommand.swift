@@ -10,7 +10,8 @@ struct CheckCommand: AsyncParsableCommand {
       Intended for pre-commit hooks and CI; does not need a key. Fails if a file is in plaintext \
       although a rule in .sops.yaml requires encryption, if a file's recipients or encrypted \
       values do not match its rule, or if values were added to an encrypted file without SOPS. \
-      Also fails if git would commit a plaintext secret, an age identity or the fingerprint key.
+      Also fails if git would commit a plaintext secret, a plaintext Secret in the cluster's \
+      manifests, an age identity or the fingerprint key.
 
       List false positives, such as test keys, in .gitleaksignore: PATH:age-secret-key:LINE for \
       an age identity, and PATH:sops:LINE for any other finding.

@@ -1,5 +1,6 @@
 import ArgumentParser
 import HelixApp
+import HelixModel
 import HelixSOPS
 import HelixSecrets
 
@@ -14,6 +15,7 @@ struct EncryptCommand: AsyncParsableCommand {
 
       Examples:
         helix-infra secrets encrypt --in-place secrets/db.sops.yaml
+        helix-infra secrets encrypt --in-place manifests/db-secret.yaml
       """)
 
   @Argument(help: "File to encrypt.", completion: .file())
@@ -42,6 +44,20 @@ struct EncryptCommand: AsyncParsableCommand {
         file.bytes, format: format.format(of: file.path), file: file.path, options: options,
         tools: context.tools, random: &random)
       if inPlace { try file.replace(with: sealed) } else { console.answer(bytes: sealed) }
+      if inPlace, isIgnoredByMistake { console.report([ignored]) }
     }
+  }
+
+  /// The .gitignore that earlier versions of `init` wrote excludes the subdirectories of secrets/.
+  private var isIgnoredByMistake: Bool {
+    guard file.hasPrefix("secrets/"), file.hasSuffix(".sops.yaml") else { return false }
+    let git = GitWorkingTree()
+    return git.wouldCommit(".sops.yaml") && !git.wouldCommit(file)
+  }
+
+  private var ignored: Diagnostic {
+    Diagnostic(
+      "git ignores \(file)", reason: "other clones will not have this encrypted file",
+      remedy: "git add --force \(shellQuoted(file))", severity: .warning)
   }
 }

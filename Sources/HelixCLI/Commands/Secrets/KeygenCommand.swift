@@ -4,7 +4,9 @@ import HelixAge
 import HelixApp
 import HelixInventory
 import HelixModel
+import HelixSOPS
 import HelixSecrets
+import HelixSystem
 
 /// Generates an age identity.
 struct KeygenCommand: AsyncParsableCommand {
@@ -12,10 +14,12 @@ struct KeygenCommand: AsyncParsableCommand {
     commandName: "keygen", abstract: "Generate an age identity and print its public key.",
     discussion: """
       Writes a key file in the format of age-keygen, readable only by you (mode 600). Never \
-      overwrites a file. Prints the public key to stdout; add it to .sops.yaml.
+      overwrites a file, and creates missing directories. Prints the public key to stdout. To give \
+      the key access to a project, see secrets updatekeys.
 
       Examples:
         helix-infra secrets keygen
+        helix-infra secrets keygen -o ~/.config/sops/age/keys.txt
         helix-infra secrets keygen --output ci.age.key
       """)
 
@@ -44,12 +48,39 @@ struct KeygenCommand: AsyncParsableCommand {
       var random = SystemRandomNumberGenerator()
       let pair = try AgeKeyPair(pq ? .hybrid : .x25519, using: &random)
       let created = Date().ISO8601Format()
+      try createParent(of: path)
       try NewFile.write(pair.keyFile(created: created).reveal(), to: path)
       console.note("wrote \(path)\n")
       if GitWorkingTree().wouldCommit(path) {
         console.report([notIgnored(path)])
       }
       console.answer(pair.recipient + "\n")
+      guard hasRules else { return }
+      // The default file is for the project's key, which a project with rules usually has already.
+      let step =
+        output == nil
+        ? "delete \(path), and " + AccessAdvice.generation
+        : AccessAdvice.request(for: pair.recipient)
+      console.note("To join this project as another operator, \(step)\n")
+    }
+  }
+
+  private var hasRules: Bool {
+    let search = try? SOPSConfig.find(
+      named: nil, environment: ProcessInfo.processInfo.environment, from: LocalFile.workingFolder,
+      reader: DiskSourceReader())
+    return search?.config?.rules?.isEmpty == false
+  }
+
+  private func createParent(of path: String) throws(Diagnostic) {
+    let directory = (path as NSString).deletingLastPathComponent
+    guard !directory.isEmpty else { return }
+    do {
+      try LocalFile.createFolder(directory)
+    } catch {
+      throw Diagnostic(
+        "cannot create the directory \(directory)", reason: error.reason,
+        remedy: "specify a path in a writable directory")
     }
   }
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import HelixApp
 import HelixModel
 import HelixSOPS
 import HelixSecrets
@@ -11,12 +12,21 @@ struct UpdateKeysCommand: AsyncParsableCommand {
       Changes only the recipients and keeps the data key, so removed recipients can still decrypt \
       both old and future values. To replace the data key, use secrets rotate.
 
+      With --add-age, gives another operator your access: adds their public key to every rule in \
+      .sops.yaml and every encrypted file under the current directory that has one of your age keys.
+
       Examples:
+        helix-infra secrets updatekeys --add-age PUBLIC_KEY
         helix-infra secrets updatekeys secrets/db.sops.yaml
       """)
 
   @Argument(help: "Encrypted files to update.", completion: .file())
-  var files: [String]
+  var files: [String] = []
+
+  @Option(
+    help: ArgumentHelp(
+      "Add this age recipient to the rules and files that have your key.", valueName: "recipient"))
+  var addAge: String?
 
   @Flag(name: .shortAndLong, help: "Write the files without asking for approval.")
   var yes = false
@@ -27,27 +37,87 @@ struct UpdateKeysCommand: AsyncParsableCommand {
   @OptionGroup var inventory: InventoryFolderOptions
   @OptionGroup var common: CommonOptions
 
+  private typealias Update = (file: AtomicFile, bytes: [UInt8])
+
+  func validate() throws {
+    guard files.isEmpty == (addAge != nil) else {
+      throw ValidationError("Specify either the files to update or --add-age.")
+    }
+  }
+
   func run() async throws {
     try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
-      var updates: [(file: AtomicFile, bytes: [UInt8])] = []
-      for path in files {
-        let file = try AtomicFile.given(path)
-        let rule = try context.rule(for: path)
-        let document = try context.opener.open(file)
-        let change = document.encrypted.keyChange(
-          to: rule.keyGroups, threshold: rule.shamirThreshold)
-        console.answer(KeyChangeText.render(change, of: path))
-        var random = SystemRandomNumberGenerator()
-        let bytes = try document.updatingKeys(
-          to: rule.keyGroups, threshold: rule.shamirThreshold, tools: context.tools, random: &random
-        )
-        if let bytes { updates.append((file, bytes)) }
-      }
+      let updates =
+        try addAge.map { try granting(to: $0, context, console) } ?? matchingRules(context, console)
       guard !updates.isEmpty, !dryRun else { return }
       if !yes {
         try await console.awaitApproval(of: "Update the recipients?", otherwise: "use --yes")
       }
       try AtomicFile.replaceAll(updates)
+      guard addAge != nil else { return }
+      console.answer(
+        "Commit and push these files. After git pull, the new operator can run"
+          + ": helix-infra kubeconfig --merge && helix-infra plan\n")
     }
   }
+
+  private func matchingRules(_ context: SecretsContext, _ console: Console) throws -> [Update] {
+    try files.compactMap { path in
+      let file = try AtomicFile.given(path)
+      let rule = try context.rule(for: path)
+      return try update(file, to: rule.keyGroups, threshold: rule.shamirThreshold, context, console)
+    }
+  }
+
+  private func granting(
+    to recipient: String, _ context: SecretsContext, _ console: Console
+  ) throws -> [Update] {
+    _ = try context.ageKey(recipient)
+    let grant = AccessGrant(to: recipient, like: context.findings.flatMap(\.recipients))
+    let config = try context.config().config
+    let sealed = context.scan(config: config).sealed.filter { !$0.file.isStaged }
+    let groups = sealed.flatMap(\.document.recipients) + (config?.rules ?? []).flatMap(\.keyGroups)
+    guard grant.applies(to: groups) else { throw Self.noAccess }
+    var updates: [Update?] = [try config.flatMap { try updateRules(in: $0.file, grant, console) }]
+    for (file, document) in sealed {
+      let extended = grant.extending(document.recipients)
+      guard extended != document.recipients else { continue }
+      updates.append(
+        try update(.given(file.path), to: extended, threshold: document.threshold, context, console)
+      )
+    }
+    let changed = updates.compactMap { $0 }
+    if changed.isEmpty { console.answer("The recipient already has access.\n") }
+    return changed
+  }
+
+  private func updateRules(in path: String, _ grant: AccessGrant, _ console: Console) throws
+    -> Update?
+  {
+    let file = try AtomicFile(reading: path)
+    let old = String(decoding: file.bytes, as: UTF8.self)
+    let new = try grant.extending(rules: old, file: path)
+    guard new != old else { return nil }
+    console.answer("\(path):\n  + age \(grant.recipient)\n")
+    return (file, Array(new.utf8))
+  }
+
+  /// Prints how the recipients of a file change, and returns its new content; nil if they do not change.
+  private func update(
+    _ file: AtomicFile, to groups: [KeyGroup], threshold: Int?, _ context: SecretsContext,
+    _ console: Console
+  ) throws -> Update? {
+    let document = try context.opener.open(file)
+    let change = document.encrypted.keyChange(to: groups, threshold: threshold)
+    console.answer(KeyChangeText.render(change, of: file.path))
+    var random = SystemRandomNumberGenerator()
+    return try document.updatingKeys(
+      to: groups, threshold: threshold, tools: context.tools, random: &random
+    ).map { (file, $0) }
+  }
+
+  private static let noAccess: Diagnostic = Diagnostic(
+    "no creation rule or encrypted file has an age key of this machine",
+    reason: "--add-age can only share the access that you have",
+    remedy: "ask an operator who has access to run the command in the project's directory")
 }

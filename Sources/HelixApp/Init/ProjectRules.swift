@@ -1,0 +1,35 @@
+import HelixModel
+
+/// The SOPS creation rules of a project from `init`.
+enum ProjectRules {
+  static let file: String = ".sops.yaml"
+  static let manifests: String = "manifests"
+
+  /// Returns a `.sops.yaml` that encrypts every value in secrets/, and the values of Secrets in manifests.
+  static func text(for recipient: String, manifests directory: String = manifests) -> String {
+    #"""
+    creation_rules:
+      - path_regex: ^secrets/.*\.sops\.yaml$
+        age: \#(recipient)
+
+    """# + manifestRule(in: directory, for: [recipient])
+  }
+
+  static func manifestRule(in directory: String, for recipients: [String], indent: String = "  ")
+    -> String
+  {
+    let keys = recipients.joined(separator: ",")
+    return [
+      #"- path_regex: ^\#(directory)/.*\.ya?ml$"#, "  encrypted_regex: ^(data|stringData)$",
+      "  age: \(isPlain(keys, and: ",") ? keys : yamlText(keys))",
+    ].map { "\(indent)\($0)\n" }.joined()
+  }
+
+  /// Returns the advice for a project that lacks these lines, with a command that appends them.
+  static func remedy(appending text: String, to path: String) -> String {
+    let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
+    let words = lines.map { shellQuoted(String($0)) }.joined(separator: " ")
+    return
+      #"add a rule for Secrets, then try again: printf '%s\n' \#(words) >> \#(shellQuoted(path))"#
+  }
+}

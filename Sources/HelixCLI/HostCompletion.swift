@@ -1,0 +1,25 @@
+import ArgumentParser
+import HelixModel
+import HelixSpec
+
+/// Completes the names in the inventory that the command line selects.
+enum HostCompletion {
+  static var hosts: CompletionKind { completion { $0.hosts.map(\.name.rawValue) } }
+
+  static var patterns: CompletionKind {
+    completion { $0.hosts.map(\.name.rawValue) + $0.groups.map(\.name) }
+  }
+
+  private static func completion(_ names: @escaping @Sendable (Inventory) -> [String])
+    -> CompletionKind
+  {
+    .custom { words, _, prefix in
+      let path = InventoryInFixes(arguments: Array(words.dropFirst()))?.path
+      let options = try? InventoryOptions.parse(path.map { ["--inventory", $0] } ?? [])
+      guard let inventory = try? options?.read(isLocked: true) else { return [] }
+      // Bash expands the words that it completes.
+      return Set(names(inventory)).filter { $0.hasPrefix(prefix) && isPlain($0, and: "._-") }
+        .sorted()
+    }
+  }
+}

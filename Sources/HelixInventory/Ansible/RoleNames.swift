@@ -1,0 +1,18 @@
+internal import HelixModel
+
+/// Suggests hosts and groups without confusing servers and agents: "worker" is only three edits from "server".
+enum RoleNames {
+  private static let roles: [[String]] = [["server", "master"], ["agent", "worker"]]
+
+  static func remedy(for name: String, among known: [String]) -> String? {
+    guard let word = roles.joined().first(where: { name.contains($0) }),
+      let synonyms = roles.first(where: { $0.contains(word) })
+    else { return suggestion(for: name, among: known) }
+    let opposite = roles.joined().filter { !synonyms.contains($0) }
+    let candidates = known.filter { candidate in !opposite.contains { candidate.contains($0) } }
+    let spellings = [name] + synonyms.map { name.replacing(word, with: $0) }
+    let match = spellings.lazy.compactMap { correction(of: $0, among: candidates) }.first
+    return match
+      ?? (correction(of: name, among: known) == nil ? suggestion(for: name, among: known) : nil)
+  }
+}

@@ -1,0 +1,73 @@
+package import HelixModel
+
+/// Gives a new age recipient the access that some existing recipients have, and no more.
+package struct AccessGrant: Sendable {
+  package let recipient: String
+  private let holders: [String]
+
+  package init(to recipient: String, like holders: [String]) {
+    // The comment of an SSH key is free text, which is not safe in YAML.
+    self.recipient = MasterKey.age(recipient).canonical.name
+    self.holders = holders.map { MasterKey.age($0).canonical.name }.uniqued()
+  }
+
+  /// Whether one of the groups has an existing recipient.
+  package func applies(to groups: [KeyGroup]) -> Bool {
+    groups.contains { group in holders.contains { group.canonical.contains(.age($0)) } }
+  }
+
+  /// Adds the recipient to each group that has an existing one.
+  package func extending(_ groups: [KeyGroup]) -> [KeyGroup] {
+    groups.map { group in
+      applies(to: [group]) && !group.canonical.contains(.age(recipient))
+        ? KeyGroup(group.keys + [.age(recipient)]) : group
+    }
+  }
+
+  /// Returns the text of a `.sops.yaml` with the recipient added; comments and layout are preserved.
+  ///
+  /// - Throws: if the edited text would not have exactly the intended recipients.
+  package func extending(rules text: String, file: String) throws(Diagnostics) -> String {
+    let old = (try SOPSConfig.read(text, file: file).rules ?? []).map(\.keyGroups)
+    let intended = old.map { extending($0).map(\.canonical) }
+    func isComplete(_ text: String) -> Bool {
+      let rules = (try? SOPSConfig.read(text, file: file))?.rules ?? []
+      return rules.map { $0.keyGroups.map(\.canonical) } == intended
+    }
+    var edited = text
+    for holder in holders where !isComplete(edited) { edited = adding(beside: holder, in: edited) }
+    guard isComplete(edited) else {
+      throw Diagnostics(
+        Diagnostic(
+          "cannot add the recipient to the creation rules",
+          reason: "the layout of the file is not supported; nothing was changed",
+          remedy: "add \(recipient) to each rule that has your key, and run the command again",
+          at: SourceLocation(file: file)))
+    }
+    return edited
+  }
+
+  private func adding(beside holder: String, in text: String) -> String {
+    var names = [holder]
+    var lines: [String] = []
+    for line in text.split(separator: "\n", omittingEmptySubsequences: false).map({ String($0) }) {
+      let code = line.prefix { $0 != "#" }
+      let words = code.split(whereSeparator: \.isWhitespace).map { String($0) }
+      let isListItem = words.first == "-" && !code.contains(":")
+      if isListItem, code.contains(holder) || words.contains(where: names.contains) {
+        // An anchor names one person's key, so its aliases get a separate item as well.
+        names += words.filter { $0.hasPrefix("&") }.map { "*\($0.dropFirst())" }
+        let indent = line.prefix { $0 == " " }
+        lines += [line, "\(indent)- \(recipient)" + (line.hasSuffix("\r") ? "\r" : "")]
+      } else if code.contains(holder), !code.contains(recipient) {
+        // The comment of an SSH key follows the key, and a comma ends a plain value in braces.
+        let both = holder.hasPrefix("ssh-") ? "\(recipient),\(holder)" : "\(holder),\(recipient)"
+        let needsQuotes = code.contains("{") && code.contains(": \(holder)")
+        lines.append(line.replacing(holder, with: needsQuotes ? "\"\(both)\"" : both))
+      } else {
+        lines.append(line)
+      }
+    }
+    return lines.joined(separator: "\n")
+  }
+}

@@ -1,0 +1,21 @@
+internal import HelixModel
+
+/// The commands with which an operator gets access to the encrypted files of a project.
+package enum AccessAdvice {
+  /// Returns the next step for this machine.
+  static func remedy(_ findings: [IdentityFinding]) -> String {
+    // A login key may be replaced, and the file in `secrets.identity` is for the project's key.
+    let personal = findings.filter { !$0.isConfigured }.flatMap(\.recipients)
+      .first { $0.hasPrefix("age1") }
+    return "if you have a key for this project, set SOPS_AGE_KEY_FILE to its file; otherwise, "
+      + (personal.map(request) ?? generation)
+  }
+
+  package static var generation: String {
+    "generate a personal key: helix-infra secrets keygen -o \(shellQuoted(IdentitySources.usualFile))"
+  }
+
+  package static func request(for recipient: String) -> String {
+    "ask an operator who has access to run: helix-infra secrets updatekeys --add-age \(recipient)"
+  }
+}

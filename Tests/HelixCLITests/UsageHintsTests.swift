@@ -1,0 +1,20 @@
+import Testing
+
+@testable import HelixCLI
+
+@Suite("hints for usage errors")
+struct UsageHintsTests {
+  @Test(
+    "names the equivalent of another tool's command",
+    arguments: [
+      (["destroy"], "reset --help"), (["version"], "--version"), (["node", "add", "a"], "apply"),
+    ])
+  func equivalent(arguments: [String], expected: String) {
+    #expect(UsageHints(arguments: arguments).unknownCommand?.contains(expected) == true)
+  }
+
+  @Test("accepts --version without a value")
+  func version() {
+    #expect(UsageHints(arguments: ["init", "--version"]).misusedVersion == nil)
+  }
+}
