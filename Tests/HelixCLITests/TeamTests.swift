@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Follows the printed commands in a project from `init`. Each operator has a home and a clone.
+/// Follows the printed commands in a project from `init`; each operator has a home and a clone.
 @Suite("secrets for applications and teams")
 struct TeamTests {
   private static let secret: String =

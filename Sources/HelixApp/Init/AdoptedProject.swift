@@ -64,7 +64,7 @@ package struct AdoptedProject {
     if let key { files.append((ProjectRules.file, ProjectRules.text(for: key.recipient))) }
   }
 
-  /// Returns no key if the repository already uses SOPS. A key problem does not prevent the adoption.
+  /// Returns no key if the repository already uses SOPS; a key problem does not prevent the adoption.
   private static func keyForNewRules() throws -> (UserAgeKey?, [Diagnostic]) {
     guard try !AtomicFile.exists(NewSecrets.sopsFile),
       try SecretsContext(SecretsSpec(), isInteractive: false).config().config == nil
