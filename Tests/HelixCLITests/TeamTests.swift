@@ -94,6 +94,7 @@ struct TeamTests {
   func ordinaryManifests() throws {
     let objects = [
       "kind: ExternalSecret\nspec: { data: [{ secretKey: a }] }\n",
+      "kind: PrometheusRule\nsummary: |\n  {{ $labels.job }} is\n  down\n",
       "kind: List\nitems: [{ kind: ConfigMap, data: { a: b } }]\n",
       "kind: CustomResourceDefinition\nproperties: { stringData: { type: object } }\n",
     ]

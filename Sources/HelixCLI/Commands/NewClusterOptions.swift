@@ -45,6 +45,13 @@ struct NewClusterOptions: ParsableArguments {
           reason: "a new project is always written to the working directory",
           remedy: "omit these options, and run init in the directory of the new project"))
     }
+    if let vip, (server + agent).contains(vip) {
+      throw Diagnostics(
+        Diagnostic(
+          "the virtual IP \(vip) is the address of a host",
+          reason: "a virtual IP moves between the servers",
+          remedy: "pass an unused address in the servers' network to --vip"))
+    }
     let ambiguities = misplacedNames(in: Array(CommandLine.arguments.dropFirst()), name: name)
     if ambiguities.contains(where: { $0.severity == .error }) { throw Diagnostics(ambiguities) }
     let project = try NewProject(

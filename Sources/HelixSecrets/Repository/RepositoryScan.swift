@@ -163,8 +163,7 @@ private struct FileScanner: Sendable {
       unencrypted?.isSecret(path, bytes) == true ? .secret : secretManifest(bytes, path)
     guard let rule, isSecret(path, by: rule) else { return secret }
     do throws(Diagnostic) {
-      let places = try SOPSText.parse(withoutExpressions(bytes), format: format, file: path)
-        .valuesToEncrypt(by: rule.selectionRule)
+      let places = try parse(bytes, as: format, path).valuesToEncrypt(by: rule.selectionRule)
       // A rule that selects keys finds none in a bare value.
       return places.isEmpty ? (format == .binary ? secret : nil) : .plain(places)
     } catch {
@@ -189,6 +188,18 @@ private struct FileScanner: Sendable {
       parts[index] == "templates"
         && access((parts[..<index].map(String.init) + ["Chart.yaml"]).joined(separator: "/"), F_OK)
           == 0
+    }
+  }
+
+  /// Removing expressions can break valid YAML, such as a block scalar in a Prometheus rule.
+  private func parse(_ bytes: [UInt8], as format: SOPSFormat, _ path: String) throws(Diagnostic)
+    -> SOPSText
+  {
+    do throws(Diagnostic) {
+      return try SOPSText.parse(withoutExpressions(bytes), format: format, file: path)
+    } catch {
+      guard let text = try? SOPSText.parse(bytes, format: format, file: path) else { throw error }
+      return text
     }
   }
 
