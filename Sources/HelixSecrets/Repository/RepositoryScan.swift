@@ -13,6 +13,8 @@ package struct RepositoryScan: Sendable {
     /// The file's rule, and why it is that one; nil without a config.
     package var decision: RuleDecision?
     package var content: Content
+    /// Whether this is the version in git's index, which differs from the file on disk.
+    package var isStaged: Bool = false
   }
 
   /// What a file is.
@@ -26,6 +28,8 @@ package struct RepositoryScan: Sendable {
     case identities(lines: [Int])
     /// It is a plaintext file of the secrets directory.
     case secret
+    /// It is one of the cluster's manifests, and has a plaintext Secret that no rule covers.
+    case secretManifest(ValueLocation)
     case fingerprintKey
   }
 
@@ -57,7 +61,7 @@ package struct RepositoryScan: Sendable {
     let staged = isRepository ? GitWorkingTree().stagedContents() : []
     files =
       scanned.withLock { $0.sorted { $0.key < $1.key }.map(\.value) }
-      + staged.compactMap { scanner.file(at: $0.bytes, of: $0.path) }
+      + staged.compactMap { scanner.file(at: $0.bytes, of: $0.path, isStaged: true) }
   }
 
   /// Returns the files that are encrypted for each age recipient that a rule or a file names.
@@ -105,10 +109,10 @@ private struct FileScanner: Sendable {
     }
   }
 
-  func file(at bytes: [UInt8], of path: String) -> RepositoryScan.File? {
+  func file(at bytes: [UInt8], of path: String, isStaged: Bool = false) -> RepositoryScan.File? {
     let decision = decision(for: path)
     return content(of: bytes, path, decision?.rule).map {
-      RepositoryScan.File(path: path, decision: decision, content: $0)
+      RepositoryScan.File(path: path, decision: decision, content: $0, isStaged: isStaged)
     }
   }
 
@@ -155,11 +159,11 @@ private struct FileScanner: Sendable {
         guard case .notEncrypted = error else { return .broken(error) }
       }
     }
-    let secret: RepositoryScan.Content? = unencrypted?.isSecret(path, bytes) == true ? .secret : nil
+    let secret: RepositoryScan.Content? =
+      unencrypted?.isSecret(path, bytes) == true ? .secret : secretManifest(bytes, path)
     guard let rule, isSecret(path, by: rule) else { return secret }
     do throws(Diagnostic) {
-      let places = try SOPSText.parse(withoutExpressions(bytes), format: format, file: path)
-        .valuesToEncrypt(by: rule.selectionRule)
+      let places = try parse(bytes, as: format, path).valuesToEncrypt(by: rule.selectionRule)
       // A rule that selects keys finds none in a bare value.
       return places.isEmpty ? (format == .binary ? secret : nil) : .plain(places)
     } catch {
@@ -171,6 +175,12 @@ private struct FileScanner: Sendable {
     }
   }
 
+  private func secretManifest(_ bytes: [UInt8], _ path: String) -> RepositoryScan.Content? {
+    guard unencrypted?.isManifest(path) == true, holds(bytes, "Secret") else { return nil }
+    let text = try? SOPSText.parse(bytes, format: SOPSFormat(path: path), file: path)
+    return text?.plaintextSecretValues.first.map { .secretManifest($0) }
+  }
+
   /// Whether a file is below the templates/ directory of a Helm chart, where it need not be YAML before it is rendered.
   private func isInHelmTemplates(_ path: String) -> Bool {
     let parts = path.split(separator: "/", omittingEmptySubsequences: false).dropLast()
@@ -178,6 +188,18 @@ private struct FileScanner: Sendable {
       parts[index] == "templates"
         && access((parts[..<index].map(String.init) + ["Chart.yaml"]).joined(separator: "/"), F_OK)
           == 0
+    }
+  }
+
+  /// Removing expressions can break valid YAML, such as a block scalar in a Prometheus rule.
+  private func parse(_ bytes: [UInt8], as format: SOPSFormat, _ path: String) throws(Diagnostic)
+    -> SOPSText
+  {
+    do throws(Diagnostic) {
+      return try SOPSText.parse(withoutExpressions(bytes), format: format, file: path)
+    } catch {
+      guard let text = try? SOPSText.parse(bytes, format: format, file: path) else { throw error }
+      return text
     }
   }
 
