@@ -16,8 +16,8 @@ struct Console: Sendable {
   /// nil for all files in which none is seen.
   private let quoted: Set<String>?
 
-  /// The number of lines of the live view at the end of stderr, which all consoles of the process share.
-  private static let liveLineCount = Mutex(0)
+  /// The control sequence that erases the live view at the end of stderr, which all consoles of the process share.
+  private static let liveViewEraser: Mutex<String> = Mutex("")
 
   init(_ options: CommonOptions, quotingOnly quoted: Set<String>? = nil) {
     self.quoted = quoted
@@ -53,12 +53,25 @@ struct Console: Sendable {
     replaceLiveView(with: text, liveLines: lines.count)
   }
 
+  /// Replaces the live view, and leaves the cursor on an empty line above it.
+  ///
+  /// Another process can then print a line without displacing the view, as Task does for each Ctrl-C (go-task,
+  /// signals.go). The caller must handle signals, or the shell's prompt would overwrite the view.
+  func drawBelowCursor(_ lines: [String]) {
+    guard !lines.isEmpty else { return draw([]) }
+    let text = sanitizedKeepingColours(lines.map { "\n" + $0 }.joined())
+    replaceLiveView(with: text + "\r\u{1B}[\(lines.count)A", eraser: "\r\u{1B}[J")
+  }
+
   private func replaceLiveView(with text: String, liveLines: Int) {
-    Self.liveLineCount.withLock { count in
-      // The terminal echoes keys such as Ctrl-C, which moves the cursor.
-      let erase = count > 0 ? "\r\u{1B}[\(count)A\u{1B}[J" : ""
-      _ = write(Data((erase + text).utf8), to: STDERR_FILENO)
-      count = liveLines
+    // The terminal echoes keys such as Ctrl-C, which moves the cursor.
+    replaceLiveView(with: text, eraser: liveLines > 0 ? "\r\u{1B}[\(liveLines)A\u{1B}[J" : "")
+  }
+
+  private func replaceLiveView(with text: String, eraser: String) {
+    Self.liveViewEraser.withLock { current in
+      _ = write(Data((current + text).utf8), to: STDERR_FILENO)
+      current = eraser
     }
   }
 

@@ -37,6 +37,8 @@ struct DeclaredSecretsTests {
       #expect(Set(installed.filter { $0.contains("kanarie") }) == project.valuesOnHost)
     }
     #expect(projects[0].valuesOnHost.count > 20)
+    let history = output("cluster-history.txt")
+    #expect(history.ranges(of: "--target localhost/k3s-config").count == 3, "\(history)")
     #expect(output("remove-answers.json").contains("--kubelet-arg"))
     #expect(
       output("remove-logs.txt").contains("Running kubelet")

@@ -109,11 +109,13 @@ struct ReportTests {
     let values = try browse(
       "run.jsonl", texts(".lane .name"), count(".track i.critical"), bar, "key:Tab", "key:Tab",
       "key:Enter",
-      texts("#voters tr:nth-child(2) td"), count("#failures"))
+      texts("#voters tr:nth-child(2) td"), count("#failures"), texts(".level"),
+      "eval:[...document.querySelectorAll('#voters .healthy')].pop().getBoundingClientRect().right > document.querySelector('#voters .track').getBoundingClientRect().right"
+    )
     #expect(
       values == [
         "etcd, 3 members|master-1|master-2|master-3|worker-1|worker-2", "6", "81,20",
-        "1.0s|2 of 3 members healthy, 1 being changed; quorum is 2", "0",
+        "1.0s|2 of 3 members healthy, 1 being changed; quorum is 2", "0", "1|2|3", "true",
       ])
   }
 

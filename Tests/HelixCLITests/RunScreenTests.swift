@@ -90,6 +90,20 @@ struct RunScreenTests {
       ])
   }
 
+  @Test("counts the time of parallel steps once, and no idle time")
+  func wallTime() throws {
+    let ids = ["a", "b", "c"].map { StepID(ResourceAddress(.cluster, kind: "k"), $0) }
+    let steps = ids.map { Step($0, title: "", host: "a", instructions: [.run(script: ":")]) }
+    let plan = Plan(changes: [], graph: try StepGraph(steps))
+    var state = RunState(
+      plan, estimate: RunEstimate(plan.graph, parallelism: 2, times: StepTimes()))
+    let starts = ids.map { Event.stepStarted(.init(step: $0, title: "", host: "a")) }
+    let ends = ids.map { Event.stepEnded(.init(step: $0, outcome: .done, seconds: 10)) }
+    let events = [starts[0], starts[1], ends[0], ends[1], starts[2], ends[2]]
+    for (event, time) in zip(events, [0.0, 5, 10, 15, 50, 60]) { state.take(event, now: time) }
+    #expect(state.nodes.map(\.seconds) == [25])
+  }
+
   @Test("is redrawn in place in a real terminal, and leaves only the result")
   func terminal() throws {
     let folder = try ScratchFolder()
@@ -121,10 +135,15 @@ struct RunScreenTests {
       try shows(/localhost  write .*  ([2-9]|\d\d)s\/2m\n\[[-#]{20}\] \d+%  0\/1 node done/),
       "\(screen)")
     #expect(screen.ranges(of: "node done").count == 1, "\(screen)")
+    // Task prints this line to the same terminal after a Ctrl-C.
+    let device = try tmux("display-message", "-p", "#{pane_tty}").trimmingCharacters(in: .newlines)
+    _ = try run("sh", ["-c", #"echo 'task: Signal received' >"$0""#, device])
     try folder.write("", to: "go")
     try #require(try shows(/exit 0/), "\(screen)")
     #expect(
-      screen.contains(/to delete\.\nlocalhost  done +\w+s\nApply: 1 step, 1 done/), "\(screen)")
+      screen.contains(
+        /to delete\.\ntask: Signal received\nlocalhost  done +\w+s\nApply: 1 step, 1 done/),
+      "\(screen)")
   }
 
   @Test("the live region is gone before the plan is printed, however fast the hosts answer")

@@ -78,6 +78,10 @@ extension OnRealMachines {
       let history = try workingCopy.helix("history")
       let last = history.output.split(separator: "\n").last.map(String.init) ?? ""
       #expect(last.contains(/^\d{8}T\d{6}Z  done  \d+ s +apply +\S+ on \S+  \S/), "\(history.all)")
+      let shared = try workingCopy.helix("history", "--cluster")
+      for part in ["--lost master-3", "etcd restore", String(last.prefix(16))] {
+        #expect(shared.output.contains(part), "\(shared.all)")
+      }
     }
 
     /// Plans, shows who has changed what, applies, and requires that nothing is left to do.

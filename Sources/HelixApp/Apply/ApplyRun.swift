@@ -84,17 +84,17 @@ package struct ApplyRun: Sendable {
     do {
       // A signal may have arrived while the handler was being swapped.
       if cancellation.isRequested { throw Failure(.interrupted) }
-      let (plan, applied) = try await unlessStopped(deciding) {
+      let (plan, overview, applied) = try await unlessStopped(deciding) {
         try await approved(session, lockErrors: lockErrors)
       }
       if deciding.isRequested { throw Failure(.interrupted) }
       await applied?.writeMissingRecords(session.connections.shells, fence: held?.fence)
       var summary: RunSummary?
       if !plan.pending.isEmpty {
-        summary = try await execute(plan, applied, session, run, held, progress, signals)
+        summary = try await execute(plan, overview, applied, session, run, held, progress, signals)
       } else {
         if let applied { await session.remember(plan, applied, nil, fence: held?.fence) }
-        try await recordDeferred(plan, session, run)
+        try await recordDeferred(plan, overview, session, run)
       }
       await held?.release()
       if (summary?.verdict ?? .done) == .done {
@@ -149,7 +149,7 @@ package struct ApplyRun: Sendable {
   /// Computes and shows the plan, and returns it once it is approved; without the lock, no state may be stored.
   private func approved(
     _ session: CommandContext, lockErrors: [Diagnostic]
-  ) async throws -> (Plan, AppliedState?) {
+  ) async throws -> (Plan, RunOverview?, AppliedState?) {
     let (present, applied) = try await session.plan(
       isUnattended: settings.autoApprove && saved == nil)
     if let saved {
@@ -178,6 +178,8 @@ package struct ApplyRun: Sendable {
           reason: "a pause task without a duration waits for input",
           remedy: "run helix-infra apply in a terminal, or set seconds on the pause task"))
     }
+    // The user may check out another commit while the question is open.
+    let overview = await session.overview(of: plan)
     let lost = (session.project.request.lost ?? []).joined(separator: ",")
     let name = asksForClusterName ? session.project.inventory.cluster?.name.value : nil
     if !plan.pending.isEmpty, !settings.autoApprove {
@@ -189,7 +191,7 @@ package struct ApplyRun: Sendable {
       // A failover may have begun while the question was open.
       try await session.runPreflights()
     }
-    return (plan, lockErrors.isEmpty ? applied : nil)
+    return (plan, overview, lockErrors.isEmpty ? applied : nil)
   }
 
   private func refuseUnsafe(
@@ -212,9 +214,8 @@ package struct ApplyRun: Sendable {
   }
 
   private func execute(
-    _ plan: Plan, _ applied: AppliedState?, _ session: CommandContext, _ run: RunIdentity,
-    _ held: HeldLock?,
-    _ progress: any RunProgress, _ signals: StopSignals
+    _ plan: Plan, _ overview: RunOverview?, _ applied: AppliedState?, _ session: CommandContext,
+    _ run: RunIdentity, _ held: HeldLock?, _ progress: any RunProgress, _ signals: StopSignals
   ) async throws -> RunSummary {
     // Another run may have taken the lock while the approval was pending.
     if let loss = await held?.loss { throw Failure(.locked, loss) }
@@ -226,10 +227,12 @@ package struct ApplyRun: Sendable {
     signals.forward(to: stop)
     await held?.onLoss { stop.request() }
     let summary = await session.apply(
-      plan, as: run, fence: held?.fence, parallelism: settings.parallelism, stop: stop,
+      plan, overview, as: run, fence: held?.fence, parallelism: settings.parallelism, stop: stop,
       events: MultiplexEventSink(sinks), permit: parent?.permit, ask: progress.ask)
     await progress.finish()
     if let applied { await session.remember(plan, applied, summary, fence: held?.fence) }
+    // Without the lock, the run has no root access to the servers, or does not connect to them.
+    if held != nil { await session.storeSummary(of: record) }
     await held?.recheck(after: summary.failures.map(\.diagnostic))
     // Release the lock before the summary is printed.
     await held?.release()
@@ -243,13 +246,13 @@ package struct ApplyRun: Sendable {
 
   /// Records a run in which every change was deferred.
   private func recordDeferred(
-    _ plan: Plan, _ session: CommandContext, _ run: RunIdentity
+    _ plan: Plan, _ overview: RunOverview?, _ session: CommandContext, _ run: RunIdentity
   ) async throws {
     guard parent == nil, !plan.leftOut.isEmpty else { return }
     var sinks: [any EventSink] = [try RunRecord()]
     if let stream = ui.eventStream { sinks.append(stream) }
     _ = await session.apply(
-      plan, as: run, fence: nil, parallelism: settings.parallelism, stop: StopRequest(),
+      plan, overview, as: run, fence: nil, parallelism: settings.parallelism, stop: StopRequest(),
       events: MultiplexEventSink(sinks), permit: nil, ask: { _ in nil })
   }
 

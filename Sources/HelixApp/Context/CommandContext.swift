@@ -197,8 +197,8 @@ package struct CommandContext {
 
   /// Executes a plan, guarded by the fence of the cluster lock.
   func apply(
-    _ plan: Plan, as run: RunIdentity, fence: Fence?, parallelism: Int, stop: StopRequest,
-    events: any EventSink, permit: (@Sendable () async throws -> Void)? = nil,
+    _ plan: Plan, _ overview: RunOverview?, as run: RunIdentity, fence: Fence?, parallelism: Int,
+    stop: StopRequest, events: any EventSink, permit: (@Sendable () async throws -> Void)? = nil,
     ask: @escaping @Sendable (Question) async -> SecretValue?
   ) async -> RunSummary {
     let context = RunContext(
@@ -210,7 +210,7 @@ package struct CommandContext {
     let confidential = project.confidential
     return await Executor(
       context: context, parallelism: parallelism, confidential: confidential, events: events
-    ).run(plan, stop: stop)
+    ).run(plan, overview: overview, stop: stop)
   }
 
   package func close() async { await connections.close() }

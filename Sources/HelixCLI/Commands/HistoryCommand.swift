@@ -1,5 +1,6 @@
 import ArgumentParser
 import Glibc
+import HelixApp
 import HelixModel
 import HelixRun
 
@@ -8,12 +9,17 @@ struct HistoryCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "history", abstract: "List previous runs, or show the events of one run.",
     discussion: """
-      The list shows the start time, result, duration, command, user and hosts of each run.
+      The list shows the start time, result, duration, command, user, hosts, Git commit and main \
+      changes of each run, and why it failed or was rolled back.
+
+      Without --cluster, reads only the run records in the working directory, and ignores the \
+      inventory and connection options.
 
       Examples:
         helix-infra history
         helix-infra history last
         helix-infra history 20261121T054532Z
+        helix-infra history --cluster
       """)
 
   @Argument(
@@ -21,56 +27,94 @@ struct HistoryCommand: AsyncParsableCommand {
     completion: .file())
   var record: String?
 
+  @Flag(help: "Show the runs of all operators, from the summaries on the servers.")
+  var cluster: Bool = false
+
+  @OptionGroup var inventory: InventoryOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
+  @OptionGroup var secrets: SecretsOptions
   @OptionGroup var common: CommonOptions
 
   func run() async throws {
     try await Console(common).reportingErrors { console in
-      if let record { try tell(record, on: console) } else { try list(on: console) }
+      switch (cluster, record) {
+      case (false, nil): list(try localRuns(), on: console)
+      case (false, let record?): try show(record, on: console)
+      case (true, nil): list(try await clusterRuns(console), on: console)
+      case (true, let name?): try show(name, among: await clusterRuns(console), on: console)
+      }
     }
   }
 
-  private func list(on console: Console) throws {
+  private func list(_ runs: [HistoryText], on console: Console) {
+    console.answer(HistoryText.list(runs, width: TerminalSize(of: STDOUT_FILENO)?.width))
+    guard runs.isEmpty else { return }
+    console.note(
+      cluster
+        ? "No runs are stored on the servers.\n"
+        : "No runs in this directory. To list the runs of all operators, add --cluster.\n")
+  }
+
+  private func localRuns() throws -> [HistoryText] {
     let running = RunHistory.running()
-    let rows = try RunHistory.list().map { entry in
-      row(entry, try RunHistory.read(entry.path), isRunning: running.contains(entry))
-    }
-    let width = TerminalSize(of: STDOUT_FILENO)?.width ?? .max
-    for line in tableLines(rows) {
-      console.answer(wrapped(line, width: width, indent: 4).joined(separator: "\n    ") + "\n")
+    return try RunHistory.list().map { entry in
+      let events = try RunHistory.read(entry.path).lines.map(\.event)
+      return HistoryText(
+        run: RunExcerpt(started: entry.started, events: events), isRunning: running.contains(entry))
     }
   }
 
-  /// When it began, how it ended and after how long, the command, who gave it, and on which hosts.
-  private func row(
-    _ entry: RunHistory.Entry, _ reading: RunHistory.Reading, isRunning: Bool
-  ) -> [String] {
-    let start = reading.lines.lazy.compactMap { line in
-      if case .runStarted(let start) = line.event { start } else { nil }
-    }.first
-    let end = reading.lines.compactMap { line in
-      if case .runEnded(let end) = line.event { end } else { nil }
-    }.last
-    let rest = RunText.rest(
-      leftOut: end?.leftOut ?? [], rolledBackHosts: end?.rolledBackHosts ?? [])
-    return [
-      entry.started, end?.verdict.rawValue ?? (isRunning ? "running" : "aborted"),
-      end.map { "\(wholeSeconds($0.seconds)) s" } ?? "", start?.command ?? "", start?.user ?? "",
-      [start?.hosts.map { nameRanges($0, most: 4) }, rest].compactMap(\.self)
-        .joined(separator: "; "),
-    ].map(printable)
+  private func clusterRuns(_ console: Console) async throws -> [HistoryText] {
+    let inventory = try self.inventory.read()
+    guard let servers = inventory.cluster?.k3s.servers, !servers.isEmpty else {
+      throw Failure(
+        .invalidInput,
+        Diagnostic(
+          "the inventory defines no cluster",
+          reason: "--cluster reads the history from the servers in cluster.yaml",
+          remedy: "select another inventory with --inventory, or omit --cluster"))
+    }
+    try Project.checkConnections(of: inventory, about: servers)
+    let connections = try await HostConnections(
+      inventory.hosts, connection.settings(), reaching: Set(servers),
+      secrets: SecretsContext(inventory).store(directory: secrets.secrets))
+    let reading = await ClusterHistory(servers: servers, shells: connections.shells).read()
+    await connections.close()
+    guard let runs = reading.runs else { throw Failure(.failed, reading.problems) }
+    console.report(reading.problems)
+    return runs.map { HistoryText(run: $0) }
   }
 
-  private func tell(_ record: String, on console: Console) throws {
+  private func show(_ name: String, among runs: [HistoryText], on console: Console) throws {
+    let found =
+      name == RunHistory.last ? Array(runs.suffix(1)) : runs.filter { $0.run.started == name }
+    guard !found.isEmpty else {
+      throw Diagnostic(
+        "run \"\(name)\" is not stored on the servers",
+        remedy: "list the runs with: helix-infra history --cluster")
+    }
+    for run in found { console.answer(run.details) }
+  }
+
+  private func show(_ record: String, on console: Console) throws {
     let entry = try RunHistory.find(record)
-    // Asked first: a run that ends meanwhile has written its end by the time it is read.
+    // This comes first, because a run that ends in between has written its end by the time it is read.
     let isRunning = RunHistory.running().contains(entry)
     let reading = try RunHistory.read(entry.path)
+    let lines = reading.lines
+    let run = RunExcerpt(started: entry.started, events: lines.map(\.event))
+    console.answer(HistoryText(run: run, isRunning: isRunning).heading + "\n")
     var text = RunText(style: console.output)
-    for line in reading.lines {
+    for line in lines {
       for shown in text.lines(line.event) { console.answer("\(line.time)  \(shown)\n") }
     }
-    guard !reading.isComplete else { return }
-    console.answer(
-      isRunning ? "the run is still in progress\n" : "the run was aborted at this point\n")
+    if !reading.isComplete {
+      console.answer(
+        isRunning ? "the run is still in progress\n" : "the run was aborted at this point\n")
+    }
+    for case .stepEnded(let step) in lines.map(\.event) {
+      guard case .failed(let why) = step.outcome else { continue }
+      console.answer("\n" + DiagnosticText(style: console.output).render([why]))
+    }
   }
 }

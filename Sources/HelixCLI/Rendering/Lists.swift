@@ -73,7 +73,7 @@ private struct NumberedName {
   }
 
   func follows(_ other: NumberedName) -> Bool {
-    guard let number = Int(digits), let previous = Int(other.digits), number == previous + 1,
+    guard let number = Int(digits), let previous = Int(other.digits), number - 1 == previous,
       before == other.before, after == other.after
     else { return false }
     return digits.count == other.digits.count

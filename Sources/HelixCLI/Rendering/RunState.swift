@@ -23,8 +23,10 @@ struct RunState {
     let isHost: Bool
     var stepsLeft = 0
     var activities: [Activity] = []
-    /// The sum of the durations of its finished steps.
+    /// The wall time during which at least one of its steps was running.
     var seconds = 0.0
+    /// The start of the time that `seconds` does not include yet; nil while no step is running.
+    var busySince: Double?
     /// The first outcome of a step that ran and did not succeed.
     var failure: StepOutcome?
     var hasDoneSteps = false
@@ -73,11 +75,12 @@ struct RunState {
       update(event.step, now) {
         $0 = Activity(step: $0.step, start: now, since: now, limit: $0.step.timeout)
       }
+      if let index = indices[event.step.subject] { countTime(of: index, now) }
     case .instructionStarted(let event): update(event.step, now) { $0.begin(event.number, now) }
     case .uploading(let event):
       update(event.step, now) { $0.detail = "uploading \(event.file) \(event.percent) %" }
     case .note(let event): update(event.step, now) { $0.detail = event.text }
-    case .stepEnded(let event): end(event)
+    case .stepEnded(let event): end(event, now)
     case .runStopping: phase = .stopping
     case .runEnded: phase = .ended
     case .hostAsked, .hostAnswered, .hostSilent: break
@@ -91,19 +94,24 @@ struct RunState {
     change(&nodes[node].activities[known ?? nodes[node].activities.count - 1])
   }
 
-  private mutating func end(_ event: Event.StepEnded) {
+  private mutating func end(_ event: Event.StepEnded, _ now: Double) {
     voters = event.voters ?? voters
     ended.insert(event.step)
     guard steps[event.step] != nil, let index = indices[event.step.subject] else { return }
     work.ended += estimate.seconds(of: event.step)
     nodes[index].activities.removeAll { $0.step.id == event.step }
     nodes[index].stepsLeft -= 1
-    nodes[index].seconds += event.seconds
+    countTime(of: index, now)
     switch event.outcome {
     case .done: nodes[index].hasDoneSteps = true
     case .failed, .interrupted: nodes[index].failure = nodes[index].failure ?? event.outcome
     case .skipped, .notBegun: nodes[index].hasSkippedSteps = true
     }
+  }
+
+  private mutating func countTime(of index: Int, _ now: Double) {
+    nodes[index].seconds += now - (nodes[index].busySince ?? now)
+    nodes[index].busySince = nodes[index].activities.contains { $0.start != nil } ? now : nil
   }
 
   private func elapsed(now: Double) -> [StepID: Double] {

@@ -13,15 +13,60 @@ struct RunReport {
     return ReportPage(
       title: "Run of \(command)" + (timeline.start?.cluster.map { " on \($0)" } ?? ""),
       body: [
-        summary,
-        ReportPage.section("Timeline", id: "timeline", TimelineChart(timeline).content),
+        outcome, summary,
         ReportPage.section("Failures and rollbacks", id: "failures", failures),
+        ReportPage.section("Timeline", id: "timeline", TimelineChart(timeline).content),
+        ReportPage.section("Planned changes", id: "planned", changes),
       ])
+  }
+
+  /// The lead of the page: the result, the nodes and the main change.
+  private var outcome: Markup {
+    let (style, sentence) = result
+    var details: [String] = []
+    if let overview = timeline.start?.overview, let first = overview.changes.first {
+      let others = overview.changeCount > 1 ? ", and \(overview.changeCount - 1) more" : ""
+      details.append("Change: \(first.text)\(others).")
+    }
+    if style != "succeeded", !timeline.untouchedHosts.isEmpty {
+      details.append("No step ran on \(nameRanges(timeline.untouchedHosts, most: 4)).")
+    }
+    return """
+      <p id="outcome" class="\(style)"><strong>\(sentence)</strong> \(details.joined(separator: " "))</p>
+
+      """
+  }
+
+  private var result: (style: String, sentence: String) {
+    func hosts(_ result: String) -> String? {
+      let names = timeline.spans.filter { $0.result == result }.map(\.step.subject).uniqued()
+      return names.isEmpty ? nil : nameRanges(names, most: 4)
+    }
+    guard let end = timeline.end else {
+      return isRunning
+        ? ("changed", "The run is still in progress.") : ("failed", "The run was aborted.")
+    }
+    if let failed = hosts("failed") { return ("failed", "A step failed on \(failed).") }
+    if let restored = hosts("rolled back") {
+      return ("rolled-back", "The change failed on \(restored) and was rolled back.")
+    }
+    return switch end.verdict {
+    case .done: ("succeeded", "All changes were applied.")
+    case .partlyDone: ("changed", "Some changes were deferred.")
+    case .interrupted: ("interrupted", "The run was interrupted.")
+    case .failed: ("failed", "The run failed.")
+    }
+  }
+
+  private var changes: [Markup] {
+    let lines = timeline.start?.overview?.changeLines(most: .max) ?? []
+    let items = lines.map { line -> Markup in "<li>\(line)</li>\n" }
+    return items.isEmpty ? [] : ["<ul>\n\(html: items)</ul>\n"]
   }
 
   private var summary: Markup {
     let end = timeline.end
-    let ran = timeline.spans.filter { $0.host != nil }.groups(by: \.result)
+    let ran = timeline.spans.groups(by: \.result)
       .map { "\($0.elements.count) \($0.key)" }
     let notRun = [
       (timeline.skipped.count, "skipped"), (end?.steps["not-begun"] ?? 0, "not started"),
@@ -37,6 +82,7 @@ struct RunReport {
       ("Steps", (ran + notRun).isEmpty ? "none" : (ran + notRun).joined(separator: ", ")),
       ("Started", timeline.startTime.map { $0.prefix(19).replacing("T", with: " ") + " UTC" }),
       ("User", timeline.start?.user),
+      ("Commit", timeline.start?.overview?.git?.text),
     ]
     let entries = facts.compactMap { name, value in
       value.map { value -> Markup in "<div><dt>\(name)</dt><dd>\(value)</dd></div>" }
@@ -55,10 +101,29 @@ struct RunReport {
       return """
         <h3>\(span.step.subject): \(span.action) \
         <span class="\(span.resultClass)">\(span.result) at \(compactDuration(span.end))</span></h3>
-        \(html: .block(DiagnosticText().render(why)))\(html: log)
+        \(html: explanation(why))\(html: why.evidence.map(output) ?? "")\(html: log)
 
         """
     }
+  }
+
+  private func explanation(_ why: Diagnostic) -> [Markup] {
+    let parts: [(label: String, text: String?)] = [
+      ("Error", why.summary), ("Why", why.reason), ("Output", why.evidence?.cause),
+      ("Fix", why.remedy),
+    ]
+    return parts.compactMap { label, text in
+      text.map { text -> Markup in "<p><b>\(label):</b> \(text)</p>\n" }
+    }
+  }
+
+  private func output(_ evidence: Diagnostic.Evidence) -> Markup {
+    let cause = evidence.cause
+    let lines = evidence.lastLines.map { line -> Markup in
+      line == cause ? "<span class=\"cause\">\(line)</span>" : "<span>\(line)</span>"
+    }
+    let status = evidence.status.map { " (exit \($0))" } ?? ""
+    return "<pre><span class=\"faint\">ran: \(evidence.command)\(status)</span>\(html: lines)</pre>"
   }
 }
 

@@ -26,7 +26,7 @@ struct TimelineChart {
     // The record lists the hosts in the order of the inventory.
     let lanes = Dictionary(grouping: spans, by: \.step.subject)
     let names = ((timeline.start?.hosts ?? []) + spans.map(\.step.subject)).uniqued()
-    let nodes = names.compactMap { name in lanes[name].map { lane(name, $0) } }
+    let nodes = names.map { name in lanes[name].map { lane(name, $0) } ?? emptyLane(name) }
     return [legend, ReportPage.filter, axis, quorum] + nodes + [criticalPath]
   }
 
@@ -35,6 +35,9 @@ struct TimelineChart {
     if spans.contains(where: \.isCritical) { keys.append(("done critical", "critical path")) }
     keys += spans.filter { $0.outcome != .done }.groups(by: \.result).map {
       ($0.elements[0].resultClass, $0.key)
+    }
+    if spans.contains(where: { $0.rollbackStart != nil }) {
+      keys.append(("attempt", "change before its rollback"))
     }
     if !timeline.voters.isEmpty {
       keys += [
@@ -62,21 +65,41 @@ struct TimelineChart {
   }
 
   private func lane(_ name: String, _ spans: [Span]) -> Markup {
-    let bars = spans.map { span -> Markup in
-      let label = (span.end - span.start) / length >= Self.narrowestLabelledBar ? span.action : ""
+    lane(name, track: spans.flatMap(bars), details: table(spans) { $0.action })
+  }
+
+  private func emptyLane(_ name: String) -> Markup {
+    lane(
+      name, track: ["<span class=\"faint\">no step ran</span>"],
+      details: "<p class=\"item\">The plan had changes for this node, but no step ran on it.</p>")
+  }
+
+  private func bars(of span: Span) -> [Markup] {
+    func bar(_ style: String, _ title: String, from start: Double, to end: Double) -> Markup {
+      let label = (end - start) / length >= Self.narrowestLabelledBar ? title : ""
       return """
-        <i class="\(span.resultClass)\(span.isCritical ? " critical" : "")" \
-        style="\(html: position(from: span.start, to: span.end))" \
-        title="\(span.action), \(seconds(span.end - span.start))">\(label)</i>
+        <i class="\(style)\(span.isCritical ? " critical" : "")" \
+        style="\(html: position(from: start, to: end))" \
+        title="\(title), \(seconds(end - start))">\(label)</i>
         """
     }
-    return """
-      <details class="group lane">
-      <summary><span class="name" title="\(name)">\(name)</span>\
-      <span class="track" aria-hidden="true">\(html: bars)</span></summary>
-      \(html: table(spans) { $0.action })</details>
+    guard let failure = span.rollbackStart else {
+      return [bar(span.resultClass, span.action, from: span.start, to: span.end)]
+    }
+    return [
+      bar("attempt", span.action, from: span.start, to: failure),
+      bar(span.resultClass, "rollback", from: failure, to: span.end),
+    ]
+  }
 
-      """
+  private func lane(_ name: String, track: [Markup], details: Markup) -> Markup {
+    """
+    <details class="group lane">
+    <summary><span class="name" title="\(name)">\(name)</span>\
+    <span class="track" aria-hidden="true">\(html: track)</span></summary>
+    \(html: details)</details>
+
+    """
   }
 
   private func table(_ spans: [Span], title: (Span) -> String) -> Markup {
@@ -108,10 +131,14 @@ struct TimelineChart {
   private var quorum: Markup {
     let counts = timeline.voters
     guard let most = counts.map(\.voters.total).max(), most > 0 else { return "" }
-    let ends = counts.dropFirst().map(\.time) + [timeline.seconds]
+    let ends: [Double?] = counts.dropFirst().map { $0.time } + [nil]
+    let share = { (members: Int) in Double(members) / Double(most) }
     let columns = zip(counts, ends).filter { $0.0.voters.total > 0 }.map { count, end -> Markup in
-      let (voters, place) = (count.voters, position(from: count.time, to: end))
-      let share = { (members: Int) in Double(members) / Double(most) }
+      let voters = count.voters
+      // The last count extends past the axis, because the last step of a run may change it.
+      let place: Markup =
+        end.map { position(from: count.time, to: $0) }
+        ?? "left:\(percent: count.time / length);right:-1.25rem"
       return """
         <i class="healthy" style="\(html: place);height:\(percent: share(voters.healthy))" \
         title="\(voters.text)"></i>\
@@ -120,13 +147,16 @@ struct TimelineChart {
         <i class="majority" style="\(html: place);bottom:\(percent: share(voters.majority))"></i>
         """
     }
+    let scale = [1, most / 2 + 1, most].uniqued().map { members -> Markup in
+      "<span class=\"level\" style=\"bottom:\(percent: share(members))\"><span>\(String(members))</span></span>"
+    }
     let rows = counts.map { time, voters -> Markup in
       "<tr><td>\(seconds(time))</td><td>\(voters.text)</td></tr>\n"
     }
     return """
       <details class="lane" id="voters">
       <summary><span class="name">etcd, \(counted(most, "member"))</span>\
-      <span class="track" aria-hidden="true">\(html: columns)</span></summary>
+      <span class="track" aria-hidden="true">\(html: columns + scale)</span></summary>
       <p class="faint">Members are counted before each step that can stop one. That member is shown as being changed \
       until the step ends, although it is down for only a part of that time.</p>
       <table><tr><th>From</th><th>Voting members</th></tr>

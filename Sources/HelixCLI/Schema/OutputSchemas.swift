@@ -104,6 +104,19 @@ enum OutputSchemas {
       "diagnostic": diagnostic,
     ])
 
+  private static let overview: JSONSchema = .openObject([
+    "arguments": .string("the playbooks and the options that select the work"),
+    "git?": .openObject([
+      "commit": .string(), "isDirty": .bool("the repository has uncommitted changes"),
+    ]),
+    "changes": .list(
+      of: .openObject([
+        "action": .string(), "resource": .string(), "detail": .string(),
+        "hosts": .list(of: .string(), "the first 10 of hostCount hosts"), "hostCount": .integer(),
+      ]), "the first 30 of changeCount planned changes"),
+    "changeCount": .integer(),
+  ])
+
   /// For one line of `apply --json`; docs/reference/json-output.md describes the same.
   static let events = JSONSchema.openObject([
     "version?": .exactly(1), "time?": .string(),
@@ -125,7 +138,7 @@ enum OutputSchemas {
         [
           "changes": .mapping(of: .integer()), "steps": .integer(), "parallelism": .integer(),
           "command?": .string(), "user?": .string(), "hosts?": .list(of: .string()),
-          "cluster?": .string("the name of the inventory's cluster"),
+          "cluster?": .string("the name of the inventory's cluster"), "overview?": overview,
         ]),
       when(
         "step-waiting",

@@ -21,7 +21,9 @@ package struct Executor: Sendable {
   }
 
   /// Applies a plan; always returns, whatever fails.
-  package func run(_ plan: Plan, stop: StopRequest = StopRequest()) async -> RunSummary {
+  package func run(
+    _ plan: Plan, overview: RunOverview? = nil, stop: StopRequest = StopRequest()
+  ) async -> RunSummary {
     let start = context.clock.now
     await events.report(
       .runStarted(
@@ -29,7 +31,8 @@ package struct Executor: Sendable {
           changes: Dictionary(
             plan.counts.map { ($0.key.rawValue, $0.value) }, uniquingKeysWith: +),
           steps: plan.graph.steps.count, parallelism: parallelism, command: context.run.command,
-          user: context.run.who, hosts: plan.changedScopes, cluster: plan.cluster)))
+          user: context.run.who, hosts: plan.changedScopes, cluster: plan.cluster,
+          overview: overview)))
     var walk = GraphWalk(plan.graph, quorum: plan.quorum)
     let votes = plan.quorum.map { QuorumQuery(context: context, quorum: $0) }
     var progress = Progress(census: VoterCensus(seats: plan.quorum?.seats ?? []))

@@ -72,6 +72,8 @@ extension Event {
     package var hosts: [String]?
     /// The name of the cluster; nil without one, and in older records.
     package var cluster: String?
+    /// Nil in older records.
+    package var overview: RunOverview?
   }
 
   /// The voting members of etcd, according to the last quorum check and the steps since then.

@@ -18,6 +18,9 @@ package actor RunRecord: EventSink {
   }
 
   package nonisolated let path: String
+  /// Distinguishes the run from those of all operators.
+  package nonisolated let id: String = randomNonce()
+  package private(set) var excerpt: RunExcerpt
   /// The first thing that went wrong with writing; the run itself does not stop for it.
   package private(set) var failure: Diagnostic?
 
@@ -39,13 +42,15 @@ package actor RunRecord: EventSink {
     let runs = "\(folder)/runs"
     try StateFolder.make(runs)
     try StateFolder.prepare(folder)
-    let path = "\(runs)/\(UTCTime(milliseconds: clock.wallTime).compact)-\(getpid()).jsonl"
+    let started = UTCTime(milliseconds: clock.wallTime).compact
+    let path = "\(runs)/\(started)-\(getpid()).jsonl"
     let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else {
       throw SystemError.current.diagnostic("cannot create the run record \(path)")
     }
     LocalFile.flushFolder(of: path)
     self.path = path
+    excerpt = RunExcerpt(started: started)
     self.descriptor = descriptor
     self.clock = clock
     encoder = JSONEncoder()
@@ -56,6 +61,7 @@ package actor RunRecord: EventSink {
 
   package func report(_ event: Event) {
     guard event.isRecorded else { return }
+    excerpt.take(event)
     let line = Line(
       version: Self.currentVersion, time: UTCTime(milliseconds: clock.wallTime).text,
       event: event)

@@ -19,6 +19,14 @@ package struct RunTimeline: Sendable {
     package fileprivate(set) var isCritical = false
     /// The index of the dependency that ended last.
     fileprivate var predecessor: Int?
+
+    /// The time at which the rollback began; records have it only as a note of restart-k3s.sh or `StepRunner`.
+    package var rollbackStart: Double? {
+      notes.first {
+        $0.text.hasPrefix("health check failed: rolling back")
+          || $0.text.hasPrefix("rolling back: ")
+      }?.time
+    }
   }
 
   package private(set) var spans: [Span] = []
@@ -53,10 +61,17 @@ package struct RunTimeline: Sendable {
     finishRun()
   }
 
+  /// The hosts with planned changes on which no step has started.
+  package var untouchedHosts: [String] {
+    let touched = Set(spans.filter { $0.host != nil }.map(\.step.address.scope.name))
+    return (start?.hosts ?? []).filter { !touched.contains($0) }
+  }
+
   private mutating func take(_ event: Event) {
     switch event {
     case .runStarted(let run):
       finishRun()
+      if let overview = run.overview { start?.overview?.append(overview) }
       (start, end) = (start ?? run, nil)
     case .stepWaiting(let step):
       waiting[step.step] = waiting[step.step] ?? (seconds, step)

@@ -1,0 +1,31 @@
+import Foundation
+import HelixModel
+import HelixRun
+
+extension RunOverview.Revision {
+  /// Returns the revision of the repository that contains an inventory; nil without git or a commit, or if git is slow.
+  ///
+  /// Only untracked files among `sources` count, so that a saved plan or a report does not.
+  static func read(inventory: String, sources: [String], shell: any Shell) async -> Self? {
+    let path = URL(filePath: inventory, directoryHint: .checkFileSystem).absoluteURL
+    let directory = (path.hasDirectoryPath ? path : path.deletingLastPathComponent()).path
+    func git(_ arguments: String) async -> [String]? {
+      // A Git hook sets these variables for its own repository.
+      let line =
+        "unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE; "
+        + "git --no-optional-locks -C \(shellQuoted(directory)) \(arguments)"
+      let command = Command(line, become: .never, effect: .query, timeout: .seconds(5))
+      guard let ran = try? await shell.run(command), ran.status == 0 else { return nil }
+      return ran.output.split(separator: "\0").map { String($0) }
+    }
+    guard let head = await git("rev-parse --show-toplevel HEAD")?.first?.split(separator: "\n"),
+      head.count == 2, let entries = await git("status --porcelain -z --untracked-files=all")
+    else { return nil }
+    let read = Set(sources.map { URL(filePath: $0).absoluteURL.resolvingSymlinksInPath().path })
+    return Self(
+      commit: String(head[1]),
+      isDirty: entries.contains {
+        !$0.hasPrefix("?? ") || read.contains("\(head[0])/\($0.dropFirst(3))")
+      })
+  }
+}

@@ -1,0 +1,28 @@
+import HelixModel
+import HelixPlan
+import HelixRun
+import HelixSpec
+
+extension CommandContext {
+  /// Returns the inputs and changes of a plan for its run record; nil if the run will have no record.
+  func overview(of plan: Plan) async -> RunOverview? {
+    guard !plan.pending.isEmpty || !plan.leftOut.isEmpty else { return nil }
+    var git: RunOverview.Revision?
+    if let shell = try? await connections.shells.shell(to: .here) {
+      git = await .read(
+        inventory: project.request.inventory, sources: Array(project.sources.keys), shell: shell)
+    }
+    return RunOverview(plan, arguments: project.recordedArguments, git: git)
+  }
+
+  /// Stores the summary of a run on the servers that have k3s, and deletes the history on the others.
+  func storeSummary(of record: RunRecord) async {
+    // The executor has removed the declared secrets already.
+    let redactor = TextRedactor(values: [])
+    await ClusterHistory(
+      servers: project.inventory.cluster?.k3s.servers ?? [], shells: connections.shells
+    ).store(record.excerpt, id: record.id, marker: K3sPaths.binary) {
+      redactor.redacted(journal: $0)
+    }
+  }
+}

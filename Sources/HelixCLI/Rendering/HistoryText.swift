@@ -1,0 +1,99 @@
+import HelixModel
+import HelixPlan
+import HelixRun
+
+/// The summary of a run as text; it may come from a server, so no part of it is trusted.
+struct HistoryText {
+  let run: RunExcerpt
+  var isRunning: Bool = false
+
+  /// Returns a table of runs: wrapped to the width of a terminal, and otherwise with one line for each run.
+  static func list(_ runs: [HistoryText], width: Int?) -> String {
+    zip(tableLines(runs.map(\.cells)), runs).map { row, run in
+      guard let width else { return ([row] + run.notes).joined(separator: "  ") + "\n" }
+      let notes = run.notes.map {
+        wrapped($0, width: width - 4, indent: 2).joined(separator: "\n      ")
+      }
+      return (wrapped(row, width: width, indent: 4) + notes).joined(separator: "\n    ") + "\n"
+    }.joined()
+  }
+
+  /// The row of the run, its inputs and all recorded changes.
+  var heading: String {
+    let row = cells.filter { !$0.isEmpty }.joined(separator: "  ")
+    return row + "\n" + indented(inputs + changes(most: .max))
+  }
+
+  /// The heading and all recorded failures.
+  var details: String { heading + indented(run.failures.flatMap(lines)) }
+
+  private var overview: RunOverview? { run.start?.overview }
+
+  private var cells: [String] {
+    let rest = RunText.rest(
+      leftOut: run.end?.leftOut ?? [], rolledBackHosts: run.end?.rolledBackHosts ?? [])
+    let hosts = [run.start?.hosts.map { nameRanges($0, most: 4) }, rest].compactMap(\.self)
+    let cells: [String] = [
+      run.started, run.end?.verdict.rawValue ?? (isRunning ? "running" : "aborted"),
+      run.end == nil ? "" : "\(wholeSeconds(run.seconds)) s", run.start?.command ?? "",
+      run.start?.user ?? "", hosts.joined(separator: "; "),
+    ]
+    return cells.map(escaped)
+  }
+
+  private var notes: [String] {
+    (inputs + changes(most: 3) + run.failures.prefix(1).flatMap(lines)).map(escaped)
+  }
+
+  private var inputs: [String] {
+    let parts = [overview?.git.map { "commit \($0.text)" } ?? "", overview?.arguments ?? ""]
+      .filter { !$0.isEmpty }
+    return parts.isEmpty ? [] : ["from: \(parts.joined(separator: ", "))"]
+  }
+
+  private func changes(most: Int) -> [String] {
+    let label = run.end?.verdict == .done ? "applied" : "planned"
+    return (overview?.changeLines(most: most) ?? []).map { "\(label): \($0)" }
+  }
+
+  private func lines(of failure: RunExcerpt.Failure) -> [String] {
+    [
+      "error on \(failure.host): \(failure.summary)", failure.output.map { "output: \($0)" },
+      failure.reason.map { "why: \($0)" },
+    ].compactMap(\.self)
+  }
+
+  private func indented(_ lines: [String]) -> String {
+    lines.map { "    \(escaped($0))\n" }.joined()
+  }
+
+  /// Also escapes the controls of text direction, which could make a line read differently.
+  private func escaped(_ text: String) -> String {
+    printable(text).unicodeScalars.map {
+      $0.properties.isBidiControl ? "\\u{\(String($0.value, radix: 16))}" : String($0)
+    }.joined()
+  }
+}
+
+extension RunOverview {
+  /// Returns the first changes, and the number of the others.
+  func changeLines(most: Int) -> [String] {
+    let lines = changes.prefix(most).map { $0.text + $0.place }
+    guard changeCount > lines.count else { return lines }
+    return lines + [counted(changeCount - lines.count, "more change")]
+  }
+}
+
+extension RunOverview.Item {
+  /// `update k3s-config (added max-pods=200)`.
+  var text: String { "\(action.rawValue) \(resource)" + (detail.isEmpty ? "" : " (\(detail))") }
+
+  fileprivate var place: String {
+    guard hosts != [ResourceAddress.clusterPrefix] else { return "" }
+    return " on " + (hostCount > hosts.count ? counted(hostCount, "host") : nameRanges(hosts))
+  }
+}
+
+extension RunOverview.Revision {
+  var text: String { "\(commit.prefix(10))" + (isDirty ? " with uncommitted changes" : "") }
+}

@@ -1,0 +1,135 @@
+import FoundationEssentials
+package import HelixModel
+import HelixPlan
+
+/// The summaries of all operators' runs, of which each server has a copy (docs/decisions/0027-shared-history.md).
+package struct ClusterHistory: Sendable {
+  /// The merged copies.
+  package struct Reading: Sendable {
+    /// Oldest first; nil if no copy could be read.
+    package var runs: [RunExcerpt]?
+    package var problems: [Diagnostic] = []
+  }
+
+  /// Each line has the ID of a run, a space, and its summary as JSON.
+  private static let path: String = "\(HostPaths.state)/history"
+  /// With `mostBytes` for each, they stay below the 4 MiB of output that a connection keeps.
+  static let mostRuns: Int = 200
+  static let mostBytes: Int = 16_384
+  private static let storeTimeout: Duration = .seconds(3)
+
+  private let servers: [HostName]
+  private let shells: HostShells
+  private let clock: any RunClock
+
+  package init(servers: [HostName], shells: HostShells, clock: any RunClock = SystemClock()) {
+    self.servers = servers
+    self.shells = shells
+    self.clock = clock
+  }
+
+  /// Stores a summary on the servers that have the file `marker`, and deletes the history on the others.
+  ///
+  /// It ignores failures. It is not fenced, because a run that has lost the lock may have made changes too.
+  package func store(
+    _ run: RunExcerpt, id: String, marker: String, redacting redacted: (String) -> String
+  ) async {
+    var run = run
+    run.redact(with: redacted)
+    guard let summary = Self.json(run) else { return }
+    let script = renderScript(
+      PackageResources.history_store_sh,
+      [
+        "history": Self.path, "marker": marker, "run_id": slug(id), "summary": summary,
+        "most_runs": Self.mostRuns,
+      ])
+    // `withTimeout` would also wait until a server that hangs has had its command cancelled.
+    let (wait, end) = AsyncStream.makeStream(of: Never.self)
+    let storing = Task {
+      _ = await runOnServers(script, .change)
+      end.finish()
+    }
+    let timer = Task {
+      try? await clock.sleep(for: Self.storeTimeout)
+      end.finish()
+    }
+    for await _ in wait {}
+    storing.cancel()
+    timer.cancel()
+  }
+
+  /// Reads all copies; every text in the result is untrusted.
+  package func read() async -> Reading {
+    var reading = Reading()
+    var copies: [[(id: String, run: RunExcerpt)]] = []
+    let script = "[ ! -e \(Self.path) ] || tail -n \(Self.mostRuns) \(Self.path)"
+    for answer in await runOnServers(script, .query) {
+      switch answer.outcome {
+      case .unreachable(let why): reading.problems.append(why)
+      case .ended(let output) where output.status != 0:
+        reading.problems.append(unreadable(output, on: answer.host))
+      case .ended(let output):
+        let entries = output.output.split(separator: "\n").map(Self.entry)
+        copies.append(entries.compactMap(\.self))
+        if entries.contains(where: { $0 == nil }) {
+          reading.problems.append(invalidEntries(on: answer.host))
+        }
+      }
+    }
+    guard !copies.isEmpty else { return reading }
+    // A server may have missed the later phases of a run.
+    let runs = Dictionary(copies.joined().map { ($0.id, $0.run) }) { first, second in
+      second.seconds > first.seconds ? second : first
+    }
+    reading.runs = runs.sorted { ($0.value.started, $0.key) < ($1.value.started, $1.key) }
+      .map(\.value)
+    for index in reading.problems.indices { reading.problems[index].severity = .warning }
+    return reading
+  }
+
+  private func runOnServers(_ text: String, _ effect: CommandEffect) async -> [ParallelExec.Answer]
+  {
+    let script = ShellScript(text, .stopsOnFailure)
+    let commands = servers.map { host -> (host: HostName, command: Command) in
+      (host, .script(script, effect, become: shells.become(on: host), timeout: .seconds(20)))
+    }
+    var answers: [ParallelExec.Answer] = []
+    await ParallelExec(shells: shells, parallelism: servers.count).run(commands) {
+      answers.append($0)
+    }
+    return answers.sorted { $0.host < $1.host }
+  }
+
+  private static func json(_ run: RunExcerpt) -> String? {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    var run = run
+    repeat {
+      guard let data = try? encoder.encode(run) else { return nil }
+      if data.count <= mostBytes { return String(decoding: data, as: UTF8.self) }
+    } while run.shorten()
+    return nil
+  }
+
+  private static func entry(_ line: Substring) -> (id: String, run: RunExcerpt)? {
+    let halves = line.split(separator: " ", maxSplits: 1)
+    guard halves.count == 2, halves[1].utf8.count <= mostBytes,
+      let run = try? JSONDecoder().decode(RunExcerpt.self, from: Data(halves[1].utf8))
+    else { return nil }
+    return (String(halves[0]), run)
+  }
+
+  private func unreadable(_ output: CommandOutput, on host: HostName) -> Diagnostic {
+    Diagnostic(
+      "cannot read the history on \(host)", reason: plainLines(output.errors).last.map(clipped),
+      remedy: "check that \(Self.path) is a file that root can read", at: shells.place(of: host))
+  }
+
+  private func invalidEntries(on host: HostName) -> Diagnostic {
+    Diagnostic(
+      "skipped invalid entries in \(Self.path)",
+      reason: "the file is damaged, or a newer version of helix-infra wrote them",
+      remedy: "use the same version of helix-infra as the other operators",
+      at: shells.place(of: host))
+  }
+}

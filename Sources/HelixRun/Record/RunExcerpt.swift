@@ -1,0 +1,89 @@
+package import HelixModel
+import HelixPlan
+
+/// The summary of a run record that `history` lists and the servers store.
+///
+/// The phases of a command such as a failover share one record, and so one summary.
+package struct RunExcerpt: Hashable, Sendable, Codable {
+  /// A failed step.
+  package struct Failure: Hashable, Sendable, Codable {
+    package var host: String
+    package var summary: String
+    package var reason: String?
+    /// The line of output that most likely names the cause.
+    package var output: String?
+  }
+
+  private static let mostFailures: Int = 3
+
+  /// The start time, as in the name of the record: `20261121T054532Z`.
+  package let started: String
+  package private(set) var start: Event.RunStarted?
+  /// Nil if the run was killed or is still running.
+  package private(set) var end: Event.RunEnded?
+  /// The duration of all phases that have ended.
+  package private(set) var seconds: Double = 0
+  package private(set) var failures: [Failure] = []
+
+  package init(started: String, events: [Event] = []) {
+    self.started = started
+    for event in events { take(event) }
+  }
+
+  mutating func take(_ event: Event) {
+    switch event {
+    case .runStarted(let phase):
+      if let overview = phase.overview { start?.overview?.append(overview) }
+      (start, end) = (start ?? phase, nil)
+    case .stepEnded(let step):
+      guard case .failed(let why) = step.outcome, failures.count < Self.mostFailures else { break }
+      failures.append(
+        Failure(
+          host: step.step.address.scope.name, summary: why.summary, reason: why.reason,
+          output: why.evidence?.cause))
+    case .runEnded(let phase):
+      end = phase
+      seconds += phase.seconds
+    default: break
+    }
+  }
+
+  /// Redacts the failures, which quote other programs, and then truncates them.
+  mutating func redact(with redacted: (String) -> String) {
+    failures = failures.map { failure in
+      Failure(
+        host: failure.host, summary: clipped(redacted(failure.summary)),
+        reason: failure.reason.map(redacted).map(clipped),
+        output: failure.output.map(redacted).map(clipped))
+    }
+  }
+
+  /// Removes the least important part; returns false if none is left.
+  mutating func shorten() -> Bool {
+    if start?.hosts != nil || end?.leftOut != nil {
+      start?.hosts = nil
+      end?.leftOut = nil
+      return true
+    }
+    return start?.overview?.changes.popLast() != nil || failures.popLast() != nil
+  }
+}
+
+extension Diagnostic.Evidence {
+  /// The line that most likely names the cause; it is a guess for display, and no decision depends on it.
+  package var cause: String? {
+    let lines = lastLines.filter {
+      !$0.trimmingBlanks.isEmpty && !$0.isNote && !$0.hasPrefix(BackgroundScript.quotePrefix)
+    }
+    func last(containing words: String...) -> String? {
+      lines.last { line in words.contains { line.contains($0) } }
+    }
+    let fatal = last(containing: "level=fatal", "Shutdown request received: ", "panic: ", "Error: ")
+    if let fatal { return fatal }
+    // The report of a rollback ends with the failed check and the state of SQLite. Others may end with advice.
+    if status == BackgroundScript.rolledBackStatus {
+      return lines.prefix { !$0.contains("the SQLite datastore") }.last
+    }
+    return last(containing: "error", "fail", "cannot") ?? lines.last
+  }
+}

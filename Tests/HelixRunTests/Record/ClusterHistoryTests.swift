@@ -1,0 +1,127 @@
+import Glibc
+import HelixModel
+import HelixPlan
+import Testing
+
+@testable import HelixRun
+
+@Suite("the history on the servers")
+final class ClusterHistoryTests {
+  private let scratch: ScratchFolder
+  private let servers: [FakeHost]
+  private let clock: ManualClock = ManualClock()
+
+  init() throws {
+    let scratch = try ScratchFolder()
+    servers = [try FakeHost("a", in: scratch), try FakeHost("b", in: scratch)]
+    self.scratch = scratch
+    for server in servers {
+      mkdir("\(server.folder)/state", 0o700)
+      try server.put("", in: "state/k3s")
+    }
+  }
+
+  /// `FakeHost` relocates this directory.
+  private static let marker: String = "/var/lib/helix-infra/k3s"
+
+  private var history: ClusterHistory {
+    ClusterHistory(servers: servers.map(\.host), shells: shells(of: servers), clock: clock)
+  }
+
+  private func phase(user: String = "alice", hosts: [String] = ["a"], detail: String = "")
+    -> [Event]
+  {
+    let change = RunOverview.Item(.update, "file", detail: detail, hosts: hosts)
+    let overview = RunOverview(
+      arguments: "", git: nil, changes: Array(repeating: change, count: 40))
+    return [
+      .runStarted(
+        .init(changes: [:], steps: 1, parallelism: 1, user: user, hosts: hosts, overview: overview)),
+      .runEnded(.init(verdict: .done, steps: [:], seconds: 2)),
+    ]
+  }
+
+  private func store(_ id: String, _ events: [Event]) async {
+    await history.store(RunExcerpt(started: id, events: events), id: id, marker: Self.marker) {
+      $0.replacing("hunter2-hunter2", with: "x")
+    }
+  }
+
+  @Test("merges the copies of servers that have missed a run or a phase")
+  func merged() async throws {
+    let user = "bob'\n$(exit 1) \\n %s"
+    await store("1", phase())
+    servers[0].isCut = true
+    await store("1", phase() + phase())
+    (servers[0].isCut, servers[1].isCut) = (false, true)
+    await store("2", phase(user: user))
+    #expect(await history.read().problems.map(\.severity) == [.warning])
+    servers[1].isCut = false
+    let runs = try #require(await history.read().runs)
+    #expect(runs.map(\.start?.user) == ["alice", user])
+    #expect(runs.map(\.start?.overview?.changeCount) == [80, 40])
+    #expect(servers[1].text(of: "state/history")?.split(separator: "\n").count == 1)
+  }
+
+  @Test("distinguishes an empty history from unreachable servers")
+  func unreachable() async {
+    #expect(await history.read().runs == [])
+    for server in servers { server.isCut = true }
+    let reading = await history.read()
+    #expect(reading.runs == nil && reading.problems.map(\.severity) == [.error, .error])
+  }
+
+  @Test("is bounded, redacted before it is truncated, and readable only by its owner")
+  func bounded() async throws {
+    try servers[0].put(String(repeating: "damaged\n", count: 300), in: "state/history")
+    let line = String(repeating: ".", count: 390) + "hunter2-hunter2"
+    let why = Diagnostic("no", evidence: .init(command: "", status: 1, lastLines: [line]))
+    let step = StepID(ResourceAddress(host: "a", kind: "k"), "s")
+    await store(
+      "1",
+      phase(hosts: (1...2000).map { "worker-\($0)" }, detail: String(repeating: "é", count: 999))
+        + [.stepEnded(.init(step: step, outcome: .failed(why), seconds: 1))])
+    let lines = try #require(servers[0].text(of: "state/history")).split(separator: "\n")
+    #expect(lines.count == ClusterHistory.mostRuns)
+    #expect(
+      lines.allSatisfy { $0.utf8.count <= ClusterHistory.mostBytes + 2 && !$0.contains("hunter") })
+    var status = stat()
+    stat("\(servers[0].folder)/state/history", &status)
+    #expect(status.st_mode & 0o777 == 0o600)
+    let reading = await history.read()
+    #expect(reading.runs?.map(\.failures.count) == [1] && reading.problems.count == 1)
+  }
+
+  @Test("is deleted on a server that the run has uninstalled")
+  func removed() async {
+    await store("1", phase())
+    unlink("\(servers[0].folder)/state/k3s")
+    await store("2", phase())
+    #expect(servers[0].text(of: "state/history") == nil)
+    #expect(await history.read().runs?.map(\.started) == ["1", "2"])
+  }
+
+  @Test("does not wait for a server that hangs", .timeLimit(.minutes(5)))
+  func hanging() async {
+    for server in servers { server.isMute = true }
+    let advancing = Task { [clock] in
+      await clock.hasSleepers(1)
+      clock.advance(by: .seconds(3))
+    }
+    await store("1", phase())
+    await advancing.value
+  }
+
+  @Test(
+    "selects the line of output that names the cause",
+    arguments: [
+      (81, ["level=fatal msg=bad", "level=info", "failed while waiting"], 0),
+      (81, ["watching canary", "check \"web\" failed", "> Error: 503"], 1),
+      (81, ["level=error", "pod a/b was evicted", "restored the SQLite datastore from s"], 1),
+      (84, ["failed while waiting", "to restore the snapshot: …"], 0),
+    ])
+  func cause(status: Int, lines: [String], index: Int) {
+    #expect(
+      Diagnostic.Evidence(command: "", status: status, lastLines: lines).cause == lines[index])
+  }
+}
