@@ -11,5 +11,7 @@ run_owner=${run_owner?}
 if [ "$run" = "$run_id" ]; then
   [ "$fence" -ge "$run_number" ] || helix_write_atomically "$fence_file" "$run_number $run_owner"
   rm -f "$lock/holder"
+  # A renewal that is still in transit must not take the lock again. A full disk must not fail the release.
+  echo "$run_id $run_number" >"$lock/released" || :
 fi
 helix_print_lock removed

@@ -16,6 +16,8 @@ if [ "$fence" -gt "$run_number" ]; then
 elif [ "$run" = "$run_id" ]; then
   verdict=renewed
   [ "$booted" = "$boot" ] || taken=$up
+elif [ "$(cat "$lock/released" 2>/dev/null)" = "$run_id $run_number" ]; then
+  :
 elif [ "$state" != live ] && [ "$highest" -le "$run_number" ]; then
   verdict=renewed
   taken=$up
