@@ -79,6 +79,10 @@ struct LiveCertificateTests {
     var settings = try bench.settings { $0.identityFiles = [key] }
     let (output, said) = try await bench.logInAnyhow(settings)
     #expect(output == "in\n")
+    guard !SigningKey.isSupported("ssh-\(type)-cert-v01@openssh.com") else {
+      #expect(said == nil)
+      return
+    }
     let reason = try #require(said)
     #expect(reason.contains("\(key)-cert.pub") && reason.contains("ssh-\(type)-cert-v01"))
     settings.transport = .libssh2
@@ -158,6 +162,10 @@ struct LiveCertificateTests {
       var settings = try bench.settings(knownHosts: server.folder.write(known, to: "known")) {
         $0.identityFiles = [server.userKey]
         $0.pinnedKey = pin
+      }
+      if known != authority, Algorithms.verifiesRSAHostKeys {
+        #expect(try await bench.logInAnyhow(settings) == ("in\n", nil))
+        continue
       }
       let reason = try #require(try await bench.logInAnyhow(settings).reason)
       #expect(reason.contains(name))

@@ -124,8 +124,11 @@ struct LiveTrustTests {
     }
     let onlyRSA = try server.host(
       knownHosts: server.knownHosts(["rsa"]), transport: .libssh2)
-    let error = try await refusal(onlyRSA)
-    #expect(error.summary.contains("cannot be verified"))
+    if Algorithms.verifiesRSAHostKeys {
+      #expect(try await connect(onlyRSA) == "in\n")
+    } else {
+      #expect(try await refusal(onlyRSA).summary.contains("cannot be verified"))
+    }
     // As ssh does, it passes over a type whose known key is revoked; RSA is for the system's ssh.
     for good in ["ecdsa", "rsa"] {
       let known = try String(contentsOfFile: server.knownHosts(["ed25519", good]), encoding: .utf8)
@@ -242,16 +245,17 @@ struct LiveTrustTests {
 
   @Test("when nothing is in common, both sides' algorithms are shown")
   func noCommonAlgorithm() async throws {
-    let server = try SSHServer(config: ["Ciphers chacha20-poly1305@openssh.com"])
+    // helix-infra never requests these algorithms, whichever version of libssh2 it uses.
+    let server = try SSHServer(config: ["Ciphers aes256-cbc"])
     let error = try await refusal(server.host(transport: .libssh2))
     #expect(error.summary == "no cipher algorithm in common with the server")
-    #expect(error.reason?.contains("chacha20-poly1305@openssh.com") == true)
+    #expect(error.reason?.contains("aes256-cbc") == true)
     #expect(error.reason?.contains("aes128-ctr") == true)
-    let macs = try SSHServer(config: ["MACs umac-128-etm@openssh.com"])
+    let macs = try SSHServer(config: ["Ciphers aes128-ctr", "MACs umac-128-etm@openssh.com"])
     #expect(
       try await refusal(macs.host(transport: .libssh2)).summary
         == "no MAC algorithm in common with the server")
-    let rsa = try SSHServer(hostKeys: ["rsa"])
+    let rsa = try SSHServer(hostKeys: ["rsa"], config: ["HostKeyAlgorithms ssh-rsa"])
     let unknown = try rsa.folder.write("", to: "empty")
     #expect(
       try await refusal(rsa.host(knownHosts: unknown, transport: .libssh2)).summary
@@ -267,6 +271,11 @@ struct LiveTrustTests {
     let error = try await refusal(host)
     #expect(error.summary == "cannot resolve \"no-such-host.invalid\"")
   }
+}
+
+extension Algorithms {
+  /// Whether the linked libssh2 verifies RSA host keys with SHA-2.
+  static var verifiesRSAHostKeys: Bool { able[.hostKey]?.contains("rsa-sha2-256") == true }
 }
 
 extension HostKey {

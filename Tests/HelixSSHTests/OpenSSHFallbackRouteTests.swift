@@ -57,7 +57,7 @@ struct OpenSSHFallbackRouteTests {
 
   @Test("others are reached through a host that only the system's ssh can serve")
   func gate() async throws {
-    let gate = try SSHServer(config: ["Ciphers chacha20-poly1305@openssh.com"])
+    let gate = try SSHServer(config: ["Ciphers aes128-ctr", "MACs umac-128-etm@openssh.com"])
     let end = try SSHServer()
     var settings = try SSHSettings(end.host("end"), local: end.local, policy: .strict)
     settings.jumps = [try SSHSettings(gate.host("gate"), local: gate.local, policy: .strict)]
