@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import HelixApp
+import HelixModel
 import HelixPlan
 import HelixRun
 
@@ -11,7 +12,7 @@ struct SimulateCommand: AsyncParsableCommand {
     discussion: """
       Uses the same scheduler and etcd quorum checks as apply; only hosts and time are simulated. \
       Reads a saved plan, or creates a plan from playbooks. Does not change any host. Exits with \
-      1 if a simulated run violates a safety rule.
+      1 if a simulated run violates a safety rule, and with 4 if the plan is refused.
 
       Examples:
         helix-infra simulate next.plan
@@ -61,6 +62,7 @@ struct SimulateCommand: AsyncParsableCommand {
     try await Console(options.common).reportingErrors { console in
       let requests = try FaultRequest.read(faults)
       let plan = try await Plan.read(plans, options, console)
+      guard plan.refusals.isEmpty else { throw Self.refusal(of: plan) }
       let setup = SimulationSetup(plan)
       let batch = SimulationBatch(
         setup: setup, faults: faults.isEmpty ? nil : try FaultRequest.resolve(requests, in: setup),
@@ -74,5 +76,14 @@ struct SimulateCommand: AsyncParsableCommand {
       }
       guard report.violations.isEmpty else { throw Failure(.failed) }
     }
+  }
+
+  private static func refusal(of plan: Plan) -> Failure {
+    // Connection errors were printed while the facts were read.
+    let causes = plan.refusals.filter { !plan.notes.unreachable.values.contains($0) }
+    let outcome = Diagnostic(
+      "cannot simulate a refused plan", reason: "apply would not run any of its steps",
+      remedy: "fix the errors above, then simulate a new plan")
+    return Failure(.refused, causes + [outcome])
   }
 }
