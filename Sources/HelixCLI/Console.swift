@@ -30,7 +30,7 @@ struct Console: Sendable {
 
   /// Text for people; `control` moves the cursor or erases before it.
   func answer(_ text: String, after control: String = "") {
-    answer(Data((control + displayed(text)).utf8))
+    answer(Data((control + displayed(text, on: STDOUT_FILENO)).utf8))
   }
 
   func answer(_ data: Data) {
@@ -45,7 +45,9 @@ struct Console: Sendable {
   }
 
   /// Writes to stderr, in place of the live view if there is one.
-  func note(_ text: String) { replaceLiveView(with: displayed(text), liveLines: 0) }
+  func note(_ text: String) {
+    replaceLiveView(with: displayed(text, on: STDERR_FILENO), liveLines: 0)
+  }
 
   /// Replaces the live view; no line may be wider than the terminal.
   func draw(_ lines: [String]) {
@@ -62,16 +64,20 @@ struct Console: Sendable {
     }
   }
 
-  private func displayed(_ text: String) -> String {
-    sanitizedKeepingColours(inventory?.adding(to: text) ?? text)
+  private func displayed(
+    _ text: String, on descriptor: Int32,
+    wrap: (String, _ width: Int) -> String = FixLayout.wrappingFixes
+  ) -> String {
+    let text = sanitizedKeepingColours(inventory?.adding(to: text) ?? text)
+    return TerminalSize(of: descriptor).map { wrap(text, $0.width) } ?? text
   }
 
   /// Prints diagnostics with their source lines.
   func report(_ diagnostics: [Diagnostic]) {
     let files = SourceLines { path in quotable(path) }
-    let text = displayed(DiagnosticText(style: errors, source: files.lines).render(diagnostics))
-    let width = TerminalSize(of: STDERR_FILENO)?.width
-    replaceLiveView(with: width.map { wrappedMessages(text, width: $0) } ?? text, liveLines: 0)
+    let text = DiagnosticText(style: errors, source: files.lines)
+      .render(diagnostics.filter { !$0.isReported })
+    replaceLiveView(with: displayed(text, on: STDERR_FILENO, wrap: wrappedMessages), liveLines: 0)
   }
 
   private func quotable(_ path: String) -> String? {
@@ -173,6 +179,16 @@ extension Console {
     guard answer == word else {
       throw Failure(.failed, Diagnostic("not approved; nothing was changed"))
     }
+  }
+
+  /// Prints a notice, and returns whether the user answers the question with "yes".
+  func confirm(_ question: String, after notice: Diagnostic) async -> Bool {
+    // Input that was typed ahead is no answer to this question.
+    tcflush(STDIN_FILENO, TCIFLUSH)
+    report([notice])
+    note("\n\(question) Only \"yes\" is accepted: ")
+    defer { note("\n") }
+    return await typedLine() == "yes"
   }
 
   private func ask(_ question: String, typing word: String, otherwise: String) throws {

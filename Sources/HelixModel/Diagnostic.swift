@@ -42,8 +42,12 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
   package var evidence: Evidence?
   /// Only of interest while playbooks are read, so that it is not stored.
   package var delegation = Delegation.never
-  /// Whether a host responded but rejected the login or sudo, which proves that it is not lost; not stored.
+  /// Whether the host key check, the login or sudo failed, which is no sign of a lost host; not stored.
   package var isAccessDenied = false
+  /// The entries of a list below the summary; not stored.
+  package var items: [String] = []
+  /// Whether an earlier message has covered it, so that the console omits it; not stored.
+  package var isReported: Bool = false
 
   private enum CodingKeys: CodingKey { case severity, summary, reason, remedy, place, evidence }
 

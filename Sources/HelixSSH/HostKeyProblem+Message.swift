@@ -54,10 +54,8 @@ extension HostKeyProblem {
   static func unknownMessage(_ shown: String, _ name: String, _ file: String?) -> SSHError.Message {
     .init(
       summary: "the host key of \(name) is unknown",
-      reason: "the host presented \(shown), which is not in any known_hosts file",
-      remedy: "verify the fingerprint with ssh-keygen -lf on the host and add the key to"
-        + " \(file ?? "known_hosts"), or run once with --accept-new-host-keys (ignored if the"
-        + " inventory sets StrictHostKeyChecking=yes)")
+      reason: "the host presented \(shown), which is not in \(file ?? "any known_hosts file")",
+      remedy: UnknownHostKey.remedy)
   }
 
   /// The message for a key that differs from the known ones.
@@ -101,7 +99,7 @@ extension HostKeyProblem {
 
 extension HostKey {
   /// `ED25519 SHA256:…`.
-  fileprivate var label: String { "\(typeName) \(fingerprint)" }
+  var label: String { "\(typeName) \(fingerprint)" }
 }
 
 extension HostKeyProblem {

@@ -15,7 +15,13 @@ extension SSHError {
 
   private var isAccessDenied: Bool {
     switch self {
-    case .escalation, .loginRefused, .noKeys, .passwordExpired: true
+    case .escalation, .loginRefused, .noKeys, .passwordExpired, .loginGraceTimeExpired, .hostKey,
+      .keyFile, .agent, .noCommonAlgorithm, .needsOpenSSH, .notStarted, .disconnected(.logIn, _):
+      true
+    case .notSSH(let banner): Self.isRejection(banner: banner)
+    case .openSSH(.other): false
+    case .openSSH: true
+    case .jumpHost(_, let error): error.isAccessDenied
     default: false
     }
   }

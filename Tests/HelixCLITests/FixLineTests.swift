@@ -21,4 +21,40 @@ struct FixLineTests {
     let text = PlanText().render(Plan(changes: changes, graph: try StepGraph([])), hostCount: 3)
     for remedy in remedies { #expect(text.contains("fix: \(remedy)\n"), "\(text)") }
   }
+
+  @Test("a refusal's fix is printed once", arguments: [PlanText.Detail.summary, .changes, .steps])
+  func refusalOnce(detail: PlanText.Detail) {
+    let why = Diagnostic("cannot connect", remedy: "check the cable")
+    let changes = ["a", "b"].map {
+      Change(
+        address: ResourceAddress(host: HostName($0), kind: "type-\($0)\($0)"), action: .none,
+        reason: "",
+        status: .refused(why))
+    }
+    let plan = Plan(changes: changes, graph: .empty)
+    var text = PlanText(detail: detail)
+    #expect(text.body(plan).ranges(of: /check the cable/).count == 1)
+    #expect(text.body(plan).contains("cannot connect (see above)"))
+    text.errorsAbove = [why]
+    #expect(text.body(plan).ranges(of: /see the error above/).count == 2)
+  }
+
+  @Test(
+    "a terminal wraps prose between words, and never a command",
+    arguments: [
+      ["fix: check that the host is up", "  and that firewalls allow SSH"],
+      ["fix: remove transport: ssh, or", "  log in with a key"],
+      ["fix: first run", "  helix-infra secrets updatekeys secrets/a.sops.yaml"],
+      ["fix: echo 'a: long  file name.yaml' >> .gitignore"],
+      ["fix: test it:", "  nc 'a, or b' 192.0.2.1 22 --and-a-long-option"],
+      [
+        "      fix: check the log of", "        the server:",
+        "        helix-infra logs a --since 10m",
+      ],
+      ["        fix: this line is the content of a file"],
+    ])
+  func wrapping(lines: [String]) {
+    let line = ([lines[0]] + lines.dropFirst().map(\.trimmingBlanks)).joined(separator: " ")
+    #expect(FixLayout.wrappingFixes(in: line, width: 30) == lines.joined(separator: "\n"))
+  }
 }

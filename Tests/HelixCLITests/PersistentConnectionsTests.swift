@@ -3,13 +3,14 @@ import TestSupport
 import Testing
 
 /// An sshd of our own, a project with one host on it, and a home for whoever runs the program.
-private final class PersistentConnectionsFixture {
+final class PersistentConnectionsFixture {
   static let sshd = "/usr/sbin/sshd"
   static let isPossible =
     FileManager.default.isExecutableFile(atPath: sshd)
     || ProcessInfo.processInfo.environment["CI"] == "true"
 
   let folder: URL
+  let port: Int
   private let server: RunningProcess
 
   init() throws {
@@ -35,7 +36,7 @@ private final class PersistentConnectionsFixture {
       """
       Port \(port)
       ListenAddress 127.0.0.1
-      PidFile none
+      PidFile \(folder.path)/sshd.pid
       StrictModes no
       UsePAM no
       PermitRootLogin yes
@@ -63,7 +64,13 @@ private final class PersistentConnectionsFixture {
       """, to: "playbooks/site.yaml")
     if geteuid() == 0 { mkdir("/run/sshd", 0o755) }
     self.folder = folder
+    self.port = port
     server = try RunningProcess(Self.sshd, ["-D", "-e", "-f", "\(folder.path)/sshd_config"])
+  }
+
+  /// Waits for the PID file, which sshd writes after it has opened its port.
+  func waitUntilListening() throws {
+    try #require(try waited { FileManager.default.fileExists(atPath: "\(folder.path)/sshd.pid") })
   }
 
   /// Starts the program in the project with an inherited open file, as `flock` does.

@@ -232,7 +232,7 @@ struct RenderingTests {
       let plan = Plan(changes: [change], graph: .empty)
       var text = PlanText()
       #expect(text.body(plan).contains("check the cable"))
-      text.printedErrors = [why]
+      if reference == "above" { text.errorsAbove = [why] } else { text.errorsBelow = [why] }
       #expect(text.body(plan).contains("see the error \(reference)"))
       #expect(!text.body(plan).contains("check the cable"))
     }

@@ -24,6 +24,7 @@ package struct CommandContext {
   /// The Linode API client; nil if the project does not use Linode.
   private let linode: LinodeClient?
   private let events: any EventSink
+  private let warn: @Sendable (Diagnostic) -> Void
 
   /// - Throws: a `Diagnostic` if the fingerprint key cannot be read or created, or a password prompt fails.
   package init(
@@ -33,14 +34,17 @@ package struct CommandContext {
     let environment = ProcessInfo.processInfo.environment
     self.project = project
     self.events = events
+    warn = connection.warn
     secretsContext = SecretsContext(project.inventory)
     identities = project.desired.needsIdentityCheck ? try secretsContext.clusterIdentities() : nil
     self.secrets = secretsContext.store(directory: secretsDirectory, identities: identities)
     fingerprints = KeyedFingerprinter(
       key: try FingerprintKeyFile(environment: environment).key(), secrets: self.secrets)
+    let lockHosts = project.isAboutCluster ? project.inventory.cluster?.k3s.servers : nil
     connections = try await HostConnections(
       project.inventory.hosts, connection, reaching: Set(project.reached),
       changing: project.changed,
+      contacting: Set(project.desired.requiredFacts.keys + (lockHosts ?? [])),
       ansible: try await project.ansibleEnvironment(), localHosts: project.catalogue.localHosts,
       secrets: self.secrets)
     artifacts = try ReleaseArtifactStore(
@@ -192,7 +196,8 @@ package struct CommandContext {
     guard project.isAboutCluster, let cluster = project.inventory.cluster else { return nil }
     return ClusterLock(
       cluster: cluster.name.value, servers: cluster.k3s.servers, agents: cluster.k3s.agents,
-      others: project.hosts, lost: project.request.lost ?? [], shells: connections.shells, run: run)
+      others: project.hosts, lost: project.request.lost ?? [], shells: connections.shells, run: run,
+      warn: warn)
   }
 
   /// Executes a plan, guarded by the fence of the cluster lock.

@@ -15,11 +15,12 @@ package struct HostConnections {
   /// Resolves the secrets in the hosts' connection settings, and prompts for passwords if the options require it.
   ///
   /// A missing secret of a host that is not in `reached` is an error only when that host is contacted.
+  /// The unknown host keys of `contacted`, by default of `reached`, are listed first.
   ///
   /// - Throws: a `Diagnostic` when a secret is missing, or a prompt has no terminal.
   package init(
     _ hosts: [Host], _ options: ConnectionSettings, reaching reached: Set<HostName>? = nil,
-    changing changed: Set<HostName> = [],
+    changing changed: Set<HostName> = [], contacting contacted: Set<HostName>? = nil,
     ansible: ExtraEnvironment = ExtraEnvironment(), localHosts: Set<HostName> = [],
     secrets: @autoclosure () throws -> any SecretStore
   ) async throws {
@@ -49,9 +50,12 @@ package struct HostConnections {
     let log = ConnectionLog(options, hiding: Set(hidden))
     let hostKeys: HostKeyPolicy = options.acceptNewHostKeys ? .acceptNew : .strict
     let keep = options.keepConnections
-    remote = SSHShellProvider(
+    let provider = SSHShellProvider(
       hostKeys: hostKeys, keepFor: keep == .zero ? nil : keep, sudoPasswords: options.sudoPasswords,
       report: { log.take($0) })
+    remote = provider
+    try await HostKeyReview(settings: options, hidden: Set(hidden))
+      .run(on: hosts.filter { (contacted ?? reached)?.contains($0.name) ?? true }, provider)
     // Persistent connections expire anyway, so an error here does not fail the run.
     closing = keep == .zero ? Task { try? await PersistentConnections().closeAll() } : nil
     let asked = zip(known, hosts).first { $0.0.connection.becomeMethod.password == nil }?.1

@@ -192,7 +192,8 @@ struct PlanDetailOptions: ParsableArguments {
     }
     var text = PlanText(style: style, detail: verbose ? .steps : summary ? .summary : .changes)
     if outputStreamsAreShared() {
-      text.printedErrors = Set(errors + plan.notes.unreachable.values)
+      text.errorsAbove = Set(plan.notes.unreachable.values)
+      text.errorsBelow = Set(errors)
     }
     return text.render(plan, hostCount: hostCount, estimate: estimate)
   }
@@ -237,8 +238,16 @@ struct ConnectionOptions: ParsableArguments {
     settings.askBecomePass = askBecomePass
     settings.logLevel = logLevel
     settings.warn = { Console().report([$0]) }
+    if Self.allowsPrompts(CommandLine.arguments), Console().canAsk, isatty(STDERR_FILENO) == 1 {
+      settings.confirm = { await Console().confirm($1, after: $0) }
+    }
     settings.keepConnections = try persistDuration?.duration
     return settings
+  }
+
+  /// Returns false for the command line of an unattended run; each command declares these flags itself.
+  static func allowsPrompts(_ arguments: [String]) -> Bool {
+    Set(arguments.prefix { $0 != "--" }).isDisjoint(with: ["--auto-approve", "--json"])
   }
 
   /// How long connections are to be kept, from the command line or the environment; nil is silence.

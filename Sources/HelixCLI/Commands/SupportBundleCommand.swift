@@ -73,7 +73,7 @@ struct SupportBundleCommand: AsyncParsableCommand {
     // With `reaching: []`, a missing login secret makes only its own host unreachable.
     let connections = try await HostConnections(
       inventory.hosts.filter { collector.hosts.contains($0.name) }, connection.settings(),
-      reaching: [], secrets: store)
+      reaching: [], contacting: Set(collector.hosts), secrets: store)
     known.add(passwordsOf: connections.shells)
     let progress = Progress(console)
     do {

@@ -17,7 +17,7 @@ struct DiagnosticText {
 
   /// One, without a newline at its end.
   func render(_ diagnostic: Diagnostic) -> String {
-    var lines = [headline(diagnostic)]
+    var lines = [headline(diagnostic)] + diagnostic.items.map { "  \(printable($0))" }
     if let location = diagnostic.location { lines += snippet(at: location) }
     if let evidence = diagnostic.evidence { lines += self.evidence(evidence) }
     if let reason = diagnostic.reason { lines.append(labelled("why", reason)) }

@@ -24,8 +24,10 @@ package struct PlanText {
   let detail: Detail
   /// Whether `+` and `-` are in the first column, where Markdown's diff highlighting needs them.
   var isDiff = false
-  /// The errors that are printed next to the plan, which then only refers to them.
-  var printedErrors: Set<Diagnostic> = []
+  /// The errors that are printed before the plan, which then only refers to them.
+  var errorsAbove: Set<Diagnostic> = []
+  /// The errors that are printed after the plan.
+  var errorsBelow: Set<Diagnostic> = []
 
   package init(style: Style = .plain, detail: Detail = .changes) {
     self.style = style
@@ -74,8 +76,9 @@ package struct PlanText {
 extension PlanText {
   private func changes(_ plan: Plan) -> String {
     let sections = sections(plan)
+    var refusals: Set<[PlanLine]> = []
     let text = sections.map { section in
-      heading(section.title) + exceptions(section)
+      heading(section.title) + exceptions(section, &refusals)
         + section.changes.filter { $0.change.status == .planned }.map { change in
           var lines = shortened(change)
           return entry(change.text.mark, title(of: change, taking: &lines)) + render(lines)
@@ -96,7 +99,9 @@ extension PlanText {
   }
 
   /// What is deferred or refused, each reason once.
-  private func exceptions(_ section: SharedChanges.Section) -> String {
+  private func exceptions(_ section: SharedChanges.Section, _ refusals: inout Set<[PlanLine]>)
+    -> String
+  {
     let exceptions = section.changes.filter { $0.change.status != .planned }
     return exceptions.groups { $0.text.details }.map { details, changes in
       let titles = changes.groups { $0.text.mark }.map { mark, changes in
@@ -107,16 +112,22 @@ extension PlanText {
           isShort ? "\(names[0]) and \(names.count - 1) more" : names.joined(separator: ", ")
         return entry(mark, "\(list)  \(changes[0].text.reason)")
       }
-      return titles.joined() + render(reference(to: changes[0].change) ?? details)
+      return titles.joined() + render(explanation(details, of: changes[0].change, &refusals))
     }.joined()
   }
 
-  /// Returns the line that replaces the explanation of a change, if that is printed as an error.
-  private func reference(to change: Change) -> [PlanLine]? {
+  /// Returns the details of a change, or a reference if an error or one of the earlier `refusals` has them.
+  private func explanation(
+    _ details: [PlanLine], of change: Change, _ refusals: inout Set<[PlanLine]>
+  ) -> [PlanLine] {
     switch change.status {
-    case .deferred(let why) where printedErrors.contains(why): [PlanLine("see the error above")]
-    case .refused(let why) where printedErrors.contains(why): [PlanLine("see the error below")]
-    default: nil
+    case .deferred(let why) where errorsAbove.contains(why),
+      .refused(let why) where errorsAbove.contains(why):
+      [PlanLine("see the error above")]
+    case .refused(let why) where errorsBelow.contains(why): [PlanLine("see the error below")]
+    case .refused where details.count > 1:
+      refusals.insert(details).inserted ? details : [PlanLine("\(details[0].text) (see above)")]
+    default: details
     }
   }
 
@@ -202,7 +213,8 @@ extension PlanText {
 
 extension PlanText {
   private func summary(_ plan: Plan) -> String {
-    sections(plan).map { section in
+    var refusals: Set<[PlanLine]> = []
+    return sections(plan).map { section in
       var lines = ""
       let planned = section.changes.filter { $0.change.status == .planned }
       let created = planned.filter { $0.change.action == .create }
@@ -217,7 +229,7 @@ extension PlanText {
       for change in planned where [.replace, .delete].contains(change.change.action) {
         lines += entry(change.text.mark, change.text.title)
       }
-      lines += exceptions(section)
+      lines += exceptions(section, &refusals)
       return lines.isEmpty ? "" : heading(section.title) + lines + "\n"
     }.joined()
   }
@@ -237,6 +249,7 @@ extension PlanText {
   private func hostByHost(_ plan: Plan) -> String {
     let steps = Dictionary(
       plan.graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+    var refusals: Set<[PlanLine]> = []
     return plan.changesByScope.map { scope, changes in
       var explained: Set<[PlanLine]> = []
       return heading(scope.name)
@@ -244,7 +257,7 @@ extension PlanText {
           let text = ChangeText(change, generated: .contents)
           let isNew = change.status == .planned || explained.insert(text.details).inserted
           return entry(text.mark, text.title)
-            + (isNew ? render(reference(to: change) ?? text.details) : "")
+            + (isNew ? render(explanation(text.details, of: change, &refusals)) : "")
             + change.steps.compactMap { steps[$0] }.map { render($0, of: change, steps) }.joined()
         }.joined() + "\n"
     }.joined()

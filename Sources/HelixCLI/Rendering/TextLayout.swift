@@ -19,20 +19,12 @@ func wrapped(_ text: String, width: Int, indent: Int) -> [String] {
 
 /// Wraps rendered messages for a terminal.
 ///
-/// Indented lines quote a source or a command's output, and stay as they are. So does what may be a command to paste:
-/// the rest of a fix after its first colon, or all of a fix without one.
+/// Indented lines quote a source or a command's output, and stay as they are.
 func wrappedMessages(_ text: String, width: Int) -> String {
   text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
     guard line.count > width, !line.hasPrefix(" ") else { return String(line) }
-    var (prose, command) = (line, [String]())
-    let isFix = ["fix:", Style.coloured.paint("fix:", .bold)].first(where: line.hasPrefix)
-    if let label = isFix, let colon = line.dropFirst(label.count).firstRange(of: ": ") {
-      prose = line[...colon.lowerBound]
-      command = [String(line[colon.upperBound...])]
-    } else if isFix != nil {
-      return String(line)
-    }
-    return (wrapped(String(prose), width: width, indent: 2) + command).joined(separator: "\n  ")
+    return FixLayout.wrappedFix(line, width: width)
+      ?? wrapped(String(line), width: width, indent: 2).joined(separator: "\n  ")
   }.joined(separator: "\n")
 }
 

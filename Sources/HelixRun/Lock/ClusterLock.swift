@@ -25,12 +25,13 @@ package struct ClusterLock: Sendable {
   /// run may do something, of which `agents` belong to the cluster.
   package init(
     cluster: String, servers: [HostName], agents: [HostName], others: [HostName],
-    lost: [String] = [], shells: HostShells, run: RunIdentity, clock: any RunClock = SystemClock()
+    lost: [String] = [], shells: HostShells, run: RunIdentity, clock: any RunClock = SystemClock(),
+    warn: @escaping @Sendable (Diagnostic) -> Void = { _ in }
   ) {
     let first = Set(servers)
     service = LockService(
       cluster: cluster, servers: servers, others: others.filter { !first.contains($0) },
-      members: first.union(agents), shells: shells, run: run, clock: clock)
+      members: first.union(agents), shells: shells, run: run, clock: clock, warn: warn)
     self.lost = lost
   }
 
@@ -139,13 +140,21 @@ extension ClusterLock {
 }
 
 extension LockService {
-  /// Gives copies back, also when the task that wants it was cancelled; what cannot be reached
-  /// expires by itself.
-  func release(_ number: Int, on servers: [HostName], wasHeld: Bool) async {
-    guard !servers.isEmpty else { return }
+  /// Releases copies, even if the task was cancelled; a copy on an unreachable server expires.
+  ///
+  /// - Returns: The servers that did not confirm the release.
+  @discardableResult
+  func release(_ number: Int, on servers: [HostName], wasHeld: Bool) async -> [HostName] {
+    guard !servers.isEmpty else { return [] }
     let script = LockScripts.release(number: number, run: run, wasHeld: wasHeld)
-    await Task {
-      _ = try? await withTimeout(.seconds(5), clock: clock) { await askAll(servers, script) }
-    }.value
+    let asking = Task { await askAll(servers, script) }
+    let timer = Task {
+      guard (try? await clock.sleep(for: .seconds(5))) != nil else { return }
+      asking.cancel()
+    }
+    let answers = await asking.value
+    timer.cancel()
+    await timer.value
+    return servers.filter { (try? answers[$0]?.get()) == nil }
   }
 }

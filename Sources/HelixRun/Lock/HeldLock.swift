@@ -69,14 +69,17 @@ package actor HeldLock {
       }
   }
 
-  /// Ends the renewals and gives every copy back.
+  /// Stops the renewals, releases every copy, and warns about those that may remain.
   package func release() async {
     renewals?.cancel()
     await renewals?.value
     let held = proven.keys.sorted()
+    let live = proven.filter { service.clock.now - $0.value < Self.limit }
     proven = [:]
     guard !held.isEmpty else { return }
-    await service.release(fence.number, on: held, wasHeld: true)
+    let remaining = await service.release(fence.number, on: held, wasHeld: true)
+      .filter { live[$0] != nil }
+    if loss == nil, !remaining.isEmpty { service.warn(service.notReleased(on: remaining)) }
   }
 }
 

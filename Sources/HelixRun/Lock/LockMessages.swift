@@ -25,11 +25,18 @@ extension LockService {
     let silent = missing.filter { !denying.contains($0) }
     // With access to these servers, the lock would have its quorum.
     if !denying.isEmpty, servers.count - silent.count >= majority {
+      // Unknown host keys were listed with their fix.
+      let unreported = errors.first { $0.isAccessDenied && !$0.isReported }
+      let cause =
+        unreported == nil
+        ? "an unknown host key prevents the login to \(listed(denying))"
+        : "helix-infra has no access to \(listed(denying))"
       let refusal = Diagnostic(
         "cannot acquire the lock on cluster \(cluster)",
         reason: "the lock requires a quorum of servers (\(majority) of \(servers.count)), but"
-          + " \(listed(denying)) denied access",
-        remedy: lockState.connectionErrors[denying[0]]?.remedy)
+          + " \(cause)",
+        remedy: unreported == nil
+          ? "verify and accept the host keys listed above" : unreported?.remedy)
       return .unreachable([refusal] + errors)
     }
     let verb = silent.count == 1 ? "is unreachable" : "are unreachable"
@@ -87,6 +94,16 @@ extension LockService {
         ? "the servers were unreachable for renewal; \(need), and \(left)"
         : "the lock was removed on \(listed(taken)); \(need), and \(left)",
       remedy: "run apply again when no other run holds the lock; to check it: helix-infra status")
+  }
+
+  /// The warning for copies that may remain after the run.
+  func notReleased(on hosts: [HostName]) -> Diagnostic {
+    Diagnostic(
+      "could not release the lock on cluster \(cluster)",
+      reason: "\(listed(hosts)) did not confirm the release, so the lock may block other users"
+        + " for up to \(Self.timeToLive) s",
+      remedy: "wait for the lock to expire; to show its state: helix-infra unlock",
+      severity: .warning)
   }
 
   private func listed(_ hosts: [HostName]) -> String {

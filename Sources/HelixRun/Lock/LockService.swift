@@ -12,6 +12,7 @@ struct LockService: Sendable {
   let shells: HostShells
   let run: RunIdentity
   let clock: any RunClock
+  let warn: @Sendable (Diagnostic) -> Void
 
   /// Seconds after a renewal for which a server believes in its holder.
   static let timeToLive = 60

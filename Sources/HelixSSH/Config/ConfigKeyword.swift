@@ -11,7 +11,7 @@ struct ConfigKeyword: Sendable {
     case count(any Path<Int>, least: Int)
     case files(any Path<[Located<String>]>)
     case algorithms(Algorithms.Purpose)
-    case port, family, strictHostKeyChecking, pubkeyAuthentication, alias
+    case port, family, strictHostKeyChecking, batchMode, pubkeyAuthentication, alias
     case identity, certificate, proxyCommand, proxyJump
     case pubkeyAcceptedAlgorithms, requiredRSASize
     /// Only the system's `ssh` can do it, unless the value is one of these.
@@ -57,7 +57,7 @@ extension ConfigKeyword {
     (.place(\.identityAgent), ["IdentityAgent"]),
     (.files(\.userKnownHostsFiles), ["UserKnownHostsFile"]),
     (.files(\.globalKnownHostsFiles), ["GlobalKnownHostsFile"]),
-    (.strictHostKeyChecking, ["StrictHostKeyChecking"]),
+    (.strictHostKeyChecking, ["StrictHostKeyChecking"]), (.batchMode, ["BatchMode"]),
     (.time(\.connectTimeout), ["ConnectTimeout"]),
     (.count(\.connectionAttempts, least: 1), ["ConnectionAttempts"]),
     (.time(\.serverAliveInterval), ["ServerAliveInterval"]),
@@ -100,7 +100,7 @@ extension ConfigKeyword {
   ]
 
   private static let withoutEffect = [
-    "AddKeysToAgent", "BatchMode", "CanonicalDomains", "CanonicalizeFallbackLocal",
+    "AddKeysToAgent", "CanonicalDomains", "CanonicalizeFallbackLocal",
     "CanonicalizeMaxDots", "CASignatureAlgorithms", "ChannelTimeout", "CheckHostIP",
     "ClearAllForwardings", "Compression", "ControlMaster", "ControlPath", "ControlPersist",
     "EnableEscapeCommandline", "EnableSSHKeysign", "EscapeChar", "ExitOnForwardFailure",

@@ -52,6 +52,9 @@ struct SSHConfigSetting {
           SSHConfigValue.pubkeyAuthentication, "is not a valid value", "expected yes or no")
       )
     case .strictHostKeyChecking: return set(\.strictHostKeyChecking, try checking())
+    case .batchMode:
+      // Released versions accept any value.
+      return set(\.batchMode, line.words.first.flatMap { SSHConfigValue.flag($0.value) } ?? true)
     case .identity:
       let identity = SSHOptions.Identity(path: try word(), isRequired: origin == .argument)
       return { $0.add(identity) }

@@ -44,6 +44,7 @@ struct SSHOptions: Hashable, Sendable {
   var userKnownHostsFiles: [Located<String>]?
   var globalKnownHostsFiles: [Located<String>]?
   var strictHostKeyChecking: StrictHostKeyChecking?
+  var batchMode: Bool?
   var connectTimeout: Duration?
   var connectionAttempts: Int?
   var serverAliveInterval: Duration?

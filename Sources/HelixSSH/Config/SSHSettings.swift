@@ -25,6 +25,8 @@ struct SSHSettings: Hashable, Sendable {
   var userKnownHostsFiles: [String] = []
   var globalKnownHostsFiles: [String] = []
   var hostKeyPolicy = HostKeyPolicy.strict
+  /// Whether the user may be asked about an unknown key.
+  var allowsHostKeyPrompt: Bool = true
   var hostKeyAlias: String?
   var connectTimeout = Duration.seconds(10)
   /// How often a connection is tried, a second apart.

@@ -89,6 +89,9 @@ extension SettingsResolver {
     settings.family = options.family ?? .any
     settings.hostKeyAlias = options.hostKeyAlias
     settings.hostKeyPolicy = policy(options.strictHostKeyChecking)
+    // ssh_config(5): BatchMode disables "host key confirmation requests".
+    settings.allowsHostKeyPrompt =
+      options.strictHostKeyChecking != .yes && options.batchMode != true
     settings.identitiesOnly = options.identitiesOnly ?? false
     if let limit = options.connectTimeout, limit > .zero {
       settings.connectTimeout = limit
@@ -102,7 +105,7 @@ extension SettingsResolver {
     fillMethods(&settings, options)
   }
 
-  /// Files cannot switch the check off, and cannot be asked about it: then the user's word counts.
+  /// Files cannot disable the check: `no` and `ask` leave the decision to the command line.
   private func policy(_ checking: SSHOptions.StrictHostKeyChecking?) -> HostKeyPolicy {
     switch checking {
     case .yes: .strict

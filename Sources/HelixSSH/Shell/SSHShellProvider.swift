@@ -3,21 +3,23 @@ package import HelixSystem
 
 /// Opens shells over SSH; each host has one connection, which all callers share.
 package actor SSHShellProvider: ShellProvider {
-  private let resolution: HostSettingsCache
-  private let report: @Sendable (SSHEvent) -> Void
-  private let keyStore: KeyStore
+  let resolution: HostSettingsCache
+  let report: @Sendable (SSHEvent) -> Void
+  let keyStore: KeyStore
   private let keepDuration: Duration?
   private let connections: PersistentConnections
   private let passphrases: PassphraseCache
   /// The key store of persistent connections, which prompts through `passphrases`.
   private let persistentKeyStore: KeyStore
   private var hasReportedNotPersistent = false
-  private let limiter = ConnectionLimiter()
+  let limiter = ConnectionLimiter()
   private let files = SharedFiles()
   private let sudoPasswords: SudoPasswords
   private var links: [SSHSettings: HostLink] = [:]
   /// The links to jump hosts; all hosts behind a jump host share one link.
   private var jumpHosts: [SSHSettings: HostLink] = [:]
+  /// The logins that failed in `reviewHostKeys`, which the next command does not repeat.
+  var reviewFailures: [SSHSettings: Diagnostic] = [:]
 
   /// - Parameters:
   ///   - hostKeys: The policy for host keys that are in no known_hosts file.
@@ -47,11 +49,19 @@ package actor SSHShellProvider: ShellProvider {
 
   package func shell(to host: Host) async throws -> any Shell {
     let settings = try await resolution.settings(of: host)
-    let persistence = links[settings] == nil ? try await persistence(of: settings) : nil
-    let shell = SSHShell(
-      link(with: settings, persistence, in: &links), files: files, sudoPasswords: sudoPasswords)
+    if let failure = reviewFailures[settings] {
+      // A key that was reported as unknown stays untrusted; other failures may be temporary.
+      if !failure.isReported { reviewFailures[settings] = nil }
+      throw failure
+    }
+    let shell = SSHShell(try await link(to: settings), files: files, sudoPasswords: sudoPasswords)
     try await shell.open()
     return shell
+  }
+
+  func link(to settings: SSHSettings) async throws -> HostLink {
+    let persistence = links[settings] == nil ? try await persistence(of: settings) : nil
+    return link(with: settings, persistence, in: &links)
   }
 
   package func closeAll() async {

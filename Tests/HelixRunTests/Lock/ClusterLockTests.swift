@@ -1,6 +1,7 @@
 import Glibc
 import HelixModel
 import HelixPlan
+import Synchronization
 import TestSupport
 import Testing
 
@@ -10,6 +11,7 @@ import Testing
 private final class Servers: Sendable {
   let scratch: ScratchFolder
   let machines: [FakeHost]
+  let warnings: Mutex<[Diagnostic]> = Mutex([])
 
   init(_ count: Int) throws {
     let scratch = try ScratchFolder()
@@ -27,7 +29,7 @@ private final class Servers: Sendable {
     ClusterLock(
       cluster: "helix", servers: machines.map(\.host), agents: agents.map(\.host),
       others: (machines + agents).map(\.host), shells: shells(of: machines + agents), run: run,
-      clock: clock)
+      clock: clock, warn: { [weak self] warning in self?.warnings.withLock { $0.append(warning) } })
   }
 
   /// Takes the lock, and returns when its first renewals are through.
@@ -251,8 +253,32 @@ struct ClusterLockTests {
     let servers = try Servers(1)
     servers.machines[0].deniesAccess = true
     let refused = await refusal { _ = try await servers.lock(runIdentity("first")).acquire() }
-    #expect(refused?.diagnostic?.reason?.hasSuffix("but master-1 denied access") == true)
+    #expect(
+      refused?.diagnostic?.reason?.hasSuffix("but helix-infra has no access to master-1") == true)
     #expect(refused?.diagnostic?.remedy?.hasPrefix("correct ansible_become_password") == true)
+  }
+
+  @Test("a warning names the servers on which the release failed")
+  func failedRelease() async throws {
+    let servers = try Servers(3)
+    let held = try await servers.take(runIdentity("first"))
+    servers.machines[1].isCut = true
+    await held.release()
+    await held.release()
+    let reasons = servers.warnings.withLock { $0.compactMap(\.reason) }
+    #expect(reasons.map { $0.hasPrefix("master-2 did not confirm") } == [true])
+  }
+
+  @Test("a renewal that arrives after the release does not take the lock again")
+  func lateRenewal() async throws {
+    let servers = try Servers(1)
+    let held = try await servers.take(runIdentity("first"))
+    let renewal = try #require(servers.machines[0].commands.last)
+    await held.release()
+    #expect(try await servers.machines[0].run(renewal).status == 0)
+    #expect(servers.holders() == [nil])
+    let warnings = servers.warnings.withLock { $0 }
+    #expect(warnings.isEmpty)
   }
 
   @Test("slow servers are not waited for, and are added later")

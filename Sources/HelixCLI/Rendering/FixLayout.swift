@@ -1,0 +1,52 @@
+import HelixModel
+
+/// Wraps the prose of `fix:` lines for a terminal, and puts the command to paste on a line of its own.
+enum FixLayout {
+  private static let labels: [String] = ["fix: ", Style.coloured.paint("fix:", .bold) + " "]
+  /// The programs that are recognized without a colon before them.
+  private static let programs: Set<Substring> = [
+    "helix-infra", "chmod", "chown", "echo", "git", "kubectl", "mv", "rm", "systemctl",
+  ]
+  /// Plans indent a fix by this much, and the content of files by more.
+  private static let maximumIndent: Int = 6
+
+  /// Returns the text with every fix wrapped.
+  static func wrappingFixes(in text: String, width: Int) -> String {
+    guard text.contains("fix:") else { return text }
+    return text.split(separator: "\n", omittingEmptySubsequences: false)
+      .map { wrappedFix($0, width: width) ?? String($0) }.joined(separator: "\n")
+  }
+
+  /// Returns nil unless the line is a fix that is too long.
+  static func wrappedFix(_ line: Substring, width: Int) -> String? {
+    let indent = String(line.prefix { $0 == " " })
+    let text = line.dropFirst(indent.count)
+    guard line.count > width, indent.count <= maximumIndent,
+      let label = labels.first(where: { text.hasPrefix($0) })
+    else { return nil }
+    let words = text.dropFirst(label.count).split(separator: " ", omittingEmptySubsequences: false)
+    let start = commandStart(in: words) ?? words.count
+    guard start > 0 else { return String(line) }
+    let prose = label + words[..<start].joined(separator: " ")
+    var lines = wrapped(prose, width: width - indent.count, indent: 2)
+    if start < words.count { lines.append(words[start...].joined(separator: " ")) }
+    return indent + lines.joined(separator: "\n  \(indent)")
+  }
+
+  /// Returns the first word of what may be pasted: the text after a colon, or else from the name of a program.
+  private static func commandStart(in words: [Substring]) -> Int? {
+    let program = words.firstIndex { programs.contains($0) }
+    if program == 0 || words.first == "sudo" { return 0 }
+    let afterColon = words.indices.dropFirst().first { index in
+      words[index - 1].hasSuffix(":")
+        && (programs.contains(words[index]) || !isProse(words[index...]))
+    }
+    return afterColon ?? program
+  }
+
+  /// Returns whether the sentence continues after a colon, as in "remove transport: ssh, or …".
+  private static func isProse(_ words: ArraySlice<Substring>) -> Bool {
+    let unquoted = words.joined(separator: " ").prefix { $0 != "'" && $0 != "\"" }
+    return [", or ", ", and ", ", then "].contains { unquoted.contains($0) }
+  }
+}

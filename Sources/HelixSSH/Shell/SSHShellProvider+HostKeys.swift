@@ -1,0 +1,117 @@
+package import HelixModel
+
+extension SSHShellProvider {
+  /// A login that failed because the key of `owner`, the host or one of its jump hosts, is unknown.
+  private struct Rejection: Sendable {
+    let owner: SSHSettings
+    let key: HostKey?
+  }
+
+  /// Collects the unknown keys of all hosts, and stores them if `confirm` returns true.
+  ///
+  /// It connects only to hosts that lack an entry in known_hosts. The hosts behind an unknown jump host can be reached
+  /// only after its key is accepted, so they get a further prompt.
+  ///
+  /// - Returns: The keys that remain unknown. The caller reports them; the errors of their hosts are marked as reported.
+  /// - Throws: a `Diagnostic` when a known_hosts file cannot be written.
+  package func reviewHostKeys(
+    of hosts: [Host], confirm: @Sendable ([UnknownHostKey]) async -> Bool
+  ) async throws(Diagnostic) -> [UnknownHostKey] {
+    var pending: [SSHSettings] = []
+    for host in hosts {
+      // The first command reports invalid settings.
+      if let settings = try? await resolution.settings(of: host) { pending.append(settings) }
+    }
+    var (accepted, remaining): ([UnknownHostKey], [UnknownHostKey]) = ([], [])
+    while !pending.isEmpty {
+      let found = await unknownKeys(of: pending).filter { !accepted.contains($0.key) }
+      let offered = found.map(\.key).filter(\.allowsPrompt).uniqued()
+      let isConfirmed = offered.isEmpty ? false : await confirm(offered)
+      if isConfirmed {
+        for key in offered { try await store(key) }
+        accepted += offered
+      }
+      pending = []
+      for (target, key) in found {
+        if isConfirmed, key.allowsPrompt {
+          reviewFailures[target] = nil
+          pending.append(target)
+        } else {
+          reviewFailures[target]?.isReported = true
+          remaining.append(key)
+        }
+      }
+    }
+    return remaining.uniqued()
+  }
+
+  /// Returns the first unknown key on the route to each host.
+  private func unknownKeys(
+    of targets: [SSHSettings]
+  ) async -> [(target: SSHSettings, key: UnknownHostKey)] {
+    var unlisted: [SSHSettings] = []
+    for target in targets where await keyStore.lacksEntry(for: target) { unlisted.append(target) }
+    let rejections = await inParallel(unlisted) { await self.rejection(of: $0) }
+    let fetched = await inParallel(rejections.values.filter { $0.key == nil }.map(\.owner)) {
+      await self.fetchKey(of: $0)
+    }
+    var found: [(target: SSHSettings, key: UnknownHostKey)] = []
+    for target in unlisted {
+      guard let owner = rejections[target]?.owner,
+        let key = rejections[target]?.key ?? fetched[owner],
+        await keyStore.isUnknown(key, of: owner)
+      else { continue }
+      let canStore = (owner.userKnownHostsFiles.first ?? "/dev/null") != "/dev/null"
+      let unknown = UnknownHostKey(
+        settings: owner, key: key, isJumpHost: owner != target,
+        allowsPrompt: canStore && owner.allowsHostKeyPrompt && target.allowsHostKeyPrompt)
+      found.append((target, unknown))
+    }
+    return found
+  }
+
+  /// Tries to log in; the first command reuses the connection, or gets the error.
+  private func rejection(of target: SSHSettings) async -> Rejection? {
+    do {
+      _ = try await link(to: target).liveSession()
+      return nil
+    } catch {
+      guard let error = error as? SSHError else { return nil }
+      reviewFailures[target] = error.diagnostic(target)
+      return error.unknownHostKey(target).map { Rejection(owner: $0.owner, key: $0.key) }
+    }
+  }
+
+  private func fetchKey(of owner: SSHSettings) async -> HostKey? {
+    await keyStore.fetchWithOpenSSH(keyOf: owner, limiter: limiter, report: report)
+  }
+
+  private func store(_ unknown: UnknownHostKey) async throws(Diagnostic) {
+    // Several hosts may share one entry, and another process may have added it during the prompt.
+    guard let file = unknown.file, await keyStore.isUnknown(unknown.key, of: unknown.settings)
+    else { return }
+    do {
+      try await keyStore.files.append(unknown.key, name: unknown.address, to: file)
+    } catch {
+      var failure = error.diagnostic(unknown.settings)
+      // The address may be a secret.
+      failure.place = .host(unknown.host, address: nil)
+      throw failure
+    }
+  }
+
+  private func inParallel<Value: Sendable>(
+    _ hosts: [SSHSettings], _ work: @escaping @Sendable (SSHSettings) async -> Value?
+  ) async -> [SSHSettings: Value] {
+    let results = Lock<[SSHSettings: Value]>([:])
+    await withTaskGroup(of: Void.self) { group in
+      for host in Set(hosts) {
+        group.addTask {
+          let result = await work(host)
+          results.withLock { $0[host] = result }
+        }
+      }
+    }
+    return results.withLock { $0 }
+  }
+}

@@ -1,0 +1,80 @@
+package import HelixModel
+
+/// A key that a host or a jump host has presented, and that no known_hosts file has an entry for.
+package struct UnknownHostKey: Hashable, Sendable {
+  /// The settings of the host or jump host that presented the key.
+  let settings: SSHSettings
+  let key: HostKey
+  package let isJumpHost: Bool
+  /// Whether the SSH options allow a prompt for this key.
+  package let allowsPrompt: Bool
+
+  package var host: HostName { settings.host }
+  /// The name in known_hosts, such as `[192.0.2.1]:2222`.
+  package var address: String { settings.knownHostsName.full }
+  /// `ED25519 SHA256:…`.
+  package var fingerprint: String { key.label }
+  /// The known_hosts file that an accepted key is added to.
+  package var file: String? { settings.userKnownHostsFiles.first }
+
+  /// The remedy for unknown keys.
+  package static let remedy: String =
+    "verify each fingerprint with ssh-keygen -lf on the host, then run once with"
+    + " --accept-new-host-keys; with StrictHostKeyChecking=yes, add the keys to known_hosts instead"
+}
+
+extension SSHError {
+  /// Returns the host or jump host whose key is unknown, and the key unless the system's `ssh` has rejected it.
+  func unknownHostKey(_ settings: SSHSettings) -> (owner: SSHSettings, key: HostKey?)? {
+    switch self {
+    case .hostKey(.unknown(let key, _, _)): (settings, key)
+    case .openSSH(.unknownKey): (settings, nil)
+    case .jumpHost(let jumpHost, let error): error.unknownHostKey(jumpHost)
+    default: nil
+    }
+  }
+}
+
+extension KeyStore {
+  /// Returns whether the files lack an entry that the host or one of its jump hosts needs.
+  func lacksEntry(for settings: SSHSettings) async -> Bool {
+    for hop in settings.jumps + [settings] where hop.hostKeyPolicy == .strict {
+      // The login reports an unreadable file.
+      guard hop.pinnedKey == nil, let answer = try? await check(for: hop).answer else { continue }
+      if answer.keys.isEmpty, answer.authorities.isEmpty { return true }
+    }
+    return false
+  }
+
+  /// Returns whether a key is neither trusted nor revoked, and does not contradict a known or pinned key.
+  func isUnknown(_ key: HostKey, of settings: SSHSettings) async -> Bool {
+    guard case .refused(.unknown)? = try? await check(for: settings).verdict(on: key) else {
+      return false
+    }
+    return true
+  }
+
+  /// Fetches a host's key with the system's `ssh`, and offers that host no credentials.
+  ///
+  /// ssh logs only fingerprints, so it stores the key in a temporary file. ssh-keyscan does not support proxies.
+  func fetchWithOpenSSH(
+    keyOf settings: SSHSettings, limiter: ConnectionLimiter,
+    report: @escaping @Sendable (SSHEvent) -> Void
+  ) async -> HostKey? {
+    guard case .success(let folder) = await blocking({ PrivateFolder.make(runtimeFolder: nil) })
+    else { return nil }
+    var probe = settings
+    probe.transport = .ssh
+    probe.hostKeyPolicy = .acceptNew
+    probe.userKnownHostsFiles.insert(folder.knownHosts, at: 0)
+    probe.openSSHArguments.insert(contentsOf: ["-o", "PreferredAuthentications=none"], at: 0)
+    let link = HostLink(
+      probe, keyStore: self, limiter: limiter,
+      report: { if case .touchNeeded = $0 { report($0) } })
+    _ = try? await link.liveSession()
+    await link.retire()
+    let stored = try? await files.read([folder.knownHosts])
+    await blocking { folder.remove() }
+    return stored?.answer(for: settings.knownHostsName.full, portless: nil).keys.first?.key
+  }
+}

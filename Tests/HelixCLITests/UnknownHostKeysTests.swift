@@ -1,0 +1,78 @@
+import Foundation
+import TestSupport
+import Testing
+
+@Suite(
+  "unknown host keys on the command line", .timeLimit(.minutes(3)),
+  .enabled(if: PersistentConnectionsFixture.isPossible, "sshd is not installed"))
+struct UnknownHostKeysTests {
+  private static let files: [String: String] = [
+    "known_hosts": "",
+    "playbooks/site.yaml": "- hosts: all\n  roles: [helix.infra.k3s]\n",
+    "inventory/cluster.yaml": """
+    cluster: unknown-keys
+    k3s:
+      version: v1.29.1+k3s2
+      servers: web-1
+      agents: web-2
+      endpoint: 127.0.0.1
+      token: { secret: k3s-token }
+
+    """,
+  ]
+
+  /// Runs `body` in a project with a server and an agent, which accept no login.
+  private func withCluster(_ body: (PersistentConnectionsFixture) throws -> Void) throws {
+    let (server, agent) = (try PersistentConnectionsFixture(), try PersistentConnectionsFixture())
+    defer { for fixture in [server, agent] { try? fixture.end() } }
+    var hosts = "all:\n  hosts:\n"
+    for (number, fixture) in [(1, server), (2, agent)] {
+      try fixture.waitUntilListening()
+      try FileManager.default.removeItem(at: fixture.folder.appending(path: "user.pub"))
+      hosts += """
+            web-\(number):
+              ansible_host: 127.0.0.1
+              ansible_port: \(fixture.port)
+              ansible_ssh_private_key_file: user
+              ansible_ssh_common_args: -o UserKnownHostsFile=known_hosts
+
+        """
+    }
+    for (name, text) in Self.files.merging(["inventory/hosts.yaml": hosts], uniquingKeysWith: +) {
+      try text.write(to: server.folder.appending(path: name), atomically: true, encoding: .utf8)
+    }
+    try body(server)
+  }
+
+  private func apply(
+    _ flags: [String], in fixture: PersistentConnectionsFixture
+  ) throws -> (result: ProcessResult, storedKeys: Int) {
+    let terminal = repository.appending(path: "Tests/HelixCLITests/Fixtures/answer_prompt.py")
+    let result = try RunningProcess(
+      "/usr/bin/python3", [terminal.path, "yes", helixInfra, "apply", "--color=never"] + flags,
+      in: fixture.folder, environment: ["PATH": "/usr/bin:/bin", "HOME": fixture.folder.path]
+    ).finish()
+    let known = try String(
+      contentsOf: fixture.folder.appending(path: "known_hosts"), encoding: .utf8)
+    return (result, known.ranges(of: /ssh-ed25519/).count)
+  }
+
+  @Test("apply lists servers and agents together, prompts only a user, and advises no restore")
+  func listAndPrompt() throws {
+    try withCluster { fixture in
+      let list = /2 host keys are unknown\n(  web-\d \S+ +ED25519 SHA256:\S{43}\n){2}/
+      for flags in [["--auto-approve"], ["--json"], []] {
+        let (result, storedKeys) = try apply(flags, in: fixture)
+        #expect(result.status == 4 && result.output.ranges(of: list).count == 1, "\(result.all)")
+        #expect(storedKeys == (flags.isEmpty ? 2 : 0))
+        #expect(result.output.contains("refused the login") == flags.isEmpty, "\(result.all)")
+        #expect(!result.output.contains(/snapshot|--lost|the host key of/), "\(result.all)")
+      }
+      try Data().write(to: fixture.folder.appending(path: "known_hosts"))
+      let simulated = try fixture.helix("simulate")
+      #expect(simulated.errors.ranges(of: list).count == 1, "\(simulated.all)")
+      #expect(simulated.status == 4 && simulated.output.isEmpty, "\(simulated.all)")
+      #expect(simulated.errors.contains("cannot simulate a refused plan"), "\(simulated.all)")
+    }
+  }
+}

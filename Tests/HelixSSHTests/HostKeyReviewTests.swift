@@ -1,0 +1,144 @@
+import HelixModel
+import TestSupport
+import Testing
+
+@testable import HelixSSH
+
+@Suite(
+  "the review of unknown host keys", .tags(.live),
+  .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
+struct HostKeyReviewTests {
+  private struct Outcome {
+    /// The fingerprints of each prompt.
+    var prompts: [[String]]
+    var remaining: [HostName]
+    /// The errors of the logins after the review.
+    var errors: [Diagnostic]
+  }
+
+  private let server: SSHServer
+  private let file: String
+
+  init() throws {
+    server = try SSHServer()
+    file = server.folder.file("reviewed")
+  }
+
+  private var stored: String { server.folder.text(of: "reviewed") }
+
+  private func entry(_ server: SSHServer) -> String {
+    "[127.0.0.1]:\(server.port) \(server.publicKey())\n"
+  }
+
+  private func fingerprint(_ server: SSHServer) -> String {
+    HostKey(line: server.publicKey()).label
+  }
+
+  private func review(
+    _ hosts: [HelixModel.Host], answer: @Sendable () -> Bool = { true }
+  ) async throws -> Outcome {
+    let provider = SSHShellProvider(local: server.local)
+    let prompts = Lock<[[String]]>([])
+    let remaining = try await provider.reviewHostKeys(of: hosts) { keys in
+      prompts.withLock { $0.append(keys.map(\.fingerprint)) }
+      return answer()
+    }
+    var errors: [Diagnostic] = []
+    for host in hosts {
+      do { _ = try await provider.shell(to: host) } catch { errors += Diagnostics(of: error).all }
+    }
+    await provider.closeAll()
+    return Outcome(
+      prompts: prompts.withLock { $0 }, remaining: remaining.map(\.host), errors: errors)
+  }
+
+  @Test("one prompt has all keys, and yes stores them", arguments: TransportChoice.both)
+  func accepted(transport: TransportChoice) async throws {
+    let other = try SSHServer()
+    let outcome = try await review([
+      server.host("a", knownHosts: file, transport: transport), other.host("b", knownHosts: file),
+    ])
+    #expect(outcome.prompts == [[fingerprint(server), fingerprint(other)]])
+    #expect(outcome.remaining.isEmpty && outcome.errors.isEmpty, "\(outcome)")
+    #expect(stored == entry(server) + entry(other))
+  }
+
+  @Test("a declined key is not stored, and gets no credentials", arguments: TransportChoice.both)
+  func declined(transport: TransportChoice) async throws {
+    let outcome = try await review([server.host(knownHosts: file, transport: transport)]) { false }
+    #expect(outcome.remaining == ["h1"] && stored.isEmpty)
+    #expect(outcome.errors.map { $0.isReported && $0.isAccessDenied } == [true])
+    #expect(!server.log.contains("publickey"))
+  }
+
+  @Test("the key that was shown is stored without contacting the host again")
+  func shownKey() async throws {
+    _ = try await review([server.host(knownHosts: file, transport: .ssh)]) {
+      server.stop()
+      return true
+    }
+    #expect(stored == entry(server))
+  }
+
+  @Test(
+    "options forbid the prompt, but the key is listed",
+    arguments: ["StrictHostKeyChecking=yes", "BatchMode=yes"])
+  func forbidden(option: String) async throws {
+    let outcome = try await review([server.host(knownHosts: file, options: [option])])
+    #expect(outcome.prompts.isEmpty && outcome.remaining == ["h1"] && stored.isEmpty)
+  }
+
+  @Test("changed and revoked keys are never offered", arguments: TransportChoice.both)
+  func untrusted(transport: TransportChoice) async throws {
+    let changed = "[127.0.0.1]:\(server.port) \(server.folder.text(of: "user.pub"))"
+    for known in [changed, "@revoked " + entry(server)] {
+      try server.folder.write(known, to: "reviewed")
+      let outcome = try await review([server.host(knownHosts: file, transport: transport)])
+      #expect(outcome.prompts.isEmpty && outcome.remaining.isEmpty && stored == known)
+      #expect(outcome.errors.map { !$0.isReported && $0.isAccessDenied } == [true])
+    }
+  }
+
+  @Test("a host with a known key is not contacted")
+  func known() async throws {
+    let events = EventLog()
+    let provider = SSHShellProvider(local: server.local, report: events.add)
+    let remaining = try await provider.reviewHostKeys(of: [server.host()]) { _ in true }
+    #expect(remaining.isEmpty && events.all.isEmpty)
+  }
+
+  @Test(
+    "a jump host's key is confirmed once, before those of the hosts behind it",
+    arguments: cases([TransportChoice.auto], long: [.ssh]))
+  func jumpHost(transport: TransportChoice) async throws {
+    let gate = try SSHServer()
+    try server.folder.write(
+      """
+      Host gate
+        HostName 127.0.0.1
+        Port \(gate.port)
+        IdentityFile \(gate.userKey)
+        UserKnownHostsFile \(file)
+
+      """, to: ".ssh/config")
+    let outcome = try await review(
+      ["a", "b"].map {
+        try server.host($0, knownHosts: file, options: ["ProxyJump=gate"], transport: transport)
+      })
+    #expect(outcome.prompts == [[fingerprint(gate)], [fingerprint(server), fingerprint(server)]])
+    #expect(outcome.errors.isEmpty, "\(outcome)")
+    #expect(stored == entry(gate) + entry(server))
+  }
+
+  @Test("a failed login is no sign of a lost host, unlike a failed connection")
+  func accessDenied() {
+    let settings = SSHSettings(host: "a", address: "192.0.2.1", port: 22, user: "ops")
+    let logins: [SSHError] = [
+      .keyFile(.missing(path: "id")), .disconnected(.logIn, said: nil),
+      .jumpHost(settings, .loginRefused(LoginAttempts())),
+    ]
+    for error in logins { #expect(error.diagnostic(settings).isAccessDenied) }
+    let down = SSHError.jumpHost(settings, .tunnelRefused(to: "b", detail: "no route to host"))
+    #expect(!down.diagnostic(settings).isAccessDenied)
+  }
+}
