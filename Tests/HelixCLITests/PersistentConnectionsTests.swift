@@ -70,7 +70,7 @@ final class PersistentConnectionsFixture {
 
   /// Waits for the PID file, which sshd writes after it has opened its port.
   func waitUntilListening() throws {
-    try #require(try waited { FileManager.default.fileExists(atPath: "\(folder.path)/sshd.pid") })
+    try #require(waited { FileManager.default.fileExists(atPath: "\(folder.path)/sshd.pid") })
   }
 
   /// Starts the program in the project with an inherited open file, as `flock` does.
