@@ -13,7 +13,7 @@ final class PersistentConnectionsFixture {
   let port: Int
   private let server: RunningProcess
 
-  init() throws {
+  init(address: String = "127.0.0.1") throws {
     let folder = FileManager.default.temporaryDirectory
       .appendingPathComponent("helix-kept-\(UUID().uuidString.prefix(8))")
     let port = Int.random(in: 20_000..<30_000)
@@ -31,11 +31,11 @@ final class PersistentConnectionsFixture {
       try #require(made.status == 0, "\(made.all)")
     }
     let hostKey = try String(contentsOf: folder.appendingPathComponent("host.pub"), encoding: .utf8)
-    try write("[127.0.0.1]:\(port) \(hostKey)", to: "known_hosts")
+    try write("[\(address)]:\(port) \(hostKey)", to: "known_hosts")
     try write(
       """
       Port \(port)
-      ListenAddress 127.0.0.1
+      ListenAddress \(address)
       PidFile \(folder.path)/sshd.pid
       StrictModes no
       UsePAM no
@@ -49,7 +49,7 @@ final class PersistentConnectionsFixture {
       all:
         hosts:
           web-1:
-            ansible_host: 127.0.0.1
+            ansible_host: \(address)
             ansible_port: \(port)
             ansible_ssh_private_key_file: user
             ansible_ssh_common_args: -o UserKnownHostsFile=known_hosts

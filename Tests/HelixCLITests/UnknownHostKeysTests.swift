@@ -23,7 +23,8 @@ struct UnknownHostKeysTests {
 
   /// Runs `body` in a project with a server and an agent, which accept no login.
   private func withCluster(_ body: (PersistentConnectionsFixture) throws -> Void) throws {
-    let (server, agent) = (try PersistentConnectionsFixture(), try PersistentConnectionsFixture())
+    let server = try PersistentConnectionsFixture()
+    let agent = try PersistentConnectionsFixture(address: "127.0.0.2")
     defer { for fixture in [server, agent] { try? fixture.end() } }
     var hosts = "all:\n  hosts:\n"
     for (number, fixture) in [(1, server), (2, agent)] {
@@ -31,7 +32,7 @@ struct UnknownHostKeysTests {
       try FileManager.default.removeItem(at: fixture.folder.appending(path: "user.pub"))
       hosts += """
             web-\(number):
-              ansible_host: 127.0.0.1
+              ansible_host: 127.0.0.\(number)
               ansible_port: \(fixture.port)
               ansible_ssh_private_key_file: user
               ansible_ssh_common_args: -o UserKnownHostsFile=known_hosts
