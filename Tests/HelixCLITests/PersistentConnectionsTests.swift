@@ -3,16 +3,17 @@ import TestSupport
 import Testing
 
 /// An sshd of our own, a project with one host on it, and a home for whoever runs the program.
-private final class PersistentConnectionsFixture {
+final class PersistentConnectionsFixture {
   static let sshd = "/usr/sbin/sshd"
   static let isPossible =
     FileManager.default.isExecutableFile(atPath: sshd)
     || ProcessInfo.processInfo.environment["CI"] == "true"
 
   let folder: URL
+  let port: Int
   private let server: RunningProcess
 
-  init() throws {
+  init(address: String = "127.0.0.1") throws {
     let folder = FileManager.default.temporaryDirectory
       .appendingPathComponent("helix-kept-\(UUID().uuidString.prefix(8))")
     let port = Int.random(in: 20_000..<30_000)
@@ -30,12 +31,12 @@ private final class PersistentConnectionsFixture {
       try #require(made.status == 0, "\(made.all)")
     }
     let hostKey = try String(contentsOf: folder.appendingPathComponent("host.pub"), encoding: .utf8)
-    try write("[127.0.0.1]:\(port) \(hostKey)", to: "known_hosts")
+    try write("[\(address)]:\(port) \(hostKey)", to: "known_hosts")
     try write(
       """
       Port \(port)
-      ListenAddress 127.0.0.1
-      PidFile none
+      ListenAddress \(address)
+      PidFile \(folder.path)/sshd.pid
       StrictModes no
       UsePAM no
       PermitRootLogin yes
@@ -48,7 +49,7 @@ private final class PersistentConnectionsFixture {
       all:
         hosts:
           web-1:
-            ansible_host: 127.0.0.1
+            ansible_host: \(address)
             ansible_port: \(port)
             ansible_ssh_private_key_file: user
             ansible_ssh_common_args: -o UserKnownHostsFile=known_hosts
@@ -63,7 +64,13 @@ private final class PersistentConnectionsFixture {
       """, to: "playbooks/site.yaml")
     if geteuid() == 0 { mkdir("/run/sshd", 0o755) }
     self.folder = folder
+    self.port = port
     server = try RunningProcess(Self.sshd, ["-D", "-e", "-f", "\(folder.path)/sshd_config"])
+  }
+
+  /// Waits for the PID file, which sshd writes after it has opened its port.
+  func waitUntilListening() throws {
+    try #require(waited { FileManager.default.fileExists(atPath: "\(folder.path)/sshd.pid") })
   }
 
   /// Starts the program in the project with an inherited open file, as `flock` does.
