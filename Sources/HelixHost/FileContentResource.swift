@@ -46,7 +46,7 @@ package struct FileContentResource: TaskResource, FileTask {
     host = call.host
     let path = try arguments.path("dest")
     self.path = path
-    pathInDirectory = call.sourceName.map { path == "/" ? "/\($0)" : "\(path)/\($0)" }
+    pathInDirectory = Self.path(of: call, inDirectory: path)
     attributes = try FileAttributes(arguments)
     keepsExisting = arguments.bool("force") == false
     validation = try ValidationCommand.parse(arguments, for: path)
@@ -71,6 +71,11 @@ package struct FileContentResource: TaskResource, FileTask {
           at: call.location))
     }
     content = text
+  }
+
+  /// Returns the path that a task writes if `dest` is a directory; nil if the task sets `content`.
+  static func path(of call: TaskCall, inDirectory dest: String) -> String? {
+    call.sourceName.map { dest == "/" ? "/\($0)" : "\(dest)/\($0)" }
   }
 
   /// The file's state, without anything that could reveal the secrets in it.

@@ -236,7 +236,7 @@ struct TextToHostTests {
   }
 }
 
-private struct TextReader: SourceReader {
+struct TextReader: SourceReader {
   let texts: [String: String]
 
   func text(of path: String) -> String? { texts[path] }

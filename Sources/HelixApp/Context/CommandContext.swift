@@ -138,6 +138,7 @@ package struct CommandContext {
     let selected = Set(project.hosts)
     applied.missingRecords = ServiceFiles.missingRecords(in: observation)
       .filter { selected.contains($0.key) }
+    plan.warnings += project.managedFiles?.warnings(applied.known) ?? []
     applied.attribute(&plan, sources: project.digest, except: Catalogue.selfDriftingTypes)
     return (plan, applied)
   }
@@ -167,6 +168,7 @@ package struct CommandContext {
       after: plan, done: Set(done), sources: isWhole && isDone ? project.digest : nil,
       settledBy: K3sService.kind)
     SecretFiles.record(after: plan, done: Set(done), in: &records)
+    project.managedFiles?.record(after: plan, done: Set(done), in: &records)
     await applied.store(records, connections.shells, fence: fence)
   }
 

@@ -1,0 +1,99 @@
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// Records the files of `copy` and `template` tasks, to report those whose task is removed.
+///
+/// A file belongs to the playbooks that applied it last. Only a run that includes them can detect its removal.
+package struct ManagedFiles {
+  private static let prefix: String = "managed file "
+  /// The files that the k3s role may take over from a task.
+  private static let untracked: Set<String> = [K3sPaths.config, K3sPaths.registries]
+
+  /// The digests of the requested playbooks, separated by commas.
+  private let owner: String
+  /// The digests of the playbooks whose files are all known.
+  private let covered: Set<String>
+  /// The addresses of `copy` and `template` tasks, with the path of the file if `dest` is a directory.
+  private var copies: [ResourceAddress: String] = [:]
+  private var declared: [HostName: Set<String>] = [:]
+  private var deleted: [HostName: [String]] = [:]
+
+  /// - Parameters:
+  ///   - tasks: All native tasks of the playbooks.
+  ///   - playbooks: The identifiers of the requested playbooks.
+  ///   - covering: The identifiers of the playbooks that have no tasks besides `tasks`.
+  package init(tasks: [TaskCall], playbooks: [String], covering: [String]) {
+    owner = playbooks.map(shortDigest).joined(separator: ",")
+    covered = Set(covering.map(shortDigest))
+    let copyModules = FileContentResource.module.names + TemplateFileResource.module.names
+    for call in tasks {
+      let arguments = Arguments(call)
+      if copyModules.contains(call.module), let dest = try? arguments.path("dest") {
+        let inDirectory = FileContentResource.path(of: call, inDirectory: dest) ?? dest
+        copies[ResourceAddress(host: call.host, kind: "file", name: dest)] = inDirectory
+        declared[call.host, default: []].formUnion([dest, inDirectory])
+      } else if FileStateResource.module.names.contains(call.module),
+        let path = try? arguments.path("path")
+      {
+        declared[call.host, default: []].insert(path)
+        if arguments.text("state") == "absent" { deleted[call.host, default: []].append(path) }
+      }
+    }
+  }
+
+  /// Returns one warning for each set of hosts that have the same files without a task.
+  package func warnings(_ records: SecretFiles.Records) -> [Diagnostic] {
+    let hosts = Dictionary(grouping: records.keys.sorted()) { host in
+      coveredPaths(in: records[host] ?? [:]).filter { !isDeclared($0, on: host) }
+    }
+    return hosts.filter { !$0.key.isEmpty }.sorted { $0.value[0] < $1.value[0] }.map {
+      warning(about: $0.key, on: $0.value)
+    }
+  }
+
+  /// Adds the files that a run has applied, and removes those that no task writes, so that their warning ends.
+  package func record(after plan: Plan, done: Set<StepID>, in records: inout SecretFiles.Records) {
+    let copiesByHost = Dictionary(grouping: copies) { $0.key.host }
+    for (host, record) in records {
+      let written = Set(copiesByHost[host, default: []].flatMap { [$0.key.name, $0.value] })
+      for path in coveredPaths(in: record) where !written.contains(path) {
+        records[host]?[Self.prefix + path] = nil
+      }
+    }
+    for change in plan.changes
+    where change.status == .planned && change.steps.allSatisfy(done.contains) {
+      guard let host = change.address.host, let inDirectory = copies[change.address] else {
+        continue
+      }
+      // The comparison reads the file in `dest` only if that is a directory.
+      let isDirectory = change.relied.contains { $0.fact.rawValue.hasSuffix("file:\(inDirectory)") }
+      let path = isDirectory ? inDirectory : change.address.name
+      // A record has one line for each entry.
+      guard !path.unicodeScalars.contains(where: { $0 < " " }), !Self.untracked.contains(path)
+      else { continue }
+      records[host]?[Self.prefix + path] = owner
+    }
+  }
+
+  private func coveredPaths(in record: [String: String]) -> [String] {
+    record.filter { key, owner in
+      key.hasPrefix(Self.prefix)
+        && owner.split(separator: ",").allSatisfy { covered.contains(String($0)) }
+    }.keys.map { String($0.dropFirst(Self.prefix.count)) }.sorted()
+  }
+
+  private func isDeclared(_ path: String, on host: HostName) -> Bool {
+    declared[host]?.contains(path) == true
+      || deleted[host]?.contains { path.hasPrefix("\($0)/") } == true
+  }
+
+  private func warning(about paths: [String], on hosts: [HostName]) -> Diagnostic {
+    Diagnostic(
+      "no longer managed on \(shortList(hosts.map(\.rawValue))): \(paths.joined(separator: ", "))",
+      reason: "when a playbook stops writing a file, the file stays on the host",
+      remedy: "to keep the file, do nothing: this warning ends after the next apply; to delete a"
+        + " file that nothing uses, add a file task with state: absent",
+      severity: .warning)
+  }
+}
