@@ -34,6 +34,23 @@ struct StatusTests {
     #expect(report.problems.map { "\($0.severity): \($0.summary)" } == [expected])
   }
 
+  @Test("prints equal warnings of several hosts once, unless their fixes differ")
+  func equalWarnings() throws {
+    var report = try healthy()
+    report.problems = (1...4).map { number in
+      Diagnostic(
+        "node-\(number) is slow", remedy: number == 2 ? "replace it" : "wait",
+        at: .host(HostName("node-\(number)"), address: nil), severity: .warning)
+    }
+    let text = StatusText().render(report)
+    #expect(text.contains("healthy, 2 warnings\n"))
+    #expect(
+      text.split(separator: "\n").filter { $0.contains("warning:") } == [
+        "node-1: warning: node-1 is slow (also on node-3, node-4)",
+        "node-2: warning: node-2 is slow",
+      ])
+  }
+
   @Test("there is a case for every problem")
   func casesAreFound() { #expect(StatusCase.all.count >= 23) }
 

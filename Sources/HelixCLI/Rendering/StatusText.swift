@@ -24,7 +24,7 @@ struct StatusText {
   private func headline(_ report: StatusReport) -> String {
     let name = style.paint(printable(report.cluster), .bold)
     let errors = report.problems.filter { $0.severity == .error }
-    let warnings = report.problems.count - errors.count
+    let warnings = grouped(report.problems).count - errors.count
     guard let first = errors.first else {
       let warningCount = warnings == 0 ? "" : ", \(counted(warnings, "warning"))"
       return "\(name): \(style.paint("healthy", .green))\(warningCount)\n"
@@ -177,10 +177,31 @@ extension StatusText {
 
   private func problems(_ report: StatusReport) -> String {
     let text = DiagnosticText(style: style)
-    let shown = report.problems.prefix(Self.shownProblems)
-    let rest = report.problems.count - shown.count
+    let problems = grouped(report.problems)
+    let shown = problems.prefix(Self.shownProblems)
+    let rest = problems.count - shown.count
     return text.render(Array(shown))
       + (rest > 0 ? "and \(rest) more; use --json to list all problems\n" : "")
+  }
+
+  /// Merges the warnings of hosts that have the same cause and the same fix.
+  private func grouped(_ problems: [Diagnostic]) -> [Diagnostic] {
+    let warnings = problems.filter { $0.severity != .error }.groups { warning -> Diagnostic in
+      guard case .host(let host, _) = warning.place else { return warning }
+      var shared = warning
+      shared.place = nil
+      shared.summary = warning.summary.replacingName(host.rawValue, with: "")
+      return shared
+    }
+    return problems.filter { $0.severity == .error }
+      + warnings.map { _, equal -> Diagnostic in
+        let hosts = equal.compactMap { warning -> String? in
+          if case .host(let host, _) = warning.place { host.rawValue } else { nil }
+        }
+        var first = equal[0]
+        if hosts.count > 1 { first.summary += " (also on \(nameRanges(Array(hosts.dropFirst()))))" }
+        return first
+      }
   }
 }
 
