@@ -40,7 +40,8 @@ package struct Catalogue: Sendable {
   /// Resource types that can drift although no user has changed a file or a host.
   static let selfDriftingTypes: Set<String> = [
     AfterAllHook.address.kind, AfterHook.kind, AutoscalerService.kind, BeforeAllHook.address.kind,
-    BeforeHook.kind, LinodePool.kind, OSUpdate.kind, PackageLists.kind,
+    BeforeHook.kind, ResourceAddress.kubeconfig.kind, LinodePool.kind, OSUpdate.kind,
+    PackageLists.kind,
   ]
 
   /// The names and arguments that playbooks are checked against.

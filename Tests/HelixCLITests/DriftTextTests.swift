@@ -1,7 +1,9 @@
+import HelixK3s
 import HelixModel
 import HelixPlan
 import Testing
 
+@testable import HelixApp
 @testable import HelixCLI
 
 @Suite("the output of drift")
@@ -38,6 +40,28 @@ struct DriftTextTests {
     #expect(
       DriftText(plan: try plan(waiting + [refused])).lines
         == ["worker-1  deferred: no quorum", "worker-2/k3s-token  refused: another token"])
+  }
+
+  @Test("the local kubeconfig is not drift")
+  func kubeconfig() throws {
+    for status in [ChangeStatus.planned, .refused(Diagnostic("contains other clusters"))] {
+      let change = Change(address: .kubeconfig, action: .create, reason: "missing", status: status)
+      let drift = DriftText(plan: try plan([change]))
+      #expect(drift.lines.isEmpty && drift.diagnostics.isEmpty)
+    }
+  }
+
+  @Test("names the holder of a live lock", arguments: ["live", "expired", "free"])
+  func lockHolder(state: String) {
+    let lock =
+      "helix-lock seen \(state)\nuser alice\nhost laptop\npid 7\ncommand apply\nstarted noon\n"
+    let observation = Observation(hosts: [
+      "master-1": .unreachable(Diagnostic("cannot connect")),
+      "master-2": .answered([LockQuery.fact.request.id: FactAnswer(status: 0, output: lock)]),
+    ])
+    let locked = "the cluster is locked by alice on laptop (apply, process 7, started noon)"
+    let expected: String? = state == "live" ? locked : nil
+    #expect(CommandContext.otherRunWarning(in: observation)?.summary == expected)
   }
 
   @Test("consequences are omitted, unless nothing else would be listed")

@@ -156,9 +156,10 @@ struct DriftCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console(options.common).reportingErrors { console in
-      let plan = try await Plan.read(playbooks, options, console)
-      console.report(plan.warnings + plan.refusals)
-      let lines = DriftText(plan: plan).lines
+      let plan = try await Plan.read(playbooks, options, console, warnsOfOtherRun: true)
+      let drift = DriftText(plan: plan)
+      console.report(drift.diagnostics)
+      let lines = drift.lines
       console.answer(lines.isEmpty ? "No drift.\n" : lines.map { $0 + "\n" }.joined())
       guard lines.isEmpty else { throw Failure(.changesPending) }
     }
@@ -254,13 +255,16 @@ struct ValidateCommand: AsyncParsableCommand {
 extension Plan {
   /// The plan in a file, or a new one of some playbooks.
   static func read(
-    _ plans: [String], _ options: PlanOptions, _ console: Console
+    _ plans: [String], _ options: PlanOptions, _ console: Console, warnsOfOtherRun: Bool = false
   ) async throws -> Plan {
     if let first = plans.first, plans.count == 1, !ProjectOptions.isPlaybook(first) {
       return try SavedPlan.read(path: first).plan
     }
     let session = try await options.context(playbooks: plans, events: Progress(console))
-    let plan = try await session.plan().plan
+    var plan = try await session.plan().plan
+    if warnsOfOtherRun, let warning = try await session.otherRunWarning(for: plan) {
+      plan.warnings.insert(warning, at: 0)
+    }
     await session.close()
     return plan
   }

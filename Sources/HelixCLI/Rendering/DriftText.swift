@@ -1,9 +1,18 @@
+import HelixK3s
 import HelixModel
 import HelixPlan
 
 /// The output of `drift`: the differences with their origins, then what could not be compared.
 struct DriftText {
-  let plan: Plan
+  private var plan: Plan
+
+  /// Omits the kubeconfig, which belongs to one operator's machine and not to the cluster.
+  init(plan: Plan) {
+    self.plan = plan
+    self.plan.changes.removeAll { $0.address == .kubeconfig }
+  }
+
+  var diagnostics: [Diagnostic] { plan.warnings + plan.refusals }
 
   /// The lines; empty if every resource was compared and none differs.
   var lines: [String] { differences + uncompared + unreachable }

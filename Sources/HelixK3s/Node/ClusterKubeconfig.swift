@@ -1,4 +1,4 @@
-import HelixModel
+package import HelixModel
 import HelixPlan
 import HelixSpec
 
@@ -12,7 +12,7 @@ struct ClusterKubeconfig: Resource {
   /// Whether the `kubeconfig` command requested the file, which is then fetched even if it is current.
   var isRequested = false
 
-  var address: ResourceAddress { ResourceAddress(.cluster, kind: "kubeconfig") }
+  var address: ResourceAddress { .kubeconfig }
   var location: SourceLocation? { spec.path.location }
 
   var dependencies: [Dependency] {
@@ -190,6 +190,11 @@ struct ClusterKubeconfig: Resource {
       remedy: "set kubeconfig.merge to true in cluster.yaml, or change kubeconfig.path",
       at: spec.path.location)
   }
+}
+
+extension ResourceAddress {
+  /// The address of the local kubeconfig.
+  package static let kubeconfig: ResourceAddress = ResourceAddress(.cluster, kind: "kubeconfig")
 }
 
 /// Rewrites a server's admin kubeconfig for remote use, with the cluster's external address and name.

@@ -3,6 +3,7 @@ import HelixPlan
 import HelixSpec
 import Testing
 
+@testable import HelixApp
 @testable import HelixK3s
 @testable import HelixRun
 
@@ -102,6 +103,15 @@ struct DriftOriginTests {
     let records = applying(try fixture("nothing-to-do"), to: earlier, sources: "files")
     #expect(records[Self.host]?[AppliedState.buildKey].flatMap { Int($0) } != nil)
     #expect(origin(added, records, sources: "files") == "host")
+  }
+
+  @Test("a missing local kubeconfig is not a change on the host")
+  func kubeconfig() throws {
+    var plan = try fixture("fresh-three-servers-four-agents")
+    let records = applying(plan, sources: "files")
+    state(records).attribute(&plan, sources: "files", except: Catalogue.selfDriftingTypes)
+    let change = try #require(plan.pending.first { $0.address == .kubeconfig })
+    #expect(change.origin == nil)
   }
 
   @Test("after a restore, an edit is attributed again once a run has repaired the host")

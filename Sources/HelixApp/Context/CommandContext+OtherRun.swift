@@ -1,0 +1,31 @@
+package import HelixModel
+package import HelixPlan
+import HelixRun
+import HelixSpec
+
+extension CommandContext {
+  /// Returns a warning if a plan has differences while another run holds the cluster lock.
+  package func otherRunWarning(for plan: Plan) async throws -> Diagnostic? {
+    guard project.isAboutCluster, let cluster = project.inventory.cluster,
+      plan.changes.contains(where: \.isDifference)
+    else { return nil }
+    var requests: [HostName: [FactRequest]] = [:]
+    for server in cluster.k3s.servers where plan.notes.unreachable[server] == nil {
+      requests[server] = [LockQuery.fact.request]
+    }
+    let observer = Observer(
+      shells: connections.shells, key: fingerprints.key, events: MultiplexEventSink([]))
+    return Self.otherRunWarning(in: try await observer.observe(requests))
+  }
+
+  static func otherRunWarning(in observation: Observation) -> Diagnostic? {
+    let locks = observation.hosts.keys.sorted().compactMap {
+      observation.value(of: LockQuery.fact, on: $0)
+    }
+    guard let holder = locks.first(where: \.isAlive)?.holder else { return nil }
+    return Diagnostic(
+      "the cluster is locked by \(holder.description)",
+      reason: "that run may be changing or restarting nodes, so differences may be temporary",
+      remedy: "repeat this command when the run has finished", severity: .warning)
+  }
+}
