@@ -125,10 +125,19 @@ package struct K3sService: K3sResource {
       guard outcome.needsRestart else { continue }
       var files: [StagedFile] = []
       for file in outcome.stagedFiles { files.append(try file.staged(facts.fingerprints)) }
-      let word = part.address.kind.dropFirst("k3s-".count)
-      changes.append(("the \(word) change\(word.hasSuffix("s") ? "" : "s")", files))
+      changes.append((restartReason(for: part, outcome), files))
     }
     return changes
+  }
+
+  private func restartReason(for part: any ServicePart, _ outcome: PartOutcome) -> String {
+    if part is K3sToken, node.cluster.rotation?.subject != .token,
+      case .change(let change) = outcome.comparison, change.action == .create
+    {
+      return "the token file is created"
+    }
+    let word = part.address.kind.dropFirst("k3s-".count)
+    return "the \(word) change\(word.hasSuffix("s") ? "" : "s")"
   }
 
   /// Returns a reason to restart an unchanged k3s whose certificates expire within 30 days; at startup it renews those
@@ -209,6 +218,9 @@ package struct K3sService: K3sResource {
     // A stopped agent waits for no other node.
     if node.role == .server || need.kind != .resume {
       change.wait(for: context.clusterState.waitsForService(of: node, context.membership))
+    }
+    if need.kind == .start, let position = context.clusterState.firstJoinPosition(of: node) {
+      change.rollout = position
     }
     return change
   }

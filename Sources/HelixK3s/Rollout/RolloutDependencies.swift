@@ -76,6 +76,16 @@ extension ClusterState {
     }
   }
 
+  /// Returns the position of an agent that starts k3s without having a Node; nil for other nodes.
+  ///
+  /// It has no pods to disrupt, so it waits only for the canary. It comes last, so that no other agent waits for it.
+  func firstJoinPosition(of node: K3sNode) -> RolloutPosition? {
+    guard node.role == .agent, isNew || isRunning, nodes[node.name] == nil else { return nil }
+    var position = rolloutDependencies(of: node, atOnce: cluster.agents.count).position
+    position?.index += cluster.agents.count
+    return position
+  }
+
   /// Returns the dependencies of a step that runs on a server for a node: that server's restart, if it precedes the
   /// node in the rollout.
   func waitsForRestart(of server: K3sCluster.Member, before node: K3sNode) -> [ResourceAddress] {
