@@ -50,7 +50,7 @@ package struct K3sCluster: Sendable {
   package var upgrade: UpgradeSpec?
   /// The canary period and the hooks of rollouts.
   package var rollout = RolloutSpec()
-  var kubeconfig: KubeconfigSpec?
+  package var kubeconfig: KubeconfigSpec?
   /// Image archives in addition to those of k3s; nil if nodes get none.
   package var images: [String]?
   /// The contents of every node's registries.yaml; nil if the file is not managed.

@@ -270,6 +270,12 @@ package enum JoinDiagnosis {
     known(
       "no route to host", cause: "a server is unreachable from this node",
       remedy: "check that 6443/tcp, 2379-2380/tcp and 10250/tcp are open between the nodes"),
+    // A Unix socket. k3s logs this in a normal start while it waits for containerd (pkg/agent/cri/cri.go).
+    known(
+      ".sock: connect: connection refused",
+      cause: "a service on this node, such as containerd, has not started yet",
+      remedy:
+        "if this lasts, check the load of the host and the log of the service that owns the socket"),
     known(
       "connection refused", cause: "a server that this node needs is not responding",
       remedy: "check that k3s is running on that server and that 6443/tcp is open"),

@@ -18,11 +18,16 @@ extension SnapshotRestore {
         next: "The other servers are stopped. To rejoin them, run: helix-infra apply",
         incomplete: failed)
     }
-    let forAgents: String? =
-      cluster.agents.isEmpty
-      ? nil : "To restart the containers of any agent that was not reached, run: helix-infra apply"
+    var remaining: [String] = []
+    // The snapshot may have another CA than the cluster that it replaces.
+    if cluster.kubeconfig != nil { remaining.append("update the local kubeconfig") }
+    if !cluster.agents.isEmpty {
+      remaining.append("restart the containers of any agent that was not reached")
+    }
+    let next: String? =
+      remaining.isEmpty ? nil : "To \(remaining.joined(separator: " and ")), run: helix-infra apply"
     return Goal(
-      resources: [address], reached: reached, next: forAgents,
+      resources: [address], reached: reached, next: next,
       // Repeating the restore would discard the writes since the server started.
       incomplete: "The snapshot was restored, but not all containers were restarted."
         + " To continue, run: helix-infra apply",

@@ -40,6 +40,16 @@ struct ContainerRestartPlanTests {
     #expect(goal.incomplete?.hasPrefix("The snapshot was restored") == true)
   }
 
+  @Test("a restore of a single server names the command that updates the kubeconfig")
+  func kubeconfig() throws {
+    let plan = try K3sScenario(
+      "server master-1 server", "kubeconfig ~/.kube/helix.yaml",
+      "restore backups/on-demand-master-1-1 0123"
+    ).plan()
+    #expect(
+      plan.notes.goals.first?.next == "To update the local kubeconfig, run: helix-infra apply")
+  }
+
   @Test("a restore of several servers leaves the restart to the apply that rejoins them")
   func severalServers() throws {
     let plan = try K3sScenario(

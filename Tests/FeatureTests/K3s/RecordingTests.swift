@@ -285,6 +285,8 @@ struct RecordingTests {
     arguments: [
       ("CA cert validation failed", "tls-san"), ("not authorized", "agent-token"),
       ("etcdserver: no leader", "--lost"), ("sent MsgPreVote request to", "2380/tcp"),
+      ("dial unix /run/k3s/containerd/containerd.sock: connect: connection refused", "socket"),
+      ("dial tcp 192.0.2.11:6443: connect: connection refused", "6443/tcp"),
     ])
   func remedies(_ line: String, _ word: String) throws {
     let remedy = try #require(JoinDiagnosis.diagnosis.newestSign(in: [line])).sign.remedy
