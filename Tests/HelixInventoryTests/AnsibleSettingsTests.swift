@@ -27,6 +27,7 @@ struct AnsibleSettingsTests {
         """)
     #expect(try warnings(text, ["ANSIBLE_HASH_BEHAVIOUR": "replace"]) == [])
     #expect(try warnings("", ["ANSIBLE_SKIP_TAGS": "k3s"]).plainText.contains("ANSIBLE_SKIP_TAGS"))
+    #expect(try warnings("[inventory_plugin_generator]\nuse_extra_vars = true\n").count == 1)
   }
 
   @Test("values that match the behavior of helix-infra cause no warning")

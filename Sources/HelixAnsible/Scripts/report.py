@@ -41,7 +41,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.callback import CallbackBase
 from ansible.template import Templar
 from ansible.utils.helpers import pct_to_int
-from ansible_collections.helix.infra.plugins.plugin_utils.secrets import Secrets
+from ansible_collections.helix.infra.plugins.plugin_utils.secrets import Secrets, unmasked
 from ansible_collections.helix.infra.plugins.plugin_utils.templates import Kind, Templates
 
 DOCUMENTATION = """
@@ -125,6 +125,12 @@ def tasks(play: Any) -> Iterator[Any]:
 def module_of(task: Any) -> str:
     """Return the short name of a task's module."""
     return str(task.action).rpartition(".")[2]
+
+
+def registered_by(task: Any) -> list[str]:
+    """Return the variables that a task registers; ansible-core 2.22 stores them as the keys of a mapping."""
+    names = task.register or []
+    return [names] if isinstance(names, str) else list(names)
 
 
 def command_of(task: Any) -> str:
@@ -214,6 +220,9 @@ class CallbackModule(CallbackBase):
     def __init__(self) -> None:
         super().__init__()
         self.is_check = bool(context.CLIARGS.get("check"))
+        if self.is_check:
+            # diff() reads "invocation", which ansible-core 2.21 omits by default (config/base.yml).
+            os.environ["ANSIBLE_INJECT_INVOCATION"] = "true"
         self.playbook = -1
         self.wanted = set(os.environ["HELIX_PLAYS"].split())
         self.servers = set(os.environ.get("HELIX_SERVERS", "").split())
@@ -436,7 +445,7 @@ class CallbackModule(CallbackBase):
             outcome, reason, diff = "unknown", f"it depends on {', '.join(names)}", ""
         if outcome in ("runs", "reads", "unknown"):
             names = list(task.args) if str(task.action).endswith("set_fact") else []
-            self.unknown[host].update([*names, *([task.register] if task.register else [])])
+            self.unknown[host].update([*names, *registered_by(task)])
             if module_of(task) in WITHOUT_PYTHON:
                 self.prepared.add(host)
             if task.notify and outcome != "reads":
@@ -457,9 +466,11 @@ class CallbackModule(CallbackBase):
         if self.makes_from_secrets(result):
             path = result._task.args.get("dest") or result._task.args.get("path") or "difference"
             return f"--- before\n+++ after: {path}\n{MADE_OF_SECRET}\n"
-        masked = self.secrets.masked(diff)
-        # What stood there before may be an older secret.
-        return diff if masked == diff else re.sub(r"(?m)^-(?!-- before).*", "-‹not shown›", masked)
+        masked = self.secrets.masked_result(diff)
+        if masked == diff and "$REDACTED$" not in diff:
+            return diff
+        # The removed lines may contain an older secret.
+        return re.sub(r"(?m)^-(?!-- before).*", "-‹not shown›", masked)
 
     def makes_from_secrets(self, result: Any) -> bool:
         """Return whether a task makes a value from a secret that masking cannot find."""
@@ -473,7 +484,7 @@ class CallbackModule(CallbackBase):
     def learn_made(self, result: Any) -> None:
         """Remember the variables that a task sets to what it makes from secrets."""
         task = result._task
-        names = {*(task.args if module_of(task) == "set_fact" else []), task.register} - {None}
+        names = {*(task.args if module_of(task) == "set_fact" else []), *registered_by(task)}
         if names and self.makes_from_secrets(result):
             self.made |= names
 
@@ -486,13 +497,13 @@ class CallbackModule(CallbackBase):
 
     def v2_runner_on_ok(self, result: Any) -> None:
         """Report what has changed, or would."""
-        values = result._result
+        values = unmasked(result)
         for path in values.get("ansible_included_var_files") or []:
             if self.secrets:
                 self.secrets.read(path)
         if self.is_check:
             self.learn_made(result)
-        if self.is_check and (questions := self.questions(values)):
+        if self.is_check and (questions := self.questions(result._result)):
             self.say("ask", questions[0])
             self.tell(result, "reads")
         elif not values.get("changed"):
@@ -545,7 +556,7 @@ class CallbackModule(CallbackBase):
 
     def v2_runner_on_failed(self, result: Any, ignore_errors: bool = False) -> None:
         """Report a failure; that of a check only means that it cannot tell."""
-        values = result._result
+        values = unmasked(result)
         items = [
             *(values.get("failed_modules") or {}).values(),
             values,
@@ -554,6 +565,7 @@ class CallbackModule(CallbackBase):
         keys = ("msg", "reason", "module_stderr", "stderr", "module_stdout")
         texts = [str(item.get(key) or "") for item in items for key in keys]
         reason = next((text for text in texts if text and text != "One or more items failed"), "")
+        reason = self.secrets.masked_result(reason) if self.secrets else reason
         own = self.own.get(result._task._uuid)
         if outcome := sudo_outcome(" ".join(texts)):
             reason = SUDO_BLOCKED if outcome == "password" else reason

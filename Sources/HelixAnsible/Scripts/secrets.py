@@ -14,6 +14,11 @@ from urllib.parse import quote
 from ansible import context
 from ansible.template import Templar
 
+try:
+    from ansible.module_utils.secrets import mask_secrets
+except ImportError:  # Before ansible-core 2.22.
+    mask_secrets = str
+
 # More than anybody encrypts.
 LARGEST_SECRET = 1 << 20
 # Shorter ones would take ordinary words out.
@@ -23,6 +28,19 @@ SHORTEST_SECRET = 4
 def is_encrypted(value: Any) -> bool:
     """Return whether vault protects just this value in a file."""
     return type(value).__name__ in ("AnsibleVaultEncryptedUnicode", "EncryptedString")
+
+
+def unmasked(result: Any) -> Any:
+    """Return a task's result before Ansible masks it; pass text from it through Secrets.masked_result.
+
+    ansible-core 2.22 masks secrets of any length (executor/task_result.py), even inside the base64 of another secret,
+    whose remainder could then not be detected.
+    """
+    original = getattr(result, "_CallbackTaskResult__utr", None)
+    if original is None:
+        return result._result
+    is_censored = result._task.no_log or original.no_log
+    return original.as_result_dict(for_callback=True, censor_callback_result=is_censored)
 
 
 def forms(text: str) -> Iterator[str]:
@@ -155,6 +173,10 @@ class Secrets:
                     self.forms.update({(form, False): name for form in forms(one)})
                     self.forms.update({(form, True): name for form in base64_forms(one)})
                     self.order = []
+
+    def masked_result(self, text: str) -> str:
+        """Return text from a result without secrets, including those that only Ansible knows."""
+        return mask_secrets(self.masked(text))
 
     def masked(self, text: str) -> str:
         """Return a text without secrets."""

@@ -2,7 +2,7 @@ internal import HelixModel
 
 /// An Ansible setting that changes the hosts, variables or values of a play, and that helix-infra does not apply.
 ///
-/// Names and defaults are from `ansible-config list -t all` of ansible-core 2.19.
+/// Names and defaults are from `ansible-config list -t all` of ansible-core 2.19 and 2.22.
 struct ReportedSetting: Sendable {
   /// Its names in ansible.cfg, as `section.key`.
   let keys: [String]
@@ -43,7 +43,8 @@ struct ReportedSetting: Sendable {
       ["defaults.force_valid_group_names"], ["ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS"],
       "keeps group names as written", unless: { $0 == ["never"] || $0 == ["ignore"] }),
     .init(
-      ["inventory_plugins.use_extra_vars"], ["ANSIBLE_INVENTORY_USE_EXTRA_VARS"],
+      ["inventory_plugins.use_extra_vars", "inventory_plugin_generator.use_extra_vars"],
+      ["ANSIBLE_INVENTORY_USE_EXTRA_VARS", "ANSIBLE_GENERATOR_USE_EXTRA_VARS"],
       "does not pass -e to inventory plugins", unless: { !isTrue($0) }),
     .init(
       ["defaults.yaml_valid_extensions", "inventory_plugin_yaml.yaml_valid_extensions"],

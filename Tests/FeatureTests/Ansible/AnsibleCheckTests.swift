@@ -281,6 +281,14 @@ struct AnsibleCheckTests {
     #expect(!tasks.map(\.diff).joined().contains(old.prefix(6)))
   }
 
+  @Test("a short secret inside the base64 of another does not reveal the rest of it", .long)
+  func overlapping() throws {
+    // The base64 of the password starts with Y29ycmVjdCBo.
+    try folder.write(vault("encrypt_string", "--name", "code", "29"), to: "group_vars/worker.yaml")
+    let tasks = try checkWithPassword(copy("{{ password | b64encode }}\n"))
+    #expect(tasks.map { $0.diff.split(separator: "\n").last } == ["+‹secret vault_password›"])
+  }
+
   @Test("a long difference is cut without leaving the beginning of a secret")
   func cut() throws {
     let secret = "Q" + String(repeating: "z", count: 300)
