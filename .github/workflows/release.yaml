@@ -4,6 +4,14 @@ on:
 permissions: { contents: read }
 
 jobs:
+  test:
+    strategy:
+      matrix: { option: [--long, --package] }
+    uses: ./.github/workflows/run-tests.yaml
+    with:
+      option: ${{ matrix.option }}
+      minutes: 345
+
   package:
     strategy: &architectures
       matrix:
@@ -12,7 +20,7 @@ jobs:
           - { architecture: arm64, runner: ubuntu-24.04-arm }
     runs-on: ${{ matrix.runner }}
     # The packages require a C library at least as new as that of the build system.
-    container: swift:6.3-bookworm
+    container: swift:6.3.1-bookworm
     env:
       # The checkout belongs to the runner's user, and the container runs as root.
       GIT_CONFIG_COUNT: 1
@@ -43,13 +51,13 @@ jobs:
           path: dist/*-image-*
 
   release:
-    needs: image
+    needs: [test, image]
     runs-on: ubuntu-24.04
     permissions: { contents: write }
     steps:
       - uses: actions/checkout@v6
       - uses: actions/download-artifact@v5
-        with: { path: dist, merge-multiple: true }
+        with: { pattern: "{package,image}-*", path: dist, merge-multiple: true }
       - run: scripts/release "$GITHUB_REF_NAME"
         env:
           GH_TOKEN: ${{ github.token }}

@@ -9,9 +9,4 @@ concurrency:
 
 jobs:
   test:
-    # The lab needs root on a virtual machine, so the job uses the runner's Swift instead of a container.
-    runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    steps:
-      - uses: actions/checkout@v6
-      - run: sudo --preserve-env=CI env "PATH=$PATH" scripts/test
+    uses: ./.github/workflows/run-tests.yaml
