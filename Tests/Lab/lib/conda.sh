@@ -1,8 +1,6 @@
 # shellcheck shell=bash
 # Packages of conda-forge: with micromamba if this machine has it, otherwise with py-rattler from PyPI.
 
-readonly RATTLER=py-rattler==0.30.0
-
 # conda_install PREFIX SPEC…: installs the packages. The download cache is PREFIX.cache.
 conda_install() {
   if command -v micromamba >/dev/null; then
@@ -10,7 +8,7 @@ conda_install() {
       --override-channels --channel conda-forge "${@:2}"
   else
     /usr/bin/python3 -m venv "$1.venv"
-    "$1.venv/bin/pip" --quiet install "$RATTLER"
+    "$1.venv/bin/pip" --quiet install -c "$LAB_HOME/../constraints.txt" py-rattler
     "$1.venv/bin/python" "$LAB_HOME/programs/conda-install" "$@"
   fi
 }
