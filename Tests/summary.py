@@ -47,7 +47,8 @@ def read(log: pathlib.Path, tests: Tests) -> None:
         elif kind == "testStarted":
             begun[test] = payload["instant"]["absolute"]
         elif kind == "testSkipped":
-            tests.skipped.append(names[test])
+            reason = payload["messages"][0]["text"].partition(" skipped: ")[2].strip('"')
+            tests.skipped.append(f"{names[test]} ({reason})" if reason else names[test])
         elif kind == "testEnded":
             suite = test.rsplit("/", 2)[0].replace("/", ".").rsplit(".", 1)[-1]
             took = payload["instant"]["absolute"] - begun[test]

@@ -6,13 +6,11 @@ import Testing
 
 @testable import HelixAge
 
-/// The vectors of the C2SP lie beside the repository and are no part of it; without them these tests
-/// are skipped, and AgeFileTests alone prove the format.
-private let folder = repository.appendingPathComponent("../shared/data/age/testdata").path
+private let folder = PublicData.age.directory.path
 private let names =
   (try? FileManager.default.contentsOfDirectory(atPath: folder).sorted()) ?? []
 
-@Suite("the test vectors of age", .enabled(if: !names.isEmpty, "../shared/data is missing"))
+@Suite("the test vectors of age", .needsPublicData(.age))
 struct VectorTests {
   @Test("give the expected results", arguments: names)
   func outcome(name: String) throws {

@@ -16,7 +16,7 @@ struct LinodeClientTests {
   private let caHash = String(repeating: "ab", count: 32)
 
   init() throws {
-    linode = try FakeLinode(checking: Test.current?.name.hasPrefix("machine") ?? false)
+    linode = try FakeLinode(checking: Test.current?.name.hasPrefix("matchesOpenAPI") ?? false)
     client = try LinodeClient(
       environment: ["LINODE_URL": linode.address], token: SecretValue(FakeLinode.token))
   }
@@ -46,6 +46,15 @@ struct LinodeClientTests {
     try await client.deleteMachine(machine.id)
     try await client.deleteMachine(machine.id)
     #expect(linode.machines.isEmpty)
+  }
+
+  @Test(
+    "the requests for a machine match Linode's OpenAPI document", .needsPublicData(.linode),
+    .enabled(
+      if: (try? run("python3", ["-c", "import jsonschema, yaml"]))?.status == 0,
+      "needs the Python packages jsonschema and PyYAML"))
+  func matchesOpenAPI() async throws {
+    try await machine()
   }
 
   /// What a fault leads to: the machine is there once, whatever was answered.

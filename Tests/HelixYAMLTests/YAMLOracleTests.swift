@@ -35,15 +35,10 @@ struct YAMLOracleTests {
     }
   }
 
-  private static let folder = repository.appending(path: "../shared/data/sops")
-
-  @Test(
-    "published files",
-    .enabled(
-      if: FileManager.default.fileExists(atPath: folder.path), "../shared/data is missing"))
+  @Test("published files", .needsPublicData(.sops))
   func published() throws {
     for part in ["files", "plain", "negative"] {
-      let part = Self.folder.appending(path: part)
+      let part = PublicData.sops.directory.appending(path: part)
       for name in try FileManager.default.contentsOfDirectory(atPath: part.path)
       where name.hasSuffix(".yaml") || name.hasSuffix(".yml") {
         compare(

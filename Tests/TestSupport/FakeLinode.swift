@@ -11,7 +11,7 @@ package final class FakeLinode {
   private var process = Process()
   private let isChecking: Bool
 
-  /// A new account with the firewall of the cluster `helix`; `checking` holds each request against Linode's OpenAPI document, where that is there.
+  /// A new account with the firewall of the cluster `helix`; `checking` validates each request against `PublicData.linode`.
   ///
   /// Reading it takes seconds.
   package init(checking: Bool = false) throws {
@@ -29,20 +29,12 @@ package final class FakeLinode {
     process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
     process.arguments =
       ["python3", Self.folder.appending(path: "fake-linode").path, state.path]
-      + (isChecking ? Self.schemas : [])
+      + (isChecking ? ["--openapi", PublicData.linode.directory.path] : [])
     let output = Pipe()
     process.standardOutput = output
     try process.run()
     let line = String(decoding: output.fileHandleForReading.availableData, as: UTF8.self)
     address = line.trimmingCharacters(in: .whitespacesAndNewlines)
-  }
-
-  private static var schemas: [String] {
-    let documents = folder.appending(path: "../../../shared/data/linode/split-4.208.1").standardized
-    let isThere =
-      FileManager.default.fileExists(atPath: documents.path)
-      && (try? run("python3", ["-c", "import jsonschema, yaml"]))?.status == 0
-    return isThere ? ["--openapi", documents.path] : []
   }
 
   /// Ends it without a word.

@@ -14,10 +14,10 @@ struct VolumeCluster {
 
   init() throws {
     api = try RealAPI(RealAPI.versions[0])
-    // The directory config/crd/v1/bases of a Velero release.
     let definitions =
-      ProcessInfo.processInfo.environment["VELERO_CRDS"]
-      ?? repository.appending(path: "Tests/FeatureTests/Fixtures/velero-fields.yaml").path
+      PublicData.velero.isPresent
+      ? PublicData.velero.directory.path
+      : repository.appending(path: "Tests/FeatureTests/Fixtures/velero-fields.yaml").path
     try api.kubectl("apply --server-side -f \(shellQuoted(definitions))")
     try api.kubectl(
       "wait --for=condition=Established --timeout=600s -f \(shellQuoted(definitions))")

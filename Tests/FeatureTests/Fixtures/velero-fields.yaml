@@ -1,4 +1,4 @@
-# The fields of Velero's resources that helix-infra and its tests use. VELERO_CRDS selects Velero's own definitions.
+# The fields of Velero's resources that helix-infra and its tests use. $HELIX_TEST_DATA/velero/crds replaces them.
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

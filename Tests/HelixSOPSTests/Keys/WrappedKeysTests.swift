@@ -5,12 +5,9 @@ import Testing
 
 @testable import HelixSOPS
 
-/// Keys that upstream wrapped for its own tests lie beside the repository and are no part of it;
-/// without them this test is skipped, and KeyChangeTests alone prove wrapping.
-private let folder = repository.appendingPathComponent("../shared/data/sops/agekeys")
-private let isThere = FileManager.default.fileExists(atPath: folder.path)
+private let folder = PublicData.sops.directory.appendingPathComponent("agekeys")
 
-@Suite("a data key that upstream wrapped", .enabled(if: isThere, "../shared/data is missing"))
+@Suite("a data key that upstream wrapped", .needsPublicData(.sops))
 struct WrappedKeysTests {
   private func text(_ name: String) throws -> String {
     try String(contentsOf: folder.appendingPathComponent(name), encoding: .utf8)

@@ -5,10 +5,7 @@ import Testing
 
 @testable import HelixSOPS
 
-/// The files that other projects published with their test keys lie beside the repository and are
-/// no part of it; without them these tests are skipped, and RoundTripTests and ReferenceTests
-/// alone prove the format.
-private let folder = repository.appendingPathComponent("../shared/data/sops")
+private let folder = PublicData.sops.directory
 
 /// One of the files and what should come of it.
 struct PublishedFile: Decodable, Sendable, CustomTestStringConvertible {
@@ -93,7 +90,7 @@ struct Counted: Equatable {
   let bytes: [UInt8]?
 }
 
-@Suite("published files", .enabled(if: !PublishedFile.good.isEmpty, "../shared/data is missing"))
+@Suite("published files", .needsPublicData(.sops))
 struct PublishedFilesTests {
   @Test("open or fail as upstream has it", arguments: PublishedFile.good + PublishedFile.bad)
   func outcome(file: PublishedFile) throws {

@@ -9,7 +9,7 @@ import Testing
 struct TextReplacingTests {
   @Test(
     "nothing replaced changes nothing, in published files",
-    .enabled(if: PublishedFiles.isPresent, "../shared/data is missing"),
+    .needsPublicData(.sops),
     arguments: ["files", "plain", "negative"])
   func identity(part: String) throws {
     for file in PublishedFiles.files(in: part) {

@@ -4,13 +4,8 @@ import TestSupport
 
 @testable import HelixSOPS
 
-/// Published files of many projects, beside the repository when they are there.
+/// SOPS files that other projects publish.
 enum PublishedFiles {
-  static let folder = repository.appendingPathComponent("../shared/data/sops")
-
-  static let isPresent = FileManager.default.fileExists(
-    atPath: folder.appendingPathComponent("manifest.json").path)
-
   struct File {
     var name: String
     var bytes: [UInt8]
@@ -18,7 +13,7 @@ enum PublishedFiles {
   }
 
   static func files(in part: String) -> [File] {
-    let place = folder.appendingPathComponent(part)
+    let place = PublicData.sops.directory.appendingPathComponent(part)
     let names = (try? FileManager.default.contentsOfDirectory(atPath: place.path)) ?? []
     return names.sorted().compactMap { name in
       guard !name.hasSuffix("manifest.json"), name != "README",
