@@ -41,7 +41,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.callback import CallbackBase
 from ansible.template import Templar
 from ansible.utils.helpers import pct_to_int
-from ansible_collections.helix.infra.plugins.plugin_utils.secrets import Secrets, unmasked
+from ansible_collections.helix.infra.plugins.plugin_utils.secrets import Secrets, as_list, unmasked
 from ansible_collections.helix.infra.plugins.plugin_utils.templates import Kind, Templates
 
 DOCUMENTATION = """
@@ -148,7 +148,7 @@ def plainly_stops(task: Any) -> bool:
 
 def only_reads(task: Any) -> bool:
     """Return whether a task says that it changes nothing; people write so to quiet ansible-lint, too."""
-    return task.changed_when == [False] and not plainly_stops(task)
+    return as_list(task.changed_when) == [False] and not plainly_stops(task)
 
 
 def could_stop(task: Any) -> bool:
@@ -340,8 +340,7 @@ class CallbackModule(CallbackBase):
         if could_grow:
             play.serial = [1]
             return
-        serial = template(play.serial)
-        serial = serial if isinstance(serial, list) else [serial]
+        serial = as_list(template(play.serial))
         wanted = [pct_to_int(size, len(hosts)) for size in serial] or [0]
         sizes: list[int] = []
         while hosts:
@@ -452,7 +451,7 @@ class CallbackModule(CallbackBase):
                 reason = "; ".join(
                     [
                         *([reason] if reason else []),
-                        f"may notify {', '.join(map(str, task.notify))}",
+                        f"may notify {', '.join(map(str, as_list(task.notify)))}",
                     ]
                 )
         if outcome not in ("reads", "same"):

@@ -30,6 +30,11 @@ def is_encrypted(value: Any) -> bool:
     return type(value).__name__ in ("AnsibleVaultEncryptedUnicode", "EncryptedString")
 
 
+def as_list(value: Any) -> list[Any]:
+    """Return a keyword's value as a list; ansible-core 2.22 does not wrap single values when it loads a play."""
+    return value if isinstance(value, list) else [value]
+
+
 def unmasked(result: Any) -> Any:
     """Return a task's result before Ansible masks it; pass text from it through Secrets.masked_result.
 
@@ -100,9 +105,9 @@ class Secrets:
     def read_named_files(self, play: Any, folder: str) -> None:
         """Find the secrets in the vars_files of a play."""
         template = Templar(loader=self.loader, variables=self.manager.get_vars(play=play)).template
-        for name in play.vars_files or []:
+        for name in as_list(play.vars_files or []):
             # Of a list in the list Ansible takes the first file that is there.
-            for one in name if isinstance(name, list) else [name]:
+            for one in as_list(name):
                 try:
                     path = template(one)
                 except Exception:  # It takes facts; what lies beside the playbook is read anyway.

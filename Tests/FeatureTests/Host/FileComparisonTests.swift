@@ -33,7 +33,6 @@ struct FileComparisonTests {
     ("mkdir tree", ["copy: { src: tree, dest: @, owner: games, directory_mode: '0700' }"]),
     (":", ["copy: { src: one.conf, dest: @/f, owner: '005', mode: '', validate: '' }"]),
     (":", [#"copy: { content: a, dest: @/f.yaml, validate: "expr %s : '.*[.]yaml'" }"#]),
-    ("touch f", ["file: { path: @/f/, state: absent }"]),
     ("mkdir d; touch d/f; ln -s f d/l", ["file: { path: @/d, recurse: true, owner: 5, mode: -w }"]),
     (":", ["file: { path: @/x/y, state: directory }", "file: { path: @/x, owner: games }"]),
     (
@@ -182,6 +181,16 @@ struct FileComparisonTests {
       fingerprints: TrueDigests())
     #expect(plan.pending.map(\.address.kind) == ["file", "service"])
     #expect(plan.leftOut.map(\.reason) == ["/etc/ssh is a directory"])
+  }
+
+  /// ansible-core 2.19 reports no change, and 2.22 fails (`get_state` in modules/file.py); both keep the file.
+  @Test("state: absent with a trailing slash keeps a regular file")
+  func trailingSlash() async throws {
+    let file = try folder.write("", to: "host/f")
+    let native = try compile(Self.playbook(["file: { path: \(file)/, state: absent }"]))
+    try #require(!isDelegated(native.plays))
+    let plan = try await here.plan(native.desired)
+    #expect(plan.pending.isEmpty && plan.leftOut.isEmpty)
   }
 
   @Test("an empty src is an error, and does not copy the files directory")
