@@ -35,7 +35,8 @@ extension DiskSourceReader {
   private func answer(
     to words: [String], _ call: String, _ files: [String]
   ) throws(Diagnostic) -> InventoryAnswer {
-    let ran = try run(words, call)
+    // Without --output, ansible-core 2.22 replaces secrets in the values with $REDACTED$ (cli/inventory.py).
+    let ran = try run(words + ["--output", "/dev/stdout"], call)
     let lines = plainLines(String(decoding: ran.errors, as: UTF8.self))
     guard ran.status == 0 else {
       let culprit = files.first { file in lines.contains { $0.contains("/\(file)") } }
