@@ -14,6 +14,11 @@ from urllib.parse import quote
 from ansible import context
 from ansible.template import Templar
 
+try:
+    from ansible.module_utils.secrets import mask_secrets
+except ImportError:  # Before ansible-core 2.22.
+    mask_secrets = str
+
 # More than anybody encrypts.
 LARGEST_SECRET = 1 << 20
 # Shorter ones would take ordinary words out.
@@ -23,6 +28,24 @@ SHORTEST_SECRET = 4
 def is_encrypted(value: Any) -> bool:
     """Return whether vault protects just this value in a file."""
     return type(value).__name__ in ("AnsibleVaultEncryptedUnicode", "EncryptedString")
+
+
+def as_list(value: Any) -> list[Any]:
+    """Return a keyword's value as a list; ansible-core 2.22 does not wrap single values when it loads a play."""
+    return value if isinstance(value, list) else [value]
+
+
+def unmasked(result: Any) -> Any:
+    """Return a task's result before Ansible masks it; pass text from it through Secrets.masked_result.
+
+    ansible-core 2.22 masks secrets of any length (executor/task_result.py), even inside the base64 of another secret,
+    whose remainder could then not be detected.
+    """
+    original = getattr(result, "_CallbackTaskResult__utr", None)
+    if original is None:
+        return result._result
+    is_censored = result._task.no_log or original.no_log
+    return original.as_result_dict(for_callback=True, censor_callback_result=is_censored)
 
 
 def forms(text: str) -> Iterator[str]:
@@ -82,9 +105,9 @@ class Secrets:
     def read_named_files(self, play: Any, folder: str) -> None:
         """Find the secrets in the vars_files of a play."""
         template = Templar(loader=self.loader, variables=self.manager.get_vars(play=play)).template
-        for name in play.vars_files or []:
+        for name in as_list(play.vars_files or []):
             # Of a list in the list Ansible takes the first file that is there.
-            for one in name if isinstance(name, list) else [name]:
+            for one in as_list(name):
                 try:
                     path = template(one)
                 except Exception:  # It takes facts; what lies beside the playbook is read anyway.
@@ -155,6 +178,10 @@ class Secrets:
                     self.forms.update({(form, False): name for form in forms(one)})
                     self.forms.update({(form, True): name for form in base64_forms(one)})
                     self.order = []
+
+    def masked_result(self, text: str) -> str:
+        """Return text from a result without secrets, including those that only Ansible knows."""
+        return mask_secrets(self.masked(text))
 
     def masked(self, text: str) -> str:
         """Return a text without secrets."""
