@@ -3,12 +3,81 @@ version: "3"
 
 vars:
   HELIX: '{{.HELIX | default "helix-infra"}}'
+  SECRETS: secrets/cluster.sops.yaml
+  FAILOVER_TARGET: '{{.FAILOVER_TARGET | default "pilot-light"}}'
 
 tasks:
   default:
     desc: List the available tasks
     silent: true
     cmds: [task --list]
+
+  setup:
+    desc: Create the age key, the SOPS rules and the encrypted cluster token, unless they exist
+    silent: true
+    preconditions:
+      - sh: test -e .age.key || { test ! -e .sops.yaml && test ! -e {{.SECRETS}}; }
+        msg: .age.key is missing, and a new key cannot decrypt this project. Copy it from a backup or another operator.
+    cmds:
+      - |
+        if [ ! -e .age.key ]; then
+          {{.HELIX}} secrets keygen -o .age.key >/dev/null
+          echo 'Back up .age.key: it is the only key that decrypts the secrets.'
+        fi
+      - |
+        if [ ! -e .sops.yaml ]; then
+          recipient=$(grep -m 1 -o 'age1[0-9a-z]*' .age.key)
+          printf '%s\n' >.sops.yaml \
+            'creation_rules:' \
+            '  - path_regex: ^secrets/.*\.sops\.yaml$' \
+            "    age: $recipient" \
+            '  - path_regex: ^manifests/.*\.sops\.yaml$' \
+            '    encrypted_regex: ^(data|stringData)$' \
+            "    age: $recipient"
+        fi
+      - test -e {{.SECRETS}} || {{.HELIX}} secrets generate k3s-token
+
+  setup:clouds:
+    desc: Run setup:linode and setup:aws
+    cmds:
+      - task: setup:linode
+      - task: setup:aws
+
+  setup:linode:
+    desc: Store LINODE_TOKEN as a secret, and activate the Linode pool
+    deps: [setup]
+    silent: true
+    preconditions:
+      - sh: test -n "$LINODE_TOKEN" || grep -q '^linode-token:' {{.SECRETS}}
+        msg: Export LINODE_TOKEN, a personal access token with read and write access to Linodes and Firewalls.
+    cmds:
+      - |
+        grep -q '^linode-token:' {{.SECRETS}} ||
+          printf %s "$LINODE_TOKEN" | {{.HELIX}} secrets set {{.SECRETS}} '["linode-token"]'
+      - test -e inventory/linode.yaml || mv inventory/clouds/linode.yaml inventory/
+      - echo 'Run "task linode" to create the pool.'
+
+  setup:aws:
+    desc: Create or update the bucket and the EC2 target, store the S3 keys, and activate snapshots in S3
+    deps: [setup]
+    silent: true
+    interactive: true
+    preconditions:
+      - sh: aws sts get-caller-identity
+        msg: '"aws sts get-caller-identity" failed. Install the aws CLI, and select a profile with AWS_PROFILE.'
+    cmds:
+      - test -e inventory/aws.yaml || mv inventory/clouds/aws.yaml inventory/
+      - '{{.HELIX}} apply playbooks/failover.yaml {{.CLI_ARGS}}'
+      - |
+        if ! grep -q '^s3-secret-key:' {{.SECRETS}}; then
+          cluster=$(awk '/^cluster:/ { print $2 }' inventory/cluster.yaml | tr -d "\"'\r")
+          keys=$(aws iam create-access-key --user-name "helix-$cluster-backup" \
+            --query 'AccessKey.[AccessKeyId,SecretAccessKey]' --output text)
+          printf %s "$keys" | cut -f 1 | {{.HELIX}} secrets set {{.SECRETS}} '["s3-access-key"]'
+          printf %s "$keys" | cut -f 2 | {{.HELIX}} secrets set {{.SECRETS}} '["s3-secret-key"]'
+        fi
+      - sed -i.bak 's/# etcd-s3/etcd-s3/' inventory/cluster.yaml && rm inventory/cluster.yaml.bak
+      - echo 'Run "task apply" to configure the servers, then "task snapshot".'
 
   validate:
     desc: Check inventory and playbooks for errors
@@ -48,3 +117,35 @@ tasks:
     desc: Create the Secrets that Flux needs for decryption
     interactive: true
     cmds: ['{{.HELIX}} secrets bootstrap {{.CLI_ARGS}}']
+
+  os-update:
+    desc: Update packages and reboot, one node at a time
+    interactive: true
+    cmds: ['{{.HELIX}} apply playbooks/rollout-update.yaml {{.CLI_ARGS}}']
+
+  snapshot:
+    desc: Save an etcd snapshot now
+    cmds: ['{{.HELIX}} etcd save {{.CLI_ARGS}}']
+
+  linode:
+    desc: Create or update the Linode pool and its autoscaler
+    interactive: true
+    cmds: ['{{.HELIX}} apply playbooks/linode.yaml {{.CLI_ARGS}}']
+
+  failover:status:
+    desc: Show the active site, and check the prerequisites of a failover
+    cmds: ['{{.HELIX}} failover status {{.CLI_ARGS}}']
+
+  failover:plan:
+    desc: Show what a failover would do
+    cmds: ['{{.HELIX}} failover plan {{.FAILOVER_TARGET}} {{.CLI_ARGS}}']
+
+  failover:apply:
+    desc: Move the cluster to EC2
+    interactive: true
+    cmds: ['{{.HELIX}} failover apply {{.FAILOVER_TARGET}} {{.CLI_ARGS}}']
+
+  failover:back:
+    desc: Move the cluster back to the primary site
+    interactive: true
+    cmds: ['{{.HELIX}} failover back {{.FAILOVER_TARGET}} {{.CLI_ARGS}}']

@@ -5,7 +5,7 @@ k3s:
   version: v1.29.4+k3s1
   servers: master                 # host patterns in hosts.yaml
   agents: worker
-  endpoint: 10.77.0.10            # the API address for nodes and users
+  # endpoint: { address: 10.77.0.9 }   # optional: a virtual IP for the API, instead of one server's address
   token: { secret: k3s-token }    # the name of a secret, never its value
   config:                         # every node's config.yaml
     kubelet-arg:
@@ -14,14 +14,27 @@ k3s:
   server-config:
     disable: [traefik, servicelb]
     secrets-encryption: true
-    tls-san: [10.77.0.10]
-  artifacts:
-    mirror: http://10.77.0.1:8000 # the demo's mirror; remove it to download from GitHub
+    etcd-snapshot-schedule-cron: "0 */6 * * *"
+    # "task setup:clouds" uncomments these lines. The bucket and region must match aws.yaml.
+    # etcd-s3: true
+    # etcd-s3-bucket: helix-example-etcd
+    # etcd-s3-region: eu-central-1
+    # etcd-s3-folder: home
+    # etcd-s3-access-key: { secret: s3-access-key }
+    # etcd-s3-secret-key: { secret: s3-secret-key }
 
 kubeconfig: .helix-infra/kubeconfig
 
+secrets:                          # "task setup" creates both files
+  files: [secrets/cluster.sops.yaml]
+  identity: .age.key
+  bootstrap: { namespace: flux-system, name: sops-age }   # the Secret from which Flux reads the key
+
+manifests:
+  files: [manifests]
+
 upgrade:
-  strategy: controller            # or ssh: helix-infra upgrades the nodes itself
+  strategy: controller            # system-upgrade Plans; "ssh" also rolls back a node whose upgrade fails
   plans:
     servers: { concurrency: 1 }
     agents: { concurrency: 2, drain: { timeout: 300s } }

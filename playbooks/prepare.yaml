@@ -88,6 +88,7 @@
         group: root
         mode: "0644"
 
+    # They can restart services on several servers at once. Run "task os-update" regularly instead.
     - name: Disable unattended upgrades
       ansible.builtin.systemd_service:
         name: apt-daily-upgrade.timer

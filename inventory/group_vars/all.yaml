@@ -1,4 +1,2 @@
-ansible_user: ops
+ansible_user: ops                 # root, or a user with sudo
 ansible_become: true
-ansible_ssh_private_key_file: .lab/id_ed25519
-ansible_ssh_common_args: -o UserKnownHostsFile=.lab/known_hosts -o StrictHostKeyChecking=yes
