@@ -47,7 +47,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         for part in ("inventory", "playbooks"):
-            shutil.copytree(ROOT / part, folder / part)
+            shutil.copytree(ROOT / "Tests/ReleasedExample" / part, folder / part)
         (folder / ".lab").symlink_to(options.lab)
         (folder / "secrets").mkdir()
         (folder / "secrets/k3s-token").write_text("token-of-a-benchmark\n")

@@ -9,7 +9,7 @@ import RecordedHosts
 /// Plans for many hosts from the recorded answers of a few, and tells what it took.
 ///
 /// usage: planner-scale ANSWERS PLAYBOOKS HOSTS... | planner-scale pool ANSWERS
-/// ANSWERS is what `helix-infra plan --keep-answers` wrote for this repository's own inventory.
+/// ANSWERS is what `helix-infra plan --keep-answers` wrote for Tests/ReleasedExample.
 @main
 enum PlannerScale {
   static func main() throws {

@@ -57,12 +57,12 @@ enum PoolScale {
   }
 }
 
-/// This repository's inventory, with three servers, two agents and one pool.
+/// The released example's inventory, with three servers, two agents and one pool.
 private struct PoolInventory: SourceReader {
   let machines: Int
 
   func text(of path: String) throws(Diagnostic) -> String? {
-    let text = try? String(contentsOfFile: path, encoding: .utf8)
+    let text = try? String(contentsOfFile: "Tests/ReleasedExample/\(path)", encoding: .utf8)
     switch path {
     case "inventory/hosts.yaml": return hosts
     case "inventory/linode.yaml":

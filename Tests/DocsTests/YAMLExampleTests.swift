@@ -38,16 +38,16 @@ struct YAMLExampleTests {
   }
 }
 
-/// The example project of the repository, with some files replaced.
+/// The released example, whose linode.yaml and aws.yaml are active, with some files replaced.
 private struct ExampleProject: SourceReader {
   let replacing: [String: String]
 
   func text(of path: String) throws(Diagnostic) -> String? {
-    replacing[path] ?? (try? String(contentsOf: repository.appending(path: path), encoding: .utf8))
+    replacing[path] ?? (try? String(contentsOf: releasedExample.appending(path: path), encoding: .utf8))
   }
 
   func names(in folder: String) -> [String]? {
-    try? FileManager.default.contentsOfDirectory(atPath: repository.appending(path: folder).path)
+    try? FileManager.default.contentsOfDirectory(atPath: releasedExample.appending(path: folder).path)
       .sorted()
   }
 }

@@ -12,13 +12,13 @@ import Testing
 struct PlanTextTests {
   private static let fixtures = repository.appending(path: "Tests/HelixCLITests/Fixtures/plans")
 
-  /// A new cluster on as many bare hosts, from recorded answers and this repository's own playbooks.
+  /// A new cluster on as many bare hosts, from recorded answers and the released playbooks.
   private func plan(hosts: Int, playbook: String = "site") throws -> Plan {
     let answers = repository.appending(path: "Benchmarks/Recorded/four-bare-hosts.json")
     let inventory = RecordedInventory(
       hosts: hosts,
       recorded: try JSONDecoder().decode(Observation.self, from: Data(contentsOf: answers)),
-      playbooks: repository.appending(path: "playbooks").path)
+      playbooks: releasedExample.appending(path: "playbooks").path)
     let project = try Project.load(
       PlanRequest(inventory: "inventory", playbooks: ["playbooks/\(playbook).yaml"]),
       catalogue: .all,

@@ -10,7 +10,7 @@ import Testing
 struct PrepareQuestionsTests {
   @Test("a host gets one query per task and loop item, without duplicates")
   func questions() throws {
-    let folder = repository.path
+    let folder = releasedExample.path
     let project = try Project.load(
       PlanRequest(
         inventory: "\(folder)/inventory", playbooks: ["\(folder)/playbooks/prepare.yaml"]),

@@ -13,8 +13,8 @@ struct RunRedactionTests {
   func unusedSecret() throws {
     let project = try Project.load(
       PlanRequest(
-        inventory: "\(repository.path)/inventory",
-        playbooks: ["\(repository.path)/playbooks/prepare.yaml"]),
+        inventory: "\(releasedExample.path)/inventory",
+        playbooks: ["\(releasedExample.path)/playbooks/prepare.yaml"]),
       catalogue: .all, vault: .configured())
     let token = try #require(project.inventory.linode?.token)
     #expect(project.confidential.contains(token.value))

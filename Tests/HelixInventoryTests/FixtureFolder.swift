@@ -1,5 +1,6 @@
 import Foundation
 import HelixModel
+import TestSupport
 import Testing
 
 /// A folder of files under Fixtures/, named for the mistake or the feature that it shows.
@@ -12,11 +13,10 @@ struct FixtureFolder: Sendable, CustomTestStringConvertible {
   static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
     .appendingPathComponent("Fixtures")
 
-  /// The repository's example project.
+  /// The inventory of the released example.
   static let own = FixtureFolder(
     name: "the repository's own",
-    url: root.deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-      .appendingPathComponent("inventory"))
+    url: releasedExample.appendingPathComponent("inventory"))
 
   /// All folders of a collection, sorted.
   static func all(_ collection: String) -> [FixtureFolder] {

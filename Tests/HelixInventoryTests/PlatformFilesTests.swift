@@ -2,6 +2,7 @@ import Foundation
 import HelixModel
 import HelixSpec
 import HelixYAML
+import TestSupport
 import Testing
 
 @testable import HelixInventory
@@ -11,7 +12,6 @@ import Testing
 struct PlatformFilesTests {
   private static let folder = "playbooks/platform"
   private static let schedules = "playbooks/manifests/velero-schedules.yaml"
-  private static let root = FixtureFolder.own.url.deletingLastPathComponent()
 
   private let phases: [ManifestPhase]
   private let recorded: Mapping
@@ -29,7 +29,7 @@ struct PlatformFilesTests {
       """,
     ]
     let names = try FileManager.default.subpathsOfDirectory(
-      atPath: Self.root.appending(path: Self.folder).path)
+      atPath: repository.appending(path: Self.folder).path)
     for name in names where name.hasSuffix(".yaml") {
       files["\(Self.folder)/\(name)"] = try Self.text("\(Self.folder)/\(name)")
     }
@@ -44,7 +44,7 @@ struct PlatformFilesTests {
   }
 
   private static func text(_ path: String) throws -> String {
-    try String(contentsOf: root.appending(path: path), encoding: .utf8)
+    try String(contentsOf: repository.appending(path: path), encoding: .utf8)
   }
 
   @Test("eleven components are in the phases of the manual, the network first")

@@ -8,18 +8,18 @@ import Testing
 
 @Suite("the repository's own playbooks")
 struct OwnPlaybooksTests {
-  @Test("they are supported, and produce these calls")
+  @Test("the released ones are supported, and produce these calls")
   func calls() throws {
-    let reader = FolderReader(root: repository)
+    let reader = FolderReader(root: releasedExample)
     let plays = try PlaybookReader(
       inventory: Self.inventory(), catalogue: .sample, sources: reader
     ).read(["playbooks/site.yaml"]).plays
     try expectRecorded(dump(plays), at: fixtures.appending(path: "own/expected.txt"))
   }
 
-  @Test("they fit the repository's own inventory")
+  @Test("the released ones fit the released inventory")
   func ownInventory() throws {
-    let reader = FolderReader(root: repository)
+    let reader = FolderReader(root: releasedExample)
     let inventory = try InventoryReader.read(folder: "inventory", reader: reader)
     let plays = try PlaybookReader(
       inventory: inventory, catalogue: .sample, sources: reader

@@ -12,11 +12,8 @@ extension OnRealMachines {
       try workingCopy.cluster()
     }
 
-    @Test("go-task's targets call helix-infra")
+    @Test("the tasks of the released example call helix-infra")
     func task() throws {
-      try FileManager.default.copyItem(
-        at: repository.appendingPathComponent("Taskfile.yml"),
-        to: workingCopy.folder.appendingPathComponent("Taskfile.yml"))
       let plan = try workingCopy.reach("task", ["plan", "HELIX=\(helixInfra)"])
       #expect(plan.status == 0, "\(plan.all)")
       #expect(plan.output.hasSuffix("No changes. 3 hosts match.\n"), "\(plan.all)")
@@ -29,7 +26,7 @@ extension OnRealMachines {
     func ansible() throws {
       // With the packages, which other tests' clusters do without.
       let hosts = try String(
-        contentsOf: repository.appending(path: "inventory/hosts.yaml"), encoding: .utf8)
+        contentsOf: releasedExample.appending(path: "inventory/hosts.yaml"), encoding: .utf8)
       try workingCopy.write(
         hosts.replacing(#/ +(master-[23]|worker-[34]):.*\n/#, with: ""), to: "inventory/hosts.yaml")
       let applied = try workingCopy.helix(

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A copy of the repository's own inventory and playbooks, as a user's working folder.
+/// A copy of the released example, as a user's working directory.
 final class WorkingCopy {
   let lab: Lab
   let folder = FileManager.default.temporaryDirectory
@@ -14,8 +14,7 @@ final class WorkingCopy {
 
   init(_ lab: Lab) throws {
     self.lab = lab
-    let copied = try run(
-      repository.appendingPathComponent("Tests/Lab/example").path, [folder.path, lab.folder.path])
+    let copied = try run(exampleScript, ["--released", folder.path, lab.folder.path])
     try #require(copied.status == 0, "\(copied.all)")
     try writeSecret("k3s-token", Lab.token)
     // A minute for the first node of every change would be most of the tests' time.

@@ -80,7 +80,8 @@ class Cluster:
     def __init__(self, lab, binary, directory):
         self.lab, self.binary, self.directory = lab, binary, directory
         self.log = directory / "helix-infra.log"
-        run([LAB / "example", directory, lab.directory], env={**os.environ, "LAB_K3S_VERSION": VERSION})
+        run([LAB / "example", "--released", directory, lab.directory],
+            env={**os.environ, "LAB_K3S_VERSION": VERSION})
         self.set_token("the-first-token-of-the-campaign")
         self.edit("strategy: controller", "strategy: ssh")
         self.edit("\nk3s:\n", "\nrollout: { watch: 5s }\nk3s:\n")
