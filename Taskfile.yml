@@ -70,7 +70,7 @@ tasks:
       - '{{.HELIX}} apply playbooks/failover.yaml {{.CLI_ARGS}}'
       - |
         if ! grep -q '^s3-secret-key:' {{.SECRETS}}; then
-          cluster=$(awk '/^cluster:/ { print $2 }' inventory/cluster.yaml | tr -d "\"'\r")
+          cluster=$(awk '/^cluster:/ { print $2 }' inventory/cluster.yaml | tr -d "\"'\r\n" | tr -c a-zA-Z0-9 -)
           keys=$(aws iam create-access-key --user-name "helix-$cluster-backup" \
             --query 'AccessKey.[AccessKeyId,SecretAccessKey]' --output text)
           printf %s "$keys" | cut -f 1 | {{.HELIX}} secrets set {{.SECRETS}} '["s3-access-key"]'

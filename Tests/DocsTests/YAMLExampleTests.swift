@@ -43,12 +43,15 @@ private struct ExampleProject: SourceReader {
   let replacing: [String: String]
 
   func text(of path: String) throws(Diagnostic) -> String? {
-    replacing[path] ?? (try? String(contentsOf: releasedExample.appending(path: path), encoding: .utf8))
+    replacing[path]
+      ?? (try? String(contentsOf: releasedExample.appending(path: path), encoding: .utf8))
   }
 
   func names(in folder: String) -> [String]? {
-    try? FileManager.default.contentsOfDirectory(atPath: releasedExample.appending(path: folder).path)
-      .sorted()
+    try? FileManager.default.contentsOfDirectory(
+      atPath: releasedExample.appending(path: folder).path
+    )
+    .sorted()
   }
 }
 

@@ -23,11 +23,7 @@ struct ReleasedAnswersTests {
 
   @Test("plan a restart only if a setting changes", arguments: [(50, 0), (45, 7)])
   func restarts(threshold: Int, count: Int) throws {
-    let directory = try ScratchFolder()
-    let servers = (1...3).map { "master-\($0) ansible_host=10.77.0.1\($0)\n" }.joined()
-    let agents = (1...4).map { "worker-\($0) ansible_host=10.77.0.2\($0)\n" }.joined()
-    try directory.write("[master]\n\(servers)[worker]\n\(agents)", to: "inventory/hosts.ini")
-    try directory.write(
+    let plan = try plan(
       """
       cluster: helix
       k3s:
@@ -38,7 +34,32 @@ struct ReleasedAnswersTests {
         token: { secret: k3s-token }
         config: { kubelet-arg: [image-gc-high-threshold=55, image-gc-low-threshold=\(threshold)] }
         server-config: { disable: [traefik, servicelb], secrets-encryption: true }
-      """, to: "inventory/cluster.yaml")
+      """)
+    #expect(plan.refusals == [] && plan.deferred.isEmpty)
+    #expect(plan.graph.steps.count { $0.id.name == "restart" } == count)
+  }
+
+  @Test("produce the plan in the README, from its cluster.yaml and the change that it describes")
+  func readme() throws {
+    let file = repository.appending(path: "README.md")
+    var parts = try String(contentsOf: file, encoding: .utf8).components(separatedBy: "```")
+    let index = try #require(parts.firstIndex { $0.hasPrefix("yaml\n") })
+    let cluster = String(parts[index].dropFirst("yaml\n".count))
+    let setting = "etcd-snapshot-retention: 10"
+    try #require(parts[index + 1].contains("`\(setting)` to `server-config`"))
+    let plan = try plan(
+      cluster.replacingOccurrences(of: "server-config: {", with: "server-config: { \(setting),"))
+    #expect(plan.graph.steps.count { $0.id.name == "restart" } == 3)
+    parts[index + 2] = "text\n" + PlanText().render(plan, hostCount: 7)
+    try expectRecorded(parts.joined(separator: "```"), at: file)
+  }
+
+  private func plan(_ cluster: String) throws -> Plan {
+    let directory = try ScratchFolder()
+    let servers = (1...3).map { "master-\($0) ansible_host=10.77.0.1\($0)\n" }.joined()
+    let agents = (1...4).map { "worker-\($0) ansible_host=10.77.0.2\($0)\n" }.joined()
+    try directory.write("[master]\n\(servers)[worker]\n\(agents)", to: "inventory/hosts.ini")
+    try directory.write(cluster, to: "inventory/cluster.yaml")
     let playbook = try directory.write(
       "- { hosts: all, become: true, roles: [helix.infra.k3s] }", to: "site.yaml")
     let project = try Project.load(
@@ -46,11 +67,9 @@ struct ReleasedAnswersTests {
       reader: DiskSourceReader())
     let answers = repository.appending(
       path: "Tests/HelixCLITests/Fixtures/released/0.1-5d12ef04/answers.json")
-    let plan = try Planner.plan(
+    return try Planner.plan(
       project.desired,
       observation: JSONDecoder().decode(Observation.self, from: Data(contentsOf: answers)),
       fingerprints: RecordedFingerprints())
-    #expect(plan.refusals == [] && plan.deferred.isEmpty)
-    #expect(plan.graph.steps.count { $0.id.name == "restart" } == count)
   }
 }

@@ -120,6 +120,7 @@ final class LabLinode {
 
   private static let address = "10.77.0.1"
   private static let port = 8001
+  static let url: String = "http://\(address):\(port)"
 
   private let lab: Lab
   private let state: URL
@@ -162,7 +163,7 @@ final class LabLinode {
 
   /// The words behind `env` that run a `pool` command with this API.
   func environment(_ arguments: [String]) -> [String] {
-    ["LINODE_URL=http://\(Self.address):\(Self.port)", helixInfra, "pool"] + arguments
+    ["LINODE_URL=\(Self.url)", helixInfra, "pool"] + arguments
   }
 
   /// The machines that the account pays for, in order.

@@ -1,0 +1,90 @@
+import Foundation
+import TestSupport
+import Testing
+
+private let hasTask: Bool = (try? run("task", ["--version"]))?.status == 0
+
+/// The tasks that need hosts or clouds run in `ExampleTaskTests`.
+@Suite("the example project", .enabled(if: hasTask, "go-task is not on PATH"))
+struct ExampleProjectTests {
+  private static let secrets: String = "secrets/cluster.sops.yaml"
+
+  private let project: ScratchFolder
+
+  init() throws { project = try ScratchFolder() }
+
+  @Test("is valid without warnings after setup, which never replaces the key or the token")
+  func setup() throws {
+    try copyExample()
+    try task("setup")
+    let files = [".age.key", ".sops.yaml", Self.secrets]
+    let created = files.map(project.text)
+    #expect(project.text(of: Self.secrets).hasPrefix("k3s-token: ENC["))
+    try task("setup")
+    #expect(files.map(project.text) == created)
+
+    try #require(try run("git", ["init", "--quiet", project.path]).status == 0)
+    for result in [try task("validate"), try task("secrets"), try task("inventory")] {
+      #expect(!result.all.contains("warning"), "\(result.all)")
+    }
+
+    try FileManager.default.removeItem(atPath: project.file(".age.key"))
+    #expect(try task("setup", succeeds: false).errors.contains(".age.key is missing"))
+    #expect(project.text(of: ".age.key").isEmpty)
+  }
+
+  @Test("activates the Linode pool only with a token, and stores the first token unchanged")
+  func linode() throws {
+    try copyExample()
+    try task("setup:linode", succeeds: false)
+    #expect(project.text(of: "inventory/linode.yaml").isEmpty)
+    let token = #"canary '"$(false) %s {{.HELIX}}"#
+    #expect(try !task("setup:linode", linodeToken: token).all.contains("canary"))
+    try task("setup:linode", linodeToken: "another")
+    #expect(project.text(of: "inventory/linode.yaml").contains("pools:"))
+    let stored = try run(
+      helixInfra, ["secrets", "decrypt", Self.secrets, "--extract", #"["linode-token"]"#],
+      in: URL(filePath: project.path))
+    #expect(stored.output.trimmingCharacters(in: .newlines) == token, "\(stored.all)")
+  }
+
+  @Test("has no task that is missing from the tests")
+  func coverage() throws {
+    try copyExample()
+    let names = try task("--list-all").output.matches(of: /\n\* (\S+):/).map { String($0.1) }
+    let listed = try task("default").output
+    let tests = try ["HelixCLITests/ExampleProjectTests", "LabTests/ExampleTaskTests"].map {
+      try String(contentsOf: repository.appending(path: "Tests/\($0).swift"), encoding: .utf8)
+    }.joined()
+    #expect(names.contains("failover:back"))
+    for name in names {
+      #expect(tests.contains("task(\"\(name)\""), "no test runs \(name)")
+      #expect(listed.contains("* \(name): "), "\(name) has no description")
+    }
+  }
+
+  @Test("is still valid in its released form")
+  func released() throws {
+    try #require(try run("cp", ["-r", releasedExample.path + "/.", project.path]).status == 0)
+    try project.write("a-plaintext-token\n", to: "secrets/k3s-token")
+    try task("validate")
+    #expect(try task("inventory").output.contains("worker-4"))
+  }
+
+  /// Copies the files that docs/getting-started/example.md lists, without the values of a lab.
+  private func copyExample() throws {
+    let parts = ["inventory", "playbooks", "manifests", "Taskfile.yml", ".gitignore"]
+    try #require(try run("cp", ["-r"] + parts + [project.path], in: repository).status == 0)
+  }
+
+  @discardableResult
+  private func task(_ name: String, linodeToken: String = "", succeeds: Bool = true) throws
+    -> ProcessResult
+  {
+    let environment = Moto.environment(home: project.path)
+      .merging(["HELIX": helixInfra, "LINODE_TOKEN": linodeToken, "NO_COLOR": "1"]) { $1 }
+    let result = try run("task", [name], in: URL(filePath: project.path), environment: environment)
+    try #require((result.status == 0) == succeeds, "\(result.all)")
+    return result
+  }
+}

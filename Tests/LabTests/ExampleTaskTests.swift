@@ -1,0 +1,107 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension OnRealMachines {
+  /// The tasks that work offline run in `ExampleProjectTests`.
+  @Suite("the tasks of the example project", .long)
+  struct ExampleTaskTests {
+    private let lab: Lab
+    private let workingCopy: WorkingCopy
+    private let moto: Moto
+    private let linode: LabLinode
+
+    init() throws {
+      lab = try Lab.take()
+      let example = try ScratchFolder()
+      try #require(try run(exampleScript, [example.path, lab.folder.path]).status == 0)
+      workingCopy = try WorkingCopy(lab, copying: URL(filePath: example.path))
+      withExtendedLifetime(example) {}
+      moto = try Moto(lab)
+      linode = try LabLinode(lab)
+    }
+
+    @Test("install and upgrade a cluster, add a Linode, and fail over to EC2 and back")
+    func lifecycle() throws {
+      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.editClusterFile { $0 += "rollout: { watch: 5s }\n" }
+      try lab.install(workingCopy.hosts)
+      try install()
+      try upgrade()
+      try activateClouds()
+      try failOverAndBack()
+      try addLinode()
+    }
+
+    private func install() throws {
+      let results = [
+        try task("setup"), try task("apply", "--auto-approve"),
+        try task("plan", "--detailed-exitcode"), try task("status"),
+      ]
+      for result in results { #expect(!result.all.contains("warning"), "\(result.all)") }
+      try workingCopy.kubectl("get namespace apps")
+      try workingCopy.kubectl("-n flux-system delete secret sops-age")
+      try task("bootstrap", "--auto-approve")
+      try workingCopy.kubectl("-n flux-system get secret sops-age")
+    }
+
+    private func upgrade() throws {
+      try workingCopy.setRelease(Lab.patchRelease)
+      try task("upgrade", "--auto-approve")
+      try task("upgrade:status")
+      try workingCopy.expectEverywhere(Lab.patchRelease)
+      try task("os-update", "--auto-approve")
+    }
+
+    private func activateClouds() throws {
+      try edit("inventory/clouds/aws.yaml", replacing: "agents: 2", with: "agents: 1")
+      try task("setup:clouds", "--auto-approve")
+      let secrets = try text(of: "secrets/cluster.sops.yaml")
+      try task("setup:aws", "--auto-approve")
+      #expect(try text(of: "secrets/cluster.sops.yaml") == secrets)
+      try task("apply", "--auto-approve")
+      try task("snapshot")
+    }
+
+    private func failOverAndBack() throws {
+      try task("failover:status")
+      try task("failover:plan")
+      try task("failover:apply", "--auto-approve")
+      let written = try lab.inside("master-2", "k3s kubectl -n apps create configmap from-ec2")
+      try #require(written.status == 0, "\(written.all)")
+      try task("failover:back", "--auto-approve")
+      try workingCopy.kubectl("-n apps get configmap from-ec2")
+      try task("apply", "--auto-approve")
+    }
+
+    /// A pool of a fixed size needs no helix-autoscaler, which the tests do not build.
+    private func addLinode() throws {
+      try edit("inventory/linode.yaml", replacing: "maximum: 5", with: "minimum: 1\n    maximum: 1")
+      try task("linode", "--auto-approve")
+      #expect(linode.machines.map(\.name) == ["burst-1"])
+      try workingCopy.expectAllNodesReady(agents: 2)
+    }
+
+    private func text(of path: String) throws -> String {
+      try String(contentsOf: workingCopy.folder.appending(path: path), encoding: .utf8)
+    }
+
+    private func edit(_ path: String, replacing old: String, with new: String) throws {
+      try workingCopy.write(try text(of: path).replacingOccurrences(of: old, with: new), to: path)
+    }
+
+    @discardableResult
+    private func task(_ name: String, _ arguments: String...) throws -> ProcessResult {
+      let environment = moto.environment.merging([
+        "PATH": "\(repository.path)/Tests/AWS:\(moto.environment["PATH"] ?? "")",
+        "LAB_FOLDER": lab.folder.path, "LAB_NAME": lab.name, "LAB_SPARE": "master-2 master-3",
+        "LINODE_URL": LabLinode.url, "LINODE_TOKEN": FakeLinode.token, "HELIX": helixInfra,
+      ]) { $1 }
+      let result = try workingCopy.reach(
+        "/usr/bin/env",
+        environment.map { "\($0.key)=\($0.value)" } + ["task", name, "--"] + arguments)
+      try #require(result.status == 0, "\(result.all)")
+      return result
+    }
+  }
+}
