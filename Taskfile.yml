@@ -31,7 +31,7 @@ tasks:
             'creation_rules:' \
             '  - path_regex: ^secrets/.*\.sops\.yaml$' \
             "    age: $recipient" \
-            '  - path_regex: ^manifests/.*\.sops\.yaml$' \
+            '  - path_regex: ^manifests/.*\.ya?ml$' \
             '    encrypted_regex: ^(data|stringData)$' \
             "    age: $recipient"
         fi
@@ -125,6 +125,7 @@ tasks:
 
   snapshot:
     desc: Save an etcd snapshot now
+    interactive: true
     cmds: ['{{.HELIX}} etcd save {{.CLI_ARGS}}']
 
   linode:

@@ -5,7 +5,7 @@ k3s:
   version: v1.29.4+k3s1
   servers: master                 # host patterns in hosts.yaml
   agents: worker
-  # endpoint: { address: 10.77.0.9 }   # optional: a virtual IP for the API, instead of one server's address
+  endpoint: { address: 10.77.0.9 }   # a virtual IP for the API: an unused address in the servers' network
   token: { secret: k3s-token }    # the name of a secret, never its value
   config:                         # every node's config.yaml
     kubelet-arg:

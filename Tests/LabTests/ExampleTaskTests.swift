@@ -60,7 +60,7 @@ extension OnRealMachines {
       try task("setup:aws", "--auto-approve")
       #expect(try text(of: "secrets/cluster.sops.yaml") == secrets)
       try task("apply", "--auto-approve")
-      try task("snapshot")
+      try task("snapshot", "--auto-approve")
     }
 
     private func failOverAndBack() throws {
