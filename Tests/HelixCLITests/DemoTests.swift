@@ -1,0 +1,35 @@
+import Foundation
+import TestSupport
+import Testing
+
+@Suite("the demo")
+struct DemoTests {
+  @Test(
+    "plans the example from recorded facts, and labels the plan",
+    .enabled(
+      if: FileManager.default.fileExists(atPath: builtProgram("recorded-plan")),
+      "recorded-plan is only built with HELIX_DEVELOPMENT=1"))
+  func recordedPlan() throws {
+    let script = repository.appending(path: "scripts/demo-parts/recorded-plan").path
+    let ran = try run(script, [builtProgram("recorded-plan")])
+    #expect(ran.status == 0, "\(script) describes how to update the facts\n\(ran.all)")
+    #expect(ran.errors.contains("RECORDED facts"))
+    for text in ["(7 hosts)", "+ k3s-service", "sops-age", "\nPlan: "] {
+      #expect(ran.output.contains(text), "\(ran.output)")
+    }
+  }
+
+  @Test("hides only the lines of completed steps")
+  func outputFilter() throws {
+    let kept = """
+      warning: master-1 has no snapshot
+      master-1: warning: the disk is almost full
+      master-1: restart k3s  failed after 3 s: k3s exited
+
+      """
+    let ran = try run(
+      "bash", ["-c", ". scripts/demo-parts/output.sh && hide_completed_steps"], in: repository,
+      input: "master-1: install k3s  done after 2 s\n" + kept)
+    #expect(ran.output == kept)
+  }
+}

@@ -1,0 +1,96 @@
+# shellcheck shell=bash disable=SC2154  # the variables of project.sh
+# The scenario of --clouds: a Linode node, and a failover to EC2 and back, against mocks.
+
+# shellcheck disable=SC2034  # for scripts/demo
+python_packages=(go-task-bin awscli 'moto[server]')
+mock_address=10.77.0.1 aws_port=5000 linode_port=8001
+primary_hosts=(master-1 worker-1)
+
+# The other workers stay off until a mock boots them as its machines.
+boot() { lab up --bare --off --servers 1 && power start && Tests/Lab/mirror .lab "$k3s_version"; }
+
+# power start|kill: switches the hosts of the primary site.
+power() {
+  local host
+  for host in "${primary_hosts[@]}"; do lab "$1" "$host" || return; done
+}
+
+run_scenario() {
+  create_small_project
+  start_mocks
+  create_cluster
+  add_linode
+  fail_over
+  fail_back
+}
+
+create_small_project() {
+  create_project "$repository/Tests/AWS:$state/aws/bin:" \
+    "LAB_FOLDER=$repository/.lab" LAB_NAME=demo 'LAB_SPARE=worker-3 worker-4' \
+    "AWS_ENDPOINT_URL=http://$mock_address:$aws_port" AWS_EC2_METADATA_DISABLED=true \
+    AWS_ACCESS_KEY_ID=mock AWS_SECRET_ACCESS_KEY=mock AWS_DEFAULT_REGION=eu-central-1 \
+    "LINODE_URL=http://$mock_address:$linode_port" LINODE_TOKEN=linode-token-of-the-tests
+  sed -i -E '/(master|worker)-[2-9]:/d' "$work/inventory/hosts.yaml"
+  sed -i 's/agents: 2/agents: 1/' "$work/inventory/clouds/aws.yaml"
+}
+
+start_mocks() {
+  part 'AWS and Linode are MOCKS in this demo: no account is used, and their machines boot on this machine'
+  mkdir "$state/aws"
+  {
+    setsid --fork "$work/run" "$repository/Tests/AWS/moto" "$state/aws" $mock_address $aws_port
+    setsid --fork "$work/run" LAB_SPARE=worker-2 "$repository/Tests/LinodeAPI/fake-linode" "$state/linode" \
+      --address $mock_address --port $linode_port --machines "$repository/Tests/Lab/programs/cloud-machine"
+  } </dev/null >.build/demo-mocks.log 2>&1
+  local deadline=$((SECONDS + 120))
+  until [[ -e $state/aws/endpoint && -e $state/linode ]]; do
+    ((SECONDS < deadline)) || fail 'the mocks did not start' 'read .build/demo-mocks.log'
+    sleep 1
+  done
+}
+
+# kubectl HOST ARGUMENT…
+kubectl() { prompt kubectl "${@:2}" && lab exec "$1" -- k3s kubectl "${@:2}"; }
+
+create_cluster() {
+  part '1. Create a bucket and an idle EC2 target (mock), and a cluster of one server and one agent'
+  task setup
+  task setup:clouds --auto-approve --summary
+  task apply --auto-approve --summary
+}
+
+add_linode() {
+  part '2. Add a Linode node (mock); a pool of a fixed size needs no autoscaler'
+  edit inventory/linode.yaml 's/^\( *\)maximum: .*/\1minimum: 1\n\1maximum: 1/'
+  task linode --auto-approve --summary
+  show helix-infra pool list
+}
+
+fail_over() {
+  part '3. Save a snapshot in S3, cut the power of the primary site, and fail over to EC2 (mock)'
+  kubectl master-1 create configmap written-at-home
+  task snapshot --auto-approve --summary
+  power kill
+  task failover:apply --auto-approve
+  # The mock boots the target's server on its first spare host.
+  kubectl worker-3 get nodes
+  kubectl worker-3 create configmap written-on-ec2
+}
+
+fail_back() {
+  part '4. Restore the power, and fail back with the data of both sites'
+  power start
+  task failover:back --auto-approve
+  kubectl master-1 get configmap written-at-home written-on-ec2
+  task plan --detailed-exitcode
+  task status
+  say 'AWS and Linode were mocks. These features have not run against the real services.'
+}
+
+suggest_commands() {
+  cat <<'END'
+  .build/demo/run task failover:status
+  .build/demo/run helix-infra failover drill pilot-light
+  .build/demo/run helix-infra pool list
+END
+}
