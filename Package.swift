@@ -241,6 +241,10 @@ if isDevelopment {
       ["HelixApp", "HelixCLI", "HelixModel", "HelixPlan", "HelixSecrets", "RecordedHosts"],
       path: "Benchmarks/PlannerScale"),
     program(
+      "recorded-plan",
+      ["HelixApp", "HelixCLI", "HelixModel", "HelixPlan", "HelixSecrets", "RecordedHosts"],
+      path: "Benchmarks/RecordedPlan"),
+    program(
       "age-speed", ["HelixAge", "HelixModel"], path: "Benchmarks/AgeSpeed", exclude: ["measure.py"]),
     program("send-file", ["HelixModel", "HelixSSH"], path: "Benchmarks/SendFile"),
     program("fuzz-secrets", ["FuzzTargets"], path: "Tests/Fuzz/FuzzSecrets"),

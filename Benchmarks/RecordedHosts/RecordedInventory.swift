@@ -19,9 +19,7 @@ package struct RecordedInventory: SourceReader {
     self.playbooks = playbooks
   }
 
-  package var fingerprints: KeyedFingerprinter {
-    KeyedFingerprinter(key: SecretValue("benchmark"), secrets: OneSecret())
-  }
+  package var fingerprints: KeyedFingerprinter { .placeholder }
 
   package var observation: Observation {
     var answers: [HostName: Observation.HostAnswers] = [:]
@@ -105,6 +103,13 @@ package struct RecordedInventory: SourceReader {
       endpoint: 10.77.0.10
       token: { secret: k3s-token }
     """
+}
+
+extension KeyedFingerprinter {
+  /// A fingerprinter that needs no real secrets, for hosts that have none to compare.
+  package static var placeholder: KeyedFingerprinter {
+    KeyedFingerprinter(key: SecretValue("benchmark"), secrets: OneSecret())
+  }
 }
 
 /// Any secret has the same value here.
