@@ -19,7 +19,7 @@ struct DemoTests {
     }
   }
 
-  @Test("hides only the lines of completed steps")
+  @Test("hides progress, but no warning or failure")
   func outputFilter() throws {
     let kept = """
       warning: master-1 has no snapshot
@@ -28,7 +28,7 @@ struct DemoTests {
 
       """
     let ran = try run(
-      "bash", ["-c", ". scripts/demo-parts/output.sh && hide_completed_steps"], in: repository,
+      "bash", ["-c", ". scripts/demo-parts/output.sh && hide_progress"], in: repository,
       input: "master-1: install k3s  done after 2 s\n" + kept)
     #expect(ran.output == kept)
   }

@@ -71,7 +71,7 @@ fail_over() {
   kubectl master-1 create configmap written-at-home
   task snapshot --auto-approve --summary
   power kill
-  task failover:apply --auto-approve
+  task failover:apply --auto-approve --summary
   # The mock boots the target's server on its first spare host.
   kubectl worker-3 get nodes
   kubectl worker-3 create configmap written-on-ec2
@@ -80,7 +80,7 @@ fail_over() {
 fail_back() {
   part '4. Restore the power, and fail back with the data of both sites'
   power start
-  task failover:back --auto-approve
+  task failover:back --auto-approve --summary
   kubectl master-1 get configmap written-at-home written-on-ec2
   task plan --detailed-exitcode
   task status

@@ -5,12 +5,12 @@ part() { echo && say "$@"; }
 
 prompt() { printf '\033[1m$ %s\033[0m\n' "$*"; }
 
-# hide_completed_steps: prints every other line. In a terminal, it shows the latest completed step as progress.
-hide_completed_steps() {
+# hide_progress: omits completed steps and uploads. A terminal shows the latest one until the next line.
+hide_progress() {
   local line erase=''
   [ ! -t 1 ] || erase=$'\r\033[K'
   while IFS= read -r line; do
-    if [[ $line != *'  done after '*' s' ]]; then
+    if [[ $line != *'  done after '*' s' && $line != *': uploading k3s' ]]; then
       printf '%s%s\n' "$erase" "$line"
     elif [ -t 1 ]; then
       printf '%s%.79s' "$erase" "$line"
@@ -22,7 +22,7 @@ hide_completed_steps() {
 # expect STATUS COMMAND…: runs a command in the project, and requires an exit status. The log gets the full output.
 expect() {
   local status=0
-  "$work/run" "${@:2}" </dev/null 2>&1 | tee -a "$steps_log" | hide_completed_steps || status=$?
+  "$work/run" "${@:2}" </dev/null 2>&1 | tee -a "$steps_log" | hide_progress || status=$?
   ((status == $1)) || fail "\"${*:2}\" exited with $status instead of $1" "read $steps_log"
 }
 
