@@ -29,7 +29,7 @@ create_cluster() {
   part '1. Turn seven bare hosts into a cluster, with an encrypted token and the age key for Flux'
   [ "${LAB_K3S:-}" = official ] || echo "The hosts run real etcd, Kubernetes and containers under a stand-in for k3s's supervisor."
   task setup
-  show grep -o '^k3s-token: .\{40\}' secrets/cluster.sops.yaml
+  show grep k3s-token secrets/cluster.sops.yaml
   # For Benchmarks/Recorded/example.json.
   "$work/run" task --silent plan -- --keep-answers "$state/facts.json" >/dev/null
   task apply --auto-approve --summary
@@ -41,7 +41,7 @@ deploy_app() {
     >"$work/manifests/web-app.yaml"
   cp scripts/demo-parts/greeting.yaml "$work/manifests/greeting.sops.yaml"
   show helix-infra secrets encrypt --in-place manifests/greeting.sops.yaml
-  show grep -o 'GREETING: .\{40\}' manifests/greeting.sops.yaml
+  show grep GREETING manifests/greeting.sops.yaml
   task apply --auto-approve --summary
   local request=(kubectl get --raw /api/v1/namespaces/default/services/web:80/proxy/)
   prompt "${request[@]}"
