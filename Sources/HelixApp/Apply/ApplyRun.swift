@@ -203,7 +203,8 @@ package struct ApplyRun: Sendable {
     let limit = canLimit ? plan.limitWithoutRefusals(settings.request.limit) : nil
     let advice = limit.map { " To apply the changes on the other hosts, add: --limit '\($0)'" }
     ui.note("Nothing was applied.\(advice ?? "")\n\n")
-    throw Failure(.refused, plan.refusals)
+    // Connection errors were printed while the facts were read.
+    throw Failure(.refused, plan.refusals.filter { !plan.notes.unreachable.values.contains($0) })
   }
 
   private var filesHaveChanged: Diagnostic {

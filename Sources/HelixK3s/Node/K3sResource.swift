@@ -50,7 +50,12 @@ extension K3sResource {
   package func outcome(
     whenUnreachable silence: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
-    node.role == .server ? .refused(silence) : .deferred(silence)
+    guard node.role == .server else { return .deferred(silence) }
+    // Only a running cluster can remove a lost server.
+    guard !silence.isAccessDenied, let state = try? ClusterState.read(node.cluster, &facts),
+      case .running = state.status
+    else { return .refused(silence) }
+    return .refused(state.objection(to: .server) ?? silence)
   }
 }
 

@@ -22,4 +22,12 @@ struct DeniedAccessTests {
     #expect(refusals.contains { $0.remedy == failure.remedy }, "\(refusals)")
     #expect(!"\(refusals)".contains("--lost") && !"\(refusals)".contains("is unreachable"))
   }
+
+  @Test("a server that does not respond is refused with the --lost command")
+  func unreachable() throws {
+    let name = "ssh-upgrade-while-a-server-is-silent"
+    let fixture = try #require(K3sCase.all.first { $0.name == name })
+    let refusals = try plan(fixture.cluster, fixture.observation()).refusals
+    #expect(refusals.map { $0.remedy?.hasSuffix("apply --lost master-3") } == [true])
+  }
 }
