@@ -117,13 +117,15 @@ struct SpoiledConnectionTests {
     let end = try #require(failed.keys.max())
     #expect(outcomes.keys.count { $0 <= end } == failed.count)
     #expect(failed.count >= count)
+    // If libssh2 requests SSH_MSG_EXT_INFO, it arrives before the login service is accepted.
+    let extensionBytes = Algorithms.able[.keyExchange]?.contains("ext-info-c") == true ? 320 : 0
     for (place, error) in failed.sorted(by: { $0.key < $1.key }) {
       let stage = try #require(stage(error), "after \(place): \(error)")
       switch place {
       case ..<course.greetingEnd: #expect(stage == .greet, "after \(place)")
       case ..<course.keysEnd: #expect(stage == .exchangeKeys, "after \(place)")
       // The request for the login service belongs to libssh2's key exchange.
-      case ..<(course.keysEnd + 200): #expect(stage != .greet, "after \(place)")
+      case ..<(course.keysEnd + 200 + extensionBytes): #expect(stage != .greet, "after \(place)")
       default: #expect(stage == .logIn, "after \(place)")
       }
     }

@@ -47,9 +47,9 @@ struct SigningKey: Sendable {
   /// The same key with the weaker hash, for servers that know no better; nil when it makes no
   /// difference.
   ///
-  /// libssh2 1.10 does not hear which hashes a server knows, so it is tried out; later ones choose.
+  /// libssh2 1.10 ignores the hashes that a server announces, and OpenSSH can announce one that it refuses.
   var withOtherHash: SigningKey? {
-    guard !Self.isAutomatic, shown?.algorithm == "ssh-rsa" else { return nil }
+    guard shown?.algorithm == "ssh-rsa" else { return nil }
     var other = self
     other.rsaSignature = "rsa-sha2-256"
     return other
@@ -60,7 +60,8 @@ struct SigningKey: Sendable {
   /// libssh2 1.10 takes the signature's name from the key's own,
   /// which for RSA would mean SHA-1; OpenSSH accepts the key under the name of the better signature.
   func blob(of key: HostKey) -> [UInt8] {
-    guard !Self.isAutomatic, key.algorithm == "ssh-rsa" else { return key.blob }
+    let namesHash = !Self.isAutomatic || rsaSignature == "rsa-sha2-256"
+    guard namesHash, key.algorithm == "ssh-rsa" else { return key.blob }
     var reader = WireReader(key.blob)
     _ = reader.string()
     var blob: [UInt8] = []
@@ -89,6 +90,8 @@ extension SigningKey {
     if plain.contains(algorithm) { return true }
     guard algorithm.hasSuffix(Certificate.suffix) else { return false }
     let certified = String(algorithm.dropLast(Certificate.suffix.count))
+    // With libssh2 1.11.0, OpenSSH refuses a login with an RSA certificate.
+    if certified == "ssh-rsa" { return libssh2_version(0x010b01) != nil }
     return plain.contains(certified) && (isAutomatic || certified.hasPrefix("ecdsa-"))
   }
 

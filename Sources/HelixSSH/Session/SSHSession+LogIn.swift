@@ -75,8 +75,13 @@ extension SSHSession {
     // libssh2 1.10 would drop unknown names itself, with a memcpy on overlapping memory.
     let supported = Algorithms.supported(by: handle, for: purpose)
     let usable = names.filter(supported.contains)
+    // libssh2 1.11.0 omits these unless they are listed, which breaks RSA logins and strict key exchange
+    // (libssh2/libssh2 issue 1326). Later versions add them.
+    let extensions = ["ext-info-c", "kex-strict-c-v00@openssh.com"].filter {
+      supported.contains($0) && libssh2_version(0x010b01) == nil
+    }
     for method in purpose.methods {
-      libssh2_session_method_pref(handle, method, usable.joined(separator: ","))
+      libssh2_session_method_pref(handle, method, (usable + extensions).joined(separator: ","))
     }
     return usable
   }
