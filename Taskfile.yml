@@ -17,7 +17,7 @@ tasks:
     silent: true
     preconditions:
       - sh: test -e .age.key || { test ! -e .sops.yaml && test ! -e {{.SECRETS}}; }
-        msg: .age.key is missing, and a new key cannot decrypt this project. Copy it from a backup or another operator.
+        msg: .age.key is missing, and a new key cannot decrypt this project. Restore it from a backup, or run "helix-infra secrets doctor" to get access with your own key.
     cmds:
       - |
         if [ ! -e .age.key ]; then
@@ -31,7 +31,7 @@ tasks:
             'creation_rules:' \
             '  - path_regex: ^secrets/.*\.sops\.yaml$' \
             "    age: $recipient" \
-            '  - path_regex: ^manifests/.*\.ya?ml$' \
+            '  - path_regex: ^manifests/.*\.(ya?ml|json)$' \
             '    encrypted_regex: ^(data|stringData)$' \
             "    age: $recipient"
         fi

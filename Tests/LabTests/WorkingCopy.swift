@@ -58,6 +58,8 @@ final class WorkingCopy {
     let environment = [
       // The stand-in is another file under a release's name.
       "XDG_CACHE_HOME=\(lab.folder.path)/cache",
+      // `init` creates an age key there.
+      "XDG_CONFIG_HOME=\(lab.folder.path)/config",
       // Ansible shares connections by address, and other labs have the same ones.
       "ANSIBLE_SSH_CONTROL_PATH_DIR=\(folder.path)",
     ]

@@ -20,7 +20,7 @@ enum ProjectRules {
   {
     let keys = recipients.joined(separator: ",")
     return [
-      #"- path_regex: ^\#(directory)/.*\.ya?ml$"#, "  encrypted_regex: ^(data|stringData)$",
+      #"- path_regex: ^\#(directory)/.*\.(ya?ml|json)$"#, "  encrypted_regex: ^(data|stringData)$",
       "  age: \(isPlain(keys, and: ",") ? keys : yamlText(keys))",
     ].map { "\(indent)\($0)\n" }.joined()
   }

@@ -81,12 +81,13 @@ struct ProjectOptions: ParsableArguments {
   @Option(
     name: .shortAndLong,
     help: ArgumentHelp(
-      "Limit the run to hosts that match this Ansible host pattern.", valueName: "pattern"))
+      "Limit the run to hosts that match this Ansible host pattern.", valueName: "pattern"),
+    completion: HostCompletion.patterns)
   var limit: String?
 
   @Option(
     help: ArgumentHelp(
-      "Limit the run to resources whose address matches, such as 'worker-*/k3s-*'; repeatable.",
+      "Limit the run to resources whose address matches, such as 'agent-*/k3s-*'; repeatable.",
       valueName: "address"))
   var target: [String] = []
 

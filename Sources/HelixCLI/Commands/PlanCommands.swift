@@ -144,7 +144,7 @@ struct DriftCommand: AsyncParsableCommand {
 
       Examples:
         helix-infra drift
-        helix-infra drift --limit worker
+        helix-infra drift --limit agent
       """)
 
   @Argument(

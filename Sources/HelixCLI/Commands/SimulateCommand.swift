@@ -16,7 +16,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
       Examples:
         helix-infra simulate next.plan
-        helix-infra simulate next.plan --fault kind=lost,host=master-2
+        helix-infra simulate next.plan --fault kind=lost,host=server-2
       """)
 
   @Argument(
@@ -30,7 +30,7 @@ struct SimulateCommand: AsyncParsableCommand {
       "Fault to inject, as kind=KIND[,host=HOST][,step=GLOB]; repeatable.",
       discussion: """
         KIND is one of: \(SimulatedFault.Kind.allCases.map(\.rawValue).joined(separator: ", ")). \
-        GLOB must match the full step ID, for example 'master-2/k3s-service#*'. Without --fault, \
+        GLOB must match the full step ID, for example 'server-2/k3s-service#*'. Without --fault, \
         each run gets random faults.
         """, valueName: "fault"))
   var faults: [String] = []

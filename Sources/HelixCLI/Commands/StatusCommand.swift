@@ -19,14 +19,14 @@ struct StatusCommand: AsyncParsableCommand {
 
       Examples:
         helix-infra status
-        helix-infra status --limit worker --json
+        helix-infra status --limit agent --json
       """)
 
   @Option(
     name: .shortAndLong,
     help: ArgumentHelp(
       "Show only hosts that match this Ansible host pattern. Servers are always queried.",
-      valueName: "pattern"))
+      valueName: "pattern"), completion: HostCompletion.patterns)
   var limit = "all"
 
   @Flag(help: "Print the status as JSON; see `helix-infra schema status`.")
