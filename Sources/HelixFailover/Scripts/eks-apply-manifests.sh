@@ -10,14 +10,16 @@ inventory=${inventory?}
 is_encrypted() {
   case ${1##*/} in *.sops.*) [ "$1" != "$path" ] || return 0 ;; esac
   # The block of SOPS is at the top level; a ConfigMap may contain an encrypted file.
-  grep -Eq '^sops:|"sops": *\{' "$1" && grep -Eq 'mac"?: *"?ENC\[AES256_GCM,' "$1"
+  block='^sops:'
+  if awk 'NF { exit $1 !~ /^[{]/ }' "$1"; then block='"sops": *\{'; fi
+  grep -Eq "$block" "$1" && grep -Eq 'mac"?: *"?ENC\[AES256_GCM,' "$1"
 }
 
 apply_encrypted() {
   text=$("$program" secrets decrypt --inventory "$inventory" -- "$1") || exit
-  # For its default field manager, kubectl copies the values into an existing last-applied annotation.
+  # Released versions used the default field manager; another one could not remove the keys that they applied.
   printf '%s\n' "$text" |
-    helix_kubectl apply --server-side --force-conflicts --field-manager=helix-infra -f - 2>/dev/null && return
+    helix_kubectl apply --server-side --force-conflicts -f - 2>/dev/null && return
   printf '%s\n' "kubectl failed to apply $1; its error is hidden, because it may contain secret values" \
     "to see it, pipe helix-infra secrets decrypt into kubectl apply --server-side --dry-run=server -f -" >&2
   return 1

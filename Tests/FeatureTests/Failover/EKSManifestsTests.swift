@@ -9,7 +9,13 @@ struct EKSManifestsTests {
   @Test("decrypts files in a directory, and hides errors that quote values", arguments: [0, 1])
   func directory(status: Int) throws {
     let root = try ScratchFolder()
-    try root.write("kind: Namespace\n", to: "m/a.yaml")
+    let plain = """
+      kind: ConfigMap
+      data:
+        a.json: '{"sops": {"mac": "ENC[AES256_GCM,data:a]"}}'
+
+      """
+    try root.write(plain, to: "m/a.yaml")
     try root.write("sops:\n  mac: ENC[AES256_GCM,data:a]\n", to: "m/b c.yaml")
     let program = try root.program("#!/bin/sh\necho hunter2\n", "decrypt")
     let script = renderScript(
@@ -21,6 +27,7 @@ struct EKSManifestsTests {
         set -eu
         sleep() { :; }
         kubectl() {
+          case "$*" in *--field-manager*) return 2 ;; esac
           for last; do :; done
           cat "$last" | tee -a \(root.file("applied")) >&2
           return \(status)
@@ -28,7 +35,7 @@ struct EKSManifestsTests {
         \(script)
         """)
     #expect(Int(result.status) == status)
-    #expect(root.text(of: "applied").hasPrefix("kind: Namespace\nhunter2\n"))
+    #expect(root.text(of: "applied").hasPrefix("\(plain)hunter2\n"))
     #expect(!result.all.contains("hunter2"))
   }
 }
