@@ -199,11 +199,9 @@ struct AppliedObjectsConfigMap: Resource {
       objects.map { (AppliedObjects.key(of: $0), AppliedObjects.value(of: $0)) },
       uniquingKeysWith: { first, _ in first })
     var fields: [FieldChange] = []
-    let added = wanted.filter { applied.entries[$0.key] != $0.value }.values.map(shown).sorted()
-    if !added.isEmpty {
+    for (key, value) in wanted.sorted(by: { $0.key < $1.key }) where applied.entries[key] != value {
       fields.append(
-        FieldChange(
-          "tracked objects", after: added.joined(separator: ", "), note: "\(added.count) added"))
+        FieldChange("tracked object", before: applied.entries[key].map(shown), after: shown(value)))
     }
     for (key, value) in applied.entries.sorted(by: { $0.key < $1.key }) where wanted[key] == nil {
       switch applied.stale[key] {

@@ -160,7 +160,7 @@ extension ClusterSecret {
       [
         "namespace": manifest.namespace, "name": manifest.name, "existing": existing.rawValue,
         "left_path": leftPath,
-      ], using: [.kubectl, .phaseRecord])
+      ], using: [.secretKubectl, .phaseRecord])
   }
 }
 

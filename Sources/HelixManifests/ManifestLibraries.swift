@@ -1,9 +1,13 @@
+import HelixKubernetes
 import HelixModel
 
 /// The shell functions that facts and steps of manifests share; each file documents its functions.
 ///
 /// A script that includes one also includes `kubectl`.
 extension ScriptLibrary {
+  /// A replacement for `kubectl` whose errors contain no values of a Secret.
+  static let secretKubectl: ScriptLibrary = ScriptLibrary(
+    "kubectl.sh", PackageResources.secret_kubectl_sh, using: [.kubectl])
   static let serverSideApply = ScriptLibrary(
     "server-side-apply.sh", PackageResources.server_side_apply_sh,
     ["helix_manual_managers": LiveObject.manualManagers.joined(separator: "|")])

@@ -24,7 +24,7 @@ enum ObjectAdoption {
       renderScript(
         PackageResources.release_manual_fields_sh,
         ["managers": LiveObject.manualManagers.joined(separator: "|")],
-        using: [.kubectl, manifest.library]))
+        using: [manifest.isSecret ? .secretKubectl : .kubectl, manifest.library]))
   }
 }
 

@@ -147,7 +147,7 @@ struct ObjectRemoval: Resource {
       shellQuoted(String($0))
     }
     return """
-      \(ScriptLibrary.kubectl)
+      \(object.isSecret ? ScriptLibrary.secretKubectl : ScriptLibrary.kubectl)
       \(ScriptLibrary.objectOwnership)
       set -- \(words.joined(separator: " "))
       """

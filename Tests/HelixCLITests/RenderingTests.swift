@@ -208,6 +208,15 @@ struct RenderingTests {
       ])
   }
 
+  @Test("newly tracked objects are counted, except with -v")
+  func trackedObjects() {
+    let change = Change(
+      address: ResourceAddress(host: "a", kind: "k"), action: .update,
+      fields: ["Pod a", "Pod b"].map { FieldChange("tracked object", after: $0) }, reason: "")
+    #expect(ChangeText(change).details.map(\.text) == ["tracked objects: 2 added"])
+    #expect(ChangeText(change, generated: .contents).details.count == 2)
+  }
+
   @Test("a note replaces the values of a field, except with -v")
   func notes() {
     let change = Change(

@@ -110,7 +110,7 @@ extension ChangeText {
     var texts: [PlanLine] = []
     var values: [PlanLine] = []
     let isNew = action == .create
-    for field in fields {
+    for field in prefersNotes ? countingTrackedObjects(in: fields) : fields {
       if let note = field.note, prefersNotes || field.before == nil && field.after == nil {
         texts.append(PlanLine(printable("\(field.name): \(note)")))
         continue
@@ -129,6 +129,13 @@ extension ChangeText {
       texts += isNewText(diff) && field.isGenerated != true ? newText(diff) : difference(diff)
     }
     return values + texts
+  }
+
+  /// Replaces the newly tracked objects with their number, because the plan already lists their changes.
+  private static func countingTrackedObjects(in fields: [FieldChange]) -> [FieldChange] {
+    let others = fields.filter { $0.name != "tracked object" || $0.before != nil }
+    let added = fields.count - others.count
+    return added == 0 ? fields : others + [FieldChange("tracked objects", note: "\(added) added")]
   }
 
   /// What the text of a file or an object is called; the resource's name says which one it is.

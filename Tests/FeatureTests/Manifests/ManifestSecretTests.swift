@@ -1,6 +1,7 @@
 import HelixModel
 import HelixPlan
 import HelixSpec
+import TestSupport
 import Testing
 
 @testable import HelixApp
@@ -91,12 +92,38 @@ struct ManifestSecretTests {
     #expect(KnownSecrets.names(usedBy: cluster.inventory).contains(SecretName("a")))
   }
 
-  @Test("shows the image of a new workload, and the number of tracked objects")
+  @Test("shows the image of a new workload, and each tracked object")
   func preview() throws {
     let body = #"{"spec":{"template":{"spec":{"containers":[{"image":"web:1"}]}}}}"#
     let plan = try planned(cluster([object("apps/v1 Deployment shop web", body)]))
     #expect(plan.pending.flatMap(\.fields).contains(FieldChange("image", after: "web:1")))
-    #expect(change("cluster/manifests", in: plan)?.fields.map(\.note) == ["2 added"])
+    #expect(
+      change("cluster/manifests", in: plan)?.fields.map(\.name) == [
+        "tracked object", "tracked object",
+      ])
+  }
+
+  @Test(
+    "hides values in the errors of an apply and a deletion", arguments: ["forced-apply", "delete"])
+  func quotedValues(verb: String) throws {
+    var cluster = try cluster()
+    var applied = ""
+    if verb == "delete" {
+      cluster.objects = []
+      applied = "\(Self.entry)\nstale secret__shop__db ours"
+    }
+    let denial = #"admission webhook "policy.example.org" denied the request"#
+    let kubectl = try FakeKubectl()
+    try kubectl.answer("get", "uid helix-infra/Apply")
+    try kubectl.answer(verb, "", failing: "\(denial): the value was hunter2")
+    let steps = try planned(cluster, applied: applied).graph.steps
+    let step = try #require(steps.first { $0.title.hasSuffix("Secret shop/db") })
+    var script: String = step.instructions[0].script ?? ""
+    if case .feed(let feed) = step.instructions[0] { script = feed.script }
+    let result = try kubectl.perform("{\n\(script)\n} </dev/null")
+    #expect(result.status == 1)
+    #expect(result.all.contains(denial))
+    #expect(!result.all.contains("hunter2"))
   }
 
   @Test("defers a Secret that cannot be decrypted, unless it was handed over")
