@@ -123,7 +123,7 @@ actor Progress: RunProgress {
       let line = "querying \(counted(queried.count, "host")): \(names)"
       lines = [line.columns < size.width ? line : line.fitted(to: size.width - 1)]
     }
-    if isRunning { console.drawBelowCursor(lines) } else { console.draw(lines) }
+    if StopSignals.areHandled { console.drawBelowCursor(lines) } else { console.draw(lines) }
     isDrawn = !lines.isEmpty
     lastDrawTime = now
   }

@@ -146,8 +146,14 @@ struct RunScreenTests {
       "\(screen)")
   }
 
-  @Test("the live region is gone before the plan is printed, however fast the hosts answer")
-  func cleared() throws {
+  @Test(
+    "the live region is gone before the plan is printed, however fast the hosts answer",
+    arguments: [
+      ("plan", "querying 1 host: localhost\r\n\r\u{1B}[1A\u{1B}[Jlocalhost\r\n"),
+      // apply survives Ctrl-C, so the cursor waits above the row, where Task prints its message.
+      ("apply </dev/null", "\r\nquerying 1 host: localhost\r\u{1B}[1A\r\u{1B}[Jlocalhost\r\n"),
+    ])
+  func cleared(command: String, expected: String) throws {
     let folder = try ScratchFolder()
     // The implicit localhost is queried without sudo.
     try folder.write("all: { hosts: { unused: } }", to: "inventory/hosts.yaml")
@@ -159,10 +165,8 @@ struct RunScreenTests {
           - ansible.builtin.copy: { dest: /nonexistent-helix/one, content: "1" }
       """, to: "playbooks/site.yaml")
     let ran = try run(
-      "script", ["-qefc", "TERM=xterm \(helixInfra) plan --color never", "/dev/null"],
+      "script", ["-qefc", "TERM=xterm \(helixInfra) \(command) --color never", "/dev/null"],
       in: URL(fileURLWithPath: folder.path))
-    #expect(
-      ran.output.contains("querying 1 host: localhost\r\n\r\u{1B}[1A\u{1B}[Jlocalhost\r\n"),
-      "\(ran.all.debugDescription)")
+    #expect(ran.output.contains(expected), "\(ran.all.debugDescription)")
   }
 }

@@ -15,6 +15,10 @@ package final class StopSignals {
   /// On Linux, libdispatch installs its handler only for a signal's first source in the process
   /// (src/event/event_epoll.c, `_dispatch_muxnote_create`), and a failover has one instance for each phase.
   private static let removedHandlers = Mutex<[Int32: sigaction]>([:])
+  private static let isInstalled: Mutex<Bool> = Mutex(false)
+
+  /// Whether the process currently survives these signals.
+  package static var areHandled: Bool { isInstalled.withLock { $0 } }
 
   /// The stop request that currently receives signals.
   private final class Target: Sendable {
@@ -45,6 +49,7 @@ package final class StopSignals {
       source.resume()
       return source
     }
+    Self.isInstalled.withLock { $0 = true }
   }
 
   /// Sends later signals to another request.
@@ -52,6 +57,7 @@ package final class StopSignals {
 
   /// Restores the default signal handlers.
   package func end() {
+    Self.isInstalled.withLock { $0 = false }
     for source in sources { source.cancel() }
     for number in numbers {
       var handler = sigaction()
