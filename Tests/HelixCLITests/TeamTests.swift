@@ -104,6 +104,29 @@ struct TeamTests {
       "sed -i s/ConfigMap/Secret/ manifests/a.yaml; helix-infra secrets check", succeeds: false)
   }
 
+  @Test("check accepts the template of a Secret in a manifest that no rule covers")
+  func secretTemplate() throws {
+    try addApplication()
+    try scratch.write(
+      "kind: ClusterPolicy\ngenerate: { kind: Secret, data: { type: Opaque } }\n",
+      to: "alice/project/manifests/s.yaml")
+    try shell("sed -i '4,$d' .sops.yaml && helix-infra secrets check")
+  }
+
+  @Test("keygen does not suggest the project's key file for a personal key")
+  func keyAtProjectPath() throws {
+    try shell("echo '  identity: .age.key' >>inventory/cluster.yaml")
+    let output = try shell("helix-infra secrets keygen -o ./.age.key")
+    #expect(!output.contains("--add-age") && output.contains("keys.txt"), "\(output)")
+  }
+
+  @Test("git ignores a new personal key if the home directory is a repository")
+  func keyInHomeRepository() throws {
+    try shell(
+      "git init -q ~ && helix-infra secrets keygen -o ~/.config/sops/age/keys.txt", as: "bob")
+    try shell("git -C ~ check-ignore .config/sops/age/keys.txt", as: "bob")
+  }
+
   @Test("git adds only the encrypted files in a subdirectory of secrets")
   func nestedFiles() throws {
     for name in ["a.sops.yaml", "b.sops.yaml", "plain.yaml"] {

@@ -71,6 +71,18 @@ struct IdentitySourcesTests {
     #expect(!"\(found.compactMap(\.problem))".contains("BROKEN"))
   }
 
+  @Test("a personal key does not replace a project key that Flux cannot use")
+  func unusableProjectKey() throws {
+    let pair = try key()
+    let configured = IdentityFinding(
+      source: "cluster.yaml", identities: [], problem: nil, isFromEnvironment: false,
+      isConfigured: true)
+    let found = [configured] + sources(["SOPS_AGE_KEY": text(pair)]).findings()
+    let cluster = ClusterAgeIdentities(found, named: [pair.recipient])
+    #expect(cluster.source == nil)
+    #expect(throws: Diagnostic.self) { try cluster.text() }
+  }
+
   @Test("the cluster gets the identities of cluster.yaml as a key file, with public keys")
   func clusterText() throws {
     let pair = try key()

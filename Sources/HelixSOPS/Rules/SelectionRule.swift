@@ -138,10 +138,14 @@ extension SOPSText {
     }.map(\.valueLocation)
   }
 
-  /// The unencrypted values of the Kubernetes Secrets in a file.
+  /// The unencrypted values of the Kubernetes Secrets in a file, except templates in objects such as policies.
   package var plaintextSecretValues: [ValueLocation] {
     let objects = KubernetesObjects(items)
-    return items.filter { $0.isUnencrypted && objects.isSecretValue($0) }.map(\.valueLocation)
+    return items.filter { item in
+      let kind = objects.kind(of: item) ?? ""
+      guard kind == "Secret" || kind.hasSuffix("List") else { return false }
+      return item.isUnencrypted && objects.isSecretValue(item)
+    }.map(\.valueLocation)
   }
 }
 

@@ -6,8 +6,8 @@ package struct ClusterAgeIdentities: Sendable {
   let findings: [IdentityFinding]
   private let chosen: IdentityFinding?
 
-  /// Takes them from the first source that has any that Flux can use: the file that cluster.yaml
-  /// names, then the environment, then the user's own.
+  /// Takes them from the file that cluster.yaml names; without one, from the first source that has
+  /// any that Flux can use: the environment, then the user's own file.
   ///
   /// The last two also have the keys of other projects, so only those count whose public key is in `named`.
   package init(_ findings: [IdentityFinding], named: Set<String> = []) {
@@ -20,7 +20,8 @@ package struct ClusterAgeIdentities: Sendable {
       return usable
     }
     // A personal key never replaces the project's key.
-    chosen = findings.contains(where: \.isAbsent) ? nil : usable.first { !$0.identities.isEmpty }
+    let hasProjectKey = findings.contains(where: \.isConfigured)
+    chosen = usable.first { !$0.identities.isEmpty && $0.isConfigured == hasProjectKey }
   }
 
   /// The identities; empty when there is none to be used.
@@ -56,6 +57,12 @@ package struct ClusterAgeIdentities: Sendable {
   }
 
   private var none: Diagnostic {
+    if let configured = findings.first(where: \.isConfigured) {
+      return Diagnostic(
+        "no age identity found for the cluster",
+        reason: "the key from \(configured.source) is an SSH key or has a passphrase",
+        remedy: "set secrets.identity to a file with an AGE-SECRET-KEY line")
+    }
     let places = findings.map(\.source).joined(separator: ", ")
     return Diagnostic(
       "no age identity found for the cluster",

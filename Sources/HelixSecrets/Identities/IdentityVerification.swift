@@ -24,7 +24,8 @@ package struct IdentityVerification {
         result[fingerprints.fingerprint(ofValue: key.reveal())] = identity.recipients.first
       }
     }
-    let hasProjectKey = text.findings.contains { $0.isConfigured && !$0.isAbsent }
+    let isBroken = text.findings.contains { $0.isConfigured && !$0.isAbsent && $0.problem != nil }
+    let hasProjectKey = text.isConfigured || isBroken
     var check = IdentityCheck(recipients: [])
     do throws(Diagnostic) {
       check = try proof()

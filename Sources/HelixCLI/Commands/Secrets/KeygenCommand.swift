@@ -58,11 +58,17 @@ struct KeygenCommand: AsyncParsableCommand {
       guard hasRules else { return }
       // The default file is for the project's key, which a project with rules usually has already.
       let step =
-        output == nil
+        output == nil || isProjectKey(path)
         ? "delete \(path), and " + AccessAdvice.generation
         : AccessAdvice.request(for: pair.recipient)
       console.note("To join this project as another operator, \(step)\n")
     }
+  }
+
+  private func isProjectKey(_ path: String) -> Bool {
+    guard let configured = try? configuredIdentity() else { return false }
+    return URL(fileURLWithPath: configured).standardizedFileURL.path
+      == URL(fileURLWithPath: path).standardizedFileURL.path
   }
 
   private var hasRules: Bool {
@@ -76,7 +82,10 @@ struct KeygenCommand: AsyncParsableCommand {
     let directory = (path as NSString).deletingLastPathComponent
     guard !directory.isEmpty else { return }
     do {
-      try LocalFile.createFolder(directory)
+      // The home directory may be a git repository.
+      if try LocalFile.createFolder(directory), path == IdentitySources.usualFile {
+        try LocalFile.ignoreInGit(directory)
+      }
     } catch {
       throw Diagnostic(
         "cannot create the directory \(directory)", reason: error.reason,
