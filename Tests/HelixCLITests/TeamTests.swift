@@ -120,6 +120,14 @@ struct TeamTests {
     #expect(!output.contains("--add-age") && output.contains("keys.txt"), "\(output)")
   }
 
+  @Test("doctor fails if the project's key file is missing and no rule has a key of this machine")
+  func unrelatedKey() throws {
+    try shell("echo '  identity: .age.key' >>inventory/cluster.yaml")
+    try shell(
+      "rm ~/.config/sops/age/keys.txt && helix-infra secrets keygen -o ~/.config/sops/age/keys.txt")
+    #expect(try shell("helix-infra secrets doctor", succeeds: false).contains("--add-age"))
+  }
+
   @Test("git ignores a new personal key if the home directory is a repository")
   func keyInHomeRepository() throws {
     try shell(

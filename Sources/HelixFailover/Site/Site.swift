@@ -35,7 +35,8 @@ struct Site {
     followUp: (Observation) -> [HostName: [FactRequest]] = { _ in [:] }
   ) async throws -> Observation {
     try await HostConnections(
-      inventory.hosts, settings.connection, reaching: Set(nodes), localHosts: [.aws],
+      inventory.hosts, settings.connection, reaching: Set(nodes), contacting: Set(requests.keys),
+      localHosts: [.aws],
       secrets: secrets
     ).observe(requests, followUp: followUp)
   }

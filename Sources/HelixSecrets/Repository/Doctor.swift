@@ -68,7 +68,11 @@ extension DoctorInput {
   // MARK: - Keys of this machine
 
   private var identityProblems: [Diagnostic] {
-    var problems = findings.filter { !$0.isAbsent }.compactMap(\.problem)
+    // An operator whose own key is in a rule does not need the project's key file.
+    let keys = (config?.rules ?? []).flatMap(\.keyGroups).flatMap(\.keys)
+    let hasOnlyUnrelatedKeys =
+      !recipients.isEmpty && !keys.contains { recipients.contains($0.name) }
+    var problems = findings.filter { !$0.isAbsent || hasOnlyUnrelatedKeys }.compactMap(\.problem)
     if recipients.isEmpty, needsAge {
       problems.append(
         Diagnostic(
