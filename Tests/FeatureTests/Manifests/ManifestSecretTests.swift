@@ -126,6 +126,21 @@ struct ManifestSecretTests {
     #expect(!result.all.contains("hunter2"))
   }
 
+  @Test("does not write to an existing Secret of a once phase that the plan could not read")
+  func existingOnce() throws {
+    let kubectl = try FakeKubectl { _ in
+      """
+      #!/bin/sh
+      case "$*" in *'get secret'*) echo secret/db ;; *'get configmap'*) ;; *) exit 1 ;; esac
+      """
+    }
+    let script = renderScript(
+      HelixManifests.PackageResources.apply_secret_sh,
+      ["namespace": "shop", "name": "db", "existing": "keep", "left_path": "{.data.left}"],
+      using: [.secretKubectl, .phaseRecord])
+    #expect(try kubectl.perform("{\n\(script)\n} </dev/null").status == 0)
+  }
+
   @Test("defers a Secret that cannot be decrypted, unless it was handed over")
   func missingKey() throws {
     var cluster = try cluster()
