@@ -67,8 +67,10 @@ END
 }
 
 upgrade() {
-  part '4. Upgrade k3s through system-upgrade Plans'
-  edit inventory/cluster.yaml "s/^  version: .*/  version: $(next_version)/"
+  part '4. Upgrade k3s through system-upgrade Plans, with settings for a faster rollout (about five minutes)'
+  edit inventory/cluster.yaml "s/^  version: .*/  version: $(next_version)/
+    s/concurrency: 2/concurrency: 3/
+    \$a rollout: { watch: 10s }"
   task upgrade --auto-approve --summary
 }
 
