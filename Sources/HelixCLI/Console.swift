@@ -16,8 +16,8 @@ struct Console: Sendable {
   /// nil for all files in which none is seen.
   private let quoted: Set<String>?
 
-  /// The number of lines of the live view at the end of stderr, which all consoles of the process share.
-  private static let liveLineCount = Mutex(0)
+  /// The control sequence that erases the live view at the end of stderr, which all consoles of the process share.
+  private static let liveViewEraser: Mutex<String> = Mutex("")
 
   init(_ options: CommonOptions, quotingOnly quoted: Set<String>? = nil) {
     self.quoted = quoted
@@ -30,7 +30,7 @@ struct Console: Sendable {
 
   /// Text for people; `control` moves the cursor or erases before it.
   func answer(_ text: String, after control: String = "") {
-    answer(Data((control + displayed(text)).utf8))
+    answer(Data((control + displayed(text, on: STDOUT_FILENO)).utf8))
   }
 
   func answer(_ data: Data) {
@@ -45,7 +45,9 @@ struct Console: Sendable {
   }
 
   /// Writes to stderr, in place of the live view if there is one.
-  func note(_ text: String) { replaceLiveView(with: displayed(text), liveLines: 0) }
+  func note(_ text: String) {
+    replaceLiveView(with: displayed(text, on: STDERR_FILENO), liveLines: 0)
+  }
 
   /// Replaces the live view; no line may be wider than the terminal.
   func draw(_ lines: [String]) {
@@ -53,25 +55,42 @@ struct Console: Sendable {
     replaceLiveView(with: text, liveLines: lines.count)
   }
 
+  /// Replaces the live view, and leaves the cursor on an empty line above it.
+  ///
+  /// Another process can then print a line without displacing the view, as Task does for each Ctrl-C (go-task,
+  /// signals.go). The caller must handle signals, or the shell's prompt would overwrite the view.
+  func drawBelowCursor(_ lines: [String]) {
+    guard !lines.isEmpty else { return draw([]) }
+    let text = sanitizedKeepingColours(lines.map { "\n" + $0 }.joined())
+    replaceLiveView(with: text + "\r\u{1B}[\(lines.count)A", eraser: "\r\u{1B}[J")
+  }
+
   private func replaceLiveView(with text: String, liveLines: Int) {
-    Self.liveLineCount.withLock { count in
-      // The terminal echoes keys such as Ctrl-C, which moves the cursor.
-      let erase = count > 0 ? "\r\u{1B}[\(count)A\u{1B}[J" : ""
-      _ = write(Data((erase + text).utf8), to: STDERR_FILENO)
-      count = liveLines
+    // The terminal echoes keys such as Ctrl-C, which moves the cursor.
+    replaceLiveView(with: text, eraser: liveLines > 0 ? "\r\u{1B}[\(liveLines)A\u{1B}[J" : "")
+  }
+
+  private func replaceLiveView(with text: String, eraser: String) {
+    Self.liveViewEraser.withLock { current in
+      _ = write(Data((current + text).utf8), to: STDERR_FILENO)
+      current = eraser
     }
   }
 
-  private func displayed(_ text: String) -> String {
-    sanitizedKeepingColours(inventory?.adding(to: text) ?? text)
+  private func displayed(
+    _ text: String, on descriptor: Int32,
+    wrap: (String, _ width: Int) -> String = FixLayout.wrappingFixes
+  ) -> String {
+    let text = sanitizedKeepingColours(inventory?.adding(to: text) ?? text)
+    return TerminalSize(of: descriptor).map { wrap(text, $0.width) } ?? text
   }
 
   /// Prints diagnostics with their source lines.
   func report(_ diagnostics: [Diagnostic]) {
     let files = SourceLines { path in quotable(path) }
-    let text = displayed(DiagnosticText(style: errors, source: files.lines).render(diagnostics))
-    let width = TerminalSize(of: STDERR_FILENO)?.width
-    replaceLiveView(with: width.map { wrappedMessages(text, width: $0) } ?? text, liveLines: 0)
+    let text = DiagnosticText(style: errors, source: files.lines)
+      .render(diagnostics.filter { !$0.isReported })
+    replaceLiveView(with: displayed(text, on: STDERR_FILENO, wrap: wrappedMessages), liveLines: 0)
   }
 
   private func quotable(_ path: String) -> String? {
@@ -173,6 +192,16 @@ extension Console {
     guard answer == word else {
       throw Failure(.failed, Diagnostic("not approved; nothing was changed"))
     }
+  }
+
+  /// Prints a notice, and returns whether the user answers the question with "yes".
+  func confirm(_ question: String, after notice: Diagnostic) async -> Bool {
+    // Input that was typed ahead is no answer to this question.
+    tcflush(STDIN_FILENO, TCIFLUSH)
+    report([notice])
+    note("\n\(question) Only \"yes\" is accepted: ")
+    defer { note("\n") }
+    return await typedLine() == "yes"
   }
 
   private func ask(_ question: String, typing word: String, otherwise: String) throws {

@@ -90,6 +90,20 @@ struct RunScreenTests {
       ])
   }
 
+  @Test("counts the time of parallel steps once, and no idle time")
+  func wallTime() throws {
+    let ids = ["a", "b", "c"].map { StepID(ResourceAddress(.cluster, kind: "k"), $0) }
+    let steps = ids.map { Step($0, title: "", host: "a", instructions: [.run(script: ":")]) }
+    let plan = Plan(changes: [], graph: try StepGraph(steps))
+    var state = RunState(
+      plan, estimate: RunEstimate(plan.graph, parallelism: 2, times: StepTimes()))
+    let starts = ids.map { Event.stepStarted(.init(step: $0, title: "", host: "a")) }
+    let ends = ids.map { Event.stepEnded(.init(step: $0, outcome: .done, seconds: 10)) }
+    let events = [starts[0], starts[1], ends[0], ends[1], starts[2], ends[2]]
+    for (event, time) in zip(events, [0.0, 5, 10, 15, 50, 60]) { state.take(event, now: time) }
+    #expect(state.nodes.map(\.seconds) == [25])
+  }
+
   @Test("is redrawn in place in a real terminal, and leaves only the result")
   func terminal() throws {
     let folder = try ScratchFolder()
@@ -121,14 +135,25 @@ struct RunScreenTests {
       try shows(/localhost  write .*  ([2-9]|\d\d)s\/2m\n\[[-#]{20}\] \d+%  0\/1 node done/),
       "\(screen)")
     #expect(screen.ranges(of: "node done").count == 1, "\(screen)")
+    // Task prints this line to the same terminal after a Ctrl-C.
+    let device = try tmux("display-message", "-p", "#{pane_tty}").trimmingCharacters(in: .newlines)
+    _ = try run("sh", ["-c", #"echo 'task: Signal received' >"$0""#, device])
     try folder.write("", to: "go")
     try #require(try shows(/exit 0/), "\(screen)")
     #expect(
-      screen.contains(/to delete\.\nlocalhost  done +\w+s\nApply: 1 step, 1 done/), "\(screen)")
+      screen.contains(
+        /to delete\.\ntask: Signal received\nlocalhost  done +\w+s\nApply: 1 step, 1 done/),
+      "\(screen)")
   }
 
-  @Test("the live region is gone before the plan is printed, however fast the hosts answer")
-  func cleared() throws {
+  @Test(
+    "the live region is gone before the plan is printed, however fast the hosts answer",
+    arguments: [
+      ("plan", "querying 1 host: localhost\r\n\r\u{1B}[1A\u{1B}[Jlocalhost\r\n"),
+      // apply survives Ctrl-C, so the cursor waits above the row, where Task prints its message.
+      ("apply </dev/null", "\r\nquerying 1 host: localhost\r\u{1B}[1A\r\u{1B}[Jlocalhost\r\n"),
+    ])
+  func cleared(command: String, expected: String) throws {
     let folder = try ScratchFolder()
     // The implicit localhost is queried without sudo.
     try folder.write("all: { hosts: { unused: } }", to: "inventory/hosts.yaml")
@@ -140,10 +165,8 @@ struct RunScreenTests {
           - ansible.builtin.copy: { dest: /nonexistent-helix/one, content: "1" }
       """, to: "playbooks/site.yaml")
     let ran = try run(
-      "script", ["-qefc", "TERM=xterm \(helixInfra) plan --color never", "/dev/null"],
+      "script", ["-qefc", "TERM=xterm \(helixInfra) \(command) --color never", "/dev/null"],
       in: URL(fileURLWithPath: folder.path))
-    #expect(
-      ran.output.contains("querying 1 host: localhost\r\n\r\u{1B}[1A\u{1B}[Jlocalhost\r\n"),
-      "\(ran.all.debugDescription)")
+    #expect(ran.output.contains(expected), "\(ran.all.debugDescription)")
   }
 }

@@ -24,6 +24,7 @@ package struct CommandContext {
   /// The Linode API client; nil if the project does not use Linode.
   private let linode: LinodeClient?
   private let events: any EventSink
+  private let warn: @Sendable (Diagnostic) -> Void
 
   /// - Throws: a `Diagnostic` if the fingerprint key cannot be read or created, or a password prompt fails.
   package init(
@@ -33,14 +34,17 @@ package struct CommandContext {
     let environment = ProcessInfo.processInfo.environment
     self.project = project
     self.events = events
+    warn = connection.warn
     secretsContext = SecretsContext(project.inventory)
     identities = project.desired.needsIdentityCheck ? try secretsContext.clusterIdentities() : nil
     self.secrets = secretsContext.store(directory: secretsDirectory, identities: identities)
     fingerprints = KeyedFingerprinter(
       key: try FingerprintKeyFile(environment: environment).key(), secrets: self.secrets)
+    let lockHosts = project.isAboutCluster ? project.inventory.cluster?.k3s.servers : nil
     connections = try await HostConnections(
       project.inventory.hosts, connection, reaching: Set(project.reached),
       changing: project.changed,
+      contacting: Set(project.desired.requiredFacts.keys + (lockHosts ?? [])),
       ansible: try await project.ansibleEnvironment(), localHosts: project.catalogue.localHosts,
       secrets: self.secrets)
     artifacts = try ReleaseArtifactStore(
@@ -138,6 +142,7 @@ package struct CommandContext {
     let selected = Set(project.hosts)
     applied.missingRecords = ServiceFiles.missingRecords(in: observation)
       .filter { selected.contains($0.key) }
+    plan.warnings += project.managedFiles?.warnings(applied.known) ?? []
     applied.attribute(&plan, sources: project.digest, except: Catalogue.selfDriftingTypes)
     return (plan, applied)
   }
@@ -167,6 +172,7 @@ package struct CommandContext {
       after: plan, done: Set(done), sources: isWhole && isDone ? project.digest : nil,
       settledBy: K3sService.kind)
     SecretFiles.record(after: plan, done: Set(done), in: &records)
+    project.managedFiles?.record(after: plan, done: Set(done), in: &records)
     await applied.store(records, connections.shells, fence: fence)
   }
 
@@ -192,13 +198,14 @@ package struct CommandContext {
     guard project.isAboutCluster, let cluster = project.inventory.cluster else { return nil }
     return ClusterLock(
       cluster: cluster.name.value, servers: cluster.k3s.servers, agents: cluster.k3s.agents,
-      others: project.hosts, lost: project.request.lost ?? [], shells: connections.shells, run: run)
+      others: project.hosts, lost: project.request.lost ?? [], shells: connections.shells, run: run,
+      warn: warn)
   }
 
   /// Executes a plan, guarded by the fence of the cluster lock.
   func apply(
-    _ plan: Plan, as run: RunIdentity, fence: Fence?, parallelism: Int, stop: StopRequest,
-    events: any EventSink, permit: (@Sendable () async throws -> Void)? = nil,
+    _ plan: Plan, _ overview: RunOverview?, as run: RunIdentity, fence: Fence?, parallelism: Int,
+    stop: StopRequest, events: any EventSink, permit: (@Sendable () async throws -> Void)? = nil,
     ask: @escaping @Sendable (Question) async -> SecretValue?
   ) async -> RunSummary {
     let context = RunContext(
@@ -210,7 +217,7 @@ package struct CommandContext {
     let confidential = project.confidential
     return await Executor(
       context: context, parallelism: parallelism, confidential: confidential, events: events
-    ).run(plan, stop: stop)
+    ).run(plan, overview: overview, stop: stop)
   }
 
   package func close() async { await connections.close() }

@@ -144,7 +144,7 @@ struct DriftCommand: AsyncParsableCommand {
 
       Examples:
         helix-infra drift
-        helix-infra drift --limit worker
+        helix-infra drift --limit agent
       """)
 
   @Argument(
@@ -156,9 +156,10 @@ struct DriftCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console(options.common).reportingErrors { console in
-      let plan = try await Plan.read(playbooks, options, console)
-      console.report(plan.warnings + plan.refusals)
-      let lines = DriftText(plan: plan).lines
+      let plan = try await Plan.read(playbooks, options, console, warnsOfOtherRun: true)
+      let drift = DriftText(plan: plan)
+      console.report(drift.diagnostics)
+      let lines = drift.lines
       console.answer(lines.isEmpty ? "No drift.\n" : lines.map { $0 + "\n" }.joined())
       guard lines.isEmpty else { throw Failure(.changesPending) }
     }
@@ -234,7 +235,7 @@ struct ValidateCommand: AsyncParsableCommand {
       let vault = try self.project.vault.vault(isLocked: true)
       let project = try Project.load(
         self.project.request(playbooks: playbooks), catalogue: .all, vault: vault)
-      console.report(project.warnings)
+      console.report(project.warnings + project.unknownSecrets())
       for plays in project.desired.resources.compactMap({ $0 as? AnsiblePlays }) {
         // It needs no password, unless the tasks themselves are encrypted.
         let environment =
@@ -254,13 +255,16 @@ struct ValidateCommand: AsyncParsableCommand {
 extension Plan {
   /// The plan in a file, or a new one of some playbooks.
   static func read(
-    _ plans: [String], _ options: PlanOptions, _ console: Console
+    _ plans: [String], _ options: PlanOptions, _ console: Console, warnsOfOtherRun: Bool = false
   ) async throws -> Plan {
     if let first = plans.first, plans.count == 1, !ProjectOptions.isPlaybook(first) {
       return try SavedPlan.read(path: first).plan
     }
     let session = try await options.context(playbooks: plans, events: Progress(console))
-    let plan = try await session.plan().plan
+    var plan = try await session.plan().plan
+    if warnsOfOtherRun, let warning = try await session.otherRunWarning(for: plan) {
+      plan.warnings.insert(warning, at: 0)
+    }
     await session.close()
     return plan
   }

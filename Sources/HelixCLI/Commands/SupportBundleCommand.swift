@@ -19,7 +19,7 @@ struct SupportBundleCommand: AsyncParsableCommand {
 
       Examples:
         helix-infra support-bundle
-        helix-infra support-bundle --limit worker-1 --output outage.tar.gz
+        helix-infra support-bundle --limit agent-1 --output outage.tar.gz
       """)
 
   @Option(
@@ -33,7 +33,7 @@ struct SupportBundleCommand: AsyncParsableCommand {
     name: .shortAndLong,
     help: ArgumentHelp(
       "Collect only from nodes that match this Ansible host pattern, and from all servers.",
-      valueName: "pattern"))
+      valueName: "pattern"), completion: HostCompletion.patterns)
   var limit = "all"
 
   @OptionGroup var inventory: InventoryOptions
@@ -73,7 +73,7 @@ struct SupportBundleCommand: AsyncParsableCommand {
     // With `reaching: []`, a missing login secret makes only its own host unreachable.
     let connections = try await HostConnections(
       inventory.hosts.filter { collector.hosts.contains($0.name) }, connection.settings(),
-      reaching: [], secrets: store)
+      reaching: [], contacting: Set(collector.hosts), secrets: store)
     known.add(passwordsOf: connections.shells)
     let progress = Progress(console)
     do {

@@ -6,8 +6,8 @@ package struct ClusterAgeIdentities: Sendable {
   let findings: [IdentityFinding]
   private let chosen: IdentityFinding?
 
-  /// Takes them from the first source that has any that Flux can use: the file that cluster.yaml
-  /// names, then the environment, then the user's own.
+  /// Takes them from the file that cluster.yaml names; without one, from the first source that has
+  /// any that Flux can use: the environment, then the user's own file.
   ///
   /// The last two also have the keys of other projects, so only those count whose public key is in `named`.
   package init(_ findings: [IdentityFinding], named: Set<String> = []) {
@@ -19,7 +19,9 @@ package struct ClusterAgeIdentities: Sendable {
       }
       return usable
     }
-    chosen = usable.first { !$0.identities.isEmpty }
+    // A personal key never replaces the project's key.
+    let hasProjectKey = findings.contains(where: \.isConfigured)
+    chosen = usable.first { !$0.identities.isEmpty && $0.isConfigured == hasProjectKey }
   }
 
   /// The identities; empty when there is none to be used.
@@ -33,6 +35,13 @@ package struct ClusterAgeIdentities: Sendable {
 
   /// - Throws: a `Diagnostic` when there is none, told with the places that were looked at.
   package func text() throws(Diagnostic) -> SecretValue {
+    if let absent = findings.first(where: \.isAbsent) {
+      throw Diagnostic(
+        "the project's age key is not on this machine",
+        reason: "the cluster needs the key from \(absent.source), and that file does not exist",
+        remedy:
+          "let an operator who has the file apply this change, or restore the file from its backup")
+    }
     // The place that cluster.yaml names is meant, even when another one would do.
     if let first = findings.first, let problem = first.problem, !first.isFromEnvironment {
       throw problem
@@ -48,6 +57,12 @@ package struct ClusterAgeIdentities: Sendable {
   }
 
   private var none: Diagnostic {
+    if let configured = findings.first(where: \.isConfigured) {
+      return Diagnostic(
+        "no age identity found for the cluster",
+        reason: "the key from \(configured.source) is an SSH key or has a passphrase",
+        remedy: "set secrets.identity to a file with an AGE-SECRET-KEY line")
+    }
     let places = findings.map(\.source).joined(separator: ", ")
     return Diagnostic(
       "no age identity found for the cluster",
@@ -55,6 +70,6 @@ package struct ClusterAgeIdentities: Sendable {
         ? "no identity is configured, and none was found in the default locations"
         : "no AGE-SECRET-KEY in \(places) is named by a creation rule or an encrypted file",
       remedy: "set secrets.identity in cluster.yaml to the key file, or add your public key to"
-        + " .sops.yaml; to generate a key: helix-infra secrets keygen")
+        + " .sops.yaml; to " + AccessAdvice.generation)
   }
 }
