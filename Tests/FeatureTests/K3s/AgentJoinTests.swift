@@ -5,12 +5,16 @@ import Testing
 @Suite("the order in which agents join")
 struct AgentJoinTests {
   /// Returns the other agents that the service of each agent waits for.
-  private func waits(server: String, agents: [String], _ lines: String = "") throws -> [Set<String>]
-  {
+  private func waits(
+    server: String, agents: [String], argument: String = "image-gc-high-threshold=55"
+  ) throws -> [Set<String>] {
     let names = agents.indices.map { "worker-\($0 + 1)" }
     let plan = try K3sScenario(
+      "endpoint 192.0.2.10", "server-config disable [traefik,servicelb]",
+      "server-config secrets-encryption true",
+      "config kubelet-arg [\(argument)]",
       "upgrade ssh", "upgrade-agents concurrency=1", "server master-1 \(server)",
-      zip(names, agents).map { "agent \($0) \($1)" }.joined(separator: "\n"), lines
+      zip(names, agents).map { "agent \($0) \($1)" }.joined(separator: "\n")
     ).plan()
     return try names.map { name in
       let steps = plan.graph.steps.filter { "\($0.id.address)" == "\(name)/k3s-service" }
@@ -29,7 +33,7 @@ struct AgentJoinTests {
   func duringRollout() throws {
     let waits = try waits(
       server: "server", agents: ["fresh", "agent", "agent", "agent", "fresh"],
-      "config kubelet-arg [max-pods=99]")
+      argument: "max-pods=99")
     #expect(waits[0] == ["worker-2"] && waits[4] == ["worker-2"])
     #expect(waits[3] == ["worker-2", "worker-3"])
   }
