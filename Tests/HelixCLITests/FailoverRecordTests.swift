@@ -36,6 +36,14 @@ struct FailoverRecordTests {
     #expect(typed.output.contains("frankfurt has a newer snapshot, \(saved)"), "\(typed.all)")
   }
 
+  @Test("the outline does not promise to stop a site without a reachable host")
+  func unreachableSite() throws {
+    _ = try project.save("home", hoursAgo: 1)
+    try project.write { _ in }
+    let planned = try project.helix("failover", "plan", "dublin")
+    #expect(planned.output.contains("where no host is reachable"), "\(planned.all)")
+  }
+
   @Test("nothing is applied at home, and no drill begins, while the cluster lives elsewhere")
   func elsewhere() throws {
     _ = try project.save("home", hoursAgo: 1)

@@ -124,6 +124,9 @@ struct SupportRedactionTests {
     #expect(
       redactor.redacted(json: #"{"n":12345,"a":"pin 12345","b":"token=\"x\" y"}"#)
         == #"{"n":12345,"a":"pin ‹secret pin›","b":"token=\"‹redacted›\" y"}"#)
+    #expect(
+      redactor.redacted(json: #"["secret:shop/db","secret:hunter2"]"#, except: ["secret:shop/db"])
+        == #"["secret:shop/db","secret:‹redacted›"]"#)
     #expect(redactor.redacted(json: #"{"a":"123\"#) == #"{"a":"‹redacted›""#)
   }
 }

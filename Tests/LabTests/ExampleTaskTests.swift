@@ -66,10 +66,12 @@ extension OnRealMachines {
     private func failOverAndBack() throws {
       try task("failover:status")
       try task("failover:plan")
-      try task("failover:apply", "--auto-approve")
+      let moved = try task("failover:apply", "--auto-approve")
+      #expect(!moved.all.contains("no playbook includes"), "\(moved.all)")
       let written = try lab.inside("master-2", "k3s kubectl -n apps create configmap from-ec2")
       try #require(written.status == 0, "\(written.all)")
-      try task("failover:back", "--auto-approve")
+      let back = try task("failover:back", "--auto-approve")
+      #expect(back.all.contains("terminates the instances of "), "\(back.all)")
       try workingCopy.kubectl("-n apps get configmap from-ec2")
       try task("apply", "--auto-approve")
     }

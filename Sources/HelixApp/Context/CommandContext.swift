@@ -152,7 +152,12 @@ package struct CommandContext {
     var known = KnownSecrets(project.inventory, in: secrets)
     known.add(passwordsOf: connections.shells)
     let json = String(decoding: try JSONEncoder().encode(observation), as: UTF8.self)
-    try OwnerOnlyFile.write(Data(known.redactor.redacted(json: json).utf8), to: path)
+    // An ID such as `secret:default/db` has the form of a credential.
+    var ids: Set<String> = []
+    for case .answered(let answers) in observation.hosts.values {
+      ids.formUnion(answers.keys.map(\.rawValue).filter { $0.hasPrefix("secret:") })
+    }
+    try OwnerOnlyFile.write(Data(known.redactor.redacted(json: json, except: ids).utf8), to: path)
   }
 
   /// Stores the applied state on the hosts, so that the next plan can distinguish drift from source changes.

@@ -242,7 +242,7 @@ extension Project {
   private func isMissing(role: String, _ reader: some SourceReader) throws(Diagnostics) -> Bool {
     let roles = plays.flatMap(\.roles)
     guard request.tags.isEmpty, request.skipTags.isEmpty, roles.contains(K3sRole.role.name),
-      !roles.contains(role)
+      !roles.contains(role), !request.playbooks.allSatisfy(catalogue.hasRole)
     else { return false }
     do throws(Diagnostic) {
       for parent in Set(request.playbooks.map { ($0 as NSString).deletingLastPathComponent }) {

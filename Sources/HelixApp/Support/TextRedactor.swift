@@ -56,7 +56,7 @@ package struct TextRedactor: Sendable {
   /// Redacts each string of JSON or JSON Lines on its own, so that the document stays valid.
   ///
   /// An invalid string is removed. A process that was killed may have left one at the end of a file.
-  package func redacted(json: String) -> String {
+  package func redacted(json: String, except names: Set<String> = []) -> String {
     let quote = UInt8(ascii: "\"")
     let decoder = JSONDecoder()
     var rest = Array(json.utf8)[...]
@@ -69,7 +69,8 @@ package struct TextRedactor: Sendable {
       end = min(end + 1, rest.endIndex)
       let text = try? decoder.decode(String.self, from: Data(rest[start..<end]))
       clean += rest[..<start]
-      clean += JSONText.write(.text(text.map { redacted($0) } ?? "‹redacted›")).utf8
+      let shown = text.map { names.contains($0) ? $0 : redacted($0) }
+      clean += JSONText.write(.text(shown ?? "‹redacted›")).utf8
       rest = rest[end...]
     }
     return String(decoding: clean + rest, as: UTF8.self)

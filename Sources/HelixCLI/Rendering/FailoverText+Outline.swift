@@ -198,6 +198,9 @@ extension FailoverText {
       return "stop the instances of \(situation.record.place)"
     }
     let silent = situation.survey.home.nodes.filter { $0.unreachable != nil }.map(\.name)
+    guard silent.count < situation.survey.home.nodes.count else {
+      return "try to stop k3s at the primary site, where no host is reachable"
+    }
     return "stop k3s on all hosts at the primary site"
       + (silent.isEmpty
         ? "" : " except \(nameRanges(silent, most: 5)) (unreachable)")

@@ -117,7 +117,7 @@ struct MachineGroup: Resource {
       .update, fields: [FieldChange("machines", before: "\(before)", after: "\(after)")],
       reason: reason,
       disruption: purpose == .terminate
-        ? "terminates the instances and deletes the volumes on their disks" : nil,
+        ? "terminates the instances of \(name) and deletes the volumes on their disks" : nil,
       steps: [
         step(
           "resize", "set the number of running instances in \(name) to \(after)", on: .aws,

@@ -47,7 +47,7 @@ extension InstructionRunner {
         )
       } else if !isTold, context.clock.now - start >= Self.quietStart {
         isTold = true
-        await report(status: "waiting until \(wait.condition) (\(inSeconds(left)) left)")
+        await report(status: "waiting until \(wait.condition) (\(left.components.seconds) s left)")
       }
       // Many known errors also occur for a moment during a normal start.
       if isTold, let finding = watch.takeLastingFinding() { await report(finding) }
