@@ -41,7 +41,10 @@ struct EncryptedManifestsTests {
   }
 
   private func names(in objects: [ManifestObject]) -> [String] {
-    objects.compactMap(\.secret).flatMap(\.data).flatMap(\.value.secrets).map(\.rawValue)
+    objects.compactMap(\.secret).flatMap(\.data).flatMap(\.value.parts).compactMap {
+      part -> String? in
+      if case .secret(let name) = part { name.rawValue } else { nil }
+    }
   }
 
   private func problems(_ files: [String: String], _ section: String = Self.listed) -> [Diagnostic]

@@ -56,7 +56,10 @@ package struct KnownSecrets {
     var manifests = inventory.cluster?.secrets?.bootstrap?.manifests ?? []
     manifests += inventory.cluster?.manifests?.objects.compactMap(\.secret) ?? []
     // An application prints the decoded form of a value in `data`.
-    let values = manifests.flatMap(\.data).flatMap(\.value.secrets)
+    let values = manifests.flatMap(\.data).flatMap(\.value.parts).compactMap {
+      part -> SecretName? in
+      if case .secret(let name) = part { name } else { nil }
+    }
     return (names + values).map(\.bare) + values.filter { $0 != $0.bare }
   }
 

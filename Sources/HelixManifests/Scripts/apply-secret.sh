@@ -14,12 +14,13 @@ left_path=${left_path?}
 
 umask 077
 manifest=$(cat)
-live=$(helix_kubectl -n "$namespace" get secret "$name" --ignore-not-found -o name)
 if [ -n "$left_path" ]; then
-  [ "$existing" != keep ] || [ -z "$live" ] || exit 0
   left=$(helix_read_record "$left_path")
   [ -z "$left" ] || exit 0
 fi
+live=$(helix_kubectl -n "$namespace" get secret "$name" --ignore-not-found -o name)
+# In a `once` phase, an existing Secret may belong to another manager.
+if [ -n "$left_path" ] && [ "$existing" = keep ] && [ -n "$live" ]; then exit 0; fi
 # The annotation is removed first. Otherwise kubectl adopts the fields of the annotation's owner, and deletes those
 # that are not in the manifest.
 [ -z "$live" ] ||

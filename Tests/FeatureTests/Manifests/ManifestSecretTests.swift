@@ -92,6 +92,15 @@ struct ManifestSecretTests {
     #expect(KnownSecrets.names(usedBy: cluster.inventory).contains(SecretName("a")))
   }
 
+  @Test("redacts both forms of a value in data")
+  func decodedValue() throws {
+    var cluster = try cluster()
+    let decoded = SecretName("a").coded(.decodedFromBase64)
+    cluster.objects?[0].secret?.data = [.init(key: "a", value: "\(secret: decoded)")]
+    #expect(
+      Set(KnownSecrets.names(usedBy: cluster.inventory)).isSuperset(of: [decoded, decoded.bare]))
+  }
+
   @Test("shows the image of a new workload, and each tracked object")
   func preview() throws {
     let body = #"{"spec":{"template":{"spec":{"containers":[{"image":"web:1"}]}}}}"#
