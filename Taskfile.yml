@@ -121,7 +121,10 @@ tasks:
   os-update:
     desc: Update packages and reboot, one node at a time
     interactive: true
-    cmds: ['{{.HELIX}} apply playbooks/rollout-update.yaml {{.CLI_ARGS}}']
+    cmds:
+      # A plan can show the pending updates only after the package lists are refreshed.
+      - '{{.HELIX}} apply playbooks/rollout-update.yaml --target "*/package-lists" {{.CLI_ARGS}}'
+      - '{{.HELIX}} apply playbooks/rollout-update.yaml {{.CLI_ARGS}}'
 
   snapshot:
     desc: Save an etcd snapshot now
