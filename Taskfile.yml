@@ -141,7 +141,7 @@ tasks:
     cmds: ['{{.HELIX}} failover status {{.CLI_ARGS}}']
 
   failover:plan:
-    desc: Show what a failover would do
+    desc: Show what a failover would do; while the primary site is running, add  -- --planned
     cmds: ['{{.HELIX}} failover plan {{.FAILOVER_TARGET}} {{.CLI_ARGS}}']
 
   failover:apply:

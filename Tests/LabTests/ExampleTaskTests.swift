@@ -65,8 +65,8 @@ extension OnRealMachines {
 
     private func failOverAndBack() throws {
       try task("failover:status")
-      try task("failover:plan")
-      let moved = try task("failover:apply", "--auto-approve")
+      try task("failover:plan", "--planned")
+      let moved = try task("failover:apply", "--planned", "--auto-approve")
       #expect(!moved.all.contains("no playbook includes"), "\(moved.all)")
       let written = try lab.inside("master-2", "k3s kubectl -n apps create configmap from-ec2")
       try #require(written.status == 0, "\(written.all)")
