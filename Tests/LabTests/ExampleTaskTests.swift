@@ -38,7 +38,9 @@ extension OnRealMachines {
         try task("setup"), try task("apply", "--auto-approve"),
         try task("plan", "--detailed-exitcode"), try task("status"),
       ]
-      for result in results { #expect(!result.all.contains("warning"), "\(result.all)") }
+      // The latency of the disk depends on the machine's load.
+      let lines = results.flatMap { $0.all.components(separatedBy: "\n") }
+      #expect(lines.filter { $0.contains("warning:") && !$0.contains("too slow for etcd") } == [])
       try workingCopy.kubectl("get namespace apps")
       try workingCopy.kubectl("-n flux-system delete secret sops-age")
       try task("bootstrap", "--auto-approve")
