@@ -130,6 +130,8 @@ private struct NoFingerprints: Fingerprinter {
 
   func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? { nil }
 
+  func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? { nil }
+
   func digest(of bytes: [UInt8]) -> String { "" }
 }
 

@@ -18,6 +18,10 @@ struct ReleasedAnswersTests {
       text.plain ?? "785988ced483b385536b7bef4f62002febff164162d0ea97e6de72fa1451e91d"
     }
 
+    func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {
+      throw Diagnostic("unexpected secret argument")
+    }
+
     func digest(of bytes: [UInt8]) -> String { sha256(of: bytes) }
   }
 

@@ -5,6 +5,9 @@ import HelixPlan
 struct PlainFingerprinter: Fingerprinter {
   var key: SecretValue { SecretValue("test key") }
   func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? { text.shown }
+  func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {
+    throw Diagnostic("unexpected secret argument")
+  }
   func digest(of bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
 }
 

@@ -55,8 +55,6 @@ package protocol Fingerprinter: Sendable {
 }
 
 extension Fingerprinter {
-  package func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String?
-  { nil }
   package func isMissing(_ name: SecretName) -> Bool { false }
   package func digest(of text: String) -> String { digest(of: Array(text.utf8)) }
 }

@@ -141,6 +141,10 @@ struct TrueDigests: Fingerprinter {
     text.plain ?? "of \(text.shown.split(separator: "\n").joined(separator: "·"))"
   }
 
+  func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {
+    throw Diagnostic("unexpected secret argument")
+  }
+
   func digest(of bytes: [UInt8]) -> String {
     do {
       let file = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)

@@ -167,6 +167,10 @@ private struct KeyedDigests: Fingerprinter {
     return digest(of: "key:" + digest(of: "key:" + value))
   }
 
+  func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {
+    throw Diagnostic("unexpected secret argument")
+  }
+
   func digest(of bytes: [UInt8]) -> String { TrueDigests().digest(of: bytes) }
 }
 

@@ -213,5 +213,8 @@ private struct ContentDigests: Fingerprinter {
   func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? {
     text.plain.map { digest(of: $0) }
   }
+  func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {
+    throw Diagnostic("unexpected secret argument")
+  }
   func digest(of bytes: [UInt8]) -> String { TrueDigests().digest(of: bytes) }
 }

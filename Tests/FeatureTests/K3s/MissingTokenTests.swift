@@ -12,6 +12,9 @@ struct MissingTokenTests {
     func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? {
       throw Diagnostic("no secret named \"k3s-token\"", remedy: "store its value")
     }
+    func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {
+      try fingerprint(of: "\(secret: name)")
+    }
     func digest(of bytes: [UInt8]) -> String { PlainFingerprints().digest(of: bytes) }
     func isMissing(_ name: SecretName) -> Bool { true }
   }

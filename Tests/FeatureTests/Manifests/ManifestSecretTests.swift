@@ -22,6 +22,9 @@ struct ManifestSecretTests {
     func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? {
       throw Diagnostic("no key")
     }
+    func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {
+      try fingerprint(of: "\(secret: name)")
+    }
     func digest(of bytes: [UInt8]) -> String { PlainFingerprints().digest(of: bytes) }
   }
 
