@@ -201,7 +201,8 @@ struct AppliedObjectsConfigMap: Resource {
     var fields: [FieldChange] = []
     for (key, value) in wanted.sorted(by: { $0.key < $1.key }) where applied.entries[key] != value {
       fields.append(
-        FieldChange("tracked object", before: applied.entries[key].map(shown), after: shown(value)))
+        FieldChange(
+          FieldChange.trackedObject, before: applied.entries[key].map(shown), after: shown(value)))
     }
     for (key, value) in applied.entries.sorted(by: { $0.key < $1.key }) where wanted[key] == nil {
       switch applied.stale[key] {

@@ -133,7 +133,7 @@ extension ChangeText {
 
   /// Replaces the newly tracked objects with their number, because the plan already lists their changes.
   private static func countingTrackedObjects(in fields: [FieldChange]) -> [FieldChange] {
-    let others = fields.filter { $0.name != "tracked object" || $0.before != nil }
+    let others = fields.filter { $0.name != FieldChange.trackedObject || $0.before != nil }
     let added = fields.count - others.count
     return added == 0 ? fields : others + [FieldChange("tracked objects", note: "\(added) added")]
   }

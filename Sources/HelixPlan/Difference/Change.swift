@@ -7,6 +7,9 @@ package enum Action: String, Hashable, Sendable, Codable, CaseIterable {
 
 /// One field of a resource that differs from the desired state.
 package struct FieldChange: Hashable, Sendable, Codable {
+  /// The name of a field that records an applied Kubernetes object; a short plan only counts the new ones.
+  package static let trackedObject: String = "tracked object"
+
   package var name: String
   /// The current value; nil when there is none.
   package var before: String?

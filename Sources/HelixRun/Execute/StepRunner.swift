@@ -90,7 +90,8 @@ extension StepRunner {
   private func putBack(_ step: Step, after failure: Diagnostic) async -> Diagnostic {
     let deadline = context.clock.now + .seconds(step.timeout)
     for (index, instruction) in step.undo.enumerated() {
-      await events.report(.note(.init(step: step.id, text: "rolling back: \(instruction.summary)")))
+      await events.report(
+        .note(.init(step: step.id, text: RunTimeline.undoPrefix + instruction.summary)))
       do {
         try await perform(instruction, of: step, deadline: deadline)
       } catch {

@@ -24,10 +24,13 @@ package struct RunTimeline: Sendable {
     package var rollbackStart: Double? {
       notes.first {
         $0.text.hasPrefix("health check failed: rolling back")
-          || $0.text.hasPrefix("rolling back: ")
+          || $0.text.hasPrefix(RunTimeline.undoPrefix)
       }?.time
     }
   }
+
+  /// The start of the note for each undo instruction; stored records depend on it.
+  static let undoPrefix: String = "rolling back: "
 
   package private(set) var spans: [Span] = []
   /// Every change in the number of voting members; empty for older records and runs without a quorum check.
