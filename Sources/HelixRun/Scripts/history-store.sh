@@ -9,14 +9,17 @@ run_id=${run_id?}
 summary=${summary?}
 most_runs=${most_runs?}
 
-trap 'rm -f "$history.new"' EXIT
 if [ ! -e "$marker" ]; then
-  rm -f "$history"
+  rm -f "$history" "$history.new"
   exit 0
 fi
 
 umask 077
 mkdir -p "${history%/*}"
+# A run that has lost the cluster lock can end together with the new holder. The file is replaced, so lock its directory.
+exec 9<"${history%/*}"
+flock 9
+trap 'rm -f "$history.new"' EXIT
 touch "$history"
 # Not in a pipeline, where a read error would empty the history.
 earlier=$(sed "/^$run_id /d" "$history")

@@ -63,6 +63,23 @@ final class ClusterHistoryTests {
     #expect(servers[1].text(of: "state/history")?.split(separator: "\n").count == 1)
   }
 
+  @Test("keeps the summaries of runs that end at the same time")
+  func concurrent() async {
+    let (history, events) = (history, phase())
+    let ids = (10..<30).map { "\($0)" }
+    await withTaskGroup { group in
+      for id in ids {
+        group.addTask {
+          await history.store(RunExcerpt(started: id, events: events), id: id, marker: Self.marker)
+          { $0 }
+        }
+      }
+    }
+    for server in servers {
+      #expect(server.text(of: "state/history")?.split(separator: "\n").count == ids.count)
+    }
+  }
+
   @Test("distinguishes an empty history from unreachable servers")
   func unreachable() async {
     #expect(await history.read().runs == [])
