@@ -52,6 +52,7 @@ struct SnapshotShellTests {
       flag='\(serverFlag)' default=$ROOT/var/lib/rancher/k3s/server/db/snapshots
       setting() { sed -n "s/^$1: //p" "$ROOT/etc/rancher/k3s/config.yaml"; }
       server=$(setting "$flag")
+      echo 'level=warning msg="Unknown flag --token-file found in config.yaml, skipping"' >&2
       shift 2
       while [ $# -gt 0 ]; do
         case $1 in
@@ -119,6 +120,15 @@ struct SnapshotShellTests {
     try host.write("server: https://192.0.2.12:\(port)\n", to: "etc/rancher/k3s/config.yaml")
     let ran = try save()
     #expect(ran.status == 0, "\(ran.all)")
+  }
+
+  @Test("prints the errors of k3s, but not its warnings about the server's settings")
+  func skippedKeys() throws {
+    try installK3s()
+    #expect(try save().all.contains("Unknown flag") == false)
+    try host.write("    server: https://127.0.0.1:1\n", to: "etc/rancher/k3s/k3s.yaml")
+    let failed = try save()
+    #expect(failed.status == 1 && failed.errors == "connection refused\n", "\(failed.all)")
   }
 
   @Test("apply creates the configured directory, for scheduled snapshots")
