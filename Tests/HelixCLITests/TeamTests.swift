@@ -113,6 +113,21 @@ struct TeamTests {
     try shell("sed -i '4,$d' .sops.yaml && helix-infra secrets check")
   }
 
+  @Test(
+    "check rejects only literal values of a Secret that a policy generates",
+    arguments: [
+      ("data: { a: '{{ request.object.data.a }}' }", true), ("stringData: { a: '{{ b }}' }", true),
+      ("data: { a: aHVudGVyMg== }", false), ("stringData: { a: '{{ b }}:hunter2@{{ c }}' }", false),
+    ])
+  func generatedSecret(values: String, isAccepted: Bool) throws {
+    try scratch.write(
+      """
+      kind: ClusterPolicy
+      spec: { rules: [{ generate: { kind: Secret, data: { type: Opaque, \(values) } } }] }
+      """, to: "alice/project/manifests/a.yaml")
+    try shell("helix-infra secrets check", succeeds: isAccepted)
+  }
+
   @Test("keygen does not suggest the project's key file for a personal key")
   func keyAtProjectPath() throws {
     try shell("echo '  identity: .age.key' >>inventory/cluster.yaml")

@@ -21,9 +21,23 @@ struct KubernetesObjects {
   func isSecretValue(_ item: SOPSItem) -> Bool {
     let place = item.place
     return place.indices.contains { index in
-      [.key("data"), .key("stringData")].contains(place[index])
-        && kinds[item.document]?[Array(place[..<index])] == "Secret"
+      let owner = Array(place[..<index])
+      guard kinds[item.document]?[owner] == "Secret" else { return false }
+      // The `data` of a generate rule is the whole object (Kyverno api/kyverno/v1/common_types.go, `RawData`).
+      let isGenerated = isInPolicy(item) && owner.last == .key("generate")
+      let key = place.dropFirst(isGenerated ? index + 1 : index).first
+      return key == .key("data") || key == .key("stringData")
     }
+  }
+
+  /// Whether the whole value is one variable of a Kyverno policy, which is substituted in the cluster.
+  func isPolicyVariable(_ item: SOPSItem) -> Bool {
+    guard isInPolicy(item), case .text(let bytes) = item.value else { return false }
+    return String(decoding: bytes, as: UTF8.self).wholeMatch(of: /\{\{[^{}]*\}\}/) != nil
+  }
+
+  private func isInPolicy(_ item: SOPSItem) -> Bool {
+    ["ClusterPolicy", "Policy"].contains(kind(of: item))
   }
 
   /// Returns the keys of a Secret that do not indicate secret values in a document of this kind.
