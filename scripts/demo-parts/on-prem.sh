@@ -77,7 +77,12 @@ upgrade() {
 verify() {
   part '5. The plan is empty, and the cluster is healthy'
   task plan --detailed-exitcode
+  local before
+  before=$(wc -l <"$steps_log")
   task status
+  # All seven hosts share one disk, whose latency depends on the machine.
+  ! sed "1,${before}d; /too slow for etcd/d" "$steps_log" | grep 'warning:' >/dev/null ||
+    fail 'status reported a warning' 'inspect the cluster after: scripts/demo --keep'
   show helix-infra report --out "$work/report.html"
 }
 
