@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import HelixApp
+
 private let hasTask: Bool = (try? run("task", ["--version"]))?.status == 0
 
 /// The tasks that need hosts or clouds run in `ExampleTaskTests`.
@@ -20,6 +22,8 @@ struct ExampleProjectTests {
     let files = [".age.key", ".sops.yaml", Self.secrets]
     let created = files.map(project.text)
     #expect(project.text(of: Self.secrets).hasPrefix("k3s-token: ENC["))
+    let recipient = try #require(project.text(of: ".age.key").firstMatch(of: /age1\w+/)).0
+    #expect(project.text(of: ".sops.yaml") == ProjectRules.text(for: String(recipient)))
     try task("setup")
     #expect(files.map(project.text) == created)
 

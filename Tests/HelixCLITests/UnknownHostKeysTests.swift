@@ -1,6 +1,10 @@
 import Foundation
+import HelixApp
 import TestSupport
 import Testing
+
+@testable import HelixCLI
+@testable import HelixFailover
 
 @Suite(
   "unknown host keys on the command line", .timeLimit(.minutes(3)),
@@ -56,6 +60,30 @@ struct UnknownHostKeysTests {
     let known = try String(
       contentsOf: fixture.folder.appending(path: "known_hosts"), encoding: .utf8)
     return (result, known.ranges(of: /ssh-ed25519/).count)
+  }
+
+  @Test("a failover's query lists only the keys of the hosts that it contacts")
+  func failoverQuery() async throws {
+    let fixture = try PersistentConnectionsFixture()
+    defer { try? fixture.end() }
+    try fixture.waitUntilListening()
+    let project = try ScratchFolder()
+    for (name, text) in Self.files { try project.write(text, to: name) }
+    try project.write(
+      """
+      all:
+        vars:
+          ansible_port: \(fixture.port)
+          ansible_ssh_common_args: -o UserKnownHostsFile=\(project.file("known_hosts"))
+        hosts: { web-1: { ansible_host: 127.0.0.1 }, web-2: { ansible_host: 127.0.0.2 } }
+      """, to: "inventory/hosts.yaml")
+    try await confirmation(expectedCount: 1) { listed in
+      var settings = try ApplyOptions.parse(["--auto-approve"]).settings()
+      settings.connection.warn = { _ in listed() }
+      let site = try Site(project.file("inventory"), settings)
+      _ = try await site.askAWS([])
+      #expect(try await site.isServed() == false)
+    }
   }
 
   @Test("apply lists servers and agents together, prompts only a user, and advises no restore")

@@ -201,6 +201,16 @@ struct WaitTests {
     #expect(run.log.notes == ["waiting until web-1 is ready (30 s left)"])
   }
 
+  @Test("the time left is reported in whole seconds")
+  func wholeSeconds() async throws {
+    let slow: ScriptedShell.Answer = { [clock] _ in
+      try await clock.sleep(for: .milliseconds(30_400))
+      return clock.now > .seconds(31) ? yes : no
+    }
+    let run = try await wait([("is-ready;", slow)], timeout: 90, diagnosis: nil)
+    #expect(run.log.notes == ["waiting until web-1 is ready (59 s left)"])
+  }
+
   @Test("a long wait reports a lasting cause once, before it times out")
   func reportsCause() async throws {
     let answers = [CommandOutput?](repeating: no, count: 28)
