@@ -61,8 +61,10 @@ struct TeamTests {
     try commit()
     try shell("git clone -q ../../alice/project .", as: "bob")
     let decrypt = "helix-infra secrets decrypt manifests/s.yaml"
-    let keygen = try command(
-      "helix-infra secrets keygen", in: shell(decrypt, as: "bob", succeeds: false))
+    let refusal = try shell(decrypt, as: "bob", succeeds: false)
+    // A plan shows the message without its location.
+    #expect(refusal.contains("cannot decrypt manifests/s.yaml"), "\(refusal)")
+    let keygen = try command("helix-infra secrets keygen", in: refusal)
     #expect(try shell("helix-infra secrets doctor", as: "bob", succeeds: false).contains(keygen))
     let grant = try command("helix-infra secrets updatekeys", in: shell(keygen, as: "bob"))
     #expect(try shell(decrypt, as: "bob", succeeds: false).contains(grant))

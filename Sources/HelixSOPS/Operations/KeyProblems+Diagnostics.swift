@@ -40,8 +40,8 @@ extension DataKeyProblem {
     }
     let summary =
       attempts.count > 1
-      ? "cannot decrypt the file: \(found) of the \(needed) required key groups can be decrypted"
-      : "cannot decrypt the file with any available key"
+      ? "cannot decrypt \(file): \(found) of the \(needed) required key groups can be decrypted"
+      : "cannot decrypt \(file) with any available key"
     return Diagnostic(
       summary, reason: lines.joined(separator: "; "),
       remedy: "provide the identity of one of these recipients, for example with SOPS_AGE_KEY_FILE",
