@@ -228,7 +228,7 @@ package struct FileContentResource: TaskResource, FileTask {
     guard seen.type == .nothing || seen.fingerprint != wanted else { return [] }
     let shown = content.shown
     guard shown.utf8.count <= FileState.maxDiffBytes else {
-      return [FieldChange("fingerprint", before: seen.fingerprint, after: wanted)]
+      return [FieldChange(FieldChange.fingerprint, before: seen.fingerprint, after: wanted)]
     }
     let before = seen.type == .nothing ? "" : "‹current content, not read from the host›\n"
     return [FieldChange("content", diff: unifiedDiff(from: before, to: shown))]

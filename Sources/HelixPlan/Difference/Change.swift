@@ -9,6 +9,8 @@ package enum Action: String, Hashable, Sendable, Codable, CaseIterable {
 package struct FieldChange: Hashable, Sendable, Codable {
   /// The name of a field that records an applied Kubernetes object; a short plan only counts the new ones.
   package static let trackedObject: String = "tracked object"
+  /// The name of a field whose values are fingerprints of content with secrets.
+  package static let fingerprint: String = "fingerprint"
 
   package var name: String
   /// The current value; nil when there is none.

@@ -10,14 +10,31 @@ extension AppliedState {
     for (index, change) in plan.changes.enumerated()
     where change.action != .none && !types.contains(change.address.kind) {
       let origin = self.origin(of: change, steps, sources: sources)
-      if origin == .files { changedInFiles.insert(change.address) }
+      let mayBeRotation = Self.differsOnlyInSecrets(change, steps)
+      if origin == .files || mayBeRotation { changedInFiles.insert(change.address) }
       // A change that depends on an edit of the source files may be caused by that edit.
       let followsEdit = change.steps.contains { id in
         steps[id]?.after.contains { changedInFiles.contains($0.address) } ?? false
       }
-      let isExplained = followsEdit || plan.notes.consequences.contains(change.address)
+      let isExplained =
+        mayBeRotation || followsEdit || plan.notes.consequences.contains(change.address)
       plan.changes[index].origin = origin == .host && isExplained ? nil : origin
     }
+  }
+
+  /// Whether a new value of a secret explains the change; the records have the names of secrets, not their values.
+  private static func differsOnlyInSecrets(_ change: Change, _ steps: [StepID: Step]) -> Bool {
+    let instructions = change.steps.flatMap { steps[$0]?.instructions ?? [] }
+    return change.action == .update && instructions.contains { $0.content?.holdsSecret == true }
+      && !change.fields.contains(where: isVisibleDifference)
+  }
+
+  /// Whether a field shows the host's value, rather than a fingerprint or a placeholder such as `‹redacted›`.
+  private static func isVisibleDifference(_ field: FieldChange) -> Bool {
+    let changed =
+      field.diff?.split(separator: "\n").filter { $0.hasPrefix("-") || $0.hasPrefix("+") }.joined()
+      ?? field.before ?? ""
+    return !changed.isEmpty && !changed.contains("‹") && field.name != FieldChange.fingerprint
   }
 
   /// Returns the host only if the desired state is the one that was applied; nil if the origin is unknown.

@@ -54,14 +54,18 @@ struct DriftOriginTests {
 
   /// Returns a plan that writes a file, which it shows by its digest or as a diff.
   private func writing(_ text: String, over current: String, asDiff: Bool) throws -> Plan {
-    let address = ResourceAddress(host: Self.host, kind: "file")
-    let step = Step(
-      StepID(address, "write"), title: "write", on: Self.host,
-      [.write(FileWrite(path: "/file", content: TemplateText(text)))])
     let field =
       asDiff
       ? FieldChange("/file", diff: unifiedDiff(from: current, to: text))
       : FieldChange("/file", before: current, after: text)
+    return try writing(TemplateText(text), shownAs: field)
+  }
+
+  private func writing(_ content: TemplateText, shownAs field: FieldChange) throws -> Plan {
+    let address = ResourceAddress(host: Self.host, kind: "file")
+    let step = Step(
+      StepID(address, "write"), title: "write", on: Self.host,
+      [.write(FileWrite(path: "/file", content: content))])
     return Plan(
       changes: [
         Change(address: address, action: .update, fields: [field], reason: "", steps: [step.id])
@@ -78,6 +82,23 @@ struct DriftOriginTests {
     var plan = plan
     state(records).attribute(&plan, sources: sources, except: [])
     return plan.changes[0].origin?.rawValue ?? "unknown"
+  }
+
+  @Test(
+    "the host is not blamed for a difference that a new value of a secret explains",
+    arguments: [
+      (FieldChange("password", before: "‹different value›", after: "‹secret a›"), "unknown"),
+      (FieldChange("HTTP_PROXY", after: "‹secret a›"), "unknown"),
+      (FieldChange("fingerprint", before: "12", after: "34"), "unknown"),
+      (FieldChange("/file", diff: "-a: ‹another value›\n+a: ‹secret a›"), "unknown"),
+      (FieldChange("/file", diff: " a: ‹secret a›\n-debug: true"), "host"),
+      (FieldChange("mode", before: "644 root", after: "600 root"), "host"),
+    ])
+  func rotatedSecret(field: FieldChange, expected: String) throws {
+    let plan = try writing("a: \(secret: SecretName("a"))", shownAs: field)
+    let records = applying(plan, sources: "files")
+    #expect(origin(plan, records, sources: "files") == expected)
+    #expect(origin(plan, records, sources: "edited") == expected)
   }
 
   @Test(
