@@ -55,7 +55,7 @@ struct DelegatedPlaysTests {
       environment: ["PATH": path, "HOME": folder.path, "NO_COLOR": "1", "COLUMNS": "200"])
   }
 
-  @Test("validate tells what Ansible finds wrong, at its place, in each playbook")
+  @Test("validate tells what Ansible finds wrong, at its place, in each playbook", .long)
   func syntax() throws {
     #expect(try helix("validate", "sound.yaml").status == 0)
     try folder.write(
@@ -83,7 +83,7 @@ struct DelegatedPlaysTests {
     #expect(said.status == 0, "\(said.all)")
   }
 
-  @Test("questions of plays are asked once before the plan and during apply, in a terminal")
+  @Test("questions of plays are asked once before the plan and during apply, in a terminal", .long)
   func asking() throws {
     try folder.write(
       "all: { hosts: { localhost: { ansible_connection: local } } }\n", to: "inventory/hosts.yaml")

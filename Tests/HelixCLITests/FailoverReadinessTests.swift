@@ -15,7 +15,7 @@ struct FailoverReadinessTests {
     try project.folder.write(text.replacing(old, with: new), to: "inventory/cluster.yaml")
   }
 
-  @Test("reports a request that the policy does not allow")
+  @Test("reports a request that the policy does not allow", .long)
   func denied() throws {
     let policy = project.folder.text(of: "policy.json")
     try project.folder.write(

@@ -36,7 +36,7 @@ struct FailoverRecordTests {
     #expect(typed.output.contains("frankfurt has a newer snapshot, \(saved)"), "\(typed.all)")
   }
 
-  @Test("the outline does not promise to stop a site without a reachable host")
+  @Test("the outline does not promise to stop a site without a reachable host", .long)
   func unreachableSite() throws {
     _ = try project.save("home", hoursAgo: 1)
     try project.write { _ in }
@@ -129,7 +129,7 @@ struct FailoverRecordTests {
       ($0.stage, $0.destination, $0.target) = (.moving, "dublin", "dublin")
       $0.snapshot = chosen
     }
-    for option in [[], ["--snapshot", old], ["--planned"]] {
+    for option in cases([[]], long: [["--snapshot", old], ["--planned"]]) {
       let again = try project.helix(["failover", "plan", "dublin"] + option)
       #expect(
         again.output.contains("discard data written after snapshot \(old), saved at home 30 h ago"),
@@ -146,7 +146,7 @@ struct FailoverRecordTests {
     #expect(other.status == 4 && other.errors.contains("its active site is dublin"), "\(other.all)")
   }
 
-  @Test("the way home begins where the cluster is, and in the inventory of home")
+  @Test("the way home begins where the cluster is, and in the inventory of home", .long)
   func wayHome() throws {
     try project.write { $0.place = "frankfurt" }
     let wrong = try project.helix("failover", "back", "--auto-approve", "dublin")

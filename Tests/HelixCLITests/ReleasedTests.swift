@@ -59,12 +59,12 @@ struct ReleasedTests {
   @Test(
     "a document that was written then is what today's schema says",
     .enabled(if: JSONSchemaOracle.isThere, "Python's jsonschema is not installed"),
-    arguments: versions, written.keys.sorted())
-  func documents(version: String, schema: String) throws {
+    arguments: written.keys.sorted())
+  func documents(schema: String) throws {
     let file = try #require(Self.written[schema])
     let printed = try run(helixInfra, ["schema", schema])
     let checked = try JSONSchemaOracle.check(
-      [Self.released.appending(path: "\(version)/\(file)")], against: printed.output)
+      Self.versions.map { Self.released.appending(path: "\($0)/\(file)") }, against: printed.output)
     #expect(checked.status == 0, "\(checked.all)")
   }
 

@@ -298,7 +298,8 @@ struct AnsibleCheckTests {
     #expect(shown.count == 1 && shown[0].contains("‹secret long›") && !shown[0].contains("Qz"))
   }
 
-  @Test("what reads alone is run for the plan, with its retries, so that what follows is known")
+  @Test(
+    "what reads alone is run for the plan, with its retries, so that what follows is known", .long)
   func reading() throws {
     let tasks = try check(
       """
@@ -342,7 +343,7 @@ struct AnsibleCheckTests {
     #expect(!FileManager.default.fileExists(atPath: folder.file("changed")))
   }
 
-  @Test("hosts without Python are left out, unless something installs it before")
+  @Test("hosts without Python are left out, unless something installs it before", .long)
   func python() throws {
     let nowhere = "{ ansible_python_interpreter: /nowhere/python3 }"
     let copy = "copy: { content: a, dest: /nowhere }"

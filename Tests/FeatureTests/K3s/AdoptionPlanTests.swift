@@ -1,6 +1,7 @@
 import HelixModel
 import HelixPlan
 import HelixSpec
+import TestSupport
 import Testing
 
 @testable import HelixK3s
@@ -63,7 +64,7 @@ struct AdoptionPlanTests {
       ("secrets-encryption: y", "secrets-encryption true", "secrets-encryption false"),
       ("debug: y", "debug true", "selinux false"),
       ("pause-image: NULL", "debug false", "pause-image NULL"),
-    ], [config, config + ".d/10.yaml"])
+    ], cases([config], long: [config + ".d/10.yaml"]))
   func misimported(value: (line: String, right: String, wrong: String), path: String) throws {
     var server = Self.server
     server.files[path, default: ""] += value.line + "\n"
