@@ -108,7 +108,7 @@ struct HistoryCommand: AsyncParsableCommand {
     for line in lines {
       for shown in text.lines(line.event) { console.answer("\(line.time)  \(shown)\n") }
     }
-    if !reading.isComplete {
+    if isRunning || !reading.isComplete {
       console.answer(
         isRunning ? "the run is still in progress\n" : "the run was aborted at this point\n")
     }

@@ -34,7 +34,7 @@ struct HistoryText {
       leftOut: run.end?.leftOut ?? [], rolledBackHosts: run.end?.rolledBackHosts ?? [])
     let hosts = [run.start?.hosts.map { nameRanges($0, most: 4) }, rest].compactMap(\.self)
     let cells: [String] = [
-      run.started, run.end?.verdict.rawValue ?? (isRunning ? "running" : "aborted"),
+      run.started, isRunning ? "running" : run.end?.verdict.rawValue ?? "aborted",
       run.end == nil ? "" : "\(wholeSeconds(run.seconds)) s", run.start?.command ?? "",
       run.start?.user ?? "", hosts.joined(separator: "; "),
     ]

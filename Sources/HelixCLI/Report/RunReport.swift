@@ -42,7 +42,7 @@ struct RunReport {
       let names = timeline.spans.filter { $0.result == result }.map(\.step.subject).uniqued()
       return names.isEmpty ? nil : nameRanges(names, most: 4)
     }
-    guard let end = timeline.end else {
+    guard let end = timeline.end, !isRunning else {
       return isRunning
         ? ("changed", "The run is still in progress.") : ("failed", "The run was aborted.")
     }
@@ -73,7 +73,7 @@ struct RunReport {
     ]
     .filter { $0.0 > 0 }.map { "\($0) \($1)" }
     let facts: [(name: String, value: String?)] = [
-      ("Result", end?.verdict.rawValue ?? (isRunning ? "running" : "aborted")),
+      ("Result", isRunning ? "running" : end?.verdict.rawValue ?? "aborted"),
       (
         "Not applied",
         RunText.rest(leftOut: end?.leftOut ?? [], rolledBackHosts: end?.rolledBackHosts ?? [])

@@ -32,6 +32,16 @@ final class PhaseRunner {
     return completed + [("checks between phases", completed.reduce(elapsed) { $0 - $1.seconds })]
   }
 
+  /// Runs all phases of a command, and adds its failure to the run record.
+  func recordingFailure(_ phases: () async throws -> Void) async throws {
+    do {
+      try await phases()
+    } catch {
+      await record.reportFailure(isInterrupted: Failure(classifying: error)?.status == .interrupted)
+      throw error
+    }
+  }
+
   /// Applies an operation at a site; nil applies the role.
   func apply(
     _ title: String, _ operation: (any ClusterOperation)?, at site: Site,

@@ -22,10 +22,8 @@ package enum RunHistory {
     /// Whether the last line breaks off: the run was killed while it wrote.
     package let isCut: Bool
 
-    /// Whether the run came to its end.
-    package var isComplete: Bool {
-      lines.contains { if case .runEnded = $0.event { true } else { false } }
-    }
+    /// Whether the last phase of the run has ended.
+    package var isComplete: Bool { RunExcerpt(started: "", events: lines.map(\.event)).end != nil }
   }
 
   /// All records of a folder's `runs`, oldest first; other files are passed over.
@@ -76,11 +74,11 @@ package enum RunHistory {
 
   /// The records of the runs that are applying now.
   package static func running(in folder: String = StateFolder.path) -> [Entry] {
-    let entries = list(in: folder)
-    return RunLock.holders(in: folder).compactMap { holder in
-      // Process numbers come again, in containers often; a run's record begins after its lock.
-      let since = String(holder.started.prefix(19).filter { $0 != "-" && $0 != ":" }) + "Z"
-      return entries.last { $0.pid == holder.pid && $0.started >= since }
+    list(in: folder).filter { entry in
+      let descriptor = open(entry.path, O_RDONLY | O_CLOEXEC)
+      guard descriptor >= 0 else { return false }
+      defer { close(descriptor) }
+      return flock(descriptor, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK
     }
   }
 

@@ -50,27 +50,6 @@ package enum RunLock {
     }
   }
 
-  /// Who holds locks of a folder now.
-  static func holders(in folder: String) -> [Holder] {
-    LocalFile.names(in: folder).filter { $0 == file || $0.hasPrefix("\(file)-") }.sorted()
-      .compactMap { holder(of: "\(folder)/\($0)") }
-  }
-
-  /// Who holds a lock now; nil when nobody does.
-  ///
-  /// Asking must not get into the way of a run that begins at the same moment, so the lock is tried
-  /// only when the process that is written in it may still be there.
-  private static func holder(of path: String) -> Holder? {
-    guard let holder = writtenHolder(path) else { return nil }
-    if holder.host == hostName(), kill(pid_t(clamping: holder.pid), 0) != 0, errno == ESRCH {
-      return nil
-    }
-    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else { return nil }
-    defer { close(descriptor) }
-    return flock(descriptor, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK ? holder : nil
-  }
-
   private static func writtenHolder(_ path: String) -> Holder? {
     (try? contents(of: path)).flatMap { try? JSONDecoder().decode(Holder.self, from: Data($0)) }
   }

@@ -48,6 +48,8 @@ package actor RunRecord: EventSink {
     guard descriptor >= 0 else {
       throw SystemError.current.diagnostic("cannot create the run record \(path)")
     }
+    // Marks the run as running until its process ends; a failover holds `RunLock` only during its phases.
+    _ = flock(descriptor, LOCK_EX)
     LocalFile.flushFolder(of: path)
     self.path = path
     excerpt = RunExcerpt(started: started)
@@ -76,6 +78,12 @@ package actor RunRecord: EventSink {
     }
   }
 
+  /// Records that a command failed between its phases, or although its last phase, a cleanup, succeeded.
+  package func reportFailure(isInterrupted: Bool) {
+    guard (excerpt.end?.verdict ?? .done) == .done else { return }
+    report(
+      .runEnded(.init(verdict: isInterrupted ? .interrupted : .failed, steps: [:], seconds: 0)))
+  }
 }
 
 extension RunRecord.Line: Codable {

@@ -207,6 +207,22 @@ struct RunLockTests {
     #expect(error?.remedy == "did you mean \"\(name)\"?")
   }
 
+  @Test("a command is running between its phases, and can fail after a successful one")
+  func phases() async throws {
+    let scratch = try ScratchFolder()
+    let folder = scratch("state")
+    let record = try RunRecord(in: folder)
+    let start = Event.runStarted(.init(changes: [:], steps: 1, parallelism: 1))
+    let end = Event.runEnded(.init(verdict: .done, steps: [:], seconds: 1))
+    for event in [start, end, start] { await record.report(event) }
+    #expect(try !RunHistory.read(record.path).isComplete)
+    await record.report(end)
+    #expect(RunHistory.running(in: folder).map(\.path) == [record.path])
+    await record.reportFailure(isInterrupted: false)
+    let events = try RunHistory.read(record.path).lines.map(\.event)
+    #expect(RunExcerpt(started: "", events: events).end?.verdict == .failed)
+  }
+
   @Test("runs for two clusters go side by side, and two for one do not")
   func clusters() async throws {
     let folder = try ScratchFolder()("state")
@@ -215,10 +231,12 @@ struct RunLockTests {
         await #expect(throws: RunLock.Taken.self) {
           try await RunLock.held(for: "home", in: folder) {}
         }
-        #expect(RunLock.holders(in: folder).count == 2)
+        await #expect(throws: RunLock.Taken.self) {
+          try await RunLock.held(for: "lab", in: folder) {}
+        }
       }
     }
-    #expect(RunLock.holders(in: folder) == [])
+    for cluster in ["home", "lab"] { try await RunLock.held(for: cluster, in: folder) {} }
   }
 
   @Test("the lock is released when the work fails")
