@@ -10,7 +10,7 @@ extension AppliedState {
     for (index, change) in plan.changes.enumerated()
     where change.action != .none && !types.contains(change.address.kind) {
       let origin = self.origin(of: change, steps, sources: sources)
-      let mayBeRotation = Self.differsOnlyInSecrets(change, steps)
+      let mayBeRotation = Self.mayBeRotation(change, steps)
       if origin == .files || mayBeRotation { changedInFiles.insert(change.address) }
       // A change that depends on an edit of the source files may be caused by that edit.
       let followsEdit = change.steps.contains { id in
@@ -22,19 +22,31 @@ extension AppliedState {
     }
   }
 
-  /// Whether a new value of a secret explains the change; the records have the names of secrets, not their values.
-  private static func differsOnlyInSecrets(_ change: Change, _ steps: [StepID: Step]) -> Bool {
+  /// Whether a new value of a secret could explain a field; the records have the names of secrets, not their values.
+  private static func mayBeRotation(_ change: Change, _ steps: [StepID: Step]) -> Bool {
     let instructions = change.steps.flatMap { steps[$0]?.instructions ?? [] }
-    return change.action == .update && instructions.contains { $0.content?.holdsSecret == true }
-      && !change.fields.contains(where: isVisibleDifference)
+    guard change.action == .update,
+      let writing = instructions.first(where: { $0.content?.holdsSecret == true })
+    else { return false }
+    return change.fields.contains { field in
+      if let diff = field.diff { return replacesOnlyPlaceholders(diff) }
+      if let before = field.before {
+        return before.contains("‹") || field.name == FieldChange.fingerprint
+      }
+      // A Secret lacks such a key, whereas the values in a file were not read.
+      guard case .write = writing else { return false }
+      return true
+    }
   }
 
-  /// Whether a field shows the host's value, rather than a fingerprint or a placeholder such as `‹redacted›`.
-  private static func isVisibleDifference(_ field: FieldChange) -> Bool {
-    let changed =
-      field.diff?.split(separator: "\n").filter { $0.hasPrefix("-") || $0.hasPrefix("+") }.joined()
-      ?? field.before ?? ""
-    return !changed.isEmpty && !changed.contains("‹") && field.name != FieldChange.fingerprint
+  /// Whether a diff replaces only lines with a placeholder such as `‹redacted›`, or one for the whole content.
+  private static func replacesOnlyPlaceholders(_ diff: String) -> Bool {
+    // The redacted copy of a file may lack its comments.
+    let lines = diff.split(separator: "\n").filter { !$0.hasPrefix("+#") && !$0.hasPrefix("-#") }
+    let removed = lines.filter { $0.hasPrefix("-") }
+    if removed.count == 1, removed[0].hasPrefix("-‹") { return true }
+    return removed.allSatisfy { $0.contains("‹") }
+      && removed.count == lines.count(where: { $0.hasPrefix("+") })
   }
 
   /// Returns the host only if the desired state is the one that was applied; nil if the origin is unknown.

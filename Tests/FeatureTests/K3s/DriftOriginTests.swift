@@ -92,6 +92,9 @@ struct DriftOriginTests {
       (FieldChange("fingerprint", before: "12", after: "34"), "unknown"),
       (FieldChange("/file", diff: "-a: ‹another value›\n+a: ‹secret a›"), "unknown"),
       (FieldChange("/file", diff: " a: ‹secret a›\n-debug: true"), "host"),
+      (FieldChange("/file", diff: "-‹current content›\n+b: c\n+a: ‹secret a›"), "unknown"),
+      (FieldChange("/file", diff: "-b: d\n-a: ‹redacted›\n+b: c\n+a: ‹secret a›"), "host"),
+      (FieldChange("/file", diff: "+a: ‹secret a›"), "host"),
       (FieldChange("mode", before: "644 root", after: "600 root"), "host"),
     ])
   func rotatedSecret(field: FieldChange, expected: String) throws {
