@@ -119,7 +119,9 @@ struct TeamTests {
     "check rejects only literal values of a Secret that a policy generates",
     arguments: [
       ("data: { a: '{{ request.object.data.a }}' }", true), ("stringData: { a: '{{ b }}' }", true),
-      ("data: { a: aHVudGVyMg== }", false), ("stringData: { a: '{{ b }}:hunter2@{{ c }}' }", false),
+      ("data: { a: aHVudGVyMg== }", false), ("password: aHVudGVyMg==", false),
+      (#"data: { a: "{{ base64_encode('hunter2') }}" }"#, false),
+      ("stringData: { a: '{{ b }}:hunter2@{{ c }}' }", false),
     ])
   func generatedSecret(values: String, isAccepted: Bool) throws {
     try scratch.write(

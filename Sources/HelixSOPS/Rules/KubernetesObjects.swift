@@ -22,18 +22,21 @@ struct KubernetesObjects {
     let place = item.place
     return place.indices.contains { index in
       let owner = Array(place[..<index])
-      guard kinds[item.document]?[owner] == "Secret" else { return false }
+      guard [.key("data"), .key("stringData")].contains(place[index]),
+        kinds[item.document]?[owner] == "Secret"
+      else { return false }
       // The `data` of a generate rule is the whole object (Kyverno api/kyverno/v1/common_types.go, `RawData`).
-      let isGenerated = isInPolicy(item) && owner.last == .key("generate")
-      let key = place.dropFirst(isGenerated ? index + 1 : index).first
-      return key == .key("data") || key == .key("stringData")
+      guard isInPolicy(item), owner.last == .key("generate"),
+        case .key(let field)? = place.dropFirst(index + 1).first
+      else { return true }
+      return !["apiVersion", "kind", "metadata", "type", "immutable"].contains(field)
     }
   }
 
-  /// Whether the whole value is one variable of a Kyverno policy, which is substituted in the cluster.
+  /// Whether the whole value is one variable of a Kyverno policy, without a JMESPath literal.
   func isPolicyVariable(_ item: SOPSItem) -> Bool {
     guard isInPolicy(item), case .text(let bytes) = item.value else { return false }
-    return String(decoding: bytes, as: UTF8.self).wholeMatch(of: /\{\{[^{}]*\}\}/) != nil
+    return String(decoding: bytes, as: UTF8.self).wholeMatch(of: /\{\{[^{}'`]*\}\}/) != nil
   }
 
   private func isInPolicy(_ item: SOPSItem) -> Bool {
