@@ -48,7 +48,7 @@ package actor RunRecord: EventSink {
     guard descriptor >= 0 else {
       throw SystemError.current.diagnostic("cannot create the run record \(path)")
     }
-    // Marks the run as running until its process ends; a failover holds `RunLock` only during its phases.
+    // Marks the run as running while this object exists; a failover holds `RunLock` only during its phases.
     _ = flock(descriptor, LOCK_EX)
     LocalFile.flushFolder(of: path)
     self.path = path
@@ -59,7 +59,11 @@ package actor RunRecord: EventSink {
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
   }
 
-  deinit { close(descriptor) }
+  deinit {
+    // A child process shares the lock until it has started its program.
+    _ = flock(descriptor, LOCK_UN)
+    close(descriptor)
+  }
 
   package func report(_ event: Event) {
     guard event.isRecorded else { return }
@@ -78,11 +82,15 @@ package actor RunRecord: EventSink {
     }
   }
 
-  /// Records that a command failed between its phases, or although its last phase, a cleanup, succeeded.
+  /// Records that a command with phases failed; its last phase, such as a cleanup, may have succeeded.
   package func reportFailure(isInterrupted: Bool) {
-    guard (excerpt.end?.verdict ?? .done) == .done else { return }
-    report(
-      .runEnded(.init(verdict: isInterrupted ? .interrupted : .failed, steps: [:], seconds: 0)))
+    // A phase with a failed step has already recorded the result.
+    guard excerpt.end?.steps["failed"] == nil else { return }
+    var end = excerpt.end ?? Event.RunEnded(verdict: .failed, steps: [:], seconds: 0)
+    end.verdict = isInterrupted ? .interrupted : .failed
+    // The durations of all phases are added up.
+    end.seconds = 0
+    report(.runEnded(end))
   }
 }
 

@@ -81,11 +81,12 @@ struct PlainFingerprints: Fingerprinter {
     return told.contains("\n") ? "fp-\(digest(of: told))" : told
   }
 
-  /// FNV-1a: enough to tell texts apart.
   func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {
     // The value of each secret is its name.
     name.rawValue.hasPrefix(prefix) ? "fp-\(name.rawValue.dropFirst(prefix.count))" : nil
   }
+
+  /// FNV-1a: enough to tell texts apart.
   func digest(of bytes: [UInt8]) -> String {
     let hash = bytes.reduce(0xcbf2_9ce4_8422_2325 as UInt64) {
       ($0 ^ UInt64($1)) &* 0x100_0000_01b3
