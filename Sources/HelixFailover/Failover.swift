@@ -214,7 +214,7 @@ package struct Failover: TargetFailover {
     let isDrill = await held.record.drill == name
     do {
       let sites = try FailoverSites(self, held, started: started)
-      try await sites.runner.recordingFailure { try await work(ClusterMove(sites, held), sites) }
+      try await sites.runner.recordingResult { try await work(ClusterMove(sites, held), sites) }
       return sites.runner.phases
     } catch {
       await held.release()

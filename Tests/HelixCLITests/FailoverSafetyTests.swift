@@ -36,6 +36,7 @@ struct FailoverSafetyTests {
     let before = project.now
     expect(try repair(), 4, "The cluster record was repaired")
     #expect(try project.record().number >= before)
+    #expect(try !project.helix("history").output.contains("aborted"))
 
     try project.write { $0.number = 1000 }
     expect(try project.helix("plan"), 4, "is outdated", "has generation 1000")

@@ -98,7 +98,7 @@ struct ServiceFailover: TargetFailover {
       try await ui.awaitApproval(of: question, typing: name, otherwise: "use --auto-approve")
     }
     let services = try ECSServices(home, target, activeTarget: site, ui)
-    try await services.runner.recordingFailure { try await ServiceMove(services).run(command) }
+    try await services.runner.recordingResult { try await ServiceMove(services).run(command) }
     let addresses = (try? await home.read(target.ecsState, of: target).addresses) ?? []
     ui.show(.servicesMoved(target: name, command, addresses: addresses, services.runner.phases))
   }

@@ -32,12 +32,14 @@ final class PhaseRunner {
     return completed + [("checks between phases", completed.reduce(elapsed) { $0 - $1.seconds })]
   }
 
-  /// Runs all phases of a command, and adds its failure to the run record.
-  func recordingFailure(_ phases: () async throws -> Void) async throws {
+  /// Runs all phases of a command, and adds its result to the run record.
+  func recordingResult(_ phases: () async throws -> Void) async throws {
     do {
       try await phases()
+      await record.endPhases(.done)
     } catch {
-      await record.reportFailure(isInterrupted: Failure(classifying: error)?.status == .interrupted)
+      let isInterrupted = Failure(classifying: error)?.status == .interrupted
+      await record.endPhases(isInterrupted ? .interrupted : .failed)
       throw error
     }
   }

@@ -82,12 +82,14 @@ package actor RunRecord: EventSink {
     }
   }
 
-  /// Records that a command with phases failed; its last phase, such as a cleanup, may have succeeded.
-  package func reportFailure(isInterrupted: Bool) {
+  /// Ends a command that has phases.
+  ///
+  /// It can fail although its last phase, such as a cleanup, succeeded. Without any phase, it leaves no record.
+  package func endPhases(_ verdict: RunSummary.Verdict) {
+    if excerpt.start == nil { _ = unlink(path) }
     // A phase with a failed step has already recorded the result.
-    guard excerpt.end?.steps["failed"] == nil else { return }
-    var end = excerpt.end ?? Event.RunEnded(verdict: .failed, steps: [:], seconds: 0)
-    end.verdict = isInterrupted ? .interrupted : .failed
+    guard verdict != .done, var end = excerpt.end, end.steps["failed"] == nil else { return }
+    end.verdict = verdict
     // The durations of all phases are added up.
     end.seconds = 0
     report(.runEnded(end))

@@ -218,7 +218,7 @@ struct RunLockTests {
     #expect(try !RunHistory.read(record.path).isComplete)
     await record.report(end)
     #expect(RunHistory.running(in: folder).map(\.path) == [record.path])
-    await record.reportFailure(isInterrupted: false)
+    await record.endPhases(.failed)
     let events = try RunHistory.read(record.path).lines.map(\.event)
     #expect(RunExcerpt(started: "", events: events).end?.verdict == .failed)
   }
