@@ -37,6 +37,11 @@ enum Ansible {
       var texts: [String]
 
       init(from decoder: any Decoder) throws {
+        // A module may document its choices as a mapping to their descriptions.
+        if let described = try? decoder.container(keyedBy: AnyCodingKey.self) {
+          texts = described.allKeys.map(\.stringValue).sorted()
+          return
+        }
         var elements = try decoder.unkeyedContainer()
         texts = []
         while !elements.isAtEnd {
@@ -57,8 +62,12 @@ enum Ansible {
   static let reason: Comment =
     "ansible-playbook with ansible.posix and community.general is not installed"
 
-  static let isUsable =
-    (try? documentation(of: ["ansible.posix.sysctl", "community.general.modprobe"]))?.count == 2
+  /// Does not decode the documentation, so that a new format fails the tests instead of skipping them.
+  static let isUsable: Bool = {
+    let modules = ["ansible.posix.sysctl", "community.general.modprobe"]
+    let output = (try? run("ansible-doc", ["--json", "--type", "module"] + modules))?.output ?? ""
+    return modules.allSatisfy { output.contains("\"\($0)\":") }
+  }()
 
   static func documentation(of modules: [String]) throws -> [String: Documentation] {
     let answer = try run("ansible-doc", ["--json", "--type", "module"] + modules)
