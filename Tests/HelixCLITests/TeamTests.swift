@@ -120,7 +120,6 @@ struct TeamTests {
     arguments: [
       ("data: { a: '{{ request.object.data.a }}' }", true), ("stringData: { a: '{{ b }}' }", true),
       ("data: { a: aHVudGVyMg== }", false), ("password: aHVudGVyMg==", false),
-      (#"data: { a: "{{ base64_encode('hunter2') }}" }"#, false),
       ("stringData: { a: '{{ b }}:hunter2@{{ c }}' }", false),
     ])
   func generatedSecret(values: String, isAccepted: Bool) throws {

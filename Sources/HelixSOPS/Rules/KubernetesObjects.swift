@@ -33,12 +33,6 @@ struct KubernetesObjects {
     }
   }
 
-  /// Whether the whole value is one variable of a Kyverno policy, without a JMESPath literal.
-  func isPolicyVariable(_ item: SOPSItem) -> Bool {
-    guard isInPolicy(item), case .text(let bytes) = item.value else { return false }
-    return String(decoding: bytes, as: UTF8.self).wholeMatch(of: /\{\{[^{}'`]*\}\}/) != nil
-  }
-
   private func isInPolicy(_ item: SOPSItem) -> Bool {
     ["ClusterPolicy", "Policy"].contains(kind(of: item))
   }

@@ -129,7 +129,6 @@ extension SOPSText {
     let isMarked = file.contains(".sops.")
     return items.filter { item in
       guard item.isUnencrypted, selection.selects(item) else { return false }
-      if !isMarked, objects.isPolicyVariable(item) { return false }
       guard let kind = objects.kind(of: item), kind == "ConfigMap" || !isMarked,
         !objects.isSecretValue(item)
       else { return true }
