@@ -82,6 +82,8 @@ fail_back() {
   power start
   task failover:back --auto-approve --summary
   kubectl master-1 get configmap written-at-home written-on-ec2
+  # Kubernetes replaces the pods of the deleted EC2 nodes after up to a minute (pkg/controller/podgc, `quarantineTime`).
+  kubectl master-1 -n kube-system rollout status deployment/coredns --timeout=10m
   task plan --detailed-exitcode
   task status
   say 'AWS and Linode were mocks. These features have not run against the real services.'
