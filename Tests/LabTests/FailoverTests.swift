@@ -18,6 +18,12 @@ extension OnRealMachines {
       try workingCopy.write(
         """
         #!/bin/sh
+        if [ -e interrupt ]; then
+          '\(helixInfra)' \(Self.sharedHistory.joined(separator: " ")) >history-at-check 2>&1
+          kill -INT "$(cat interrupt)"
+          rm interrupt
+          exit 1
+        fi
         '\(Lab.script)' exec worker-3 --dir '\(lab.folder.path)' --name '\(lab.name)' -- sh -c "\(look)" >seen || :
         """, to: "look")
       try site.declareTarget(["quiet: [default/mailer]", "checks: [sh look]"])
@@ -143,6 +149,26 @@ extension OnRealMachines {
       #expect(try site.aws("s3", "cp", Self.recordKey, "-") == record)
     }
 
+    private static let sharedHistory = [
+      "history", "--cluster", "--inventory", "inventory/hosts-pilot-light.yaml", "last",
+    ]
+
+    /// Interrupts a failover at its health check, after all phases on the servers have succeeded, and resumes it.
+    private func moveWithInterruption() throws -> ProcessResult {
+      let running = try site.begin(
+        helixInfra, ["failover", "apply", "--auto-approve", "pilot-light"])
+      try workingCopy.write("\(running.pid)", to: "interrupt")
+      let interrupted = running.finish()
+      try #require(interrupted.status == 130, "\(interrupted.all)")
+      let atCheck = try String(
+        contentsOf: workingCopy.folder.appending(path: "history-at-check"), encoding: .utf8)
+      #expect(atCheck.contains("Z  unfinished  "), "\(atCheck)")
+      let shared = try site.begin(helixInfra, Self.sharedHistory).finish()
+      #expect(shared.output.contains("Z  interrupted  "), "\(shared.all)")
+      try site.failover("apply", "--auto-approve", "pilot-light")
+      return interrupted
+    }
+
     private static let kubeconfig = ".helix-infra/kubeconfig"
 
     @Test("a cluster moves to AWS when its site burns down, and comes home", .long)
@@ -164,7 +190,7 @@ extension OnRealMachines {
 
       for host in workingCopy.hosts { try lab.lab("kill", host) }
       try removeTokenHashes()
-      let moved = try site.failover("apply", "--auto-approve", "pilot-light")
+      let moved = try moveWithInterruption()
       #expect(moved.output.contains("  verify snapshot on-demand-master-1-"), "\(moved.all)")
       // The example has a pool, and no token for Linode.
       #expect(
@@ -201,6 +227,8 @@ extension OnRealMachines {
       try site.failover("back", "--auto-approve", "pilot-light", "--place", "pilot-light")
       #expect(try notes(on: "master-1") == ["before", "during"])
       #expect(try site.record == "203.0.113.7")
+      let history = try workingCopy.helix("history", "--cluster", "last")
+      #expect(history.output.contains(/Z  done  .* failover/), "\(history.all)")
       let running = try site.aws(
         "autoscaling", "describe-auto-scaling-groups", "--query",
         "sum(AutoScalingGroups[].DesiredCapacity)", "--output", "text")

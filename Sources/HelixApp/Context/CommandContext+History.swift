@@ -1,6 +1,6 @@
-import HelixModel
+package import HelixModel
 import HelixPlan
-import HelixRun
+package import HelixRun
 import HelixSpec
 
 extension CommandContext {
@@ -15,14 +15,20 @@ extension CommandContext {
     return RunOverview(plan, arguments: project.recordedArguments, git: git)
   }
 
-  /// Stores the summary of a run on the servers that have k3s, and deletes the history on the others.
   func storeSummary(of record: RunRecord) async {
+    await record.markShared(with: project.request.inventory)
+    await connections.storeSummary(
+      of: record, on: project.inventory.cluster?.k3s.servers ?? [], timeout: .seconds(3))
+  }
+}
+
+extension HostConnections {
+  /// Stores the summary of a run on the servers that have k3s, and deletes the history on the others.
+  package func storeSummary(of record: RunRecord, on servers: [HostName], timeout: Duration) async {
     // The executor has removed the declared secrets already.
     let redactor = TextRedactor(values: [])
-    await ClusterHistory(
-      servers: project.inventory.cluster?.k3s.servers ?? [], shells: connections.shells
-    ).store(record.excerpt, id: record.id, marker: K3sPaths.binary) {
-      redactor.redacted(journal: $0)
-    }
+    await ClusterHistory(servers: servers, shells: shells).store(
+      record.excerpt, id: record.id, marker: K3sPaths.binary, timeout: timeout
+    ) { redactor.redacted(journal: $0) }
   }
 }

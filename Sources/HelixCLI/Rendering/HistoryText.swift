@@ -5,7 +5,8 @@ import HelixRun
 /// The summary of a run as text; it may come from a server, so no part of it is trusted.
 struct HistoryText {
   let run: RunExcerpt
-  var isRunning: Bool = false
+  /// Nil for a summary from the servers, which cannot tell a running command from a killed one.
+  var isRunning: Bool?
 
   /// Returns a table of runs: wrapped to the width of a terminal, and otherwise with one line for each run.
   static func list(_ runs: [HistoryText], width: Int?) -> String {
@@ -29,12 +30,17 @@ struct HistoryText {
 
   private var overview: RunOverview? { run.start?.overview }
 
+  private var result: String {
+    if isRunning == true { return "running" }
+    return run.end?.verdict.rawValue ?? (isRunning == nil ? "unfinished" : "aborted")
+  }
+
   private var cells: [String] {
     let rest = RunText.rest(
       leftOut: run.end?.leftOut ?? [], rolledBackHosts: run.end?.rolledBackHosts ?? [])
     let hosts = [run.start?.hosts.map { nameRanges($0, most: 4) }, rest].compactMap(\.self)
     let cells: [String] = [
-      run.started, isRunning ? "running" : run.end?.verdict.rawValue ?? "aborted",
+      run.started, result,
       run.end == nil ? "" : "\(wholeSeconds(run.seconds)) s", run.start?.command ?? "",
       run.start?.user ?? "", hosts.joined(separator: "; "),
     ]

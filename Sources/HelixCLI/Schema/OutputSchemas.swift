@@ -182,6 +182,7 @@ enum OutputSchemas {
             of: .openObject(["host": .string(), "reason?": .string()]),
             "hosts that were skipped, or whose changes were deferred"),
           "takenBack?": .list(of: .string(), "hosts on which a change was rolled back"),
+          "isPhase?": .bool("true if only a phase of a failover command has ended"),
         ]),
     ])
   )

@@ -20,7 +20,7 @@ final class PhaseRunner {
     self.settings = settings
     self.ui = ui
     self.started = started
-    record = try RunRecord()
+    record = try RunRecord(hasPhases: true)
   }
 
   /// Forgets the phases so far.
@@ -36,11 +36,19 @@ final class PhaseRunner {
   func recordingResult(_ phases: () async throws -> Void) async throws {
     do {
       try await phases()
-      await record.endPhases(.done)
+      await recordResult(.done)
     } catch {
       let isInterrupted = Failure(classifying: error)?.status == .interrupted
-      await record.endPhases(isInterrupted ? .interrupted : .failed)
+      await recordResult(isInterrupted ? .interrupted : .failed)
       throw error
+    }
+  }
+
+  private func recordResult(_ verdict: RunSummary.Verdict) async {
+    await record.endPhases(verdict)
+    for path in await record.sharedInventories.sorted() {
+      // The hosts file of a target is deleted with its machines.
+      try? await Site(path, settings).storeSummary(of: record)
     }
   }
 

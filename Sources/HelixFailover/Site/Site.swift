@@ -2,6 +2,7 @@ import Foundation
 import HelixApp
 import HelixModel
 import HelixPlan
+import HelixRun
 import HelixSpec
 import HelixStatus
 
@@ -61,6 +62,15 @@ struct Site {
   var firstServer: HostName? { servers.first }
 
   var servers: [HostName] { inventory.cluster?.k3s.servers ?? [] }
+
+  /// Stores the summary of a run on the reachable servers; the timeout includes the login.
+  func storeSummary(of record: RunRecord) async throws {
+    let connections = try await HostConnections(
+      inventory.hosts, settings.connection, reaching: Set(servers), contacting: [], secrets: secrets
+    )
+    await connections.storeSummary(of: record, on: servers, timeout: .seconds(10))
+    await connections.close()
+  }
 
   /// Returns the mark of a pending restore; nil if there is none.
   ///

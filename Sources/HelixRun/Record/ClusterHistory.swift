@@ -16,7 +16,6 @@ package struct ClusterHistory: Sendable {
   /// With `mostBytes` for each, they stay below the 4 MiB of output that a connection keeps.
   static let mostRuns: Int = 200
   static let mostBytes: Int = 16_384
-  private static let storeTimeout: Duration = .seconds(3)
 
   private let servers: [HostName]
   private let shells: HostShells
@@ -32,7 +31,8 @@ package struct ClusterHistory: Sendable {
   ///
   /// It ignores failures. It is not fenced, because a run that has lost the lock may have made changes too.
   package func store(
-    _ run: RunExcerpt, id: String, marker: String, redacting redacted: (String) -> String
+    _ run: RunExcerpt, id: String, marker: String, timeout: Duration,
+    redacting redacted: (String) -> String
   ) async {
     var run = run
     run.redact(with: redacted)
@@ -50,7 +50,7 @@ package struct ClusterHistory: Sendable {
       end.finish()
     }
     let timer = Task {
-      try? await clock.sleep(for: Self.storeTimeout)
+      try? await clock.sleep(for: timeout)
       end.finish()
     }
     for await _ in wait {}
@@ -77,9 +77,9 @@ package struct ClusterHistory: Sendable {
       }
     }
     guard !copies.isEmpty else { return reading }
-    // A server may have missed the later phases of a run.
+    // A server may have missed the later phases of a run, or its result.
     let runs = Dictionary(copies.joined().map { ($0.id, $0.run) }) { first, second in
-      second.seconds > first.seconds ? second : first
+      second.end != nil || second.seconds > first.seconds ? second : first
     }
     reading.runs = runs.sorted { ($0.value.started, $0.key) < ($1.value.started, $1.key) }
       .map(\.value)

@@ -169,9 +169,11 @@ extension Event {
     package var leftOut: [LeftOut]?
     /// Hosts that have taken a change back; nil where there are none.
     package var rolledBackHosts: [HostName]?
+    /// True if only a phase of the command has ended; otherwise nil.
+    package var isPhase: Bool?
 
     private enum CodingKeys: String, CodingKey {
-      case verdict, steps, seconds, leftOut
+      case verdict, steps, seconds, leftOut, isPhase
       case rolledBackHosts = "takenBack"
     }
   }

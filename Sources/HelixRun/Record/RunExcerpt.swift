@@ -42,7 +42,7 @@ package struct RunExcerpt: Hashable, Sendable, Codable {
           host: step.step.address.scope.name, summary: why.summary, reason: why.reason,
           output: why.evidence?.cause))
     case .runEnded(let phase):
-      end = phase
+      if phase.isPhase != true { end = phase }
       seconds += phase.seconds
     default: break
     }

@@ -22,7 +22,7 @@ package enum RunHistory {
     /// Whether the last line breaks off: the run was killed while it wrote.
     package let isCut: Bool
 
-    /// Whether the last phase of the run has ended.
+    /// Whether the run has recorded its result.
     package var isComplete: Bool { RunExcerpt(started: "", events: lines.map(\.event)).end != nil }
   }
 

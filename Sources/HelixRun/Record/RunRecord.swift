@@ -23,7 +23,11 @@ package actor RunRecord: EventSink {
   package private(set) var excerpt: RunExcerpt
   /// The first thing that went wrong with writing; the run itself does not stop for it.
   package private(set) var failure: Diagnostic?
+  /// The paths of the inventories whose servers have a summary of the run.
+  package private(set) var sharedInventories: Set<String> = []
 
+  private let hasPhases: Bool
+  private var lastPhase: Event.RunEnded?
   private nonisolated let queue = WriterQueue()
   private let descriptor: Int32
   private let clock: any RunClock
@@ -33,11 +37,12 @@ package actor RunRecord: EventSink {
     queue.asUnownedSerialExecutor()
   }
 
-  /// Begins a record in a folder's `runs`.
+  /// Creates a record in a directory's `runs`; a record with phases has no result until `endPhases`.
   ///
   /// - Throws: a `Diagnostic` when the file cannot be made; a run without a record must not begin.
   package init(
-    in folder: String = StateFolder.path, clock: any RunClock = SystemClock()
+    in folder: String = StateFolder.path, hasPhases: Bool = false,
+    clock: any RunClock = SystemClock()
   ) throws(Diagnostic) {
     let runs = "\(folder)/runs"
     try StateFolder.make(runs)
@@ -52,6 +57,7 @@ package actor RunRecord: EventSink {
     _ = flock(descriptor, LOCK_EX)
     LocalFile.flushFolder(of: path)
     self.path = path
+    self.hasPhases = hasPhases
     excerpt = RunExcerpt(started: started)
     self.descriptor = descriptor
     self.clock = clock
@@ -67,6 +73,16 @@ package actor RunRecord: EventSink {
 
   package func report(_ event: Event) {
     guard event.isRecorded else { return }
+    guard hasPhases, case .runEnded(var phase) = event else { return append(event) }
+    lastPhase = phase
+    phase.isPhase = true
+    append(.runEnded(phase))
+  }
+
+  /// Notes that the servers of an inventory have a summary, which the command's result must replace.
+  package func markShared(with inventory: String) { sharedInventories.insert(inventory) }
+
+  private func append(_ event: Event) {
     excerpt.take(event)
     let line = Line(
       version: Self.currentVersion, time: UTCTime(milliseconds: clock.wallTime).text,
@@ -87,12 +103,12 @@ package actor RunRecord: EventSink {
   /// It can fail although its last phase, such as a cleanup, succeeded. Without any phase, it leaves no record.
   package func endPhases(_ verdict: RunSummary.Verdict) {
     if excerpt.start == nil { _ = unlink(path) }
-    // A phase with a failed step has already recorded the result.
-    guard verdict != .done, var end = excerpt.end, end.steps["failed"] == nil else { return }
-    end.verdict = verdict
+    guard var end = lastPhase else { return }
+    // The result of a phase with a failed step is more specific.
+    if verdict == .done || end.steps["failed"] == nil { end.verdict = verdict }
     // The durations of all phases are added up.
     end.seconds = 0
-    report(.runEnded(end))
+    append(.runEnded(end))
   }
 }
 

@@ -87,7 +87,7 @@ package struct RunTimeline: Sendable {
     case .stepEnded(let step):
       finish(step)
       count(step.voters)
-    case .runEnded(let run): end = run
+    case .runEnded(let run): if run.isPhase != true { end = run }
     case .hostAsked, .hostAnswered, .hostSilent, .instructionStarted, .uploading, .runStopping:
       break
     }

@@ -7,90 +7,11 @@ import Testing
 
 @testable import HelixRun
 
-/// Servers, each a folder, and the runs that want their lock.
-private final class Servers: Sendable {
-  let scratch: ScratchFolder
-  let machines: [FakeHost]
-  let warnings: Mutex<[Diagnostic]> = Mutex([])
-
-  init(_ count: Int) throws {
-    let scratch = try ScratchFolder()
-    var machines: [FakeHost] = []
-    for number in 1...count {
-      machines.append(try FakeHost(HostName("master-\(number)"), in: scratch))
-    }
-    self.machines = machines
-    self.scratch = scratch
-  }
-
-  func lock(
-    _ run: RunIdentity, clock: any RunClock = ManualClock(), agents: [FakeHost] = []
-  ) -> ClusterLock {
-    ClusterLock(
-      cluster: "helix", servers: machines.map(\.host), agents: agents.map(\.host),
-      others: (machines + agents).map(\.host), shells: shells(of: machines + agents), run: run,
-      clock: clock, warn: { [weak self] warning in self?.warnings.withLock { $0.append(warning) } })
-  }
-
-  /// Takes the lock, and returns when its first renewals are through.
-  func take(_ run: RunIdentity, clock: ManualClock = ManualClock()) async throws -> HeldLock {
-    let held = try await lock(run, clock: clock).acquire()
-    await settle(clock)
-    return held
-  }
-
-  /// Waits until every renewal has come to its end, and the next ones lie ahead.
-  func settle(_ clock: ManualClock) async {
-    var quiet = 0
-    for _ in 0..<12_000 where quiet < 5 {
-      // One sleeper for each server, and one who watches the time.
-      let isQuiet = clock.sleeperCount > machines.count && !machines.contains(where: \.isBusy)
-      quiet = isQuiet ? quiet + 1 : 0
-      try? await Task.sleep(for: .milliseconds(5))
-    }
-    if quiet < 5 { Issue.record("renewals never came to rest") }
-  }
-
-  /// Lets a renewal's interval pass.
-  func tick(_ clock: ManualClock) async {
-    clock.advance(by: .seconds(10))
-    await settle(clock)
-  }
-
-  func pass(_ seconds: Int) throws {
-    for machine in machines { try machine.boot("boot-1", uptime: 1000 + seconds) }
-  }
-
-  /// Who holds each server's copy, by the name of the run.
-  func holders() -> [String?] {
-    machines.map { machine in
-      machine.text(of: "state/lock/holder")?.split(separator: "\n")
-        .first { $0.hasPrefix("run ") }.map { String($0.dropFirst(4)) }
-    }
-  }
-}
-
-/// Why a run may not begin.
-private func refusal(_ work: () async throws -> Void) async -> ClusterLock.AcquireError? {
-  await #expect(throws: ClusterLock.AcquireError.self) { try await work() }
-}
-
-extension ClusterLock.AcquireError {
-  fileprivate var diagnostic: Diagnostic? {
-    switch self {
-    case .taken(let diagnostic): diagnostic
-    case .unreachable(let diagnostics): diagnostics.first
-    }
-  }
-
-  fileprivate var isTaken: Bool { if case .taken = self { true } else { false } }
-}
-
 @Suite("the lock of a cluster")
 struct ClusterLockTests {
   @Test("of many concurrent runs exactly one gets it", arguments: [1, 3, 5])
   func race(count: Int) async throws {
-    let servers = try Servers(count)
+    let servers = try LockServers(count)
     for round in 1...3 {
       let locks = (1...8).map { servers.lock(runIdentity("run-\(round)-\($0)")) }
       let outcomes = await withTaskGroup(of: Result<HeldLock, any Error>.self) { group in
@@ -116,7 +37,7 @@ struct ClusterLockTests {
 
   @Test("it is stored on every server, and numbers only increase")
   func holder() async throws {
-    let servers = try Servers(3)
+    let servers = try LockServers(3)
     for number in 1...3 {
       let held = try await servers.lock(runIdentity("run-\(number)")).acquire()
       #expect(held.fence.number == number)
@@ -135,10 +56,10 @@ struct ClusterLockTests {
 
   @Test("it expires by the servers' uptime only")
   func uptime() async throws {
-    let servers = try Servers(3)
+    let servers = try LockServers(3)
     let first = try await servers.take(runIdentity("first"))
     try servers.pass(60)
-    let refused = await refusal {
+    let refused = await lockRefusal {
       _ = try await servers.lock(runIdentity("second", user: "bob")).acquire()
     }
     #expect(refused?.isTaken == true)
@@ -152,7 +73,7 @@ struct ClusterLockTests {
 
   @Test("the fact about the lock reports the same, and changes nothing")
   func fact() async throws {
-    let servers = try Servers(1)
+    let servers = try LockServers(1)
     let machine = servers.machines[0]
     let ask = { () async throws -> ServerLock in
       let output = try await machine.run(
@@ -189,11 +110,11 @@ struct ClusterLockTests {
 
   @Test("a reboot frees the lock on a server, and the holder takes it again with the same number")
   func reboot() async throws {
-    let servers = try Servers(3)
+    let servers = try LockServers(3)
     let clock = ManualClock()
     let held = try await servers.take(runIdentity("first"), clock: clock)
     try servers.machines[0].boot("boot-2", uptime: 5)
-    let refused = await refusal { _ = try await servers.lock(runIdentity("second")).acquire() }
+    let refused = await lockRefusal { _ = try await servers.lock(runIdentity("second")).acquire() }
     #expect(refused?.isTaken == true)
     await servers.tick(clock)
     #expect(servers.machines[0].text(of: "state/lock/holder")?.contains("boot boot-2") == true)
@@ -205,7 +126,7 @@ struct ClusterLockTests {
 
   @Test("a lock whose process on this machine has ended blocks nobody")
   func gone() async throws {
-    let servers = try Servers(3)
+    let servers = try LockServers(3)
     let mine = try #require(LocalProcess.mark(of: getpid()))
     let words = mine.split(separator: " ")
     func identity(_ id: String, _ mark: String) -> RunIdentity {
@@ -214,13 +135,13 @@ struct ClusterLockTests {
         process: mark)
     }
     let living = try await servers.lock(identity("living", mine)).acquire()
-    let refused = await refusal { _ = try await servers.lock(runIdentity("next")).acquire() }
+    let refused = await lockRefusal { _ = try await servers.lock(runIdentity("next")).acquire() }
     #expect(refused?.isTaken == true)
     await living.release()
     // The same number, but of a process that was born at another time, or elsewhere.
     let elsewhere = identity("elsewhere", "\(words[0]) pid:[1] 1")
     let far = try await servers.lock(elsewhere).acquire()
-    let again = await refusal { _ = try await servers.lock(runIdentity("next")).acquire() }
+    let again = await lockRefusal { _ = try await servers.lock(runIdentity("next")).acquire() }
     #expect(again?.isTaken == true)
     await far.release()
     let dead = try await servers.lock(identity("dead", "\(words[0]) \(words[1]) 1")).acquire()
@@ -231,13 +152,13 @@ struct ClusterLockTests {
 
   @Test("one silent server does not block the lock, a silent majority does")
   func silence() async throws {
-    let servers = try Servers(3)
+    let servers = try LockServers(3)
     servers.machines[0].isCut = true
     let held = try await servers.lock(runIdentity("first")).acquire()
     #expect(servers.holders() == [nil, "first", "first"])
     await held.release()
     servers.machines[1].isCut = true
-    let refused = await refusal { _ = try await servers.lock(runIdentity("second")).acquire() }
+    let refused = await lockRefusal { _ = try await servers.lock(runIdentity("second")).acquire() }
     #expect(refused?.isTaken == false)
     #expect(
       refused?.diagnostic?.reason
@@ -250,9 +171,9 @@ struct ClusterLockTests {
 
   @Test("a server whose sudo refuses the password is not reported as unreachable or lost")
   func deniedAccess() async throws {
-    let servers = try Servers(1)
+    let servers = try LockServers(1)
     servers.machines[0].deniesAccess = true
-    let refused = await refusal { _ = try await servers.lock(runIdentity("first")).acquire() }
+    let refused = await lockRefusal { _ = try await servers.lock(runIdentity("first")).acquire() }
     #expect(
       refused?.diagnostic?.reason?.hasSuffix("but helix-infra has no access to master-1") == true)
     #expect(refused?.diagnostic?.remedy?.hasPrefix("correct ansible_become_password") == true)
@@ -260,7 +181,7 @@ struct ClusterLockTests {
 
   @Test("a warning names the servers on which the release failed")
   func failedRelease() async throws {
-    let servers = try Servers(3)
+    let servers = try LockServers(3)
     let held = try await servers.take(runIdentity("first"))
     servers.machines[1].isCut = true
     await held.release()
@@ -271,7 +192,7 @@ struct ClusterLockTests {
 
   @Test("a renewal that arrives after the release does not take the lock again")
   func lateRenewal() async throws {
-    let servers = try Servers(1)
+    let servers = try LockServers(1)
     let held = try await servers.take(runIdentity("first"))
     let renewal = try #require(servers.machines[0].commands.last)
     await held.release()
@@ -283,7 +204,7 @@ struct ClusterLockTests {
 
   @Test("slow servers are not waited for, and are added later")
   func slow() async throws {
-    let servers = try Servers(3)
+    let servers = try LockServers(3)
     let clock = ManualClock()
     servers.machines[2].isMute = true
     let lock = servers.lock(runIdentity("first"), clock: clock)
@@ -307,20 +228,20 @@ struct ClusterLockTests {
 
   @Test("when a server cannot write, the next one is tried")
   func broken() async throws {
-    let servers = try Servers(3)
+    let servers = try LockServers(3)
     try servers.machines[0].put("", in: "state")
     let held = try await servers.lock(runIdentity("first")).acquire()
     #expect(servers.holders() == [nil, "first", "first"])
     await held.release()
     try servers.machines[1].put("", in: "state/lock/highest.new/nothing")
-    let refused = await refusal { _ = try await servers.lock(runIdentity("second")).acquire() }
+    let refused = await lockRefusal { _ = try await servers.lock(runIdentity("second")).acquire() }
     #expect(refused?.isTaken == false)
     #expect(servers.holders() == [nil, nil, nil])
   }
 
   @Test("the number is higher than any host has seen, including agents")
   func numbers() async throws {
-    let servers = try Servers(3)
+    let servers = try LockServers(3)
     let agent = try FakeHost("worker-1", in: servers.scratch)
     try agent.put("41 bob on desk\n", in: "state/fence")
     try servers.machines[2].put("7\n", in: "state/lock/highest")
@@ -331,7 +252,7 @@ struct ClusterLockTests {
 
   @Test("a run that is cancelled while taking it leaves nothing behind", arguments: 1...6)
   func givenUp(moment: Int) async throws {
-    let servers = try Servers(3)
+    let servers = try LockServers(3)
     let taking = Task { try await servers.lock(runIdentity("first")).acquire() }
     #expect(
       await eventually {
@@ -340,131 +261,5 @@ struct ClusterLockTests {
     taking.cancel()
     if let held = try? await taking.value { await held.release() }
     #expect(servers.holders() == [nil, nil, nil])
-  }
-}
-
-@Suite("losing the lock of a cluster")
-struct LostLockTests {
-  @Test("a run that was paused too long learns who has taken over")
-  func stolen() async throws {
-    let servers = try Servers(3)
-    let clock = ManualClock()
-    let held = try await servers.take(runIdentity("first"), clock: clock)
-    let stop = StopRequest()
-    await held.onLoss { stop.request() }
-    try servers.pass(61)
-    let second = try await servers.take(runIdentity("second", user: "bob"))
-    #expect(!stop.isRequested)
-    await servers.tick(clock)
-    #expect(stop.isRequested)
-    let loss = await held.loss
-    #expect(loss?.summary == "lost the lock on cluster helix; no further steps were started")
-    #expect(loss?.reason?.hasPrefix("bob on laptop (apply") == true, "\(loss?.reason ?? "")")
-    await held.release()
-    #expect(servers.holders() == ["second", "second", "second"])
-    #expect(await second.loss == nil)
-  }
-
-  @Test("after the machine slept, the run says so and who holds the lock now")
-  func slept() async throws {
-    let servers = try Servers(3)
-    let clock = ManualClock()
-    let held = try await servers.take(runIdentity("first"), clock: clock)
-    let stop = StopRequest()
-    await held.onLoss { stop.request() }
-    for machine in servers.machines { machine.isCut = true }
-    clock.advance(by: .seconds(70))
-    #expect(await eventually { stop.isRequested })
-    #expect(
-      await held.loss?.reason?.hasPrefix("this machine or the process was suspended for 70 s")
-        == true)
-    for machine in servers.machines { machine.isCut = false }
-    await held.recheck(after: [])
-    #expect(await held.loss?.reason?.hasPrefix("this machine or the process was suspended") == true)
-    try servers.pass(100)
-    _ = try await servers.take(runIdentity("second", user: "bob"))
-    await held.recheck(after: [])
-    #expect(await held.loss?.reason?.hasPrefix("bob on laptop (apply") == true)
-  }
-
-  @Test("the run ends when a majority of servers is unreachable for too long, not a minority")
-  func unreachable() async throws {
-    let servers = try Servers(3)
-    let clock = ManualClock()
-    let held = try await servers.take(runIdentity("first"), clock: clock)
-    let stop = StopRequest()
-    await held.onLoss { stop.request() }
-    servers.machines[0].isCut = true
-    for _ in 1...8 { await servers.tick(clock) }
-    #expect(await held.loss == nil)
-    servers.machines[1].isCut = true
-    for _ in 1...5 { await servers.tick(clock) }
-    #expect(await held.loss == nil)
-    // Not at the next renewal, but when its time is over.
-    clock.advance(by: .seconds(5))
-    #expect(await eventually { stop.isRequested })
-    #expect(
-      await held.loss?.reason
-        == "the servers were unreachable for renewal; the lock requires 2 of 3 servers, and "
-        + "this run holds it only on master-3")
-  }
-
-  @Test("a released lock is not released again")
-  func givenBackOnce() async throws {
-    let servers = try Servers(3)
-    let held = try await servers.take(runIdentity("first"))
-    await held.release()
-    #expect(servers.holders() == [nil, nil, nil])
-    let asked = servers.machines.map(\.commands.count)
-    await held.release()
-    #expect(servers.machines.map(\.commands.count) == asked)
-  }
-
-  @Test("a lock that was removed by hand is lost, and its number is refused")
-  func unlocked() async throws {
-    let servers = try Servers(3)
-    let clock = ManualClock()
-    let held = try await servers.take(runIdentity("first"), clock: clock)
-    try await unlock(servers)
-    #expect(servers.machines[0].text(of: "state/fence") == "9 bob on laptop, who unlocked\n")
-    await servers.tick(clock)
-    #expect(await held.loss?.reason?.hasPrefix("the lock was removed on master-") == true)
-    let next = try await servers.lock(runIdentity("next")).acquire()
-    #expect(next.fence.number == 10)
-  }
-
-  private func unlock(_ servers: Servers) async throws {
-    for machine in servers.machines {
-      let script = LockScripts.remove(
-        holder: "first", number: 9, by: runIdentity("unlock", user: "bob"))
-      let output = try await machine.run(
-        .script(ShellScript(script, .stopsOnFailure), .change, become: .root, timeout: .seconds(10))
-      )
-      #expect(try ServerLock(output.output).verdict == .removed)
-    }
-  }
-
-  @Test("a run that a host refused learns at once that its lock is lost")
-  func refused() async throws {
-    let servers = try Servers(3)
-    let held = try await servers.take(runIdentity("first"))
-    try await unlock(servers)
-    var failure = Diagnostic("it failed")
-    await held.recheck(after: [failure])
-    #expect(await held.loss == nil)
-    failure.evidence = .init(command: "do", status: Fence.refused, lastLines: [])
-    await held.recheck(after: [failure])
-    #expect(await held.loss?.reason?.hasPrefix("the lock was removed on master-") == true)
-  }
-
-  @Test("only the holder that was shown is removed")
-  func changed() async throws {
-    let servers = try Servers(1)
-    _ = try await servers.take(runIdentity("first"))
-    let script = LockScripts.remove(holder: "other", number: 9, by: runIdentity("unlock"))
-    let output = try await servers.machines[0].run(
-      .script(ShellScript(script, .stopsOnFailure), .change, become: .root, timeout: .seconds(10)))
-    #expect(try ServerLock(output.output).verdict == .changed)
-    #expect(servers.holders() == ["first"])
   }
 }

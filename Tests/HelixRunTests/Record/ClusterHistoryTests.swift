@@ -42,7 +42,9 @@ final class ClusterHistoryTests {
   }
 
   private func store(_ id: String, _ events: [Event]) async {
-    await history.store(RunExcerpt(started: id, events: events), id: id, marker: Self.marker) {
+    await history.store(
+      RunExcerpt(started: id, events: events), id: id, marker: Self.marker, timeout: .seconds(3)
+    ) {
       $0.replacing("hunter2-hunter2", with: "x")
     }
   }
@@ -63,6 +65,20 @@ final class ClusterHistoryTests {
     #expect(servers[1].text(of: "state/history")?.split(separator: "\n").count == 1)
   }
 
+  @Test(
+    "prefers the copy with the result of a command to one with its last phase", arguments: [0, 1])
+  func finalResult(unreachable: Int) async throws {
+    let events = [
+      phase()[0], .runEnded(.init(verdict: .done, steps: [:], seconds: 2, isPhase: true)),
+    ]
+    await store("1", events)
+    #expect(await history.read().runs?.map(\.end) == [nil])
+    servers[unreachable].isCut = true
+    await store("1", events + [.runEnded(.init(verdict: .failed, steps: [:], seconds: 0))])
+    servers[unreachable].isCut = false
+    #expect(await history.read().runs?.map(\.end?.verdict) == [.failed])
+  }
+
   @Test("keeps the summaries of runs that end at the same time")
   func concurrent() async {
     let (history, events) = (history, phase())
@@ -70,8 +86,10 @@ final class ClusterHistoryTests {
     await withTaskGroup { group in
       for id in ids {
         group.addTask {
-          await history.store(RunExcerpt(started: id, events: events), id: id, marker: Self.marker)
-          { $0 }
+          await history.store(
+            RunExcerpt(started: id, events: events), id: id, marker: Self.marker,
+            timeout: .seconds(3)
+          ) { $0 }
         }
       }
     }

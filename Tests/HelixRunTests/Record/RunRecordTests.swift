@@ -207,20 +207,25 @@ struct RunLockTests {
     #expect(error?.remedy == "did you mean \"\(name)\"?")
   }
 
-  @Test("a command is running between its phases, and can fail after a successful one")
-  func phases() async throws {
+  @Test(
+    "a command with phases has no result until it records one",
+    arguments: [RunSummary.Verdict.done, .failed, .interrupted])
+  func phases(verdict: RunSummary.Verdict) async throws {
     let scratch = try ScratchFolder()
     let folder = scratch("state")
-    let record = try RunRecord(in: folder)
+    let record = try RunRecord(in: folder, hasPhases: true)
     let start = Event.runStarted(.init(changes: [:], steps: 1, parallelism: 1))
     let end = Event.runEnded(.init(verdict: .done, steps: [:], seconds: 1))
-    for event in [start, end, start] { await record.report(event) }
-    #expect(try !RunHistory.read(record.path).isComplete)
-    await record.report(end)
+    for event in [start, end, start, end] {
+      await record.report(event)
+      let reading = try RunHistory.read(record.path)
+      #expect(!reading.isComplete && RunTimeline(reading.lines).end == nil)
+      #expect(await record.excerpt.end == nil)
+    }
     #expect(RunHistory.running(in: folder).map(\.path) == [record.path])
-    await record.endPhases(.failed)
-    let events = try RunHistory.read(record.path).lines.map(\.event)
-    #expect(RunExcerpt(started: "", events: events).end?.verdict == .failed)
+    await record.endPhases(verdict)
+    let run = RunExcerpt(started: "", events: try RunHistory.read(record.path).lines.map(\.event))
+    #expect(run.end?.verdict == verdict && run.seconds == 2)
   }
 
   @Test("runs for two clusters go side by side, and two for one do not")

@@ -1,0 +1,86 @@
+import HelixModel
+import HelixPlan
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import HelixRun
+
+/// Servers, each a folder, and the runs that want their lock.
+final class LockServers: Sendable {
+  let scratch: ScratchFolder
+  let machines: [FakeHost]
+  let warnings: Mutex<[Diagnostic]> = Mutex([])
+
+  init(_ count: Int) throws {
+    let scratch = try ScratchFolder()
+    var machines: [FakeHost] = []
+    for number in 1...count {
+      machines.append(try FakeHost(HostName("master-\(number)"), in: scratch))
+    }
+    self.machines = machines
+    self.scratch = scratch
+  }
+
+  func lock(
+    _ run: RunIdentity, clock: any RunClock = ManualClock(), agents: [FakeHost] = []
+  ) -> ClusterLock {
+    ClusterLock(
+      cluster: "helix", servers: machines.map(\.host), agents: agents.map(\.host),
+      others: (machines + agents).map(\.host), shells: shells(of: machines + agents), run: run,
+      clock: clock, warn: { [weak self] warning in self?.warnings.withLock { $0.append(warning) } })
+  }
+
+  /// Takes the lock, and returns when its first renewals are through.
+  func take(_ run: RunIdentity, clock: ManualClock = ManualClock()) async throws -> HeldLock {
+    let held = try await lock(run, clock: clock).acquire()
+    await settle(clock)
+    return held
+  }
+
+  /// Waits until every renewal has come to its end, and the next ones lie ahead.
+  func settle(_ clock: ManualClock) async {
+    var quiet = 0
+    for _ in 0..<12_000 where quiet < 5 {
+      // One sleeper for each server, and one who watches the time.
+      let isQuiet = clock.sleeperCount > machines.count && !machines.contains(where: \.isBusy)
+      quiet = isQuiet ? quiet + 1 : 0
+      try? await Task.sleep(for: .milliseconds(5))
+    }
+    if quiet < 5 { Issue.record("renewals never came to rest") }
+  }
+
+  /// Lets a renewal's interval pass.
+  func tick(_ clock: ManualClock) async {
+    clock.advance(by: .seconds(10))
+    await settle(clock)
+  }
+
+  func pass(_ seconds: Int) throws {
+    for machine in machines { try machine.boot("boot-1", uptime: 1000 + seconds) }
+  }
+
+  /// Who holds each server's copy, by the name of the run.
+  func holders() -> [String?] {
+    machines.map { machine in
+      machine.text(of: "state/lock/holder")?.split(separator: "\n")
+        .first { $0.hasPrefix("run ") }.map { String($0.dropFirst(4)) }
+    }
+  }
+}
+
+/// Why a run may not begin.
+func lockRefusal(_ work: () async throws -> Void) async -> ClusterLock.AcquireError? {
+  await #expect(throws: ClusterLock.AcquireError.self) { try await work() }
+}
+
+extension ClusterLock.AcquireError {
+  var diagnostic: Diagnostic? {
+    switch self {
+    case .taken(let diagnostic): diagnostic
+    case .unreachable(let diagnostics): diagnostics.first
+    }
+  }
+
+  var isTaken: Bool { if case .taken = self { true } else { false } }
+}

@@ -1,0 +1,134 @@
+import Glibc
+import HelixModel
+import HelixPlan
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import HelixRun
+
+@Suite("losing the lock of a cluster")
+struct LostLockTests {
+  @Test("a run that was paused too long learns who has taken over")
+  func stolen() async throws {
+    let servers = try LockServers(3)
+    let clock = ManualClock()
+    let held = try await servers.take(runIdentity("first"), clock: clock)
+    let stop = StopRequest()
+    await held.onLoss { stop.request() }
+    try servers.pass(61)
+    let second = try await servers.take(runIdentity("second", user: "bob"))
+    #expect(!stop.isRequested)
+    await servers.tick(clock)
+    #expect(stop.isRequested)
+    let loss = await held.loss
+    #expect(loss?.summary == "lost the lock on cluster helix; no further steps were started")
+    #expect(loss?.reason?.hasPrefix("bob on laptop (apply") == true, "\(loss?.reason ?? "")")
+    await held.release()
+    #expect(servers.holders() == ["second", "second", "second"])
+    #expect(await second.loss == nil)
+  }
+
+  @Test("after the machine slept, the run says so and who holds the lock now")
+  func slept() async throws {
+    let servers = try LockServers(3)
+    let clock = ManualClock()
+    let held = try await servers.take(runIdentity("first"), clock: clock)
+    let stop = StopRequest()
+    await held.onLoss { stop.request() }
+    for machine in servers.machines { machine.isCut = true }
+    clock.advance(by: .seconds(70))
+    #expect(await eventually { stop.isRequested })
+    #expect(
+      await held.loss?.reason?.hasPrefix("this machine or the process was suspended for 70 s")
+        == true)
+    for machine in servers.machines { machine.isCut = false }
+    await held.recheck(after: [])
+    #expect(await held.loss?.reason?.hasPrefix("this machine or the process was suspended") == true)
+    try servers.pass(100)
+    _ = try await servers.take(runIdentity("second", user: "bob"))
+    await held.recheck(after: [])
+    #expect(await held.loss?.reason?.hasPrefix("bob on laptop (apply") == true)
+  }
+
+  @Test("the run ends when a majority of servers is unreachable for too long, not a minority")
+  func unreachable() async throws {
+    let servers = try LockServers(3)
+    let clock = ManualClock()
+    let held = try await servers.take(runIdentity("first"), clock: clock)
+    let stop = StopRequest()
+    await held.onLoss { stop.request() }
+    servers.machines[0].isCut = true
+    for _ in 1...8 { await servers.tick(clock) }
+    #expect(await held.loss == nil)
+    servers.machines[1].isCut = true
+    for _ in 1...5 { await servers.tick(clock) }
+    #expect(await held.loss == nil)
+    // Not at the next renewal, but when its time is over.
+    clock.advance(by: .seconds(5))
+    #expect(await eventually { stop.isRequested })
+    #expect(
+      await held.loss?.reason
+        == "the servers were unreachable for renewal; the lock requires 2 of 3 servers, and "
+        + "this run holds it only on master-3")
+  }
+
+  @Test("a released lock is not released again")
+  func givenBackOnce() async throws {
+    let servers = try LockServers(3)
+    let held = try await servers.take(runIdentity("first"))
+    await held.release()
+    #expect(servers.holders() == [nil, nil, nil])
+    let asked = servers.machines.map(\.commands.count)
+    await held.release()
+    #expect(servers.machines.map(\.commands.count) == asked)
+  }
+
+  @Test("a lock that was removed by hand is lost, and its number is refused")
+  func unlocked() async throws {
+    let servers = try LockServers(3)
+    let clock = ManualClock()
+    let held = try await servers.take(runIdentity("first"), clock: clock)
+    try await unlock(servers)
+    #expect(servers.machines[0].text(of: "state/fence") == "9 bob on laptop, who unlocked\n")
+    await servers.tick(clock)
+    #expect(await held.loss?.reason?.hasPrefix("the lock was removed on master-") == true)
+    let next = try await servers.lock(runIdentity("next")).acquire()
+    #expect(next.fence.number == 10)
+  }
+
+  private func unlock(_ servers: LockServers) async throws {
+    for machine in servers.machines {
+      let script = LockScripts.remove(
+        holder: "first", number: 9, by: runIdentity("unlock", user: "bob"))
+      let output = try await machine.run(
+        .script(ShellScript(script, .stopsOnFailure), .change, become: .root, timeout: .seconds(10))
+      )
+      #expect(try ServerLock(output.output).verdict == .removed)
+    }
+  }
+
+  @Test("a run that a host refused learns at once that its lock is lost")
+  func refused() async throws {
+    let servers = try LockServers(3)
+    let held = try await servers.take(runIdentity("first"))
+    try await unlock(servers)
+    var failure = Diagnostic("it failed")
+    await held.recheck(after: [failure])
+    #expect(await held.loss == nil)
+    failure.evidence = .init(command: "do", status: Fence.refused, lastLines: [])
+    await held.recheck(after: [failure])
+    #expect(await held.loss?.reason?.hasPrefix("the lock was removed on master-") == true)
+  }
+
+  @Test("only the holder that was shown is removed")
+  func changed() async throws {
+    let servers = try LockServers(1)
+    _ = try await servers.take(runIdentity("first"))
+    let script = LockScripts.remove(holder: "other", number: 9, by: runIdentity("unlock"))
+    let output = try await servers.machines[0].run(
+      .script(ShellScript(script, .stopsOnFailure), .change, become: .root, timeout: .seconds(10)))
+    #expect(try ServerLock(output.output).verdict == .changed)
+    #expect(servers.holders() == ["first"])
+  }
+}
