@@ -90,7 +90,7 @@ extension K3sPhases {
   private var preflightChecks: [any Resource] {
     nodes.map { node in
       var preflight = K3sPreflight(node: node)
-      if node.host == nodes.last?.host { preflight.undeclaredVirtualIPs = undeclaredVirtualIPs }
+      if node.host == nodes.last?.host { preflight.leftovers = undeclaredVirtualIPs }
       return preflight
     }
   }
@@ -145,25 +145,13 @@ extension K3sPhases {
   }
 }
 
-extension K3sCluster {
-  /// Returns the nodes among the hosts of a role, servers first.
-  package func nodes(of call: RoleCall) -> [K3sNode] {
-    let hosts = Set(call.hosts)
-    return nodes(at: call.location).filter { hosts.contains($0.host) }
-  }
-
-  /// Refuses hosts that are not nodes: skipping them would hide a mistake in the play or the cluster.
-  func refuseNonMembers(_ call: RoleCall) throws(Diagnostics) {
-    let members = Set(members.map(\.host))
-    let strangers = call.hosts.filter { !members.contains($0) }
-    guard !strangers.isEmpty else { return }
-    throw Diagnostics(
-      Diagnostic(
-        "\(shortList(strangers.map(\.rawValue))): not a server or agent of cluster \(name)",
-        reason:
-          "the play applies \(call.role) to hosts that neither k3s.servers nor k3s.agents selects",
-        remedy:
-          "remove these hosts from the play, or add them to a group that cluster.yaml selects",
-        at: call.location))
+extension KeyRotation {
+  package func resources(
+    for spec: ClusterSpec, in inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    let call = RoleCall(
+      role: K3sRole.role.name, hosts: inventory.hosts.map(\.name), given: [K3sRole.role.name],
+      location: spec.name.location)
+    return try K3sPhases(call, inventory: inventory, rotation: self).resources
   }
 }

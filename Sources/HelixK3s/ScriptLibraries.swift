@@ -82,3 +82,9 @@ let unitCache: [String] =
   [ScriptLibrary.k3sUnits, .hostSettings, .redact].map(\.description) + [
     renderScript(PackageResources.unit_cache_sh)
   ]
+
+extension ScriptLibrary {
+  static let k3sLabel = ScriptLibrary("k3s-label.sh", PackageResources.k3s_label_sh)
+
+  static let dropInLink = ScriptLibrary("drop-in-link.sh", PackageResources.drop_in_link_sh)
+}

@@ -82,7 +82,7 @@ extension UpgradeLints {
         "the k3s-upgrade image cannot locate the k3s binary on \(node)",
         reason:
           "process \(k3s.pid) was started as \"\(k3s.program)\", which is not a path on the host",
-        remedy: "start k3s by its absolute path, as the unit installed by \(K3sRole.role.name) does"
+        remedy: "start k3s by its absolute path, as the unit installed by \(RoleSpec.k3s.name) does"
       )
     }
     guard k3s.unit?.hasSuffix(".scope") == true else { return nil }
@@ -91,7 +91,7 @@ extension UpgradeLints {
       reason:
         "the k3s-upgrade image kills process \(k3s.pid) and relies on a service to restart it,"
         + " but it was started manually in \(k3s.unit ?? "")",
-      remedy: "stop the process, and let the role \(K3sRole.role.name) start k3s as a service")
+      remedy: "stop the process, and let the role \(RoleSpec.k3s.name) start k3s as a service")
   }
 
   /// Warns about nodes whose k3s can be upgraded, but has a path or unit that helix-infra does not expect.
@@ -110,7 +110,7 @@ extension UpgradeLints {
         reason:
           "the k3s-upgrade image upgrades that installation, but helix-infra expects"
           + " \(K3sPaths.binary) and \(unit)",
-        remedy: "install k3s with the role \(K3sRole.role.name), or manage the node manually",
+        remedy: "install k3s with the role \(RoleSpec.k3s.name), or manage the node manually",
         severity: .warning)
     }
   }

@@ -134,7 +134,7 @@ extension UpgradeObjects {
     + #"{.metadata.labels}{"\t"}{.spec.taints}{"\t"}"#
     + #"{.metadata.annotations.helix\.infra/holds-plan}{"\t"}"#
     + #"{.metadata.annotations.helix\.infra/before-upgrade}{"\t"}"#
-    + #"{.metadata.annotations.\#(NodeDrain.annotationPath)}{"\n"}{end}"#
+    + #"{.metadata.annotations.\#(CordonMark.path)}{"\n"}{end}"#
 
   private static let planRow =
     #"{range .items[*]}plan {.metadata.namespace}{"\t"}{.metadata.name}{"\t"}{.spec}{"\t"}"#

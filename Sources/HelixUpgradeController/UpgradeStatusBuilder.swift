@@ -317,7 +317,7 @@ extension UpgradeStatusBuilder {
         "\(node.name) runs \(version), which is too old for servers that run \(oldest)",
         reason: "a kubelet may be at most three minor versions older than the API server",
         remedy:
-          "drain it, delete its node, and \(NodeScripts.uninstalling(.agent)); then"
+          "drain it, delete its node, and \(K3sNodeRole.agent.uninstallAdvice); then"
           + " run apply to rejoin it"
       )
     }

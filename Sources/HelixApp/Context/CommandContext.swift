@@ -185,7 +185,7 @@ package struct CommandContext {
   ///
   /// After changes it retries for 30 seconds, because a program such as kube-vip may only just have started.
   func endpointWarning(afterChanges: Bool) async throws -> Diagnostic? {
-    guard project.plays.contains(where: { $0.roles.contains(K3sRole.role.name) }),
+    guard project.plays.contains(where: { $0.roles.contains(RoleSpec.k3s.name) }),
       let check = EndpointCheck(project.inventory)
     else { return nil }
     let observer = Observer(

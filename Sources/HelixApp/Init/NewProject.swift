@@ -129,7 +129,7 @@ package struct NewProject {
       become: true
       gather_facts: false
       roles:
-        - \(K3sRole.role.name)
+        - \(RoleSpec.k3s.name)
 
     """
 

@@ -220,7 +220,7 @@ extension Project {
   func unappliedSections(_ reader: some SourceReader) throws(Diagnostics) -> [Diagnostic] {
     var warnings: [Diagnostic] = []
     let (manifests, age) = (ManifestsRole.role.name, SOPSAgeRole.role.name)
-    let remedy = "add it to the roles of a play, after \(K3sRole.role.name)"
+    let remedy = "add it to the roles of a play, after \(RoleSpec.k3s.name)"
     if let section = inventory.cluster?.manifests, try isMissing(role: manifests, reader) {
       warnings.append(
         Diagnostic(
@@ -241,7 +241,7 @@ extension Project {
   /// Returns whether the run installs k3s, and no playbook in the playbooks' directories has the role.
   private func isMissing(role: String, _ reader: some SourceReader) throws(Diagnostics) -> Bool {
     let roles = plays.flatMap(\.roles)
-    guard request.tags.isEmpty, request.skipTags.isEmpty, roles.contains(K3sRole.role.name),
+    guard request.tags.isEmpty, request.skipTags.isEmpty, roles.contains(RoleSpec.k3s.name),
       !roles.contains(role), !request.playbooks.allSatisfy(catalogue.hasRole)
     else { return false }
     do throws(Diagnostic) {

@@ -57,7 +57,7 @@ package struct ClusterDescription {
     """
     - hosts: \(pattern([cluster.servers, cluster.agents].filter { !$0.isEmpty }))
       become: true
-      roles: [\(K3sRole.role.name)]
+      roles: [\(RoleSpec.k3s.name)]
 
     """
   }
@@ -111,7 +111,7 @@ package struct ClusterDescription {
       "!unsafe \(yamlText(text))"
     case .text(let text): yamlScalar(text)
     case .secret(let name): "{ secret: \(yamlText(name.rawValue)) }"
-    case .hidden(let fingerprint, _): yamlText(RedactedText.hiddenMark + fingerprint)
+    case .hidden(let fingerprint, _): yamlText(CredentialPatterns.hiddenMark + fingerprint)
     }
   }
 }

@@ -121,7 +121,7 @@ struct ImportedSettings {
       let values = servers.compactMap { $0[key] }
       guard let first = values.first else { continue }
       let differ = Set(servers.map { $0.comparable(key) }).count > 1
-      if differ, Set(servers.map { ImmutableKeys.agreedValue($0[key], of: key) }).count == 1 {
+      if differ, Set(servers.map { SharedSetting.agreedValue($0[key], of: key) }).count == 1 {
         if key == "disable" { keepDisabledComponents(of: &servers) }
         continue
       }

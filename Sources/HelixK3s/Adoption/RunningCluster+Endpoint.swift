@@ -6,7 +6,7 @@ extension RunningCluster {
   var endpoint: (address: String?, notes: [Diagnostic]) {
     var usable: [String] = []
     var notes: [Diagnostic] = []
-    for (host, port) in nodes.compactMap(\.settings.joinURL).uniqued().map(Self.authority)
+    for (host, port) in nodes.compactMap(\.settings.joinURL).uniqued().map(urlAuthority)
     where !belongsToServer(host) {
       guard let reason = obstacle(host, port: port) else {
         usable.append(host)
@@ -19,16 +19,6 @@ extension RunningCluster {
             + " node's next restart", severity: .note))
     }
     return (usable.first, notes.uniqued())
-  }
-
-  /// Returns the host of a URL in lower case and without brackets, and its port.
-  static func authority(of url: String) -> (host: String, port: String?) {
-    let rest = url.firstRange(of: "://").map { url[$0.upperBound...] } ?? url[...]
-    let authority = (rest.split(separator: "@").last ?? "").prefix { $0 != "/" }
-    let end = authority.lastIndex(of: "]") ?? authority.startIndex
-    let colon = authority[end...].firstIndex(of: ":")
-    let host = authority[..<(colon ?? authority.endIndex)].filter { $0 != "[" && $0 != "]" }
-    return (host.lowercased(), colon.map { String(authority[$0...].dropFirst()) })
   }
 
   private func belongsToServer(_ host: String) -> Bool {

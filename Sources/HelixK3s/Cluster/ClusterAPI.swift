@@ -1,3 +1,4 @@
+import HelixSpec
 package import HelixModel
 package import HelixPlan
 
@@ -30,7 +31,7 @@ package struct ClusterAPI: Sendable {
   /// webhooks, operators and DNS may use stale data.
   package var writeDependencies: [Dependency] {
     let containers = cluster.members.map {
-      ResourceAddress(host: $0.host, kind: K3sContainers.kind)
+      ResourceAddress(host: $0.host, kind: K3sResourceType.containers)
     }
     return Dependency.on(waits) + Dependency.on(containers, .finished)
   }
@@ -58,7 +59,7 @@ package struct ClusterAPI: Sendable {
     Diagnostic(
       "no server of cluster \(cluster.name) is responding",
       reason: "Kubernetes objects are applied through a running server",
-      remedy: "start the cluster first: apply the role \(K3sRole.role.name) to its servers in an"
+      remedy: "start the cluster first: apply the role \(RoleSpec.k3s.name) to its servers in an"
         + " earlier play")
   }
 

@@ -156,7 +156,7 @@ extension K3sCluster {
       guard let entry = entries.first else { continue }
       let values = effective.map { comparable($0[key], of: key) }
       if values.contains(where: { $0 != values[0] }) {
-        let agreed = effective.map { ImmutableKeys.agreedValue($0[key], of: key) }
+        let agreed = effective.map { SharedSetting.agreedValue($0[key], of: key) }
         guard K3sFlags[key]?.sharing == .required,
           let other = agreed.firstIndex(where: { $0 != agreed[0] })
         else { continue }
@@ -238,5 +238,26 @@ extension K3sCluster {
           reason: "the k3s config file supports no other types", at: node.location))
       return nil
     }
+  }
+}
+
+extension K3sCluster {
+  /// The networks of `cluster-cidr`, or k3s's default for the servers' IP family (k3s pkg/util/net.go).
+  var podNetworks: [CIDR] {
+    let declared = (serverSettings["cluster-cidr"]?.items ?? []).compactMap { CIDR($0) }
+    guard declared.isEmpty else { return declared }
+    let address = servers.first.map {
+      settings(of: $0.host, .server)["node-ip"]?.items.first ?? $0.address
+    }
+    return [CIDR(address?.contains(":") == true ? "fd00:42::/56" : "10.42.0.0/16")].compactMap(
+      \.self)
+  }
+}
+
+extension HostRedaction {
+  init(_ cluster: K3sCluster) {
+    self.init(
+      servers: cluster.serverSettings, agents: cluster.agentSettings,
+      hosts: Array(cluster.hostSettings.values), registries: cluster.registries)
   }
 }

@@ -1,3 +1,4 @@
+package import HelixPlan
 package import HelixModel
 package import HelixSpec
 
@@ -25,22 +26,22 @@ package struct K3sNode: Sendable {
   package func address(_ kind: String) -> ResourceAddress {
     ResourceAddress(host: host, kind: kind)
   }
+}
 
-  /// The resources that must be applied before any file of k3s is changed.
-  var prerequisites: [ResourceAddress] {
-    // The others apply to members, and a cluster that starts from a snapshot has none yet.
-    guard !cluster.startsFromSnapshot else { return [address(K3sPreflight.kind)] }
-    var prerequisites = [address(K3sPreflight.kind)]
-    // Only the token file waits for a token rotation.
-    if let rotation = cluster.rotation, rotation.subject != .token {
-      prerequisites.append(rotation.address)
-    }
-    if role == .server, cluster.upgradesOverSSH { prerequisites.append(ClusterSnapshot.address) }
-    if cluster.rollout.hasCommands { prerequisites.append(NodeHooks.before(host, .restart)) }
-    if cluster.cordons(role) { prerequisites.append(address(K3sDrain.kind)) }
-    if role == .server, cluster.upgradesOverSSH {
-      prerequisites.append(address(ComponentBaseline.kind))
-    }
-    return prerequisites
+extension K3sNode {
+  /// The queries from which `EffectiveSettings` is computed.
+  package var settingsQueries: [FactQuery] {
+    cluster.facts.settings.requests(role).map { FactQuery($0, on: host) }
+  }
+}
+
+extension K3sNodeRole {
+  /// The advice to uninstall k3s, which names the data that is lost.
+  package var uninstallAdvice: String {
+    let data =
+      self == .server
+      ? "cluster data, snapshots and local volumes" : "local volumes"
+    return
+      "run \(K3sPaths.uninstallScript(self)) on the host (this deletes its \(data), so back them up first)"
   }
 }

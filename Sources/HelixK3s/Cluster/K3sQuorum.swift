@@ -1,5 +1,5 @@
 import HelixModel
-package import HelixPlan
+import HelixPlan
 
 /// The check of etcd's quorum that a server runs while a plan is applied.
 package enum K3sQuorum {
@@ -7,9 +7,4 @@ package enum K3sQuorum {
   static let script = renderScript(
     PackageResources.quorum_status_sh, ["helix_voter_cell": EtcdMember.cell],
     using: [.etcdStatus, .upgradeJobs])
-}
-
-extension ClusterState {
-  /// The etcd quorum as the servers report it.
-  package var quorum: Quorum { Quorum(counting: cluster.quorumCheck, seen: tracker) }
 }

@@ -26,17 +26,3 @@ extension K3sSettings {
     return settings
   }
 }
-
-extension EffectiveSettings {
-  /// Returns the warning for an item with several labels that stays on the host, because helix-infra did not write it.
-  func unsplitLabelWarning(on node: K3sNode) -> Diagnostic? {
-    all["node-label"]?.texts.first { $0.contains(",") }.map { item in
-      Diagnostic(
-        "node-label \"\(item)\" on \(node.host) has a comma",
-        reason: "k3s reads it as one invalid label, and starts no pod network at its next start",
-        remedy:
-          "write one label per item in the unit, \(K3sPaths.config) and \(K3sPaths.configDirectory) on that host",
-        at: node.place, severity: .warning)
-    }
-  }
-}

@@ -14,14 +14,10 @@ struct ComponentArguments {
     settings = node.cluster.settings(of: node.host, node.role)
   }
 
-  /// The arguments whose installed values the checks below need.
-  static let inspected: [String] =
-    ["service-account-issuer", "encryption-provider-config"] + policies.keys.sorted()
-
   /// The argument names, sorted and without duplicates.
   private var names: [String] {
     let words = settings.values.filter { $0.key.hasSuffix("-arg") }.flatMap(\.value.texts)
-    return Set(words.map { Self.halves($0).name }).filter(Self.isName).sorted()
+    return Set(words.map { ComponentArgument.halves($0).name }).filter(Self.isName).sorted()
   }
 
   /// The API server builds these names at run time (k8s.io/apiserver pkg/server/options/audit.go).
@@ -30,14 +26,6 @@ struct ComponentArguments {
       name == "audit-\(backend)-mode" || name.hasPrefix("audit-\(backend)-batch-")
         || name.hasPrefix("audit-\(backend)-truncate-")
     }
-  }
-
-  static func halves(_ word: String) -> (name: String, value: String) {
-    let word = word.drop { $0 == "-" }
-    let halves = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-    // `name+=value` appends to the value that k3s sets.
-    let name = halves[0].hasSuffix("+") ? halves[0].dropLast() : halves[0]
-    return (String(name), halves.count > 1 ? String(halves[1]) : "")
   }
 
   private static func isName(_ name: String) -> Bool {
@@ -160,19 +148,12 @@ extension ComponentArguments {
 // MARK: - Changes that cannot be rolled back
 
 extension ComponentArguments {
-  /// Policies for which the kubelet keeps a state file, and fails to start if it belongs to another policy
-  /// (kubernetes.io/docs/tasks/administer-cluster/cpu-management-policies).
-  private static let policies = [
-    "cpu-manager-policy": "/var/lib/kubelet/cpu_manager_state",
-    "memory-manager-policy": "/var/lib/kubelet/memory_manager_state",
-  ]
-
   /// Returns warnings for changes that need manual steps and cannot be rolled back automatically.
   func warnings(from installed: K3sSettings, _ fingerprints: any Fingerprinter) throws(Diagnostic)
     -> [Diagnostic]
   {
-    var changed = Self.policies
-    for name in Self.policies.keys {
+    var changed = ComponentArgument.policies
+    for name in ComponentArgument.policies.keys {
       let old = try fingerprints.values(ofArgument: name, in: installed["kubelet-arg"])
       let new = try fingerprints.values(ofArgument: name, in: settings["kubelet-arg"])
       if try fingerprints.areSame(old.suffix(1), new.suffix(1)) { changed[name] = nil }

@@ -1,4 +1,4 @@
-import HelixModel
+package import HelixModel
 
 /// The free disk space below which a node's kubelet evicts pods.
 struct EvictionThreshold {
@@ -16,7 +16,7 @@ struct EvictionThreshold {
   init(_ settings: K3sSettings) {
     var arguments: [String: String] = [:]
     for word in settings["kubelet-arg"]?.texts ?? [] {
-      let (name, value) = ComponentArguments.halves(word)
+      let (name, value) = ComponentArgument.halves(word)
       arguments[name] = value
     }
     let hasConfigFile = arguments["config"] != nil || arguments["config-dir"] != nil
@@ -49,5 +49,23 @@ struct EvictionThreshold {
     let factor: Double? = unit == "%" ? size / 100 : units[unit].map { $0 / 1024 }
     guard amount != "100%", let number = Double(digits), let factor else { return nil }
     return Int(min(size, number * factor))
+  }
+}
+
+extension K3sNode {
+  /// Returns an error if the node's disks cannot hold k3s; callers check this before they drain the node.
+  package func obstacle(to purpose: MachineFacts.Purpose, on machine: MachineFacts) -> Diagnostic? {
+    var threshold = EvictionThreshold(cluster.settings(of: host, role)).kibibytes(on: machine.data)
+    // An upgrade starts no evictions on a node that is already below the threshold. A single node would lose DNS: the
+    // new CoreDNS pod does not tolerate the disk-pressure taint (k3s manifests/coredns.yaml).
+    if purpose == .upgrade, cluster.members.count > 1, (machine.data.free ?? 0) < threshold {
+      threshold = 0
+    }
+    return machine.obstacle(to: purpose, threshold: threshold).map { obstacle in
+      Diagnostic(
+        "\(host) \(obstacle.summary)", reason: obstacle.reason,
+        remedy: "\(obstacle.advice): \(FixCommand.asRoot(obstacle.script, on: host))",
+        at: .host(host, address: member.address))
+    }
   }
 }

@@ -15,14 +15,14 @@ struct ImmutableKeys {
   private var tokenInFile: String?
 
   private static let flags: [K3sFlag] = K3sFlags.all.filter { $0.procedure != nil }
-  /// The one packaged component that all servers must agree on.
-  private static let sharedComponent = "servicelb"
 
-  init(_ node: K3sNode, _ context: NodeContext, _ facts: inout FactReader) throws(Diagnostic) {
+  init(
+    _ node: K3sNode, _ state: K3sHostState, _ clusterState: ClusterState, _ facts: inout FactReader
+  ) throws(Diagnostic) {
     self.node = node
     machine = try facts.read(MachineFacts.fact, on: node.host)
-    known = context.clusterState.nodes[node.name]
-    state = context.state
+    known = clusterState.nodes[node.name]
+    self.state = state
     if let fact = Self.agentTokenFile(of: node) {
       tokenInFile = try facts.read(fact, on: node.host)
     }
@@ -57,7 +57,7 @@ struct ImmutableKeys {
     if node.cluster.servers.count > 1, servesLoadBalancers(installed) != servesLoadBalancers(wanted)
     {
       changes.append(
-        ("whether \(Self.sharedComponent) is disabled", K3sFlag.Procedure.outage.remedy))
+        ("whether \(SharedSetting.sharedComponent) is disabled", K3sFlag.Procedure.outage.remedy))
     }
     guard !changes.isEmpty else { return nil }
     return Diagnostic(
@@ -98,14 +98,8 @@ struct ImmutableKeys {
     return try fingerprints.areSame([.hidden(current)], wanted["agent-token"]?.words ?? [])
   }
 
-  /// Returns the part of a shared setting that must be equal for a server to join, with the default for an unset key.
-  static func agreedValue(_ value: K3sConfigValue?, of key: String) -> String? {
-    guard key != "disable" else { return value?.items.first { $0 == sharedComponent } }
-    return value?.plain ?? K3sFlags[key]?.defaultValue
-  }
-
   private func servesLoadBalancers(_ settings: K3sSettings) -> Bool {
-    Self.agreedValue(settings["disable"], of: "disable") == nil
+    SharedSetting.agreedValue(settings["disable"], of: "disable") == nil
   }
 
   private func differ(

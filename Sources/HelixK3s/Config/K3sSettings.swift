@@ -11,7 +11,7 @@ package struct K3sConfigValue: Sendable, Hashable {
 
     /// Creates the word that a fact reports, which is a fingerprint for a secret.
     init(reported text: String) {
-      let mark = RedactedText.hiddenMark
+      let mark = CredentialPatterns.hiddenMark
       guard text.hasPrefix(mark) else {
         self = .text(text)
         return
@@ -25,7 +25,7 @@ package struct K3sConfigValue: Sendable, Hashable {
     }
   }
 
-  /// One of `ComponentArguments.inspected`, with the fingerprint of its value.
+  /// One of `ComponentArgument.inspected`, with the fingerprint of its value.
   package struct HiddenArgument: Sendable, Hashable {
     let name: String
     let value: String
@@ -96,5 +96,18 @@ package struct K3sSettings: Sendable, Hashable {
       values[String(key.dropLast()), default: K3sConfigValue(words: [], isList: true)].add(value)
     }
     return K3sSettings(values)
+  }
+}
+
+extension K3sSettings {
+  /// Returns the items of a list setting, whether it is written as `key` or `key+`.
+  package func words(of key: String) -> [String] { (self[key] ?? self["\(key)+"])?.texts ?? [] }
+
+  /// Appends items to a list setting, whether it is written as `key` or `key+`.
+  mutating func append(_ words: [String], to key: String) {
+    guard !words.isEmpty else { return }
+    let key = self["\(key)+"] == nil ? key : "\(key)+"
+    let existing = self[key]?.words ?? []
+    self[key] = K3sConfigValue(words: existing + words.map { .text($0) }, isList: true)
   }
 }

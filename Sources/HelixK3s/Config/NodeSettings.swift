@@ -186,3 +186,11 @@ extension K3sNode {
 func isLoopback(_ address: String) -> Bool {
   address.hasPrefix("127.") || address == "::1" || address == "localhost"
 }
+
+/// How a comparison treats values that helix-infra derives itself, and files that an adopted node lacks.
+///
+/// Neither adoption nor a new version of helix-infra may restart a cluster, so these wait for a restart that has
+/// another reason.
+package enum Corrections {
+  case written, postponed
+}

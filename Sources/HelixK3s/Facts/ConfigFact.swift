@@ -13,7 +13,7 @@ package struct InstalledConfig: Sendable, Hashable {
   /// The files of config.yaml.d in the order in which k3s reads them; the entries are nil if they cannot be parsed.
   private(set) var dropIns: [DropIn] = []
   /// Nil if there is no config.yaml.
-  private(set) var access: ConfigAccess.Installed?
+  private(set) var access: InstalledConfigAccess?
   /// The first line that cannot be parsed, as `PATH:LINE`.
   private var invalidLine: String?
   /// Whether an unindented entry can be appended to config.yaml.
@@ -72,7 +72,8 @@ extension InstalledConfig {
     renderScript(
       PackageResources.config_fact_sh,
       redaction.inputs.merging([
-        "helix_adopted_line": ConfigAccess.adoptedLine, "helix_secret_lines": redaction.secretLines,
+        "helix_adopted_line": InstalledConfigAccess.adoptedLine,
+        "helix_secret_lines": redaction.secretLines,
       ]) { $1 },
       using: [.hostSettings, .redact])
   }
@@ -88,7 +89,7 @@ extension InstalledConfig {
       if line.hasPrefix(":|") { config.dropInTexts[name, default: ""] += line.dropFirst(2) + "\n" }
     }
     if raw.last == "absent" { return config.decoded(by: K3sConfigReader.entries) }
-    guard raw.last == "end", let access = ConfigAccess.Installed(lines) else {
+    guard raw.last == "end", let access = InstalledConfigAccess(lines) else {
       throw Diagnostic("cannot read \(K3sPaths.config)", reason: "the host's output is incomplete")
     }
     config.text = raw.filter { $0.hasPrefix("|") }.map { $0.dropFirst() + "\n" }.joined()

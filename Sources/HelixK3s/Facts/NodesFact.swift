@@ -50,7 +50,7 @@ package struct NodeList: Sendable, Hashable {
     + #"{.status.nodeInfo.kubeletVersion}{"\t"}"#
     + #"{.status.conditions[?(@.type=="Ready")].status}{"\t"}"#
     + EtcdMember.cell + #"{"\t"}"#
-    + #"{.spec.unschedulable}{"\t"}{.metadata.annotations.\#(NodeDrain.annotationPath)}{"\t"}"#
+    + #"{.spec.unschedulable}{"\t"}{.metadata.annotations.\#(CordonMark.path)}{"\t"}"#
     + #"{.metadata.labels.helix\.infra/pool}{"\t"}{.spec.providerID}{"\t"}"#
     + #"{.metadata.annotations.\#(HookMark.node.path)}{"\t"}"#
     + #"{.metadata.annotations.\#(HookMark.all.path)}{"\t"}"#

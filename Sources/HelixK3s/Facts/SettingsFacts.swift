@@ -1,4 +1,4 @@
-package import HelixPlan
+import HelixPlan
 import HelixSpec
 
 /// The requests that read a node's settings without the secrets of its cluster.
@@ -20,12 +20,5 @@ struct SettingsFacts: Sendable {
   /// The requests for `InstalledConfig` and `InstalledUnit`.
   func requests(_ role: K3sNodeRole) -> [FactRequest] {
     [config, role == .server ? serverUnit : agentUnit]
-  }
-}
-
-extension K3sNode {
-  /// The queries from which `EffectiveSettings` is computed.
-  package var settingsQueries: [FactQuery] {
-    cluster.facts.settings.requests(role).map { FactQuery($0, on: host) }
   }
 }

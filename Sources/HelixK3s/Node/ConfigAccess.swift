@@ -7,37 +7,12 @@ import HelixSpec
 /// `kubectl` on a node is k3s, which reads config.yaml. If it cannot, it exits up to v1.29.10, and warns in later
 /// versions (k3s pkg/configfilearg/defaultparser.go, `MustFindString`).
 struct ConfigAccess: CustomStringConvertible {
-  /// The access that the file on a host has.
-  struct Installed: Sendable, Hashable, CustomStringConvertible {
-    let mode: String
-    let owner: String
-    fileprivate let ownerID: String
-    /// The ID and the name of the file's group, and those of the kubeconfig's group.
-    fileprivate let group: [String]
-    fileprivate let kubeconfigGroup: [String]
-    fileprivate let hasAdoptedLine: Bool
-
-    init?(_ lines: FactLines) {
-      let (names, numbers) = (words(of: lines["mode"] ?? ""), words(of: lines["owner"] ?? ""))
-      guard names.count >= 2 else { return nil }
-      (mode, owner) = (names[0], names[1])
-      ownerID = numbers.first ?? owner
-      group = Array(numbers.dropFirst())
-      kubeconfigGroup = words(of: lines["kubeconfig-group"] ?? "")
-      hasAdoptedLine = lines.has("adopted-mode")
-    }
-
-    var description: String { "\(mode) \(owner)" }
-  }
-
-  /// The first line of a file that keeps its mode; without it, mode 0600 is the one that earlier versions chose.
-  static let adoptedLine = "# helix-infra keeps the mode and owner of this file."
 
   private var mode: String = "600"
   /// The group of the kubeconfig, if only that group may read it.
   private var group: String?
   /// Set if the file keeps its access.
-  private var kept: Installed?
+  private var kept: InstalledConfigAccess?
   private(set) var warning: Diagnostic?
 
   /// Decides on the access to a file with the `wanted` settings.
@@ -81,7 +56,7 @@ struct ConfigAccess: CustomStringConvertible {
 
   var description: String { kept?.description ?? "\(mode) root\(group.map { ":\($0)" } ?? "")" }
 
-  func matches(_ installed: Installed) -> Bool {
+  func matches(_ installed: InstalledConfigAccess) -> Bool {
     guard kept == nil else { return true }
     // If k3s could not give the kubeconfig its group, the group does not exist.
     let lacksGroup = group.map {
@@ -91,7 +66,7 @@ struct ConfigAccess: CustomStringConvertible {
   }
 
   func file(_ settings: K3sSettings) -> StartupFile {
-    let header = TemplateText(kept == nil ? "" : "\(Self.adoptedLine)\n")
+    let header = TemplateText(kept == nil ? "" : "\(InstalledConfigAccess.adoptedLine)\n")
     return .text(
       FileWrite(
         path: K3sPaths.config, content: header.followed(by: settings.rendered),

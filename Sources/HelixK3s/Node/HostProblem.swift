@@ -65,3 +65,15 @@ struct PreflightResult: Resource {
     }
   }
 }
+
+extension K3sNode {
+  /// Returns a problem whose cause is on the node's own host.
+  func problem(
+    _ name: String, _ summary: String, reason: String, remedy: String, fixedBy: [String],
+    blocks: HostProblem.Scope = .newNode
+  ) -> HostProblem {
+    HostProblem(
+      name: name, diagnostic: Diagnostic(summary, reason: reason, remedy: remedy, at: place),
+      host: host, fixedBy: fixedBy, blocks: blocks)
+  }
+}

@@ -180,16 +180,3 @@ package struct JoinScript {
     texts.reduce("") { $0.followed(by: $1).followed(by: "\n") }
   }
 }
-
-extension K3sSettings {
-  /// Returns the items of a list setting, whether it is written as `key` or `key+`.
-  package func words(of key: String) -> [String] { (self[key] ?? self["\(key)+"])?.texts ?? [] }
-
-  /// Appends items to a list setting, whether it is written as `key` or `key+`.
-  mutating func append(_ words: [String], to key: String) {
-    guard !words.isEmpty else { return }
-    let key = self["\(key)+"] == nil ? key : "\(key)+"
-    let existing = self[key]?.words ?? []
-    self[key] = K3sConfigValue(words: existing + words.map { .text($0) }, isList: true)
-  }
-}

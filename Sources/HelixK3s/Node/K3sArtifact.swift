@@ -112,3 +112,10 @@ extension K3sNode {
       at: cluster.version.location)
   }
 }
+
+extension SELinuxState {
+  /// Gives the installed k3s binary its label; a staged binary gets it from the restart.
+  static let labelBinary = Instruction.run(
+    titled: "set the SELinux label of \(K3sPaths.binary)",
+    "\(ScriptLibrary.k3sLabel)\nhelix_label_k3s \(K3sPaths.binary)")
+}

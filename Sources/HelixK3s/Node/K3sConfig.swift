@@ -23,6 +23,7 @@ struct K3sConfig: CorrectableResource {
     let unit: InstalledUnit
     /// Nil if the host's files cannot be parsed.
     let effective: EffectiveSettings?
+    let settings: NodeSettings
     /// The settings to write.
     let wanted: K3sSettings
     /// The same without corrections, which the user has not asked for.
@@ -35,9 +36,16 @@ struct K3sConfig: CorrectableResource {
     var fingerprints: any Fingerprinter { comparison.fingerprints }
   }
 
+  /// The settings of an adopted node, and the keys whose values the inventory changes.
+  private struct AdoptedSettings {
+    let effective: EffectiveSettings
+    let changedKeys: [String]
+  }
+
   /// The part of the file that differs.
-  private enum Need {
-    case other
+  private enum Difference {
+    /// Settings that need a restart.
+    case settings
     /// Only `cluster-init` and `server`, which a running member ignores.
     case joinConfig
     /// Only the keys of `readOnce`, which a running member also ignores.
@@ -53,26 +61,45 @@ struct K3sConfig: CorrectableResource {
     let installed = try facts.read(InstalledConfig.fact, on: node.host)
     let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
-      let settings = try NodeSettings(self.node, context.membership.joinConfig, &facts)
-      let (wanted, declared) = (settings.settings(corrections), settings.settings(.postponed))
-      let inputs = Inputs(
-        corrections: corrections, installed: installed, unit: unit,
-        effective: EffectiveSettings(installed, unit, self.node.role),
-        wanted: wanted, declared: declared,
-        misimported: try MisimportedSettings(
-          self.node, installed, unit, declared: declared, facts.fingerprints),
-        access: ConfigAccess(self.node, installed, unit, wanted: wanted),
-        comparison: K3sConfigComparison(
-          node: self.node, context: context, fingerprints: facts.fingerprints))
-      if let refusal = try self.refusal(inputs, &facts) { return PartOutcome(.refused(refusal)) }
-      var postponed: Diagnostic?
-      if corrections == .postponed {
-        postponed =
-          try CertificateName(self.node)?.warning(settings, &facts)
-          ?? settings.kubeconfigModeWarning ?? inputs.misimported.warning
-      }
-      return try self.outcome(inputs, postponed: postponed, &facts)
+      try self.outcome(self.inputs(corrections, installed, unit, context, &facts), &facts)
     }
+  }
+
+  private func outcome(_ inputs: Inputs, _ facts: inout FactReader) throws(Diagnostic)
+    -> PartOutcome
+  {
+    if let refusal = try refusal(inputs, &facts) { return PartOutcome(.refused(refusal)) }
+    let postponed = try postponedCorrection(inputs, &facts)
+    let warning = inputs.effective?.unsplitLabelWarning(on: node) ?? postponed
+    guard let difference = try difference(inputs) else {
+      return PartOutcome(
+        .unchanged(reason: "already up to date", warning: warning ?? inputs.access.warning))
+    }
+    let adopted = difference == .settings ? try adoptedSettings(inputs) : nil
+    if let adopted, let outcome = outcomeWithoutMigration(adopted, inputs, warning: warning) {
+      return PartOutcome(outcome)
+    }
+    return try change(
+      inputs, difference, reason: reason(inputs.installed, difference, adopted),
+      fields: fields(inputs, difference),
+      warnings: [postponed].compactMap(\.self) + warnings(inputs, &facts))
+  }
+
+  private func inputs(
+    _ corrections: Corrections, _ installed: InstalledConfig, _ unit: InstalledUnit,
+    _ context: NodeContext, _ facts: inout FactReader
+  ) throws(Diagnostic) -> Inputs {
+    let settings = try NodeSettings(node, context.membership.joinConfig, &facts)
+    let (wanted, declared) = (settings.settings(corrections), settings.settings(.postponed))
+    return Inputs(
+      corrections: corrections, installed: installed, unit: unit,
+      effective: EffectiveSettings(installed, unit, node.role), settings: settings,
+      wanted: wanted, declared: declared,
+      misimported: try MisimportedSettings(
+        node, installed, unit, declared: declared, facts.fingerprints),
+      access: ConfigAccess(node, installed, unit, wanted: wanted),
+      comparison: K3sConfigComparison(
+        node: node, context: context, fingerprints: facts.fingerprints))
   }
 
   private func refusal(_ inputs: Inputs, _ facts: inout FactReader) throws(Diagnostic)
@@ -86,9 +113,11 @@ struct K3sConfig: CorrectableResource {
       let kept = inputs.corrections == .postponed ? effective.command.flags : K3sSettings()
       let after = effective.migrated(to: kept.overlaid(by: inputs.wanted)).all
       let ignored = inputs.corrections == .postponed ? inputs.misimported.keys : []
-      let frozen = try ImmutableKeys(node, inputs.context, &facts)
-        .changed(
-          from: effective.all.without(ignored), to: after.without(ignored), inputs.fingerprints)
+      let frozen = try ImmutableKeys(
+        node, inputs.context.state, inputs.context.clusterState, &facts
+      )
+      .changed(
+        from: effective.all.without(ignored), to: after.without(ignored), inputs.fingerprints)
       let current = try inputs.fingerprints.resolve(effective.replaceable, against: inputs.wanted)
       let staged = try ComponentArguments(node).needsStages(from: current, inputs.fingerprints)
       if let refusal = frozen ?? staged { return refusal }
@@ -97,55 +126,58 @@ struct K3sConfig: CorrectableResource {
       to: inputs.declared.without(inputs.misimported.keys), on: node, inputs.fingerprints)
   }
 
-  private func outcome(
-    _ inputs: Inputs, postponed: Diagnostic?, _ facts: inout FactReader
-  ) throws(Diagnostic) -> PartOutcome {
-    let warning = inputs.effective?.unsplitLabelWarning(on: node) ?? postponed
-    guard let need = try need(inputs) else {
-      return PartOutcome(
-        .unchanged(reason: "already up to date", warning: warning ?? inputs.access.warning))
-    }
-    var reason = reason(inputs.installed, need)
-    if need == .other, inputs.unit.isAdopted, inputs.context.membership.isMember,
+  /// Returns the warning about a correction that waits for the next restart.
+  private func postponedCorrection(_ inputs: Inputs, _ facts: inout FactReader) throws(Diagnostic)
+    -> Diagnostic?
+  {
+    guard inputs.corrections == .postponed else { return nil }
+    return try CertificateName(node)?.warning(inputs.settings, &facts)
+      ?? inputs.settings.kubeconfigModeWarning ?? inputs.misimported.warning
+  }
+
+  /// Returns nil unless the node is a member that another tool has installed.
+  private func adoptedSettings(_ inputs: Inputs) throws(Diagnostic) -> AdoptedSettings? {
+    guard inputs.unit.isAdopted, inputs.context.membership.isMember,
       let effective = inputs.effective
-    {
-      let keys = try effective.changedKeys(
-        for: inputs.declared, in: node.cluster.version.value, inputs.fingerprints)
-      if inputs.corrections == .postponed, inputs.misimported.keys.isSuperset(of: keys),
-        effective.canRejoin(as: node.role)
-      {
-        return PartOutcome(
-          MissingJoinAddress(node, inputs.context.state, effective, wanted: inputs.wanted)?.outcome(
-            of: self, inputs.installed)
-            ?? .unchanged(reason: "k3s already has these settings", warning: warning))
-      }
-      // The diff of the file also has the settings that only move into it.
-      if !effective.isMigrated {
-        reason =
-          "the node's settings move into the config file; "
-          + (keys.isEmpty ? "no value changes" : "changed: \(keys.joined(separator: ", "))")
-      }
-    }
-    let overlays = inputs.installed.overlays
-    if !overlays.isEmpty {
-      reason += "; overridden by config.yaml.d: \(overlays.joined(separator: ", "))"
-    }
-    let fields = try fields(inputs, need)
-    let warnings = try [postponed].compactMap(\.self) + warnings(inputs, &facts)
+    else { return nil }
+    let keys = try effective.changedKeys(
+      for: inputs.declared, in: node.cluster.version.value, inputs.fingerprints)
+    return AdoptedSettings(effective: effective, changedKeys: keys)
+  }
+
+  /// Returns the outcome for an adopted node that keeps its files; nil if they must be rewritten.
+  private func outcomeWithoutMigration(
+    _ adopted: AdoptedSettings, _ inputs: Inputs, warning: Diagnostic?
+  ) -> ComparisonOutcome? {
+    guard inputs.corrections == .postponed,
+      inputs.misimported.keys.isSuperset(of: adopted.changedKeys),
+      adopted.effective.canRejoin(as: node.role)
+    else { return nil }
+    let missing = MissingJoinAddress(
+      node, inputs.context.state, adopted.effective, wanted: inputs.wanted)
+    return missing?.outcome(of: self, inputs.installed)
+      ?? .unchanged(reason: "k3s already has these settings", warning: warning)
+  }
+
+  private func change(
+    _ inputs: Inputs, _ difference: Difference, reason: String, fields: [FieldChange],
+    warnings: [Diagnostic]
+  ) -> PartOutcome {
     func change(_ placement: StartupFile.Placement) -> ResourceChange {
       ResourceChange(
         inputs.installed.exists ? .update : .create, fields: fields, reason: reason,
         warnings: warnings,
-        needsRestart: need == .other, steps: [writeStep(instructions(inputs, need, placement))])
+        needsRestart: difference == .settings,
+        steps: [writeStep(instructions(inputs, difference, placement))])
     }
-    guard need == .other else { return PartOutcome(.change(change(.inPlace))) }
+    guard difference == .settings else { return PartOutcome(.change(change(.inPlace))) }
     return replace([inputs.access.file(inputs.wanted)], inputs.context, change: change)
   }
 
-  private func need(_ inputs: Inputs) throws(Diagnostic) -> Need? {
+  private func difference(_ inputs: Inputs) throws(Diagnostic) -> Difference? {
     let (comparison, wanted) = (inputs.comparison, inputs.wanted)
     guard let has = inputs.installed.settings, let access = inputs.installed.access else {
-      return .other
+      return .settings
     }
     if try comparison.agree(has, wanted) {
       if comparison.mayReinitialize(has, wanted) { return .joinConfig }
@@ -155,7 +187,7 @@ struct K3sConfig: CorrectableResource {
     guard inputs.context.membership.isMember,
       !inputs.context.state.newerFiles.contains(K3sPaths.config),
       try comparison.agree(has.without(readOnce), wanted.without(readOnce))
-    else { return .other }
+    else { return .settings }
     return .readOnceKeys
   }
 
@@ -166,9 +198,24 @@ struct K3sConfig: CorrectableResource {
     return node.role == .agent ? keys.union(["server"]) : keys
   }
 
-  private func reason(_ installed: InstalledConfig, _ need: Need) -> String {
-    switch need {
-    case .other: installed.exists ? "config file differs" : "config file does not exist"
+  private func reason(
+    _ installed: InstalledConfig, _ difference: Difference, _ adopted: AdoptedSettings?
+  ) -> String {
+    var text = reason(installed, difference)
+    // The diff of the file also has the settings that only move into it.
+    if let adopted, !adopted.effective.isMigrated {
+      let keys = adopted.changedKeys.joined(separator: ", ")
+      text =
+        "the node's settings move into the config file; "
+        + (keys.isEmpty ? "no value changes" : "changed: \(keys)")
+    }
+    guard !installed.overlays.isEmpty else { return text }
+    return "\(text); overridden by config.yaml.d: \(installed.overlays.joined(separator: ", "))"
+  }
+
+  private func reason(_ installed: InstalledConfig, _ difference: Difference) -> String {
+    switch difference {
+    case .settings: installed.exists ? "config file differs" : "config file does not exist"
     case .joinConfig where installed.settings?["cluster-init"] == nil: MissingJoinAddress.reason
     case .joinConfig:
       "cluster-init would make this server start a second cluster if it lost its data"
@@ -178,14 +225,16 @@ struct K3sConfig: CorrectableResource {
     }
   }
 
-  private func fields(_ inputs: Inputs, _ need: Need) throws(Diagnostic) -> [FieldChange] {
+  private func fields(_ inputs: Inputs, _ difference: Difference) throws(Diagnostic)
+    -> [FieldChange]
+  {
     var fields: [FieldChange] = []
     var old = inputs.installed.shown[K3sPaths.config]
     if let has = inputs.installed.settings {
       old = RedactedText(try inputs.fingerprints.resolve(has, against: inputs.wanted))
     }
     let new = RedactedText(inputs.wanted)
-    if !onlyRestricts(inputs, need), old != new {
+    if !onlyRestricts(inputs, difference), old != new {
       fields.append(FieldChange(K3sPaths.config, from: old, to: new))
     }
     let access = inputs.installed.access
@@ -193,7 +242,7 @@ struct K3sConfig: CorrectableResource {
       fields.append(
         FieldChange("mode", before: access?.description, after: inputs.access.description))
     }
-    if !onlyRestricts(inputs, need),
+    if !onlyRestricts(inputs, difference),
       inputs.comparison.updatesJoinAddress(inputs.installed.settings, inputs.wanted)
     {
       fields.append(
@@ -222,16 +271,19 @@ struct K3sConfig: CorrectableResource {
   }
 
   /// A file that becomes more readable is written again instead, because its comments may have a credential.
-  private func onlyRestricts(_ inputs: Inputs, _ need: Need) -> Bool {
-    need == .mode && inputs.access.isPrivate
+  private func onlyRestricts(_ inputs: Inputs, _ difference: Difference) -> Bool {
+    difference == .mode && inputs.access.isPrivate
   }
 
-  private func instructions(_ inputs: Inputs, _ need: Need, _ placement: StartupFile.Placement)
+  private func instructions(
+    _ inputs: Inputs, _ difference: Difference, _ placement: StartupFile.Placement
+  )
     -> [Instruction]
   {
-    if onlyRestricts(inputs, need) { return [restrictToRoot(K3sPaths.config)] }
+    if onlyRestricts(inputs, difference) { return [restrictToRoot(K3sPaths.config)] }
     // A file that awaits a restart must stay newer than the process.
-    let awaitsRestart = need == .other || inputs.context.state.newerFiles.contains(K3sPaths.config)
+    let awaitsRestart =
+      difference == .settings || inputs.context.state.newerFiles.contains(K3sPaths.config)
     return inputs.access.write(inputs.wanted, placement) + (awaitsRestart ? [] : [Self.backdate])
   }
 

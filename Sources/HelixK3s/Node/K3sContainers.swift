@@ -6,7 +6,7 @@ import HelixSpec
 ///
 /// A plan has this resource only for a node that a restore has not reached, or that a rollback may affect.
 struct K3sContainers: Resource {
-  static let kind = "k3s-containers"
+  static let kind = K3sResourceType.containers
   private let node: K3sNode
   /// The time of the restore for which a restart is pending; nil if there is none.
   private let pending: Int?
@@ -93,7 +93,7 @@ struct K3sContainers: Resource {
     earlier += cluster.members.map { ResourceAddress(host: $0.host, kind: Self.kind) }
     let changing = earlier.uniqued().filter { facts.changing($0) != nil }
     return Dependency.on(changing, .finished)
-      + Dependency.on(isRunning ? [] : [node.address(K3sService.kind)])
+      + Dependency.on(isRunning ? [] : [node.address(K3sResourceType.service)])
   }
 }
 

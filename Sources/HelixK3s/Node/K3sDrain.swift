@@ -69,18 +69,13 @@ struct K3sDrain: K3sResource {
     change.wait(for: context.clusterState.rolloutDependencies(of: node))
     return change
   }
-}
 
-extension K3sResource {
-  /// Returns the server that runs kubectl for the node: another one if possible.
-  func kubectlHost(_ clusterState: ClusterState) -> HostName? {
-    clusterState.apiServer(for: node)?.host ?? clusterState.runningServers.first?.host
-  }
+  func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }
 
 /// Uncordons a node once its upgrade has ended, successful or not.
 struct K3sUncordon: K3sResource {
-  static let kind = "k3s-uncordon"
+  static let kind = K3sResourceType.uncordon
   let node: K3sNode
 
   /// Every plan that changes something restarts the service first.
@@ -127,5 +122,9 @@ struct K3sUncordon: K3sResource {
           "uncordon", "uncordon \(node.name) using kubectl on \(kubectlHost)", on: kubectlHost,
           [.wait(ready), drain.uncordon])
       ])
+  }
+
+  func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+    facts.changing(node.address(K3sDrain.kind)) != nil
   }
 }

@@ -20,7 +20,7 @@ struct K3sLabelsAndTaints: Resource {
       + Dependency.on([service] + (node.role == .server ? [] : api.waits), .selected)
   }
 
-  private var service: ResourceAddress { node.address(K3sService.kind) }
+  private var service: ResourceAddress { node.address(K3sResourceType.service) }
   private var api: ClusterAPI { ClusterAPI(cluster: node.cluster) }
   private var wanted: LabelsAndTaints { Self.wanted(node) }
 

@@ -3,11 +3,11 @@ package import HelixPlan
 import HelixSpec
 
 /// Checks that a host can run k3s and belongs to this cluster; it never changes anything.
-package struct K3sPreflight: K3sResource {
+package struct K3sPreflight: NodeResource {
   package static let kind = "k3s-host"
   package let node: K3sNode
-  /// The servers' keepalived configurations to look for; one node of a plan has them.
-  var undeclaredVirtualIPs: [UndeclaredVirtualIP] = []
+  /// The undeclared resources to look for, which all read the same facts; one node of a plan has them.
+  var leftovers: [any LeftoverResource] = []
 
   package init(node: K3sNode) {
     self.node = node
@@ -19,14 +19,14 @@ package struct K3sPreflight: K3sResource {
   package var ownFacts: [FactQuery] {
     [FactQuery(MachineFacts.fact, on: node.host), FactQuery(ClockReading.fact, on: node.host)]
       + (ports.map { [FactQuery($0, on: node.host)] } ?? []) + directoryQueries
-      + FirewallCheck.facts(of: node) + (undeclaredVirtualIPs.first?.requiredFacts ?? [])
+      + FirewallCheck.facts(of: node) + (leftovers.first?.requiredFacts ?? [])
   }
 
   private var directoryQueries: [FactQuery] {
     directory.map { [FactQuery($0, on: node.host)] } ?? []
   }
 
-  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     if let first = try results(&facts).first { return first.outcome }
     let machine = try facts.read(MachineFacts.fact, on: node.host)
     return .unchanged(
@@ -36,7 +36,7 @@ package struct K3sPreflight: K3sResource {
   /// Returns the node's further problems, and on the first server the undeclared nodes, which are the same for all.
   package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     var further: [any Resource] = Array(((try? results(&facts)) ?? []).dropFirst())
-    for leftover in undeclaredVirtualIPs where leftover.exists(in: facts.observation) {
+    for leftover in leftovers where leftover.exists(in: facts.observation) {
       further.append(leftover)
     }
     let cluster = node.cluster
@@ -93,6 +93,11 @@ package struct K3sPreflight: K3sResource {
     Diagnostic(
       summary, reason: reason, remedy: remedy, at: node.place)
   }
+}
+
+/// A resource that the inventory no longer declares, and that is planned only if a host still has it.
+package protocol LeftoverResource: Resource {
+  func exists(in observation: Observation) -> Bool
 }
 
 // MARK: - The machine
@@ -162,7 +167,7 @@ extension K3sPreflight {
       return refusal(
         "\(node.host) runs k3s as \(otherRole.rawValue), not as \(node.role.rawValue)",
         "the role of an existing node cannot be changed",
-        "drain and delete the node, then \(NodeScripts.uninstalling(otherRole))")
+        "drain and delete the node, then \(otherRole.uninstallAdvice)")
     }
     guard node.role == .agent, let own = state.agentCA else { return nil }
     guard !clusterState.isOurs(own) else { return nil }
@@ -193,87 +198,7 @@ extension K3sPreflight {
   private func foreign(_ reason: String) -> Diagnostic {
     refusal(
       "\(node.host) belongs to another cluster", reason,
-      "check the inventory; to remove the host from the other cluster, \(NodeScripts.uninstalling(.agent))"
+      "check the inventory; to remove the host from the other cluster, \(K3sNodeRole.agent.uninstallAdvice)"
     )
-  }
-}
-
-/// Nodes that are in the cluster but in no inventory; a plan reports them and never removes them.
-struct UndeclaredNodes: Resource {
-  let cluster: K3sCluster
-
-  var address: ResourceAddress { ResourceAddress(.cluster, kind: "undeclared-nodes") }
-  var requiredFacts: [FactQuery] { cluster.facts.clusterState }
-
-  func names(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
-    let clusterState = try ClusterState.read(cluster, &facts)
-    let declared = cluster.lost.names.union(cluster.members.map(\.nodeName))
-      .union(clusterState.misnamedNodes.keys)
-    return clusterState.nodes
-      .filter { !declared.contains($0.key) && $0.value.pool == nil }.keys.sorted()
-  }
-
-  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let names = try names(&facts)
-    let list = shortList(names)
-    let are = names.count == 1 ? "is" : "are"
-    return .unchanged(
-      reason: "not managed: \(list)",
-      warning: Diagnostic(
-        "\(list) \(are) in cluster \(cluster.name) but not in the inventory",
-        reason: "helix-infra does not compare or change nodes that are not in the inventory",
-        remedy:
-          "add the host to the inventory, or remove the node: helix-infra node remove \(shellQuoted(names[0]))",
-        severity: .warning))
-  }
-}
-
-/// The machine IDs and the median clock offset of the cluster's hosts.
-///
-/// It reads the observation directly: if every host recorded a dependency on every other host's facts, a plan would
-/// grow quadratically with the number of hosts.
-struct ClusterPeers: Sendable {
-  var byMachineID: [String: [HostName]] = [:]
-  var medianClock: Int?
-
-  static func read(
-    _ cluster: K3sCluster, _ facts: inout FactReader
-  ) throws(Diagnostic) -> ClusterPeers {
-    try facts.shared(ClusterPeers.self) { (facts) throws(Diagnostic) in
-      ClusterPeers(cluster, facts.observation)
-    }
-  }
-
-  private init(_ cluster: K3sCluster, _ observation: Observation) {
-    var clocks: [ClockReading] = []
-    for host in cluster.members.map(\.host) {
-      if let machine = observation.value(of: MachineFacts.fact, on: host),
-        !machine.machineID.isEmpty
-      {
-        byMachineID[machine.machineID, default: []].append(host)
-      }
-      if let clock = observation.value(of: ClockReading.fact, on: host) {
-        clocks.append(clock)
-      }
-    }
-    medianClock = ClockReading.medianOffset(of: clocks)
-  }
-}
-
-extension K3sNode {
-  /// Returns an error if the node's disks cannot hold k3s; callers check this before they drain the node.
-  package func obstacle(to purpose: MachineFacts.Purpose, on machine: MachineFacts) -> Diagnostic? {
-    var threshold = EvictionThreshold(cluster.settings(of: host, role)).kibibytes(on: machine.data)
-    // An upgrade starts no evictions on a node that is already below the threshold. A single node would lose DNS: the
-    // new CoreDNS pod does not tolerate the disk-pressure taint (k3s manifests/coredns.yaml).
-    if purpose == .upgrade, cluster.members.count > 1, (machine.data.free ?? 0) < threshold {
-      threshold = 0
-    }
-    return machine.obstacle(to: purpose, threshold: threshold).map { obstacle in
-      Diagnostic(
-        "\(host) \(obstacle.summary)", reason: obstacle.reason,
-        remedy: "\(obstacle.advice): \(FixCommand.asRoot(obstacle.script, on: host))",
-        at: .host(host, address: member.address))
-    }
   }
 }

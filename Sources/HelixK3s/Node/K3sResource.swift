@@ -2,21 +2,13 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// A resource that is part of one node of the cluster.
-package protocol K3sResource: Resource {
-  /// The name of the resource type in addresses.
-  static var kind: String { get }
-  var node: K3sNode { get }
-  /// The facts that it reads in addition to the state of its host and of the servers.
-  var ownFacts: [FactQuery] { get }
+/// A resource that changes a node, after the taints and component checks that must precede the change.
+package protocol K3sResource: NodeResource {
   /// Compares the resource. Callers use `compare`, which caches the result.
   func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome
 }
 
 extension K3sResource {
-  package var address: ResourceAddress { node.address(Self.kind) }
-  package var location: SourceLocation? { node.location }
-
   /// Returns the cached outcome: the service depends on the outcomes of its parts, and the drain on both.
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     try facts.shared(ComparisonOutcome.self, for: address) { (facts) throws(Diagnostic) in
@@ -27,35 +19,6 @@ extension K3sResource {
       change.dependencies += checks
       return .change(change)
     }
-  }
-
-  package var dependencies: [Dependency] { dependencies(on: []) }
-
-  /// Returns dependencies on the given resources, and selects the servers that roll out earlier.
-  package func dependencies(on required: [ResourceAddress]) -> [Dependency] {
-    let servers = node.cluster.managedServers.prefix { $0.host != node.host }
-    return Dependency.on(required)
-      + Dependency.on(servers.flatMap { node.cluster.rolloutEnd(of: $0.host, .server) }, .selected)
-  }
-
-  package var requiredFacts: [FactQuery] {
-    node.cluster.facts.clusterState + [FactQuery(K3sHostState.fact, on: node.host)] + ownFacts
-  }
-
-  package func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
-    try ClusterState.read(node.cluster, &facts).quorum
-  }
-
-  /// An unreachable server may hold the cluster's data; an unreachable agent only misses a change.
-  package func outcome(
-    whenUnreachable silence: Diagnostic, _ facts: inout FactReader
-  ) throws(Diagnostic) -> ComparisonOutcome {
-    guard node.role == .server else { return .deferred(silence) }
-    // Only a running cluster can remove a lost server.
-    guard !silence.isAccessDenied, let state = try? ClusterState.read(node.cluster, &facts),
-      case .running = state.status
-    else { return .refused(silence) }
-    return .refused(state.objection(to: .server) ?? silence)
   }
 }
 
@@ -78,12 +41,6 @@ struct NodeContext {
   let round: UpgradeRound
   /// The version change of the running k3s in this plan; nil if there is none.
   let release: ReleaseChange?
-}
-
-/// A version change of a running member.
-struct ReleaseChange: Sendable, Hashable {
-  var from: K3sVersion
-  var to: K3sVersion
 }
 
 extension K3sNode {
@@ -125,5 +82,27 @@ extension K3sNode {
       return Outcome(.deferred(why))
     }
     return clusterState.objection(to: role).map { Outcome(.refused($0)) } ?? outcome
+  }
+}
+
+extension K3sNode {
+  /// The resources that must be applied before any file of k3s is changed.
+  var prerequisites: [ResourceAddress] {
+    // The others apply to members, and a cluster that starts from a snapshot has none yet.
+    guard !cluster.startsFromSnapshot else { return [address(K3sPreflight.kind)] }
+    var prerequisites = [address(K3sPreflight.kind)]
+    // Only the token file waits for a token rotation.
+    if let rotation = cluster.rotation, rotation.subject != .token {
+      prerequisites.append(rotation.address)
+    }
+    if role == .server, cluster.upgradesOverSSH { prerequisites.append(ClusterSnapshot.address) }
+    if cluster.rollout.hasCommands {
+      prerequisites.append(HookPurpose.restart.beforeHook(on: host))
+    }
+    if cluster.cordons(role) { prerequisites.append(address(K3sDrain.kind)) }
+    if role == .server, cluster.upgradesOverSSH {
+      prerequisites.append(address(ComponentBaseline.kind))
+    }
+    return prerequisites
   }
 }

@@ -4,7 +4,7 @@ import HelixSpec
 
 /// The k3s service: enabled, running with its current files, and joined to the cluster.
 package struct K3sService: K3sResource {
-  package static let kind = "k3s-service"
+  package static let kind = K3sResourceType.service
   package let node: K3sNode
 
   package init(node: K3sNode) {
@@ -223,5 +223,27 @@ package struct K3sService: K3sResource {
       change.rollout = position
     }
     return change
+  }
+
+  /// A restart for files that this run changes; a k3s that is stopped or unhealthy is a difference of its own.
+  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+    // Only restarts have canary steps.
+    guard change.canarySteps != nil else { return false }
+    var facts = facts
+    let changes = parts.flatMap { facts.changing($0.address.kind, on: node.host) }
+    return changes.contains { $0.change.needsRestart }
+      || (try? ServiceFiles.changing(on: node.host, &facts))?.isEmpty == false
+  }
+}
+
+extension K3sNode {
+  /// Returns why this run's rotation, or an unfinished one, restarts k3s; nil if neither does.
+  func rotationRestartReason(_ facts: inout FactReader) throws(Diagnostic) -> String? {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let state = try facts.read(K3sHostState.fact, on: host)
+    if clusterState.isFormer(role == .server ? state.serverCA : state.agentCA) {
+      return "the node still uses the previous certificate authorities"
+    }
+    return try cluster.rotation?.restartReason(of: self, &facts)
   }
 }

@@ -1,5 +1,5 @@
 import HelixModel
-package import HelixPlan
+import HelixPlan
 import HelixSpec
 
 /// Prepares a node to rejoin: removes what an earlier machine of its name left in the cluster,
@@ -175,72 +175,5 @@ struct K3sStaleNode: K3sResource {
       remedy:
         "rename one of the hosts; if this host was reinstalled, wait a minute until the old node is marked unreachable",
       at: node.place)
-  }
-}
-
-extension ClusterState {
-  /// Returns whether a server that has lost only its etcd data, as after a restore, rejoins with its existing Node.
-  ///
-  /// Its pods are still running. Kubernetes force-deletes the pods of a Node that is missing for 40 s
-  /// (pkg/controller/podgc), and allocates a pod network again for a new one. k3s's own restore keeps the Nodes too.
-  func keepsNode(of node: K3sNode, _ state: K3sHostState, _ machine: MachineFacts) -> Bool {
-    guard node.role == .server, state.serverCA.map(isOurs) == true, !machine.machineID.isEmpty,
-      let live = nodes[node.name], live.machineID == machine.machineID,
-      // With an old address on its Node, k3s can exit in its network policy controller (k3s-io/k3s#12844).
-      machine.addresses.isEmpty || live.addresses.allSatisfy(machine.addresses.contains),
-      let members = tracker.votes.members
-    else { return false }
-    // Only the deletion of the Node removes a learner, or a member that is not named after it.
-    return members.isSubset(of: nodes.keys) && !tracker.votes.learners.contains(node.name)
-  }
-}
-
-/// The commands that delete a Node and its password; they run on a server.
-package struct NodeDeletion {
-  let name: String
-
-  package init(name: String) {
-    self.name = name
-  }
-
-  /// Returns the deletion; k3s first removes the node's etcd member (pkg/etcd/member_controller.go).
-  package func deletion(machineID: String) -> [Instruction] {
-    [
-      .run(script: delete(machineID)),
-      .wait(Wait("node \(name) is deleted", script: absenceCheck, timeout: 120, interval: 2)),
-    ]
-  }
-
-  private var machineIDOfNode: String {
-    "NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) --ignore-not-found"
-      + #" -o jsonpath='{.status.nodeInfo.machineID}'"#
-  }
-
-  /// Returns a script that deletes only the observed Node: one that has joined since has another machine ID, or a
-  /// password that is in use.
-  private func delete(_ machineID: String) -> String {
-    """
-    set -e
-    found=$(\(machineIDOfNode))
-    case $found in
-    \(shellQuoted(machineID)))
-      NO_PROXY='*' timeout 100 \(K3sPaths.binary) kubectl delete node \(shellQuoted(name)) --ignore-not-found ;;
-    '') ;;
-    *) echo \(shellQuoted("node \(name) now belongs to another machine")) >&2; exit 1 ;;
-    esac
-    \(deletePassword)
-    """
-  }
-
-  package var deletePassword: String {
-    "NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl -n kube-system delete secret "
-      + "\(shellQuoted("\(name).node-password.k3s")) --ignore-not-found --wait=false"
-  }
-
-  private var absenceCheck: String {
-    """
-    found=$(NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) \\
-      --ignore-not-found -o jsonpath='{.metadata.name}') && [ -z "$found" ]
-    """
   }
 }

@@ -18,18 +18,6 @@ struct MachineChecks {
   private var settings: K3sSettings { node.cluster.settings(of: node.host, node.role) }
 }
 
-extension K3sNode {
-  /// Returns a problem whose cause is on the node's own host.
-  func problem(
-    _ name: String, _ summary: String, reason: String, remedy: String, fixedBy: [String],
-    blocks: HostProblem.Scope = .newNode
-  ) -> HostProblem {
-    HostProblem(
-      name: name, diagnostic: Diagnostic(summary, reason: reason, remedy: remedy, at: place),
-      host: host, fixedBy: fixedBy, blocks: blocks)
-  }
-}
-
 // MARK: - Cgroups
 
 extension MachineChecks {
@@ -137,15 +125,21 @@ extension MachineChecks {
   }
 }
 
-extension K3sCluster {
-  /// The networks of `cluster-cidr`, or k3s's default for the servers' IP family (k3s pkg/util/net.go).
-  var podNetworks: [CIDR] {
-    let declared = (serverSettings["cluster-cidr"]?.items ?? []).compactMap { CIDR($0) }
-    guard declared.isEmpty else { return declared }
-    let address = servers.first.map {
-      settings(of: $0.host, .server)["node-ip"]?.items.first ?? $0.address
+extension SELinuxState {
+  /// Returns the problem of an enforcing host that lacks the policy, on which k3s install.sh also stops.
+  func missingPolicy(on node: K3sNode) -> HostProblem? {
+    guard isEnforcing, !hasPolicy else { return nil }
+    let remedy = policyPackage.map { package in
+      "\(package.needsReboot ? "install the policy, then reboot" : "install the policy"): "
+        + FixCommand.asRoot(package.installCommand, on: node.host)
     }
-    return [CIDR(address?.contains(":") == true ? "fd00:42::/56" : "10.42.0.0/16")].compactMap(
-      \.self)
+    return node.problem(
+      "selinux", "\(node.host) enforces SELinux, but the k3s-selinux policy is not installed",
+      reason: "without the policy, SELinux prevents k3s from starting pods",
+      remedy: remedy
+        ?? "k3s publishes the policy only for RPM-based distributions; build it from"
+        + " https://github.com/k3s-io/k3s-selinux, load it with semodule, and copy it to"
+        + " /usr/share/selinux/packages/k3s.pp",
+      fixedBy: ["selinux"])
   }
 }

@@ -39,88 +39,67 @@ package enum NodeScripts {
   }
 
   /// Stops k3s and everything that it started, and removes its networks and mounts; data is kept.
-  static let kill = stored(PackageResources.k3s_killall_sh)
-
-  /// Returns the kill script for a data directory.
-  ///
-  /// k3s also runs binaries that are already extracted in the default directory (cmd/k3s/main.go, `extract`).
-  static func kill(in data: K3sDataDirectory) -> String {
-    guard data != .standard else { return kill }
-    let standard = K3sDataDirectory.standard.path
-    let shims = "data/*/bin/containerd-shim*"
-    return kill.replacing("\(standard)/agent/", with: "\(data.path)/agent/")
-      .replacing("\(standard)/\(shims)", with: "\(data.path)/\(shims) | \(standard)/\(shims)")
-      .replacing("for bin in ", with: "for bin in \(data.path)/data/*/bin ")
-  }
+  static let kill: String = kill(in: .standard)
 
   /// Returns the kill script that a node stores; only with `docker: true` does it use Docker.
   static func kill(on node: K3sNode) -> String {
     let usesDocker = node.cluster.settings(of: node.host, node.role)["docker"]?.texts == ["true"]
-    return kill(in: node.dataDirectory, adding: usesDocker ? "\(killDockerPods)\n" : "")
+    guard usesDocker || node.dataDirectory != .standard else { return kill }
+    return kill(in: node.dataDirectory, stopDockerPods: usesDocker ? killDockerPods : "")
+  }
+
+  /// Returns the kill script for a data directory.
+  ///
+  /// k3s also runs binaries that are already extracted in the default directory (cmd/k3s/main.go, `extract`).
+  static func kill(in data: K3sDataDirectory, stopDockerPods: String = "") -> String {
+    let shims = [data, .standard].map { "\($0.path)/data/*/bin/containerd-shim*" }.uniqued()
+    return renderStoredScript(
+      PackageResources.k3s_killall_sh,
+      [
+        "data": data.path, "shims": shims.joined(separator: " | "),
+        "custom_binaries": data == .standard ? "" : "\(data.path)/data/*/bin",
+        "stop_docker_pods": stopDockerPods,
+      ])
   }
 
   /// The kill script for a host whose settings are unknown.
   ///
   /// k3s has these directories only with `docker: true` (pkg/agent/config, `CRIDockerd`).
-  fileprivate static let killOnAnyHost = kill(
+  fileprivate static let killOnAnyHost: String = kill(
     in: .onHost,
-    adding: """
+    stopDockerPods: """
       if [ -d /run/k3s/cri-dockerd ] || [ -d \(K3sDataDirectory.onHost.path)/agent/cri-dockerd ]; then
       \(killDockerPods)fi
-
       """)
 
-  private static let killDockerPods = stored(PackageResources.kill_docker_pods_sh)
+  private static let killDockerPods: String = renderStoredScript(
+    PackageResources.kill_docker_pods_sh, [:])
 
-  /// Returns the kill script with further commands, which run after k3s has stopped and before volumes are unmounted.
-  private static func kill(in data: K3sDataDirectory, adding commands: String) -> String {
-    let next = "# Innermost mounts first"
-    return kill(in: data).replacing(next, with: commands + next)
+  /// Returns the script that removes k3s from a host, including its data.
+  static func uninstall(_ role: K3sNodeRole, in data: K3sDataDirectory = .standard) -> String {
+    guard data == .standard else { return renderUninstall(role, in: data) }
+    return role == .server ? serverUninstall : agentUninstall
   }
 
-  /// Removes k3s from a host, including its data.
-  static func uninstall(_ role: K3sNodeRole) -> String {
-    role == .server ? serverUninstall : agentUninstall
-  }
+  private static let serverUninstall: String = renderUninstall(.server, in: .standard)
+  private static let agentUninstall: String = renderUninstall(.agent, in: .standard)
 
-  /// Returns the uninstall script for a data directory; in a custom one it deletes only the entries of k3s.
+  /// Renders the uninstall script, which deletes only the entries of k3s in a custom data directory.
   ///
   /// It then treats the default directory in the same way, because that may be a mount of the custom one.
-  static func uninstall(_ role: K3sNodeRole, in data: K3sDataDirectory) -> String {
-    guard data != .standard else { return uninstall(role) }
-    let standard = K3sDataDirectory.standard.path
-    let both = "\(data.path) \(standard)"
-    return uninstall(role).replacing(" \(standard) ", with: " ")
-      .replacing(
-        "\nmounted=$(",
-        with: "\n\(ScriptLibrary.ownData)\nmounted=$(own_mounts \(both); "
-      )
-      .replacing("\nrm -rf /etc/", with: "\nremove_own_data \(both)\nrm -rf /etc/")
-  }
-
-  private static let serverUninstall = uninstall(.server, keeping: .agent)
-  private static let agentUninstall = uninstall(.agent, keeping: .server)
-
-  private static func uninstall(_ role: K3sNodeRole, keeping other: K3sNodeRole) -> String {
-    stored(PackageResources.k3s_uninstall_sh)
-      .replacing("@service@", with: role.service).replacing("@other@", with: other.service)
-  }
-
-  /// Returns a script as hosts store it: with its comments and empty lines, without lint directives.
-  ///
-  /// Plans compare these files by digest, so any edit, also of a comment, rewrites them on every node.
-  private static func stored(_ source: [UInt8]) -> String {
-    String(decoding: source, as: UTF8.self).split(separator: "\n", omittingEmptySubsequences: false)
-      .filter { !$0.drop { $0 == " " }.hasPrefix("# shellcheck ") }.joined(separator: "\n")
-  }
-
-  /// Returns the advice to uninstall k3s, which names the data that is lost.
-  package static func uninstalling(_ role: K3sNodeRole) -> String {
-    let data =
-      role == .server
-      ? "cluster data, snapshots and local volumes" : "local volumes"
-    return
-      "run \(K3sPaths.uninstallScript(role)) on the host (this deletes its \(data), so back them up first)"
+  private static func renderUninstall(_ role: K3sNodeRole, in data: K3sDataDirectory) -> String {
+    let other: K3sNodeRole = role == .server ? .agent : .server
+    let isCustom = data != .standard
+    let both = "\(data.path) \(K3sDataDirectory.standard.path)"
+    return renderStoredScript(
+      PackageResources.k3s_uninstall_sh,
+      [
+        "service": role.service, "other": other.service,
+        "whole_data_directory": isCustom ? "" : data.path,
+        "own_data_functions": isCustom ? "\(ScriptLibrary.ownData)" : "",
+        "list_own_mounts": isCustom ? "own_mounts \(both);" : "",
+        "remove_own_data": isCustom ? "remove_own_data \(both)" : "",
+      ])
   }
 
   /// Returns the instruction that uninstalls k3s and deletes its data.
@@ -147,7 +126,6 @@ package enum NodeScripts {
 }
 
 extension ScriptLibrary {
-  static let dropInLink = ScriptLibrary("drop-in-link.sh", PackageResources.drop_in_link_sh)
   fileprivate static let ownData = ScriptLibrary("own-data.sh", PackageResources.own_data_sh)
   /// Defines `helix_kill_k3s`, which stops k3s and its containers.
   package static let killK3s = ScriptLibrary(

@@ -16,28 +16,6 @@ struct SELinuxState: Sendable, Hashable {
     hasPolicy = lines.has("selinux-policy")
     policyPackage = SELinuxPolicyPackage(lines)
   }
-
-  /// Gives the installed k3s binary its label; a staged binary gets it from the restart.
-  static let labelBinary = Instruction.run(
-    titled: "set the SELinux label of \(K3sPaths.binary)",
-    "\(ScriptLibrary.k3sLabel)\nhelix_label_k3s \(K3sPaths.binary)")
-
-  /// Returns the problem of an enforcing host that lacks the policy, on which k3s install.sh also stops.
-  func missingPolicy(on node: K3sNode) -> HostProblem? {
-    guard isEnforcing, !hasPolicy else { return nil }
-    let remedy = policyPackage.map { package in
-      "\(package.needsReboot ? "install the policy, then reboot" : "install the policy"): "
-        + FixCommand.asRoot(package.installCommand, on: node.host)
-    }
-    return node.problem(
-      "selinux", "\(node.host) enforces SELinux, but the k3s-selinux policy is not installed",
-      reason: "without the policy, SELinux prevents k3s from starting pods",
-      remedy: remedy
-        ?? "k3s publishes the policy only for RPM-based distributions; build it from"
-        + " https://github.com/k3s-io/k3s-selinux, load it with semodule, and copy it to"
-        + " /usr/share/selinux/packages/k3s.pp",
-      fixedBy: ["selinux"])
-  }
 }
 
 /// The k3s-selinux package for a distribution, chosen as in k3s install.sh (`setup_selinux`, `install_selinux_rpm`).
@@ -90,5 +68,4 @@ struct SELinuxPolicyPackage: Sendable, Hashable {
 
 extension ScriptLibrary {
   static let selinuxState = ScriptLibrary("selinux-state.sh", PackageResources.selinux_state_sh)
-  static let k3sLabel = ScriptLibrary("k3s-label.sh", PackageResources.k3s_label_sh)
 }

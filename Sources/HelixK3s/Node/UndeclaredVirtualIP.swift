@@ -6,7 +6,7 @@ import HelixSpec
 ///
 /// It is removed once neither the endpoint nor any node uses the address, or once the user has disabled keepalived.
 /// A node that cannot be checked counts as using the address.
-struct UndeclaredVirtualIP: Resource {
+struct UndeclaredVirtualIP: LeftoverResource {
   let cluster: K3sCluster
   let host: HostName
 
@@ -139,7 +139,7 @@ extension UndeclaredVirtualIP {
 
   /// Returns the host of a URL if it is the virtual IP, or an unknown name that may resolve to it.
   private func candidate(for value: String, in url: String) -> String? {
-    let name = RunningCluster.authority(of: url).host
+    let name = urlAuthority(of: url).host
     if isIPAddress(name) { return name == value.lowercased() ? name : nil }
     let known = cluster.servers.map(\.address) + [cluster.endpoint].compactMap(\.self)
     return known.contains { $0.lowercased() == name } ? nil : name

@@ -15,7 +15,7 @@ package struct OSUpdate: K3sResource {
   package var dependencies: [Dependency] {
     let required =
       [node.address(PackageLists.kind)]
-      + (node.cluster.rollout.hasCommands ? [NodeHooks.before(node.host, .update)] : [])
+      + (node.cluster.rollout.hasCommands ? [HookPurpose.update.beforeHook(on: node.host)] : [])
     return Dependency.on(required)
       + Dependency.on(
         node.cluster.managedServers.prefix { $0.host != node.host }.flatMap {
@@ -26,7 +26,7 @@ package struct OSUpdate: K3sResource {
   /// Returns the last resources in the rollout of a host.
   private func rolloutEnd(of host: HostName) -> [ResourceAddress] {
     [ResourceAddress(host: host, kind: Self.kind)]
-      + (node.cluster.rollout.hasCommands ? [NodeHooks.after(host, .update)] : [])
+      + (node.cluster.rollout.hasCommands ? [HookPurpose.update.afterHook(on: host)] : [])
   }
 
   private var drain: NodeDrain { NodeDrain(node: node, purpose: "update", drain: spec.drain) }

@@ -33,4 +33,6 @@ package struct PackageLists: Resource {
             [.launch(refresh)])
         ]))
   }
+
+  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }

@@ -4,7 +4,7 @@ package import HelixSpec
 
 /// The built-in role that updates packages and reboots nodes: servers one at a time, then agents in batches.
 package enum RolloutUpdateRole: BuiltInRole {
-  package static let role = RoleSpec(name: "helix.infra.rollout_update")
+  package static let role = RoleSpec.rolloutUpdate
 
   package static func resources(
     for call: RoleCall, inventory: Inventory
@@ -19,7 +19,10 @@ package enum RolloutUpdateRole: BuiltInRole {
     let all = cluster.nodes(of: call)
     let rollout = all.flatMap { node in
       let update = OSUpdate(node: node, spec: update)
-      return NodeHooks(update: update).around([update])
+      return NodeHooks(
+        purpose: .update, resource: update, first: [node.address(PackageLists.kind)],
+        ends: [update.address]
+      ).around([update])
     }
     return all.map { PackageLists(node: $0) as any Resource }
       + cluster.withRunHooks(of: call, around: [rollout])

@@ -24,16 +24,17 @@ struct HostRedaction: Sendable {
 
 extension HostRedaction {
   /// Also hides the keys that have a secret in the inventory, and shows the arguments that it has in plain text.
-  init(_ cluster: K3sCluster) {
-    var declared = Set(cluster.registries?.keysWithSecrets ?? [])
-    for settings in [cluster.serverSettings, cluster.agentSettings] + cluster.hostSettings.values {
+  init(servers: K3sSettings, agents: K3sSettings, hosts: [K3sSettings], registries: RegistriesFile?)
+  {
+    var declared = Set(registries?.keysWithSecrets ?? [])
+    for settings in [servers, agents] + hosts {
       for (written, value) in settings.values where K3sFlags[written]?.secrecy == .sometimes {
         let key = String(written.dropLast { $0 == "+" })
         if value.texts.count < value.words.count { declared.insert(key) }
-        declared.formUnion(value.texts.map { "\(key)=\(ComponentArguments.halves($0).name)" })
+        declared.formUnion(value.texts.map { "\(key)=\(ComponentArgument.halves($0).name)" })
       }
     }
-    let secrets = cluster.agentSettings.overlaid(by: cluster.serverSettings).values
+    let secrets = agents.overlaid(by: servers).values
       .filter { K3sFlags[$0.key]?.secrecy == .always && !$0.value.isList && $0.value.texts.isEmpty }
     self.init(form: "settings", declared: declared, secretLines: K3sSettings(secrets).shown)
   }
@@ -47,8 +48,9 @@ extension ScriptLibrary {
       "helix_redact_program": renderScript(PackageResources.redact_awk),
       "helix_secret_keys": keys(.always), "helix_mixed_keys": keys(.sometimes),
       "helix_public_keys": keys(.never),
-      "helix_inspected_arguments": ComponentArguments.inspected.joined(separator: " "),
-      "helix_hidden_mark": RedactedText.hiddenMark, "helix_generated_mark": GeneratedFile.mark,
+      "helix_inspected_arguments": ComponentArgument.inspected.joined(separator: " "),
+      "helix_hidden_mark": CredentialPatterns.hiddenMark,
+      "helix_generated_mark": GeneratedFile.mark,
     ])
 
   private static func keys(_ secrecy: K3sFlag.Secrecy) -> String {

@@ -6,8 +6,6 @@ import HelixPlan
 /// The host has replaced its secrets by fingerprints (`HostRedaction`). This type replaces those by a placeholder, and
 /// also hides credentials that the inventory has in plain text.
 struct RedactedText: Sendable, Hashable, CustomStringConvertible {
-  /// The prefix of a fingerprint that replaces a secret.
-  static let hiddenMark = "helix-hidden:"
   static let placeholder = "‹redacted›"
 
   let description: String
@@ -20,7 +18,9 @@ struct RedactedText: Sendable, Hashable, CustomStringConvertible {
   init(_ settings: K3sSettings) { description = settings.hidingCredentials.shown }
 
   private static func redacted(_ line: Substring) -> String {
-    if let mark = line.firstRange(of: hiddenMark) { return line[..<mark.lowerBound] + placeholder }
+    if let mark = line.firstRange(of: CredentialPatterns.hiddenMark) {
+      return line[..<mark.lowerBound] + placeholder
+    }
     // `key: value` is not searched, because the host has decided on each key.
     guard line.contains("@") || line.contains("=") else { return String(line) }
     let bytes = Array(line.utf8)

@@ -135,3 +135,16 @@ extension HealthGate {
       using: [.kubectl])
   }
 }
+
+extension CrashLoop {
+  /// Returns the wait for the end of a crash loop, in which health checks may pass between two exits.
+  static func recovery(of service: String, on host: HostName) -> Wait {
+    Wait(
+      "\(service) on \(host) has recovered from its crash loop",
+      script: """
+        \(ScriptLibrary.crashLoop)
+        systemctl is-active --quiet \(shellQuoted("\(service).service")) &&
+          ! helix_is_crash_looping \(shellQuoted(service))
+        """, timeout: HealthGate.timeout, interval: 2, diagnosis: JoinDiagnosis.name)
+  }
+}

@@ -1,6 +1,6 @@
 package import HelixModel
 package import HelixPlan
-package import HelixSpec
+import HelixSpec
 
 /// An operation that replaces keys or certificates, and completes with a rolling restart.
 package protocol KeyRotation: ClusterOperation {
@@ -24,15 +24,6 @@ package enum RotationSubject: Sendable {
 }
 
 extension KeyRotation {
-  package func resources(
-    for spec: ClusterSpec, in inventory: Inventory
-  ) throws(Diagnostics) -> [any Resource] {
-    let call = RoleCall(
-      role: K3sRole.role.name, hosts: inventory.hosts.map(\.name), given: [K3sRole.role.name],
-      location: spec.name.location)
-    return try K3sPhases(call, inventory: inventory, rotation: self).resources
-  }
-
   package func requiredFacts(of node: K3sNode) -> [FactQuery] { [] }
 
   package func restartReason(
@@ -42,16 +33,4 @@ extension KeyRotation {
   package func createsAuthorities(
     of cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> Bool { false }
-}
-
-extension K3sNode {
-  /// Returns why this run's rotation, or an unfinished one, restarts k3s; nil if neither does.
-  func rotationRestartReason(_ facts: inout FactReader) throws(Diagnostic) -> String? {
-    let clusterState = try ClusterState.read(cluster, &facts)
-    let state = try facts.read(K3sHostState.fact, on: host)
-    if clusterState.isFormer(role == .server ? state.serverCA : state.agentCA) {
-      return "the node still uses the previous certificate authorities"
-    }
-    return try cluster.rotation?.restartReason(of: self, &facts)
-  }
 }

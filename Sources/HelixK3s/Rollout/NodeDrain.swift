@@ -22,10 +22,6 @@ package struct NodeDrain: Sendable {
     self.drain = drain
   }
 
-  package static let annotation = "helix.infra/cordoned"
-  /// The annotation key, escaped for JSONPath.
-  package static let annotationPath = #"helix\.infra/cordoned"#
-
   private var name: String { shellQuoted(node.name) }
 
   /// The instructions that cordon the node, and drain it if configured.

@@ -1,38 +1,24 @@
+import HelixSpec
 package import HelixModel
 package import HelixPlan
 
 /// The before and after hooks around a disruptive change of one node.
 struct NodeHooks: Sendable {
-  /// The type of the change, as `HookMark.node` records it.
-  enum Purpose: String, Sendable { case restart, update }
-
-  let purpose: Purpose
+  let purpose: HookPurpose
   let resource: any K3sResource
   /// The resources that precede the before hook.
   let first: [ResourceAddress]
   /// The resources that the after hook follows, whether or not they succeed.
   let ends: [ResourceAddress]
 
-  init(restart node: K3sNode) {
-    purpose = .restart
-    resource = K3sService(node: node)
-    first = Array(node.prerequisites.prefix { $0.kind != BeforeHook.kind })
-    ends = node.cluster.rolloutEnd(of: node.host, node.role).filter { $0.kind != AfterHook.kind }
-  }
-
-  init(update: OSUpdate) {
-    purpose = .update
-    resource = update
-    first = [update.node.address(PackageLists.kind)]
-    ends = [update.address]
-  }
-
-  static func before(_ host: HostName, _ purpose: Purpose) -> ResourceAddress {
-    ResourceAddress(host: host, kind: BeforeHook.kind, name: purpose.rawValue)
-  }
-
-  static func after(_ host: HostName, _ purpose: Purpose) -> ResourceAddress {
-    ResourceAddress(host: host, kind: AfterHook.kind, name: purpose.rawValue)
+  init(
+    purpose: HookPurpose, resource: any K3sResource, first: [ResourceAddress],
+    ends: [ResourceAddress]
+  ) {
+    self.purpose = purpose
+    self.resource = resource
+    self.first = first
+    self.ends = ends
   }
 
   /// Returns the resources of the node between its hooks, if the cluster has any.
@@ -44,7 +30,7 @@ struct NodeHooks: Sendable {
   /// Whether an earlier run left the after hook pending, and no other role of this run handles it.
   func isPending(_ clusterState: ClusterState) -> Bool {
     guard let mark = clusterState.nodes[resource.node.name]?.pendingHooks else { return false }
-    let other = purpose == .restart ? RolloutUpdateRole.role.name : K3sRole.role.name
+    let other = purpose == .restart ? RoleSpec.rolloutUpdate.name : RoleSpec.k3s.name
     return mark == purpose.rawValue || !resource.node.cluster.givenRoles.contains(other)
   }
 
@@ -58,6 +44,15 @@ struct NodeHooks: Sendable {
   }
 }
 
+extension NodeHooks {
+  init(restart node: K3sNode) {
+    purpose = .restart
+    resource = K3sService(node: node)
+    first = Array(node.prerequisites.prefix { $0.kind != BeforeHook.kind })
+    ends = node.cluster.rolloutEnd(of: node.host, node.role).filter { $0.kind != AfterHook.kind }
+  }
+}
+
 /// The hook before a node is changed; it annotates the node before its first command.
 ///
 /// An interrupted run leaves the annotation, so the next run detects that the after hook is pending.
@@ -66,19 +61,19 @@ package struct BeforeHook: K3sResource {
   let hooks: NodeHooks
 
   package var node: K3sNode { hooks.resource.node }
-  package var address: ResourceAddress { NodeHooks.before(node.host, hooks.purpose) }
+  package var address: ResourceAddress { hooks.purpose.beforeHook(on: node.host) }
   /// A plan that is narrowed to this hook also includes the hooks that undo it.
   package var dependencies: [Dependency] {
     Dependency.on(hooks.first + [BeforeAllHook.address])
       + Dependency.on(
         hooks.resource.dependencies.targets(.selected) + [
-          NodeHooks.after(node.host, hooks.purpose), AfterAllHook.address,
+          hooks.purpose.afterHook(on: node.host), AfterAllHook.address,
         ], .selected)
   }
   package var ownFacts: [FactQuery] { hooks.resource.ownFacts }
 
-  static func mark(_ node: HostName, _ purpose: NodeHooks.Purpose) -> StepID {
-    HookStep.mark(of: NodeHooks.before(node, purpose))
+  static func mark(_ node: HostName, _ purpose: HookPurpose) -> StepID {
+    HookStep.mark(of: purpose.beforeHook(on: node))
   }
 
   package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -113,6 +108,8 @@ package struct BeforeHook: K3sResource {
         "the node is unhealthy, and a hook that waits for a healthy cluster would block the repair",
       remedy: "run the hooks manually if the node needs them", severity: .warning)
   }
+
+  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }
 
 /// The hook after a node is healthy again, whether its change succeeded or was rolled back.
@@ -121,7 +118,7 @@ package struct AfterHook: K3sResource {
   let hooks: NodeHooks
 
   package var node: K3sNode { hooks.resource.node }
-  package var address: ResourceAddress { NodeHooks.after(node.host, hooks.purpose) }
+  package var address: ResourceAddress { hooks.purpose.afterHook(on: node.host) }
   package var ownFacts: [FactQuery] { hooks.resource.ownFacts }
   package var dependencies: [Dependency] {
     Dependency.on(hooks.resource.dependencies.targets(.selected) + hooks.ends, .selected)
@@ -152,7 +149,7 @@ package struct AfterHook: K3sResource {
         ? "an interrupted run left this hook pending"
         : "hook runs when the node is back in service",
       dependencies: Dependency.on(isPending ? [] : [hooks.resource.address], .planned)
-        + Dependency.on([NodeHooks.before(node.host, hooks.purpose)] + hooks.ends, .finished),
+        + Dependency.on([hooks.purpose.beforeHook(on: node.host)] + hooks.ends, .finished),
       steps: steps + [done])
     if case .change(let own) = try hooks.resource.compare(&facts), own.rollout != nil {
       change.rollout = own.rollout
@@ -170,8 +167,12 @@ package struct AfterHook: K3sResource {
     wait.script = """
       \(wait.script) || exit 1
       helix_cordon=$(helix_kubectl get node \(shellQuoted(node.name)) \\
-        -o jsonpath='{.metadata.annotations.\(NodeDrain.annotationPath)}') && [ -z "$helix_cordon" ]
+        -o jsonpath='{.metadata.annotations.\(CordonMark.path)}') && [ -z "$helix_cordon" ]
       """
     return wait
+  }
+
+  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+    facts.changing(hooks.purpose.beforeHook(on: node.host)) != nil
   }
 }

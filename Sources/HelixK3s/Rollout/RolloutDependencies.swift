@@ -1,4 +1,4 @@
-package import HelixModel
+import HelixModel
 import HelixPlan
 
 /// The dependencies of a node's change, and its position in the rollout.
@@ -92,10 +92,6 @@ extension ClusterState {
     servers(before: node).contains(server.host) ? cluster.rolloutEnd(of: server.host, .server) : []
   }
 
-  package static func service(_ host: HostName) -> ResourceAddress {
-    ResourceAddress(host: host, kind: "k3s-service")
-  }
-
   /// Returns servers in the order of the rollout.
   ///
   /// Unhealthy servers come first, since repairing them costs no vote and allows the others to restart: first those
@@ -135,12 +131,6 @@ extension ClusterState {
 
   private func isRunning(_ server: HostName) -> Bool {
     runningServers.contains { $0.host == server }
-  }
-
-  /// Returns whether a server has cluster data but k3s is not active on it.
-  package func isStopped(_ server: HostName) -> Bool {
-    guard let state = states[server] else { return false }
-    return !state.unit(.server).isActive && state.datastore != nil
   }
 }
 

@@ -16,24 +16,25 @@ descendants() {
 }
 for process in /proc/[0-9]*; do
   case $(tr '\0' ' ' <"$process/cmdline" 2>/dev/null) in
-  /var/lib/rancher/k3s/data/*/bin/containerd-shim*)
+  @shims@)
     shim=${process#/proc/}
     for pid in $(descendants "$shim") "$shim"; do kill -9 "$pid" 2>/dev/null; done ;;
   esac
 done
 
+@stop_docker_pods@
 # Innermost mounts first; another one may be below, so nothing is deleted recursively.
 awk '{ print $2 }' /proc/self/mounts | sort -r | sed 's/\\/&0/g' | while read -r place; do
   case $place in
   /run/k3s/* | /var/lib/kubelet/pods/* | /var/lib/kubelet/plugins/* | /run/netns/cni-* | \
-    /var/lib/rancher/k3s/agent/containerd/tmpmounts/* | /var/lib/rancher/k3s/agent/containerd/*/snapshots/*/fs)
+    @data@/agent/containerd/tmpmounts/* | @data@/agent/containerd/*/snapshots/*/fs)
     place=$(printf %b "$place")
     umount "$place" && { rmdir "$place" || rm -f "$place"; } 2>/dev/null ;;
   esac
 done
 
 # k3s bundles ip and iptables for hosts that have none.
-for bin in /var/lib/rancher/k3s/data/*/bin; do PATH=$PATH:$bin:$bin/aux; done
+for bin in @custom_binaries@ /var/lib/rancher/k3s/data/*/bin; do PATH=$PATH:$bin:$bin/aux; done
 if command -v ip >/dev/null 2>&1; then
   # shellcheck disable=SC2010  # CNI names its namespaces by UUID.
   for name in $(ls /run/netns 2>/dev/null | grep '^cni-'); do ip netns delete "$name"; done

@@ -10,7 +10,8 @@ mounts_below() {
     top=${top%/}/ awk '{ gsub(/\\040/, " ", $2) } index($2, ENVIRON["top"]) == 1 { print $2 }' /proc/self/mounts
   done
 }
-mounted=$(mounts_below /etc/rancher/k3s /etc/rancher/node /run/k3s /run/flannel /var/lib/rancher/k3s /var/lib/kubelet /var/lib/cni/)
+@own_data_functions@
+mounted=$(@list_own_mounts@ mounts_below /etc/rancher/k3s /etc/rancher/node /run/k3s /run/flannel @whole_data_directory@ /var/lib/kubelet /var/lib/cni/)
 if [ -n "$mounted" ]; then
   printf '%s\n' 'unmount these first, or their contents would be deleted:' "$mounted" >&2
   exit 78
@@ -29,6 +30,7 @@ for name in kubectl crictl ctr; do
   link=/usr/local/bin/$name
   case $(readlink "$link") in k3s | /usr/local/bin/k3s) rm -f "$link" ;; esac
 done
-rm -rf /etc/rancher/k3s /etc/rancher/node /run/k3s /run/flannel /var/lib/rancher/k3s /var/lib/kubelet
+@remove_own_data@
+rm -rf /etc/rancher/k3s /etc/rancher/node /run/k3s /run/flannel @whole_data_directory@ /var/lib/kubelet
 rm -f /usr/local/bin/k3s /usr/local/bin/k3s.prev /usr/local/bin/k3s-killall.sh
 rm -f /usr/local/bin/@service@-uninstall.sh

@@ -1,5 +1,5 @@
 package import HelixModel
-import HelixPlan
+package import HelixPlan
 
 extension ClusterState {
   /// The error for a cluster whose etcd cannot regain quorum from the servers that can be started.
@@ -45,4 +45,9 @@ extension ClusterState {
     }
     return unreachableServers[server.host] == nil ? "has no etcd data" : "is unreachable"
   }
+}
+
+extension ClusterState {
+  /// The etcd quorum as the servers report it.
+  package var quorum: Quorum { Quorum(counting: cluster.quorumCheck, seen: tracker) }
 }

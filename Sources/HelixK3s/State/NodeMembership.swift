@@ -45,3 +45,28 @@ package struct JoinPoint: Sendable, Hashable {
   var url: String
   var identity: Identity
 }
+
+extension ClusterState {
+  /// Returns whether a server that has lost only its etcd data, as after a restore, rejoins with its existing Node.
+  ///
+  /// Its pods are still running. Kubernetes force-deletes the pods of a Node that is missing for 40 s
+  /// (pkg/controller/podgc), and allocates a pod network again for a new one. k3s's own restore keeps the Nodes too.
+  func keepsNode(of node: K3sNode, _ state: K3sHostState, _ machine: MachineFacts) -> Bool {
+    guard node.role == .server, state.serverCA.map(isOurs) == true, !machine.machineID.isEmpty,
+      let live = nodes[node.name], live.machineID == machine.machineID,
+      // With an old address on its Node, k3s can exit in its network policy controller (k3s-io/k3s#12844).
+      machine.addresses.isEmpty || live.addresses.allSatisfy(machine.addresses.contains),
+      let members = tracker.votes.members
+    else { return false }
+    // Only the deletion of the Node removes a learner, or a member that is not named after it.
+    return members.isSubset(of: nodes.keys) && !tracker.votes.learners.contains(node.name)
+  }
+}
+
+extension ClusterState {
+  /// Returns whether a server has cluster data but k3s is not active on it.
+  package func isStopped(_ server: HostName) -> Bool {
+    guard let state = states[server] else { return false }
+    return !state.unit(.server).isActive && state.datastore != nil
+  }
+}

@@ -2,6 +2,9 @@
 ///
 /// It scans bytes in one pass, because Swift's regular expressions are too slow for the journals of a cluster.
 package struct CredentialPatterns {
+  /// The prefix of a fingerprint that replaces a secret.
+  static let hiddenMark = "helix-hidden:"
+
   private let text: [UInt8]
   private var found: [Range<Int>] = []
   /// The end of the first line of a private key whose last line has not been seen.
@@ -121,7 +124,8 @@ package struct CredentialPatterns {
     let start = isAssigned ? separator + 1 : end(from: separator + 1) { $0 == 0x20 }
     let quoted = quotedValue(from: start)
     let value = quoted ?? bareValue(from: start)
-    guard !has("‹", at: value.lowerBound), !has(RedactedText.hiddenMark, at: value.lowerBound),
+    guard !has("‹", at: value.lowerBound),
+      !has(CredentialPatterns.hiddenMark, at: value.lowerBound),
       !equals(value, "true"), !equals(value, "false"),
       quoted != nil || isAssigned || !isProse(value)
     else { return }

@@ -62,6 +62,8 @@ package struct ClusterSnapshot: Resource {
   package static func name(for release: K3sVersion?, hasBegun: Bool) -> String {
     "\(hasBegun ? "during" : "before")-\(release?.imageTag ?? "upgrade")"
   }
+
+  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }
 
 /// Defers the upgrade of a cluster in which no server responds; members start with their installed version.

@@ -9,3 +9,10 @@ extension K3sVersion {
     major == 1 && minor < 31 && target.minor >= 31
   }
 }
+
+extension K3sCluster {
+  /// Returns the number of agents that restart at once without an `upgrade` section.
+  static func defaultAgentConcurrency(from running: K3sVersion?, to wanted: K3sVersion) -> Int {
+    running?.restartsContainers(upgradingTo: wanted) == true ? 1 : 10
+  }
+}

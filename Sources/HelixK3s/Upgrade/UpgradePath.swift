@@ -1,3 +1,4 @@
+import HelixSpec
 package import HelixModel
 
 /// The upgrade path from the running versions to the desired one: no downgrade, no skipped minor.
@@ -231,7 +232,7 @@ extension UpgradePath {
       reason:
         "a node must be upgraded one minor version at a time, and the servers are already past its next minor version",
       remedy:
-        "drain and delete the node, then \(NodeScripts.uninstalling(.agent)); the next apply rejoins it with \(stop)",
+        "drain and delete the node, then \(K3sNodeRole.agent.uninstallAdvice); the next apply rejoins it with \(stop)",
       at: wanted.location)
   }
 }

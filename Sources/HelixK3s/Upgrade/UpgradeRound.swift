@@ -136,3 +136,9 @@ private struct Members {
     observation.value(of: InstalledBinary.fact, on: member.host)?.flatMap(\.version)
   }
 }
+
+/// A version change of a running member.
+struct ReleaseChange: Sendable, Hashable {
+  var from: K3sVersion
+  var to: K3sVersion
+}

@@ -97,7 +97,7 @@ extension NodeRemoval {
         Diagnostic(
           "k3s remains installed on \(name)", reason: "the host is unreachable",
           remedy: "before the host is used again, "
-            + NodeScripts.uninstalling(leaving.declared?.role ?? .agent), severity: .warning))
+            + (leaving.declared?.role ?? .agent).uninstallAdvice, severity: .warning))
     }
     guard let node = leaving.declared else { return warnings }
     if cluster.rollout.hasCommands {

@@ -7,4 +7,5 @@ package struct RoleSpec: Sendable, Hashable {
   // Modules below the ones that implement these roles refer to them.
   package static let k3s = RoleSpec(name: "helix.infra.k3s")
   package static let systemUpgrade = RoleSpec(name: "helix.infra.system_upgrade")
+  package static let rolloutUpdate: RoleSpec = RoleSpec(name: "helix.infra.rollout_update")
 }

@@ -24,7 +24,7 @@ struct NodeSummary: Sendable, Hashable {
 
   static let template =
     #"{range .items[?(@.kind=="Node")]}node{"\t"}{.metadata.name}{"\t"}{.spec.unschedulable}{"\t"}"#
-    + #"{.metadata.labels}{"\t"}{.metadata.annotations.\#(NodeDrain.annotationPath)}{"\t"}"#
+    + #"{.metadata.labels}{"\t"}{.metadata.annotations.\#(CordonMark.path)}{"\t"}"#
     + pressureTypes.map { #"{.status.conditions[?(@.type=="\#($0)")].status}{"\t"}"# }.joined()
     + #"{.status.conditions[?(@.type=="Ready")].reason}{"\t"}"#
     + #"{.status.conditions[?(@.type=="Ready")].message}{"\n"}{end}"#

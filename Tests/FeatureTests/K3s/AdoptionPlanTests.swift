@@ -200,7 +200,8 @@ struct AdoptionPlanTests {
       try "\(declared.plan()) \(scenario(server: server).plan())"
       + unit.summary(server.shell().ask(unit))
     // The fingerprints of a scenario contain their values.
-    #expect(!shown.replacing("\(RedactedText.hiddenMark)fp-\(url)", with: "").contains(":canary@"))
+    #expect(
+      !shown.replacing("\(CredentialPatterns.hiddenMark)fp-\(url)", with: "").contains(":canary@"))
   }
 
   @Test(

@@ -1,14 +1,6 @@
 package import HelixModel
 package import HelixPlan
 
-/// How a comparison treats values that helix-infra derives itself, and files that an adopted node lacks.
-///
-/// Neither adoption nor a new version of helix-infra may restart a cluster, so these wait for a restart that has
-/// another reason.
-package enum Corrections {
-  case written, postponed
-}
-
 /// A file of a node that may need corrections.
 package protocol CorrectableResource: ServicePart {
   func outcome(

@@ -1,0 +1,15 @@
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The rules for settings that all servers must agree on.
+enum SharedSetting {
+  /// The one packaged component that all servers must agree on.
+  static let sharedComponent = "servicelb"
+
+  /// Returns the part of a shared setting that must be equal for a server to join, with the default for an unset key.
+  static func agreedValue(_ value: K3sConfigValue?, of key: String) -> String? {
+    guard key != "disable" else { return value?.items.first { $0 == sharedComponent } }
+    return value?.plain ?? K3sFlags[key]?.defaultValue
+  }
+}

@@ -1,0 +1,29 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The mode and owner of config.yaml on a host.
+struct InstalledConfigAccess: Sendable, Hashable, CustomStringConvertible {
+  /// The first line of a file that keeps its mode; without it, mode 0600 is the one that earlier versions chose.
+  static let adoptedLine = "# helix-infra keeps the mode and owner of this file."
+
+  let mode: String
+  let owner: String
+  let ownerID: String
+  /// The ID and the name of the file's group, and those of the kubeconfig's group.
+  let group: [String]
+  let kubeconfigGroup: [String]
+  let hasAdoptedLine: Bool
+
+  init?(_ lines: FactLines) {
+    let (names, numbers) = (words(of: lines["mode"] ?? ""), words(of: lines["owner"] ?? ""))
+    guard names.count >= 2 else { return nil }
+    (mode, owner) = (names[0], names[1])
+    ownerID = numbers.first ?? owner
+    group = Array(numbers.dropFirst())
+    kubeconfigGroup = words(of: lines["kubeconfig-group"] ?? "")
+    hasAdoptedLine = lines.has("adopted-mode")
+  }
+
+  var description: String { "\(mode) \(owner)" }
+}

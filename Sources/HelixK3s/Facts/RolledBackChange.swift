@@ -1,0 +1,17 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// A change that was rolled back on a host, as the restart script records it there.
+struct RolledBackChange: Sendable, Hashable {
+  let digest: String
+  /// The pattern of the known error that k3s logged, or else the check that failed; older versions may record neither.
+  let error: String
+
+  init?(_ line: String) {
+    let halves = line.split(separator: " ", maxSplits: 1).map(String.init)
+    guard let digest = halves.first else { return nil }
+    self.digest = digest
+    error = halves.count > 1 ? halves[1] : ""
+  }
+}

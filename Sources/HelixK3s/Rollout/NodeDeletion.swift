@@ -1,0 +1,53 @@
+import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// The commands that delete a Node and its password; they run on a server.
+package struct NodeDeletion {
+  let name: String
+
+  package init(name: String) {
+    self.name = name
+  }
+
+  /// Returns the deletion; k3s first removes the node's etcd member (pkg/etcd/member_controller.go).
+  package func deletion(machineID: String) -> [Instruction] {
+    [
+      .run(script: delete(machineID)),
+      .wait(Wait("node \(name) is deleted", script: absenceCheck, timeout: 120, interval: 2)),
+    ]
+  }
+
+  private var machineIDOfNode: String {
+    "NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) --ignore-not-found"
+      + #" -o jsonpath='{.status.nodeInfo.machineID}'"#
+  }
+
+  /// Returns a script that deletes only the observed Node: one that has joined since has another machine ID, or a
+  /// password that is in use.
+  private func delete(_ machineID: String) -> String {
+    """
+    set -e
+    found=$(\(machineIDOfNode))
+    case $found in
+    \(shellQuoted(machineID)))
+      NO_PROXY='*' timeout 100 \(K3sPaths.binary) kubectl delete node \(shellQuoted(name)) --ignore-not-found ;;
+    '') ;;
+    *) echo \(shellQuoted("node \(name) now belongs to another machine")) >&2; exit 1 ;;
+    esac
+    \(deletePassword)
+    """
+  }
+
+  package var deletePassword: String {
+    "NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl -n kube-system delete secret "
+      + "\(shellQuoted("\(name).node-password.k3s")) --ignore-not-found --wait=false"
+  }
+
+  private var absenceCheck: String {
+    """
+    found=$(NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) \\
+      --ignore-not-found -o jsonpath='{.metadata.name}') && [ -z "$found" ]
+    """
+  }
+}

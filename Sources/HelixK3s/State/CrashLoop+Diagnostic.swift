@@ -1,0 +1,33 @@
+package import HelixModel
+import HelixPlan
+package import HelixSpec
+
+extension CrashLoop {
+  private static let longestLine = 400
+
+  /// Returns the report for plan and status, with the cause if it is a known one.
+  package func diagnostic(
+    on member: K3sCluster.Member, _ role: K3sNodeRole, in cluster: K3sCluster
+  ) -> Diagnostic {
+    let known = JoinDiagnosis.knownErrors.first { fatalLine.contains($0.pattern) }
+    let logs = "check the logs: \(FixCommand.logs(of: member.host))"
+    let advice = known?.remedy(on: member.host)
+    return Diagnostic(
+      "\(Self.marker) on \(member.host)",
+      reason: (known.map { "\($0.cause); " } ?? "")
+        + lastExit(with: cluster.settings(of: member.host, role)),
+      remedy: advice.map { known?.endsWithCommand == true ? $0 : "\($0); \(logs)" } ?? logs,
+      at: member.place)
+  }
+
+  /// The host removes whole values, but a component may quote a part of an argument.
+  private func lastExit(with settings: K3sSettings) -> String {
+    let keys = settings.keysWithSecrets.filter { K3sFlags[$0]?.secrecy != .always }
+    guard keys.isEmpty else {
+      return
+        "the log line is not shown, because it may quote a secret in \(keys.joined(separator: ", "))"
+    }
+    let line = RedactedText(plainLines(fatalLine).joined(separator: " ")).description
+    return "last exit: \(line.prefix(Self.longestLine))\(line.count > Self.longestLine ? "…" : "")"
+  }
+}
