@@ -10,38 +10,37 @@ internal import Synchronization
 struct Console: Sendable {
   let output: Style
   let errors: Style
-  private let loss = Loss()
+  private let writeErrors = WriteErrorRecorder()
   private let inventory = InventoryInFixes(arguments: Array(CommandLine.arguments.dropFirst()))
-  /// The names of the files whose source lines diagnostics may show, where every other may hold a secret;
-  /// nil for all files in which none is seen.
-  private let quoted: Set<String>?
+  /// The names of the only files that diagnostics may quote; nil allows any file without a detected secret.
+  private let quotableFiles: Set<String>?
 
-  /// The control sequence that erases the live view at the end of stderr, which all consoles of the process share.
+  /// The control sequence that erases the live view on stderr; all consoles share one view.
   private static let liveViewEraser: Mutex<String> = Mutex("")
 
-  init(_ options: CommonOptions, quotingOnly quoted: Set<String>? = nil) {
-    self.quoted = quoted
+  init(_ options: CommonOptions, quotingOnly quotableFiles: Set<String>? = nil) {
+    self.quotableFiles = quotableFiles
     output = options.style(for: STDOUT_FILENO)
     errors = options.style(for: STDERR_FILENO)
   }
 
   /// Creates a console without colours, for code that has no access to the command's options.
-  init() { (output, errors, quoted) = (.plain, .plain, []) }
+  init() { (output, errors, quotableFiles) = (.plain, .plain, []) }
 
-  /// Text for people; `control` moves the cursor or erases before it.
+  /// Writes sanitized text to stdout, after an optional terminal control sequence.
   func answer(_ text: String, after control: String = "") {
     answer(Data((control + displayed(text, on: STDOUT_FILENO)).utf8))
   }
 
   func answer(_ data: Data) {
-    // A reader that went away (a pager that was quit) is no reason to stop half-way, or to complain.
-    if let code = write(data, to: STDOUT_FILENO), code != EPIPE { loss.note(code) }
+    // A closed pipe, for example after the user quits a pager, must not abort or fail the command.
+    if let code = write(data, to: STDOUT_FILENO), code != EPIPE { writeErrors.record(code) }
   }
 
   /// Whether results can no longer be written, because the reader of a pipe has exited or a write has failed.
   var isOutputClosed: Bool {
     var output = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
-    return loss.failure != nil || poll(&output, 1, 0) > 0
+    return writeErrors.failure != nil || poll(&output, 1, 0) > 0
   }
 
   /// Writes to stderr, in place of the live view if there is one.
@@ -66,7 +65,7 @@ struct Console: Sendable {
   }
 
   private func replaceLiveView(with text: String, liveLines: Int) {
-    // The terminal echoes keys such as Ctrl-C, which moves the cursor.
+    // Start with a carriage return, because echoed keys such as Ctrl-C move the cursor.
     replaceLiveView(with: text, eraser: liveLines > 0 ? "\r\u{1B}[\(liveLines)A\u{1B}[J" : "")
   }
 
@@ -87,14 +86,16 @@ struct Console: Sendable {
 
   /// Prints diagnostics with their source lines.
   func report(_ diagnostics: [Diagnostic]) {
-    let files = SourceLines { path in quotable(path) }
+    let files = SourceLines { path in quotableText(path) }
     let text = DiagnosticText(style: errors, source: files.lines)
       .render(diagnostics.filter { !$0.isReported })
     replaceLiveView(with: displayed(text, on: STDERR_FILENO, wrap: wrappedMessages), liveLines: 0)
   }
 
-  private func quotable(_ path: String) -> String? {
-    if let quoted, !quoted.contains((path as NSString).lastPathComponent) { return nil }
+  private func quotableText(_ path: String) -> String? {
+    if let quotableFiles, !quotableFiles.contains((path as NSString).lastPathComponent) {
+      return nil
+    }
     guard let text = try? String(contentsOfFile: path, encoding: .utf8),
       // A file with ciphertexts may hold values in plain text that were added by mistake.
       !text.contains("ENC[AES256_GCM,"), !text.contains("AGE-SECRET-KEY-")
@@ -102,7 +103,7 @@ struct Console: Sendable {
     return text
   }
 
-  /// - Returns: The errno of what kept the rest from being written; nil when all was.
+  /// Writes all data; returns the errno on failure, and nil on success.
   private func write(_ data: Data, to descriptor: Int32) -> Int32? {
     data.withUnsafeBytes { bytes in
       var rest = bytes[...]
@@ -112,7 +113,7 @@ struct Console: Sendable {
         if count > 0 {
           rest = rest.dropFirst(count)
         } else if errno == EAGAIN {
-          // A terminal or pipe that somebody else made non-blocking is full for now.
+          // Another process made the descriptor non-blocking, and its buffer is full.
           var ready = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
           _ = poll(&ready, 1, 1000)
         } else if errno != EINTR {
@@ -127,23 +128,23 @@ struct Console: Sendable {
 /// The source lines for diagnostics; each file is read once.
 private final class SourceLines {
   private let text: (String) -> String?
-  private var known: [String: [Substring]] = [:]
+  private var cache: [String: [Substring]] = [:]
 
   init(_ text: @escaping (String) -> String?) { self.text = text }
 
   func lines(of path: String) -> [Substring] {
-    if let lines = known[path] { return lines }
+    if let lines = cache[path] { return lines }
     let lines = text(path)?.split(separator: "\n", omittingEmptySubsequences: false) ?? []
-    known[path] = lines
+    cache[path] = lines
     return lines
   }
 }
 
-/// Remembers the first answer that could not be written.
-private final class Loss: Sendable {
+/// Records the errno of the first failed write to stdout.
+private final class WriteErrorRecorder: Sendable {
   private let code = Mutex<Int32?>(nil)
 
-  func note(_ number: Int32) { code.withLock { $0 = $0 ?? number } }
+  func record(_ number: Int32) { code.withLock { $0 = $0 ?? number } }
 
   var failure: Failure? {
     code.withLock { $0 }.map { number in
@@ -163,7 +164,7 @@ extension Console {
   func reportingErrors<Value>(_ body: (Console) async throws -> Value) async throws -> Value {
     do {
       let value = try await body(self)
-      if let failure = loss.failure { throw failure }
+      if let failure = writeErrors.failure { throw failure }
       return value
     } catch {
       guard let failure = Failure(classifying: error) else { throw error }
@@ -177,14 +178,14 @@ extension Console {
   /// Whether standard input is a terminal.
   var canAsk: Bool { isatty(STDIN_FILENO) == 1 }
 
-  /// Continues only after the user has typed a word; other work goes on meanwhile.
+  /// Prompts the user to type `word`, without blocking other tasks.
   ///
-  /// - Throws: a `Failure` when the answer is another one, or nobody is there to give it.
+  /// - Throws: a `Failure` if the user types anything else, or stdin is not a terminal.
   func awaitApproval(
     of question: String, typing word: String = "yes", otherwise: String
   ) async throws {
     try ask(question, typing: word, otherwise: otherwise)
-    let answer = await typedLine()
+    let answer = await readTerminalLine()
     guard !Task.isCancelled else {
       note("\n")
       throw CancellationError()
@@ -196,12 +197,12 @@ extension Console {
 
   /// Prints a notice, and returns whether the user answers the question with "yes".
   func confirm(_ question: String, after notice: Diagnostic) async -> Bool {
-    // Input that was typed ahead is no answer to this question.
+    // Discard input that was typed before the prompt.
     tcflush(STDIN_FILENO, TCIFLUSH)
     report([notice])
     note("\n\(question) Only \"yes\" is accepted: ")
     defer { note("\n") }
-    return await typedLine() == "yes"
+    return await readTerminalLine() == "yes"
   }
 
   private func ask(_ question: String, typing word: String, otherwise: String) throws {
@@ -220,42 +221,42 @@ extension Console {
 /// Reads a line from the terminal, without blocking the shared threads.
 ///
 /// - Returns: nil at the end of input, or when the task was cancelled meanwhile.
-func typedLine() async -> String? {
-  let answer = TypedAnswer()
+func readTerminalLine() async -> String? {
+  let answer = PendingLine()
   return await withTaskCancellationHandler {
     await withCheckedContinuation { continuation in
-      answer.expect(continuation)
-      // Whoever waits at a terminal waits long: on a thread of its own, that ends with the process.
-      DispatchQueue(label: "helix.typing").async { answer.give(readLine()) }
+      answer.register(continuation)
+      // `readLine` can block until the process exits, so it runs on its own queue.
+      DispatchQueue(label: "helix.typing").async { answer.complete(readLine()) }
     }
   } onCancel: {
-    answer.give(nil)
+    answer.complete(nil)
   }
 }
 
-/// Whatever comes first is the answer.
-private final class TypedAnswer: Sendable {
+/// Resumes a continuation once, with the typed line or with nil on cancellation, whichever comes first.
+private final class PendingLine: Sendable {
   private enum State {
-    case unasked
-    case expected(CheckedContinuation<String?, Never>)
-    case given
+    case idle
+    case waiting(CheckedContinuation<String?, Never>)
+    case completed
   }
 
-  private let state = Mutex(State.unasked)
+  private let state = Mutex(State.idle)
 
-  func expect(_ continuation: CheckedContinuation<String?, Never>) {
-    let isOver = state.withLock { state in
-      guard case .unasked = state else { return true }
-      state = .expected(continuation)
+  func register(_ continuation: CheckedContinuation<String?, Never>) {
+    let isCompleted = state.withLock { state in
+      guard case .idle = state else { return true }
+      state = .waiting(continuation)
       return false
     }
-    if isOver { continuation.resume(returning: nil) }
+    if isCompleted { continuation.resume(returning: nil) }
   }
 
-  func give(_ line: String?) {
+  func complete(_ line: String?) {
     let waiting = state.withLock { state -> CheckedContinuation<String?, Never>? in
-      defer { state = .given }
-      if case .expected(let continuation) = state { return continuation }
+      defer { state = .completed }
+      if case .waiting(let continuation) = state { return continuation }
       return nil
     }
     waiting?.resume(returning: line)

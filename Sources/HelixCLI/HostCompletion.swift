@@ -17,7 +17,7 @@ enum HostCompletion {
       let path = InventoryInFixes(arguments: Array(words.dropFirst()))?.path
       let options = try? InventoryOptions.parse(path.map { ["--inventory", $0] } ?? [])
       guard let inventory = try? options?.read(isLocked: true) else { return [] }
-      // Bash expands the words that it completes.
+      // Omit names with special characters, because Bash expands completion candidates.
       return Set(names(inventory)).filter { $0.hasPrefix(prefix) && isPlain($0, and: "._-") }
         .sorted()
     }

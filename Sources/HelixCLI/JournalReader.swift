@@ -2,7 +2,7 @@ import HelixModel
 import HelixRun
 import HelixStatus
 
-/// Reads the k3s journals of several hosts page by page, and reports their entries in the order of time.
+/// Reads the k3s journals of several hosts page by page, and reports their entries in chronological order.
 ///
 /// Following polls with a cursor instead of running `journalctl --follow`. So no process stays on a host, a slow
 /// reader needs no buffer, and a host that reboots resumes where it stopped.
@@ -11,7 +11,7 @@ struct JournalReader {
     case entries([(host: HostName, entry: JournalEntry)])
     /// The first page of a host has no entries.
     case empty(HostName, isInstalled: Bool)
-    /// Reported once, until the host has recovered.
+    /// Reading from a host failed; the event is not repeated until the host has recovered.
     case failed(ParallelExec.Answer)
     case recovered(HostName)
   }
@@ -48,7 +48,7 @@ struct JournalReader {
     merge = JournalMerge(hosts: hosts)
   }
 
-  /// The exit status that `exec` has for the current failures.
+  /// The exit status for the current failures, by the same rules as `exec`.
   var status: Int32 {
     var tally = ExecTally(hosts: failures.count)
     for answer in failures.values { tally.count(answer) }
@@ -60,7 +60,7 @@ struct JournalReader {
     var incomplete = Set(hosts)
     while !incomplete.isEmpty, !isOutputClosed() {
       for answer in await readPages(of: incomplete.filter { merge.isEmpty($0) }) {
-        if try take(answer)?.hasMore != true { incomplete.remove(answer.host) }
+        if try enqueue(answer)?.hasMore != true { incomplete.remove(answer.host) }
       }
       try Task.checkCancellation()
       try flush(incomplete: incomplete)
@@ -72,16 +72,16 @@ struct JournalReader {
   /// A host that has never returned a page is not retried, because repeated failed logins can lock an account.
   mutating func follow() async throws {
     guard !queries.isEmpty else { return }
-    try await withThrowingTaskGroup(of: Wake.self) { [clock, read] group in
+    try await withThrowingTaskGroup(of: Wakeup.self) { [clock, read] group in
       defer { group.cancelAll() }
       var reading: Set<HostName> = []
-      group.addTask { try await Wake.tick(1, on: clock) }
+      group.addTask { try await Wakeup.tick(1, on: clock) }
       while !isOutputClosed(), let wake = try await group.next() {
         switch wake {
         case .answered(nil): throw CancellationError()
         case .answered(let answer?):
           reading.remove(answer.host)
-          try take(answer)
+          try enqueue(answer)
           if reading.isEmpty { try flush() }
         case .ticked(let count):
           // A slow host delays the others by at most one interval.
@@ -91,17 +91,17 @@ struct JournalReader {
             guard reading.insert(host).inserted else { continue }
             group.addTask { .answered(await read(host, query)) }
           }
-          group.addTask { try await Wake.tick(count + 1, on: clock) }
+          group.addTask { try await Wakeup.tick(count + 1, on: clock) }
         }
       }
     }
   }
 
-  private enum Wake: Sendable {
+  private enum Wakeup: Sendable {
     case answered(ParallelExec.Answer?)
     case ticked(Int)
 
-    static func tick(_ count: Int, on clock: any RunClock) async throws -> Wake {
+    static func tick(_ count: Int, on clock: any RunClock) async throws -> Wakeup {
       try await clock.sleep(for: JournalReader.interval)
       return .ticked(count)
     }
@@ -121,7 +121,7 @@ struct JournalReader {
 
   /// Queues the entries of an answer; returns nil if the host has failed.
   @discardableResult
-  private mutating func take(_ answer: ParallelExec.Answer) throws -> JournalPage? {
+  private mutating func enqueue(_ answer: ParallelExec.Answer) throws -> JournalPage? {
     let host = answer.host
     guard case .ended(let output) = answer.outcome, output.status == 0 else {
       if failures.updateValue(answer, forKey: host) == nil { try report(.failed(answer)) }

@@ -81,7 +81,7 @@ actor Progress: RunProgress {
     if case .hostSilent = event { return [] }
     let lines = text.lines(event)
     guard isLive, !isVerbose else { return lines }
-    // The live view shows what steps are doing, and its last state shows what has succeeded.
+    // Skip progress notes and successful steps, which the live view already shows.
     switch event {
     case .note(let note): return note.isStatus == true ? [] : lines
     case .stepEnded(let end): return end.outcome == .done ? [] : lines

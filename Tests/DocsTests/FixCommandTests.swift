@@ -35,7 +35,7 @@ struct FixCommandTests {
       let own = command.components(separatedBy: " -- ")[0]
       #expect(!own.contains(/[,;()]|\.$/), "\(file): prose follows the command: \(command)")
       do {
-        // A value that is appended to a word holds optional arguments; any other may be a number.
+        // A placeholder at the end of a word represents optional arguments. Others may have to be numbers.
         let filled = command.replacing("secrets set VALUE VALUE", with: "secrets set VALUE '[0]'")
           .replacing(/([a-z])VALUE$/) { $0.output.1 }.replacing("VALUE", with: "1")
         guard let exec = try Self.parse(filled) as? ExecCommand else { continue }

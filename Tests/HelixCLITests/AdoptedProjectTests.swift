@@ -6,7 +6,7 @@ import Testing
 @testable import HelixApp
 @testable import HelixCLI
 
-@Suite("where init writes in an existing repository")
+@Suite("paths that init writes in an existing repository")
 struct AdoptedProjectTests {
   private let addition = "k3s_config:\n  node-name: a\n"
 
@@ -55,7 +55,7 @@ struct AdoptedProjectTests {
   }
 
   @Test(
-    "paths in cluster.yaml lead back to the working directory",
+    "paths in cluster.yaml resolve to the working directory",
     arguments: [
       (".", ""), ("inventory", ""), ("inventory/my-cluster", "../"), ("./a/b/c", "../../"),
     ])
@@ -63,7 +63,7 @@ struct AdoptedProjectTests {
     #expect(AdoptedProject.pathPrefix(from: directory) == expected)
   }
 
-  @Test("the playbook in cluster.yaml replaces site.yaml, even after it is deleted")
+  @Test("does not fall back to site.yaml if the playbook in cluster.yaml is missing")
   func defaultPlaybook() throws {
     let root = try ScratchFolder()
     try root.write("[master]\nm1 ansible_host=192.0.2.1\n", to: "inventory/home/hosts.ini")

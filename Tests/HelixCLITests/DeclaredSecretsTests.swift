@@ -8,7 +8,7 @@ import Testing
 @Suite("declared secrets")
 struct DeclaredSecretsTests {
   @Test(
-    "appear in no output and no file while they are created, changed and removed",
+    "no output or local file leaks a secret that is created, changed or removed",
     .enabled(if: geteuid() == 0, "needs root"))
   func canaries() throws {
     let directory = try ScratchFolder()
@@ -49,7 +49,7 @@ struct DeclaredSecretsTests {
   }
 }
 
-/// A project with a different secret in every key that the schemas and the table of flags allow one in.
+/// A project with a unique secret in every configuration key and k3s flag that accepts secrets.
 private struct CanaryProject {
   let phase: String
   private let directory: ScratchFolder
@@ -109,7 +109,7 @@ private struct CanaryProject {
       """, to: "playbooks/site.yaml")
   }
 
-  /// Each part of the value has the searched word, so that a partial leak is found too.
+  /// Declares a secret that repeats the canary word in each part, so that a partial leak is found too.
   private mutating func secret(_ name: String, prefix: String = "", isRequired: Bool = false)
     -> Any?
   {

@@ -11,7 +11,7 @@ struct DelegatedPlaysTests {
 
   init() throws {
     folder = try ScratchFolder()
-    // Nobody listens there.
+    // Port 1 is closed, so the host is unreachable.
     try folder.write(
       "all: { hosts: { web-1: { ansible_host: 127.0.0.1, ansible_port: 1 } } }\n",
       to: "inventory/hosts.yaml")
@@ -19,8 +19,8 @@ struct DelegatedPlaysTests {
       "- hosts: all\n  gather_facts: false\n  tasks:\n    - command: uptime\n", to: "sound.yaml")
   }
 
-  /// Runs a program in a terminal, and types each answer when its question is there.
-  private static let typist = """
+  /// A script that runs a program in a terminal and answers each prompt when it appears.
+  private static let promptResponder = """
     import os, pty, sys
     pid, terminal = pty.fork()
     if pid == 0:
@@ -55,23 +55,23 @@ struct DelegatedPlaysTests {
       environment: ["PATH": path, "HOME": folder.path, "NO_COLOR": "1", "COLUMNS": "200"])
   }
 
-  @Test("validate tells what Ansible finds wrong, at its place, in each playbook", .long)
+  @Test("validate reports Ansible's syntax errors with their location, in any playbook", .long)
   func syntax() throws {
     #expect(try helix("validate", "sound.yaml").status == 0)
     try folder.write(
       "- hosts: all\n  tasks:\n    - command: uptime\n    - nobody.has.this: {}\n",
       to: "broken.yaml")
     for playbooks in [["broken.yaml", "sound.yaml"], ["sound.yaml", "broken.yaml"]] {
-      let said = try helix("validate", playbooks[0], playbooks[1])
-      #expect(said.status == 64, "\(said.all)")
-      #expect(said.errors.contains("broken.yaml:4:7: error: "), "\(said.all)")
-      #expect(said.errors.contains("nobody.has.this"), "\(said.all)")
+      let result = try helix("validate", playbooks[0], playbooks[1])
+      #expect(result.status == 64, "\(result.all)")
+      #expect(result.errors.contains("broken.yaml:4:7: error: "), "\(result.all)")
+      #expect(result.errors.contains("nobody.has.this"), "\(result.all)")
     }
     let planned = try helix("plan", "broken.yaml")
     #expect(planned.status == 4 && planned.all.contains("nobody.has.this"), "\(planned.all)")
   }
 
-  @Test("validate has Ansible check the syntax of plays whose variables are encrypted")
+  @Test("validate runs Ansible's syntax check on plays with encrypted variables")
   func vaulted() throws {
     try folder.write(
       "ansible_become_password: \"{{ vault_become }}\"\n", to: "inventory/group_vars/all/main.yml")
@@ -79,12 +79,12 @@ struct DelegatedPlaysTests {
       "$ANSIBLE_VAULT;1.1;AES256\n6263316365\n", to: "inventory/group_vars/all/vault.yml")
     try folder.write("vault password\n", to: "password")
     try folder.write("[defaults]\nvault_password_file = password\n", to: "ansible.cfg")
-    let said = try helix("validate", "sound.yaml")
-    #expect(said.status == 0, "\(said.all)")
+    let result = try helix("validate", "sound.yaml")
+    #expect(result.status == 0, "\(result.all)")
   }
 
-  @Test("questions of plays are asked once before the plan and during apply, in a terminal", .long)
-  func asking() throws {
+  @Test("prompts once for vars_prompt and pause, and requires a terminal", .long)
+  func prompts() throws {
     try folder.write(
       "all: { hosts: { localhost: { ansible_connection: local } } }\n", to: "inventory/hosts.yaml")
     try folder.write(
@@ -106,12 +106,13 @@ struct DelegatedPlaysTests {
       """, to: "asking.yaml")
     let refused = try helix("plan", "asking.yaml")
     #expect(refused.errors.contains("fix: set it on the command line: -e who="), "\(refused.all)")
-    let alone = try helix("apply", "--auto-approve", "-e", "who=ann pin=1234", "asking.yaml")
+    let unattended = try helix("apply", "--auto-approve", "-e", "who=ann pin=1234", "asking.yaml")
     #expect(
-      alone.status == 4 && alone.errors.contains("cannot prompt for \"Is all ready?\""),
-      "\(alone.all)")
+      unattended.status == 4 && unattended.errors.contains("cannot prompt for \"Is all ready?\""),
+      "\(unattended.all)")
     let asked = try run(
-      "python3", ["-c", Self.typist, helixInfra, "apply", "--auto-approve", "asking.yaml"],
+      "python3",
+      ["-c", Self.promptResponder, helixInfra, "apply", "--auto-approve", "asking.yaml"],
       in: URL(filePath: folder.path),
       input: "Who are you?: \tann\nWhich PIN?: \t12345\n[red]: \t\nIs all ready?: \tyes, all\n",
       environment: [
@@ -123,23 +124,24 @@ struct DelegatedPlaysTests {
     #expect(answers == "ann 12345 red yes, all\n", "\(asked.all)")
   }
 
-  @Test("a host that Ansible cannot reach is named")
+  @Test("reports a host that Ansible cannot reach")
   func unreachable() throws {
-    let said = try helix("plan", "sound.yaml")
-    #expect(said.all.contains("Ansible cannot reach web-1"), "\(said.all)")
-    #expect(said.all.contains("2 deferred"), "\(said.all)")
+    let result = try helix("plan", "sound.yaml")
+    #expect(result.all.contains("Ansible cannot reach web-1"), "\(result.all)")
+    #expect(result.all.contains("2 deferred"), "\(result.all)")
   }
 
-  @Test("without Ansible such a play is refused, with its reason and the way to install it")
-  func missing() throws {
-    // What a shell says of a program that is not there.
+  @Test("refuses a delegated play if Ansible is missing, and explains how to install it")
+  func missingAnsible() throws {
+    // A shell exits with 127 if a command is not found.
     try folder.write("#!/bin/sh\nexit 127\n", to: "bin/ansible-playbook", mode: 0o755)
     for command in ["validate", "plan"] {
-      let said = try helix(command, "sound.yaml", path: "\(folder.path)/bin:/usr/bin:/bin")
-      #expect(said.status != 0, "\(said.all)")
-      #expect(said.all.contains("ansible-playbook is not installed on this machine"), "\(said.all)")
-      #expect(said.all.contains("\"command\" is not supported in native plays"), "\(said.all)")
-      #expect(said.all.contains("pipx install"), "\(said.all)")
+      let result = try helix(command, "sound.yaml", path: "\(folder.path)/bin:/usr/bin:/bin")
+      #expect(result.status != 0, "\(result.all)")
+      #expect(
+        result.all.contains("ansible-playbook is not installed on this machine"), "\(result.all)")
+      #expect(result.all.contains("\"command\" is not supported in native plays"), "\(result.all)")
+      #expect(result.all.contains("pipx install"), "\(result.all)")
     }
   }
 }

@@ -21,7 +21,7 @@ struct DriftTextTests {
     Plan(changes: changes, graph: try StepGraph([]))
   }
 
-  @Test("an unreachable host has one line, which says that it could not be checked")
+  @Test("reports an unreachable host in one line")
   func unreachable() throws {
     let why = Diagnostic("cannot connect")
     var plan = try plan(
@@ -64,7 +64,7 @@ struct DriftTextTests {
     #expect(CommandContext.otherRunWarning(in: observation)?.summary == expected)
   }
 
-  @Test("consequences are omitted, unless nothing else would be listed")
+  @Test("omits changes that other changes cause, unless nothing else would be listed")
   func consequences() throws {
     var config = change("worker-1", "k3s-config")
     config.origin = .files

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixStatus
 
-@Suite("the API request of status through the endpoint")
+@Suite("the endpoint check of status")
 struct EndpointRequestTests {
   @Test("an endpoint that serves only its CA makes the cluster unhealthy")
   func withoutEtcd() throws {
@@ -14,7 +14,7 @@ struct EndpointRequestTests {
     #expect(report.endpoint?.answers == false && !report.isHealthy)
   }
 
-  @Test("a load balancer that terminates TLS, or does not route a server to itself, is no outage")
+  @Test("reports no outage if a load balancer terminates TLS or does not support hairpin traffic")
   func outage() {
     #expect(EndpointRequest.showOutage([.failed, .notSent]))
     let harmless: [[EndpointRequest]] = [
@@ -25,7 +25,7 @@ struct EndpointRequestTests {
 
   // curl(1): 28 is a timeout, and 58 a problem with the client certificate.
   @Test(
-    "is served only if an authenticated read succeeds",
+    "counts a request as served only if an authenticated read succeeds",
     arguments: [
       (0, "200", .served), (0, "401", .rejected), (0, "503", .failed), (28, "000", .failed),
       (58, "000", .notSent),

@@ -52,13 +52,14 @@ struct ExampleProjectTests {
     #expect(stored.output.trimmingCharacters(in: .newlines) == token, "\(stored.all)")
   }
 
-  @Test("has no task that is missing from the tests")
+  @Test("every task has a test and a description")
   func coverage() throws {
     try copyExample()
     let names = try task("--list-all").output.matches(of: /\n\* (\S+):/).map { String($0.1) }
     let listed = try task("default").output
-    let tests = try ["HelixCLITests/ExampleProjectTests", "LabTests/ExampleTaskTests"].map {
-      try String(contentsOf: repository.appending(path: "Tests/\($0).swift"), encoding: .utf8)
+    let labTests = repository.appending(path: "Tests/LabTests/ExampleTaskTests.swift")
+    let tests = try [URL(filePath: #filePath), labTests].map {
+      try String(contentsOf: $0, encoding: .utf8)
     }.joined()
     #expect(names.contains("failover:back"))
     for name in names {
@@ -75,7 +76,7 @@ struct ExampleProjectTests {
     #expect(try task("inventory").output.contains("worker-4"))
   }
 
-  /// Copies the files that docs/getting-started/example.md lists, without the values of a lab.
+  /// Copies the files that docs/getting-started/example.md lists, without adapting them to the test lab.
   private func copyExample() throws {
     let parts = ["inventory", "playbooks", "manifests", "Taskfile.yml", ".gitignore"]
     try #require(try run("cp", ["-r"] + parts + [project.path], in: repository).status == 0)

@@ -1,21 +1,21 @@
 import Foundation
 import HelixApp
 import HelixModel
-import HelixPlan
+package import HelixPlan
 import HelixSecrets
 import TestSupport
 
-@testable import HelixRun
+@testable package import HelixRun
 
 /// The plan of a rolling restart, and the events that the executor's scheduler produces for it with fixed step times.
-struct ExampleRollout {
-  enum Ending { case success, rollback, interruption }
+package struct ExampleRollout: Sendable {
+  package enum Ending: Sendable { case success, rollback, interruption }
 
-  let servers: [String]
-  let agents: [String]
-  let plan: Plan
+  package let servers: [String]
+  package let agents: [String]
+  package let plan: Plan
 
-  init(nodes: Int, content: String = "+  - max-pods=200", suffix: String = "") throws {
+  package init(nodes: Int, content: String = "+  - max-pods=200", suffix: String = "") throws {
     servers = (1...min(3, nodes)).map { "master-\($0)\(suffix)" }
     agents = (0..<nodes - servers.count).map { "worker-\($0 + 1)\(suffix)" }
     var (changes, steps, restarts): ([Change], [Step], [StepID]) = ([], [], [])
@@ -54,7 +54,7 @@ struct ExampleRollout {
   /// Returns the events with their times; a restart takes 20 s besides its watch, and writing a file 1 s.
   ///
   /// A rollback happens on the first server, and an interruption while the second one restarts.
-  func events(_ ending: Ending = .success, log: String = "max-pods is invalid") -> [(
+  package func events(_ ending: Ending = .success, log: String = "max-pods is invalid") -> [(
     time: Double, event: Event
   )] {
     var walk = GraphWalk(plan.graph)
@@ -84,16 +84,16 @@ struct ExampleRollout {
         events.append((now, .note(.init(step: step.id, text: status, isStatus: true))))
       }
       guard let next = running.indices.min(by: { running[$0].end < running[$1].end }) else { break }
-      let (step, begun, end) = running.remove(at: next)
+      let (step, startTime, end) = running.remove(at: next)
       var outcome = StepOutcome.done
       if ending == .rollback, step.spends != nil { outcome = .failed(Self.rollback(step, log)) }
       if ending == .interruption, step.spends != nil, step.watch == nil {
-        events.append((begun + 5, .runStopping(.init(running: [step.id], atOnce: true))))
+        events.append((startTime + 5, .runStopping(.init(running: [step.id], atOnce: true))))
         outcome = .interrupted
       }
       now = end
       let ended = Event.StepEnded(
-        step: step.id, outcome: outcome, seconds: end - begun,
+        step: step.id, outcome: outcome, seconds: end - startTime,
         voters: step.spends.map { _ in voters })
       events.append((now, .stepEnded(ended)))
       for (skipped, blame) in walk.end(step.id, outcome) ?? [] {
@@ -113,7 +113,7 @@ struct ExampleRollout {
   }
 
   /// Returns the text of a run record.
-  static func record(_ events: [(time: Double, event: Event)]) throws -> String {
+  package static func record(_ events: [(time: Double, event: Event)]) throws -> String {
     try events.map { time, event in
       let time = UTCTime(milliseconds: 1_798_000_000_000 + Int64(time * 1000)).text
       let line = RunRecord.Line(version: 1, time: time, event: event)
@@ -122,7 +122,7 @@ struct ExampleRollout {
   }
 
   /// Returns the text of the saved plan.
-  func saved() throws -> String {
+  package func saved() throws -> String {
     struct NoSecrets: SecretStore {
       func value(of name: SecretName) throws -> SecretValue { throw Diagnostic("no secrets") }
     }

@@ -14,21 +14,21 @@ struct ExecTests {
       host: "web-1", outcome: .ended(CommandOutput(status: status)), seconds: 0.25)
   }
 
-  private let silence = ParallelExec.Answer(
+  private let unreachableAnswer = ParallelExec.Answer(
     host: "web-2", outcome: .unreachable(Diagnostic("cannot connect")), seconds: 1)
 
   @Test("every line is prefixed with its host, whatever it contains")
   func lines() {
-    let said = CommandOutput(
+    let result = CommandOutput(
       status: 0, output: "one\r\n\n\ttwo \u{1B}[2J\rthree", errors: "alas\n")
     #expect(
-      text.output(said, of: "web-1")
+      text.output(result, of: "web-1")
         == "web-1     | one\nweb-1     | \nweb-1     | \ttwo \\u{1b}[2J\\u{d}three\n")
-    #expect(text.errors(said, of: "worker-12") == "worker-12 | alas\n")
+    #expect(text.errors(result, of: "worker-12") == "worker-12 | alas\n")
   }
 
   @Test("empty output prints nothing; failures are shown")
-  func endings() {
+  func failureNotices() {
     #expect(text.output(CommandOutput(status: 0), of: "web-1").isEmpty)
     #expect(text.errors(CommandOutput(status: 0), of: "web-1").isEmpty)
     #expect(
@@ -39,10 +39,10 @@ struct ExecTests {
   @Test("colours do not change the text")
   func coloursOnly() {
     let coloured = ExecText(hosts: ["web-1", "worker-12"], output: .coloured, errors: .coloured)
-    let said = CommandOutput(status: 1, output: "one\n", errors: "two\n", isTruncated: true)
+    let result = CommandOutput(status: 1, output: "one\n", errors: "two\n", isTruncated: true)
     for (plain, painted) in [
-      (text.output(said, of: "web-1"), coloured.output(said, of: "web-1")),
-      (text.errors(said, of: "web-1"), coloured.errors(said, of: "web-1")),
+      (text.output(result, of: "web-1"), coloured.output(result, of: "web-1")),
+      (text.errors(result, of: "web-1"), coloured.errors(result, of: "web-1")),
     ] {
       #expect(painted != plain)
       #expect(painted.replacing(/\u{1B}\[[0-9;]*m/, with: "") == plain)
@@ -54,18 +54,18 @@ struct ExecTests {
     arguments: [
       ([0, 0], false, 0), ([1, 130, 2], false, 130), ([0], true, 255), ([7], true, 255),
     ])
-  func worst(statuses: [Int], isSilent: Bool, expected: Int32) {
-    var tally = ExecTally(hosts: statuses.count + (isSilent ? 1 : 0))
+  func highestStatus(statuses: [Int], hasUnreachableHost: Bool, expected: Int32) {
+    var tally = ExecTally(hosts: statuses.count + (hasUnreachableHost ? 1 : 0))
     for status in statuses { tally.count(answer(status)) }
-    if isSilent { tally.count(silence) }
+    if hasUnreachableHost { tally.count(unreachableAnswer) }
     #expect(tally.status == expected)
   }
 
-  @Test("hosts that did not finish mean interrupted, and the last line counts all hosts")
+  @Test("exits with 130 if a host did not finish, and counts all hosts in the summary")
   func interrupted() {
     var tally = ExecTally(hosts: 5)
     for status in [0, 0, 9] { tally.count(answer(status)) }
-    tally.count(silence)
+    tally.count(unreachableAnswer)
     #expect(tally.status == 130)
     #expect(
       text.summary(tally, seconds: 1.6)
@@ -74,14 +74,14 @@ struct ExecTests {
 
   @Test("with --json, each host is one line with all its output")
   func json() throws {
-    let said = CommandOutput(status: 2, output: "a\n\u{1B}/", errors: "b", isTruncated: true)
-    let line = ExecLine(ParallelExec.Answer(host: "web-1", outcome: .ended(said), seconds: 0.25))
+    let result = CommandOutput(status: 2, output: "a\n\u{1B}/", errors: "b", isTruncated: true)
+    let line = ExecLine(ParallelExec.Answer(host: "web-1", outcome: .ended(result), seconds: 0.25))
     #expect(
       String(decoding: try line.jsonLine(), as: UTF8.self)
         == #"{"host":"web-1","seconds":0.25,"status":2,"stderr":"b","stdout":"a\n\u001b/","#
         + #""truncated":true}"# + "\n")
     #expect(
-      String(decoding: try ExecLine(silence).jsonLine(), as: UTF8.self)
+      String(decoding: try ExecLine(unreachableAnswer).jsonLine(), as: UTF8.self)
         == #"{"host":"web-2","seconds":1,"unreachable":{"severity":"error","#
         + #""summary":"cannot connect"}}"# + "\n")
   }

@@ -15,7 +15,7 @@ struct FactsTests {
     #expect(InstalledUnit.fact(.agent).request.comparesFiles)
   }
 
-  /// A server of the cluster, by what it answers.
+  /// The raw facts of a k3s server.
   private static let answers: [FactID: FactAnswer] = [
     FactID("k3s-machine"): FactAnswer(
       status: 0,
@@ -67,7 +67,7 @@ struct FactsTests {
       of: hosts.map(\.key))
   }
 
-  @Test("without sudo, the login user is queried and the missing keys are listed")
+  @Test("without sudo, gathers facts as the login user and lists the missing keys")
   func withoutSudo() {
     let refusal = FactAnswer(failure: Diagnostic("sudo requires a password for ops"))
     var answers = Self.answers.mapValues { _ in refusal }
@@ -80,21 +80,21 @@ struct FactsTests {
     }
     #expect(FactsReport.followUp(Observation(hosts: ["master-1": .answered(answers)])).isEmpty)
     let result = report(["master-1": .answered(answers)])
-    #expect(result.isWhole)
+    #expect(result.isComplete)
     #expect(result.warnings.map(\.summary) == ["sudo requires a password for ops"])
     let text = FactsText().render(result)
     #expect(text.contains("v1.29.1+k3s2, k3s active\n"))
     #expect(text.contains("needs root     k3s.datastore, k3s.etcdHealthy\n"))
   }
 
-  @Test("each host is a block of lines")
-  func block() {
-    let silent = Diagnostic("cannot connect to worker-1")
+  @Test("renders one block for each reachable host")
+  func hostBlock() {
+    let unreachable = Diagnostic("cannot connect to worker-1")
     let report = report([
-      "worker-1": .unreachable(silent), "master-1": .answered(Self.answers),
+      "worker-1": .unreachable(unreachable), "master-1": .answered(Self.answers),
     ])
-    #expect(!report.isWhole)
-    #expect(report.unread.isEmpty, "who asked has told already why a host is silent")
+    #expect(!report.isComplete)
+    #expect(report.parseErrors.isEmpty, "connection errors are reported during the query")
     #expect(
       FactsText().render(report) == """
         master-1
@@ -129,12 +129,12 @@ struct FactsTests {
   }
 
   @Test("a host with invalid answers is reported like an unreachable one, with the reason")
-  func unread() throws {
+  func parseErrors() throws {
     var answers = Self.answers
     answers[FactID("system")] = nil
     let report = report(["master-1": .answered(answers), "master-2": .answered(Self.answers)])
-    #expect(!report.isWhole)
-    #expect(report.unread.map(\.place) == [.host("master-1", address: nil)])
+    #expect(!report.isComplete)
+    #expect(report.parseErrors.map(\.place) == [.host("master-1", address: nil)])
     let json = String(decoding: try report.jsonDocument(), as: UTF8.self)
     #expect(json.hasPrefix("{\n  \"format\" : \"helix-infra/facts\",\n  \"hosts\" : {\n"))
     #expect(json.contains(#""summary" : "the host did not report its operating system""#))

@@ -26,7 +26,7 @@ struct HistoryTests {
     return ran.output
   }
 
-  @Test("last is the newest run, and an impossible duration is no crash")
+  @Test("history last shows the newest run, and clamps an overflowing duration")
   func last() throws {
     try store(record)
     try store(record.replacing(/"seconds":\d+/, with: #""seconds":1e300"#), second: 1)

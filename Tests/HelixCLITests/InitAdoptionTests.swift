@@ -70,7 +70,7 @@ struct InitAdoptionTests {
     #expect(result.status == 0 && result.errors.contains("skipped router"), "\(result.all)")
   }
 
-  @Test("reports a lookup in the key path as the cause")
+  @Test("reports an unsupported lookup in the SSH key path instead of a missing server")
   func lookup() throws {
     try scratch.write(
       #"ansible_ssh_private_key_file: "{{ lookup('env', 'HOME') }}/.ssh/id""#,

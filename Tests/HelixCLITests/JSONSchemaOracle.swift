@@ -1,12 +1,12 @@
-import Foundation
-import TestSupport
+package import Foundation
+package import TestSupport
 
-/// Python's jsonschema, which knows what a schema means better than we do.
-enum JSONSchemaOracle {
-  static let isThere = (try? run("python3", ["-c", "import jsonschema"]).status) == 0
+/// Python's jsonschema, used as an independent validator.
+package enum JSONSchemaOracle {
+  package static let isInstalled = (try? run("python3", ["-c", "import jsonschema"]).status) == 0
 
-  /// What it says of documents; the first that is not as the schema says ends it.
-  static func check(_ documents: [URL], against schema: String) throws -> ProcessResult {
+  /// Validates documents against a schema, and stops at the first invalid document.
+  package static func check(_ documents: [URL], against schema: String) throws -> ProcessResult {
     let file = FileManager.default.temporaryDirectory
       .appending(path: "helix-schema-\(UUID().uuidString)")
     defer { try? FileManager.default.removeItem(at: file) }

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 @Suite(
-  "folders that kustomize builds", .needsKubectl)
+  "Kustomize directories", .needsKubectl)
 struct KustomizeTests {
   private let folder: ScratchFolder
 
@@ -36,9 +36,9 @@ struct KustomizeTests {
       environment: ["PATH": "/usr/bin:/bin", "HOME": folder.path, "NO_COLOR": "1"])
   }
 
-  @Test("are built by the user's kubectl, beside plain files")
+  @Test("builds a directory with the user's kubectl, alongside plain manifests")
   func built() throws {
-    // Flux's own definitions describe its variables.
+    // Flux's CRDs mention its variable syntax in their descriptions, which must be accepted.
     try folder.write(
       configMap("web") + """
         ---
@@ -47,16 +47,18 @@ struct KustomizeTests {
         metadata: { name: a.example.org, annotations: { about: "fills in ${var:=default}" } }
 
         """, to: "platform/shop/web.yaml")
-    let said = try helix("validate", "site.yaml")
-    #expect(said.output == "Valid: 1 host, 1 play, 5 resources.\n", "\(said.all)")
+    let result = try helix("validate", "site.yaml")
+    #expect(result.output == "Valid: 1 host, 1 play, 5 resources.\n", "\(result.all)")
   }
 
-  @Test("are refused where Flux would fill something in, or nothing comes of them")
+  @Test("rejects a directory that contains Flux variables or fails to build")
   func refused() throws {
     try folder.write(configMap("web", ", labels: { a: \"${NAME}\" }"), to: "platform/shop/web.yaml")
-    let open = try helix("validate", "site.yaml")
-    #expect(open.status == 64, "\(open.all)")
-    #expect(open.errors.contains("error: \"${NAME}\" contains a Flux variable"), "\(open.all)")
+    let unresolved = try helix("validate", "site.yaml")
+    #expect(unresolved.status == 64, "\(unresolved.all)")
+    #expect(
+      unresolved.errors.contains("error: \"${NAME}\" contains a Flux variable"), "\(unresolved.all)"
+    )
     try folder.write("", to: "platform/shop/web.yaml")
     try folder.write("resources: [gone.yaml]\n", to: "platform/shop/kustomization.yaml")
     let broken = try helix("validate", "site.yaml")
@@ -64,7 +66,7 @@ struct KustomizeTests {
       broken.errors.hasPrefix(
         "platform/shop/kustomization.yaml:1:1: error: kubectl kustomize platform/shop failed"),
       "\(broken.all)")
-    // Who does not apply them goes on.
+    // Commands that do not use the manifests still work.
     let listed = try helix("inventory", "--list")
     #expect(listed.status == 0, "\(listed.all)")
   }

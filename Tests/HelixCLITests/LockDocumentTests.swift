@@ -30,8 +30,8 @@ struct LockDocumentTests {
     return .seen(try ServerLock("helix-lock seen \(state)\n\(holder)\n\(end)"))
   }
 
-  /// A process of this machine that surely has ended.
-  private static func ended() throws -> String {
+  /// Returns a lock holder whose process on this machine has exited.
+  private static func exitedHolder() throws -> String {
     let child = try run("sh", ["-c", "echo $$"])
     let pid = child.output.split(separator: "\n").first.map(String.init) ?? ""
     let mark = try #require(LocalProcess.mark(of: getpid()))
@@ -41,14 +41,14 @@ struct LockDocumentTests {
   }
 
   private static func document(removed: [HostName] = []) throws -> String {
-    let silence = Diagnostic(
+    let unreachable = Diagnostic(
       "cannot connect to master-5", reason: "no route to host", remedy: "see whether it is on",
       at: .host("master-5", address: "192.0.2.15"))
     let report = LockReport(
       servers: [
         ("master-1", try answer("live")), ("master-2", try answer("expired")),
-        ("master-3", try answer("free", "")), ("master-4", try answer("live", ended())),
-        ("master-5", .silent(silence)),
+        ("master-3", try answer("free", "")), ("master-4", try answer("live", exitedHolder())),
+        ("master-5", .silent(unreachable)),
       ], majority: 3, highest: 12)
     let document = LockDocument(cluster: "helix", report, removed: removed)
     return String(decoding: try document.jsonDocument(), as: UTF8.self)
@@ -70,24 +70,24 @@ struct LockDocumentTests {
 
   @Test(
     "the document matches its schema",
-    .enabled(if: JSONSchemaOracle.isThere, "Python's jsonschema is not installed"))
+    .enabled(if: JSONSchemaOracle.isInstalled, "Python's jsonschema is not installed"))
   func schema() throws {
     #expect(try check(Self.document()).status == 0)
   }
 
   @Test(
     "the schema rejects invalid documents",
-    .enabled(if: JSONSchemaOracle.isThere, "Python's jsonschema is not installed"),
+    .enabled(if: JSONSchemaOracle.isInstalled, "Python's jsonschema is not installed"),
     arguments: [
       ("\"state\" : \"free\"", "\"state\" : \"live\""), ("\"pid\"", "\"process\""),
       ("\"version\" : 1", "\"version\" : 2"), ("\"state\" : \"silent\"", "\"state\" : \"free\""),
       ("\"removed\" : false,", ""), ("\"heldSeconds\" : 184", "\"heldSeconds\" : \"184\""),
     ])
-  func refused(word: String, other: String) throws {
+  func invalidDocument(word: String, other: String) throws {
     let document = try Self.document()
-    let spoiled = document.replacingOccurrences(of: word, with: other)
-    #expect(spoiled != document)
-    #expect(try check(spoiled).status != 0)
+    let invalid = document.replacingOccurrences(of: word, with: other)
+    #expect(invalid != document)
+    #expect(try check(invalid).status != 0)
   }
 
   private func check(_ document: String) throws -> ProcessResult {

@@ -66,8 +66,8 @@ struct LogsTests {
     #expect(lines == expected)
   }
 
-  @Test("skips an entry that the output limit has cut")
-  func cutEntry() throws {
+  @Test("skips an entry that the output limit truncated")
+  func truncatedEntry() throws {
     #expect(JournalPage(String(try recording().dropLast(20))).entries.count == 5)
   }
 
@@ -83,14 +83,14 @@ struct LogsTests {
     #expect(ran.output == expected, "\(ran.all)")
   }
 
-  @Test("after -n 0, continues at the time of the host")
-  func nothingOld() {
+  @Test("with -n 0, follows from the host's current time")
+  func followsFromHostTime() {
     let next = JournalQuery(lines: 0).continued(after: JournalPage("now 1798369219\n"))
     #expect(next == JournalQuery(since: "@1798369219"))
   }
 
   @Test("with -n 0, a host is not reported as empty")
-  func nothingWanted() async throws {
+  func zeroLines() async throws {
     let hosts = ScriptedJournals(["a": [page([])], "b": [page([], "absent")]])
     #expect(try await hosts.read(JournalQuery(lines: 0)).events == ["b empty false"])
   }

@@ -12,7 +12,7 @@ struct OutcomeTextTests {
   private static let service = ResourceAddress(host: "master-1", kind: "k3s-service")
   private let rotation = Goal(reached: "Rotated.", incomplete: "Incomplete.")
 
-  /// A run with one step for each outcome, all of one change.
+  /// Returns a run of a single change, with one step for each outcome.
   private func run(
     _ outcomes: [StepOutcome], goal: Goal? = nil, deferring: Bool = false
   ) throws -> RunOutcome {
@@ -42,13 +42,13 @@ struct OutcomeTextTests {
   }
 
   @Test("a successful apply without a goal adds no line")
-  func silent() throws {
+  func noGoal() throws {
     #expect(text(try run([.done])) == "")
     #expect(try run([.done]).status() == .success)
   }
 
-  @Test("a reached goal follows the deferred changes, which still set the exit status")
-  func hop() throws {
+  @Test("prints a reached goal after the deferred changes, and exits as partly applied")
+  func reachedGoal() throws {
     let goal = Goal(resources: [Self.service], reached: "Upgraded.", next: "Again.", incomplete: "")
     let outcome = try run([.done], goal: goal, deferring: true)
     #expect(text(outcome) == "changes deferred in: cluster (later)\nUpgraded. Again.\n")
@@ -119,7 +119,7 @@ struct OutcomeTextTests {
     #expect(try outcome(.delete).status() == .refused)
   }
 
-  @Test("a run in which every step failed reports that")
+  @Test("reports that no step succeeded")
   func failed() throws {
     let outcome = try run([.failed(Diagnostic("no room"))])
     #expect(text(outcome) == "No step succeeded. Fix the errors, then run apply again.\n")

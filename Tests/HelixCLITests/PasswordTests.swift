@@ -5,12 +5,11 @@ import TestSupport
 import Testing
 
 @testable import HelixApp
-@testable import HelixCLI
 
-@Suite("passwords are asked for once")
+@Suite("password prompts")
 struct PasswordTests {
-  /// Gives its answers in order, and notes what was asked.
-  private actor Answers: Prompter {
+  /// Returns the given answers in order, and records the prompts.
+  private actor ScriptedPrompter: Prompter {
     private(set) var questions: [String] = []
     private var answers: [String]
 
@@ -35,7 +34,7 @@ struct PasswordTests {
   }
 
   private func passwords(
-    login: Bool = false, sudo: Bool = false, _ answers: Answers
+    login: Bool = false, sudo: Bool = false, _ answers: ScriptedPrompter
   ) async throws -> [[SecretValue?]] {
     var options = ConnectionSettings()
     (options.askPass, options.askBecomePass) = (login, sudo)
@@ -45,9 +44,9 @@ struct PasswordTests {
       .map { [$0.connection.password, $0.connection.becomeMethod.password] }
   }
 
-  @Test("every host gets them, except one with its own")
-  func filled() async throws {
-    let answers = Answers("x", "y")
+  @Test("uses the prompted passwords for hosts that have none")
+  func promptedPasswords() async throws {
+    let answers = ScriptedPrompter("x", "y")
     #expect(
       try await passwords(login: true, sudo: true, answers) == [
         [SecretValue("x"), SecretValue("y")], [SecretValue("a"), SecretValue("b")],
@@ -58,21 +57,24 @@ struct PasswordTests {
       ])
   }
 
-  @Test("an empty sudo password means the login password, and an empty login password none")
+  @Test(
+    "an empty sudo password defaults to the login password, and an empty login password is unset")
   func empty() async throws {
     #expect(
-      try await passwords(login: true, sudo: true, Answers("x", "")).first
+      try await passwords(login: true, sudo: true, ScriptedPrompter("x", "")).first
         == [SecretValue("x"), SecretValue("x")])
-    #expect(try await passwords(login: true, Answers("")).first == [nil, nil])
+    #expect(try await passwords(login: true, ScriptedPrompter("")).first == [nil, nil])
   }
 
-  @Test("without the options there is no prompt")
-  func notAsked() async throws {
+  @Test("does not prompt without --ask-pass or --ask-become-pass")
+  func noPrompt() async throws {
     #expect(
-      try await passwords(Answers()) == [[nil, nil], [SecretValue("a"), SecretValue("b")]])
+      try await passwords(ScriptedPrompter()) == [
+        [nil, nil], [SecretValue("a"), SecretValue("b")],
+      ])
   }
 
-  @Test("on a terminal it is not echoed, can be edited, and the terminal is restored")
+  @Test("hides the typed password, supports backspace, and restores the terminal")
   func terminal() throws {
     let folder = try project()
     defer { try? FileManager.default.removeItem(at: folder) }
@@ -91,7 +93,7 @@ struct PasswordTests {
     #expect(!ran.output.contains("mute"), "\(ran.all)")
   }
 
-  @Test("without a terminal it is an error")
+  @Test("fails to prompt without a terminal")
   func noTerminal() throws {
     let folder = try project()
     defer { try? FileManager.default.removeItem(at: folder) }
@@ -107,7 +109,7 @@ struct PasswordTests {
         """)
   }
 
-  /// A folder with an inventory of one host.
+  /// Creates a project directory with one host in its inventory.
   private func project() throws -> URL {
     let folder = FileManager.default.temporaryDirectory
       .appendingPathComponent("helix-password-\(UUID().uuidString)")

@@ -2,19 +2,19 @@ import Testing
 
 @testable import HelixCLI
 
-@Suite("how long connections stay open")
+@Suite("the duration of --keep-connections")
 struct PersistDurationTests {
   @Test(
-    "a time needs a unit, except 0",
+    "parses a duration with a unit, or 0",
     arguments: [("90s", 90), ("10m", 600), ("1h", 3600), ("24h", 86_400), ("0", 0), ("0s", 0)])
-  func times(text: String, seconds: Int) {
+  func validDurations(text: String, seconds: Int) {
     #expect(PersistDuration(argument: text)?.duration == .seconds(seconds))
   }
 
   @Test(
-    "invalid times are rejected",
+    "rejects invalid durations",
     arguments: ["", "10", "m", "-1m", "1.5h", "10 m", "10d", "25h", "99999999999999999999s", "٣m"])
-  func mistakes(text: String) {
+  func invalidDurations(text: String) {
     #expect(PersistDuration(argument: text) == nil)
   }
 }

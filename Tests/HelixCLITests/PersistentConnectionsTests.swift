@@ -2,10 +2,10 @@ import Foundation
 import TestSupport
 import Testing
 
-/// An sshd of our own, a project with one host on it, and a home for whoever runs the program.
+/// A private sshd, and a project and home directory that use it as their only host.
 final class PersistentConnectionsFixture {
   static let sshd = "/usr/sbin/sshd"
-  static let isPossible =
+  static let isAvailable =
     FileManager.default.isExecutableFile(atPath: sshd)
     || ProcessInfo.processInfo.environment["CI"] == "true"
 
@@ -27,8 +27,8 @@ final class PersistentConnectionsFixture {
     }
     for key in ["host", "user"] {
       let path = folder.appendingPathComponent(key).path
-      let made = try run("/usr/bin/ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", path])
-      try #require(made.status == 0, "\(made.all)")
+      let generated = try run("/usr/bin/ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", path])
+      try #require(generated.status == 0, "\(generated.all)")
     }
     let hostKey = try String(contentsOf: folder.appendingPathComponent("host.pub"), encoding: .utf8)
     try write("[\(address)]:\(port) \(hostKey)", to: "known_hosts")
@@ -89,7 +89,7 @@ final class PersistentConnectionsFixture {
     try start(arguments, keepingByDefault: time).finish()
   }
 
-  /// Runs the first plan that keeps its connection; sshd may still be starting.
+  /// Runs plan with a persistent connection, and retries while sshd is starting.
   func connect() throws -> ProcessResult {
     var result = try helix("plan", "--keep-connections", "60s", "--log-level", "debug")
     for _ in 0..<50 where result.all.contains("refused") {
@@ -99,7 +99,7 @@ final class PersistentConnectionsFixture {
     return result
   }
 
-  /// Ends everything.
+  /// Closes the connections, stops sshd and deletes the directory.
   func end() throws {
     _ = try helix("connections", "--close")
     kill(server.pid, SIGTERM)
@@ -107,7 +107,7 @@ final class PersistentConnectionsFixture {
     try FileManager.default.removeItem(at: folder)
   }
 
-  /// The process IDs of the project's masters.
+  /// The process IDs of the project's SSH control masters.
   var masters: [pid_t] { processes(startingWith: "/usr/bin/ssh -M -N -v -S \(folder.path)/run/") }
 
   func processes(startingWith commandLine: String) -> [pid_t] {
@@ -115,7 +115,7 @@ final class PersistentConnectionsFixture {
     return all.compactMap { pid_t($0) }.filter { text(of: $0, "cmdline").hasPrefix(commandLine) }
   }
 
-  /// A file of a process in /proc, its zeros made spaces.
+  /// Reads a file in /proc/PID, and replaces NUL bytes with spaces.
   func text(of process: pid_t, _ name: String) -> String {
     let data = FileManager.default.contents(atPath: "/proc/\(process)/\(name)") ?? Data()
     return String(decoding: data.map { $0 == 0 ? 32 : $0 }, as: UTF8.self)
@@ -124,7 +124,7 @@ final class PersistentConnectionsFixture {
 
 @Suite(
   "persistent connections", .timeLimit(.minutes(3)),
-  .enabled(if: PersistentConnectionsFixture.isPossible, "sshd is not installed"))
+  .enabled(if: PersistentConnectionsFixture.isAvailable, "sshd is not installed"))
 struct PersistentConnectionsTests {
   @Test("an accepted host key is reported in one line, with its whole fingerprint")
   func newHostKey() throws {
@@ -153,8 +153,8 @@ struct PersistentConnectionsTests {
     #expect(debug.errors.contains("connecting with the system's ssh"), "\(debug.all)")
   }
 
-  @Test("the next plan does not log in; the master has nothing of its run, and exits on --close")
-  func keeping() throws {
+  @Test("the next plan reuses a detached control master, which exits on --close")
+  func reuse() throws {
     let fixture = try PersistentConnectionsFixture()
     defer { try? fixture.end() }
     let first = try fixture.connect()
@@ -179,7 +179,7 @@ struct PersistentConnectionsTests {
     #expect(try fixture.helix("connections").output == "No persistent connections.\n")
   }
 
-  @Test("a killed master is replaced, and --keep-connections 0 closes the new one")
+  @Test("a killed control master is replaced, and --keep-connections 0 closes the new one")
   func killedMaster() throws {
     let fixture = try PersistentConnectionsFixture()
     defer { try? fixture.end() }
@@ -193,7 +193,7 @@ struct PersistentConnectionsTests {
     #expect(try fixture.helix("connections").output == "No persistent connections.\n")
   }
 
-  @Test("the remote command of a killed run is killed, and the master keeps running")
+  @Test("killing a run stops its remote command but not the control master")
   func killedRun() throws {
     let fixture = try PersistentConnectionsFixture()
     defer { try? fixture.end() }
@@ -209,7 +209,7 @@ struct PersistentConnectionsTests {
     #expect(masters.count == 1 && fixture.masters == masters)
   }
 
-  /// The master has no variable, output stream or other file of the run that started it.
+  /// Checks that the control master inherited no variable or open file from the run that started it.
   private func expectDetached(_ master: pid_t, of fixture: PersistentConnectionsFixture) throws {
     let environment = fixture.text(of: master, "environ")
     #expect(environment.contains("HOME=") && !environment.contains("tweet"))

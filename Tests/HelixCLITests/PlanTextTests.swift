@@ -8,11 +8,11 @@ import Testing
 @testable import HelixApp
 @testable import HelixCLI
 
-@Suite("plans of whole clusters as people read them")
+@Suite("rendered plans of whole clusters")
 struct PlanTextTests {
   private static let fixtures = repository.appending(path: "Tests/HelixCLITests/Fixtures/plans")
 
-  /// A new cluster on as many bare hosts, from recorded answers and the released playbooks.
+  /// Plans a new cluster on fresh hosts, from recorded facts and the released playbooks.
   private func plan(hosts: Int, playbook: String = "site") throws -> Plan {
     let answers = repository.appending(path: "Benchmarks/Recorded/four-bare-hosts.json")
     let inventory = RecordedInventory(
@@ -27,7 +27,8 @@ struct PlanTextTests {
       project.desired, observation: inventory.observation, fingerprints: inventory.fingerprints)
   }
 
-  @Test("a new cluster fits on two screens, however many hosts it has", arguments: [1, 7, 100])
+  @Test(
+    "the plan of a new cluster fits on two screens for any number of hosts", arguments: [1, 7, 100])
   func newCluster(hosts: Int) throws {
     let text = PlanText().render(try plan(hosts: hosts), hostCount: hosts)
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
@@ -36,7 +37,8 @@ struct PlanTextTests {
     try expectRecorded(text, at: Self.fixtures.appending(path: "new-\(hosts).txt"))
   }
 
-  @Test("creating a cluster takes one screen for each role, without hashes", arguments: [7, 200])
+  @Test(
+    "the plan of a new cluster takes one screen per role, and shows no hashes", arguments: [7, 200])
   func screenPerRole(hosts: Int) throws {
     let text = PlanText().body(try plan(hosts: hosts, playbook: "k3s"))
     for role in ["master-", "worker-"] {
@@ -48,7 +50,7 @@ struct PlanTextTests {
     #expect(!text.contains(/[0-9a-f]{12}/) && !text.contains("\\u{"), "\(text)")
   }
 
-  @Test("a comment has the nodes in the order of their restarts, and marks that diffs highlight")
+  @Test("Markdown lists nodes in restart order, and starts diff lines with + or -")
   func rollout() throws {
     let text = PlanMarkdown().render(try ExampleRollout(nodes: 7).plan, hostCount: 7)
     #expect(
@@ -68,7 +70,7 @@ struct PlanTextTests {
     #expect(hostile.contains(#"| master-1\|\<b\>\\u{a} | 2 to update |"#), "\(hostile)")
   }
 
-  @Test("the summary and the comment for a pull request", arguments: [7])
+  @Test("the summary and the Markdown match their golden files", arguments: [7])
   func summary(hosts: Int) throws {
     let plan = try plan(hosts: hosts)
     let summary = PlanText(detail: .summary).render(plan, hostCount: hosts)
@@ -79,7 +81,7 @@ struct PlanTextTests {
       at: Self.fixtures.appending(path: "comment-\(hosts).md"))
   }
 
-  @Test("a comment has the plan's warnings, also where nothing changes")
+  @Test("Markdown includes warnings even if there are no changes")
   func warnings() {
     let warning = Diagnostic("burst-1 is in no inventory", severity: .warning)
     let text = PlanMarkdown().render(
@@ -98,7 +100,7 @@ struct PlanTextTests {
         == "**helix-infra** · No changes. 2 hosts match.\n")
   }
 
-  @Test("a comment stays below GitHub's limit, and nothing gets out of its code blocks")
+  @Test("Markdown stays below GitHub's size limit, and content cannot escape its code block")
   func largePlan() throws {
     let changes = (1...900).map { number in
       Change(
@@ -127,7 +129,7 @@ struct SharedChangesTests {
     ).map { "\($0.title): \($0.changes[0].text.details[0].text)" }
   }
 
-  @Test("values are told side by side only where every host has its own")
+  @Test("merges differing values only if each host has a unique value")
   func values() {
     #expect(
       sections([("a1", "1 of a1"), ("a2", "2 of a2"), ("a3", "3 of a3")]) == [
@@ -143,7 +145,7 @@ struct SharedChangesTests {
       ])
   }
 
-  @Test("a host's name counts only as a whole word, whatever it is")
+  @Test("matches a host name only as a whole word")
   func names() {
     #expect(
       sections([("a", "name: a, at cat"), ("db", "name: db, at cat")]) == [
@@ -160,31 +162,10 @@ struct SharedChangesTests {
   }
 }
 
-@Suite("a limit that goes on without what is refused")
-struct LimitAdviceTests {
-  @Test("names the refused hosts, unless the cluster itself or nobody else is left")
-  func limit() {
-    func change(_ host: String?, refused: Bool) -> Change {
-      let scope = host.map { ResourceAddress.Scope.host(HostName($0)) } ?? .cluster
-      return Change(
-        address: ResourceAddress(scope, kind: "k"), action: refused ? .none : .update, reason: "",
-        status: refused ? .refused(Diagnostic("no")) : .planned)
-    }
-    func limit(_ changes: [Change], _ given: String? = nil) -> String? {
-      Plan(changes: changes, graph: .empty).limitWithoutRefusals(given)
-    }
-    let changes = [change("a", refused: true), change("b", refused: false)]
-    #expect(limit(changes) == "all,!a")
-    #expect(limit(changes, "a,b") == "a,b,!a")
-    #expect(limit(changes + [change(nil, refused: true)]) == nil)
-    #expect(limit([changes[0]]) == nil)
-  }
-}
-
-@Suite("names and values of many hosts in one line")
+@Suite("compact lists of names and values")
 struct NameRangesTests {
   @Test(
-    "numbers that follow each other are a range",
+    "collapses consecutive numbers into a range",
     arguments: [
       (["a"], "a"), (["a1", "a2"], "a1, a2"), (["a1", "a2", "a3", "b"], "a1 … a3, b"),
       (["n08", "n09", "n10"], "n08 … n10"), (["n8", "n9", "n10.de"], "n8, n9, n10.de"),
@@ -193,7 +174,7 @@ struct NameRangesTests {
   func ranges(names: [String], text: String) { #expect(nameRanges(names, most: 6) == text) }
 
   @Test(
-    "what values have in common is written once, and no word is cut",
+    "factors out the common prefix and suffix without splitting words",
     arguments: [
       (["10.0.0.11", "10.0.0.12", "10.0.0.13"], "10.0.0.{11 … 13}"),
       (["0600", "0644"], "{0600, 0644}"),

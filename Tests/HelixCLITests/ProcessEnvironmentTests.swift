@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite("what helix-infra inherits from its parent process")
+@Suite("the inherited process environment")
 struct ProcessEnvironmentTests {
   @Test("local programs finish when SIGCHLD is ignored")
   func ignoredSignal() throws {

@@ -8,9 +8,9 @@ import Testing
 
 @testable import HelixCLI
 
-@Suite("the facts of a cluster that 5d12ef04 built")
+@Suite("plans for a cluster that release 5d12ef04 built")
 struct ReleasedAnswersTests {
-  /// The recording lacks its fingerprint key; its only secret is the token.
+  /// Returns the recorded fingerprint of the token, the only secret, because the key was not recorded.
   private struct RecordedFingerprints: Fingerprinter {
     let key = SecretValue("")
 
@@ -25,7 +25,7 @@ struct ReleasedAnswersTests {
     func digest(of bytes: [UInt8]) -> String { sha256(of: bytes) }
   }
 
-  @Test("plan a restart only if a setting changes", arguments: [(50, 0), (45, 7)])
+  @Test("plans restarts only if a setting changes", arguments: [(50, 0), (45, 7)])
   func restarts(threshold: Int, count: Int) throws {
     let plan = try plan(
       """
@@ -43,7 +43,7 @@ struct ReleasedAnswersTests {
     #expect(plan.graph.steps.count { $0.id.name == "restart" } == count)
   }
 
-  @Test("produce the plan in the README, from its cluster.yaml and the change that it describes")
+  @Test("the README's example produces the plan that the README shows")
   func readme() throws {
     let file = repository.appending(path: "README.md")
     var parts = try String(contentsOf: file, encoding: .utf8).components(separatedBy: "```")

@@ -2,14 +2,13 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What released versions promised to those who call helix-infra from programs, and what they
-/// stored; Fixtures/released/* was made by them.
+/// Checks compatibility with the interfaces and stored files of earlier releases, which wrote Fixtures/released.
 @Suite("released versions")
 struct ReleasedTests {
   private static let released = repository.appending(
     path: "Tests/HelixCLITests/Fixtures/released")
   private static let versions = ["0.1-06683f4", "0.1-df6397a0", "0.1-4621a412", "0.1-5d12ef04"]
-  private static let written = [
+  private static let documentFiles = [
     "facts": "facts.json", "lock": "lock.json", "plan": "saved.plan", "status": "status.json",
     "upgrade-status": "upgrade-status.json",
   ]
@@ -19,23 +18,23 @@ struct ReleasedTests {
     return names.sorted().map { "\(version)/schemas/\($0)" }
   }
 
-  @Test("every command still takes the arguments that it took", arguments: versions)
+  @Test("every command still accepts its released arguments", arguments: versions)
   func commands(version: String) throws {
-    let told = try run(helixInfra, ["--experimental-dump-help"])
-    try #require(told.status == 0)
-    let now = try JSONDecoder().decode(Help.self, from: Data(told.output.utf8)).command.lines()
+    let help = try run(helixInfra, ["--experimental-dump-help"])
+    try #require(help.status == 0)
+    let now = try JSONDecoder().decode(Help.self, from: Data(help.output.utf8)).command.lines()
     let before = try JSONDecoder().decode(Help.self, from: Self.read("\(version)/commands.json"))
       .command
       .lines()
     #expect(before.count > 200)
-    // The hidden command of the connection daemon, which only the same binary ever started.
+    // Ignore the removed connection daemon: its command was hidden, and only helix-infra itself ran it.
     let removed = before.subtracting(now).filter { !$0.hasPrefix("helix-infra keep-connections ") }
       // The default of --inventory depends on the project; InventorySelectionTests covers it.
       .filter { !$0.hasSuffix(": default inventory") }
     #expect(removed.sorted() == [])
   }
 
-  @Test("every key of a JSON document is still there, as it was", arguments: schemaFiles)
+  @Test("every released JSON key still exists with the same type", arguments: schemaFiles)
   func keys(file: String) throws {
     let name = URL(filePath: file).deletingPathExtension().lastPathComponent
     let printed = try run(helixInfra, ["schema", name])
@@ -45,23 +44,23 @@ struct ReleasedTests {
     #expect(!before.all.isEmpty)
     #expect(before.all.subtracting(now.all).sorted() == [])
     if ["cluster", "linode", "aws"].contains(name) {
-      // What a new key asks for is nothing that an old file could lack.
-      let news = now.required.subtracting(before.required).filter { key in
+      // Required keys inside a new object do not affect old files.
+      let newlyRequired = now.required.subtracting(before.required).filter { key in
         let parent = key.lastIndex(of: ".").map { String(key[..<$0]) } ?? ""
         return parent.isEmpty || before.all.contains { $0.hasPrefix("\(parent).") }
       }
-      #expect(news.sorted() == [], "old files lack these")
+      #expect(newlyRequired.sorted() == [], "old files lack these")
     } else {
       #expect(before.required.subtracting(now.required).sorted() == [], "programs rely on these")
     }
   }
 
   @Test(
-    "a document that was written then is what today's schema says",
-    .enabled(if: JSONSchemaOracle.isThere, "Python's jsonschema is not installed"),
-    arguments: written.keys.sorted())
+    "documents from earlier releases match the current schema",
+    .enabled(if: JSONSchemaOracle.isInstalled, "Python's jsonschema is not installed"),
+    arguments: documentFiles.keys.sorted())
   func documents(schema: String) throws {
-    let file = try #require(Self.written[schema])
+    let file = try #require(Self.documentFiles[schema])
     let printed = try run(helixInfra, ["schema", schema])
     let checked = try JSONSchemaOracle.check(
       Self.versions.map { Self.released.appending(path: "\($0)/\(file)") }, against: printed.output)
@@ -91,7 +90,7 @@ struct ReleasedTests {
   }
 }
 
-/// What `--experimental-dump-help` tells of a command.
+/// The output of `--experimental-dump-help`.
 private struct Help: Decodable {
   let command: Command
 
@@ -100,12 +99,12 @@ private struct Help: Decodable {
     let arguments: [Argument]?
     let subcommands: [Command]?
 
-    /// A line for each argument that can be given, with all that a caller relies on.
+    /// Returns one line for each property of each argument, including those of subcommands.
     func lines(below path: String = "") -> Set<String> {
       let path = "\(path)\(commandName) "
       let own = (arguments ?? []).flatMap { argument in
         argument.spellings.flatMap { spelling in
-          argument.promises.map { "\(path)\(spelling): \($0)" }
+          argument.properties.map { "\(path)\(spelling): \($0)" }
         }
       }
       return (subcommands ?? []).reduce(into: Set(own + [path])) {
@@ -124,10 +123,10 @@ private struct Help: Decodable {
     let names: [Name]?
     let valueName: String?
 
-    /// The names of a flag or option; what stands in its place has none.
+    /// The names of a flag or option, or a placeholder for a positional argument.
     var spellings: [String] { names?.map(\.name) ?? ["(\(kind))"] }
 
-    var promises: [String] {
+    var properties: [String] {
       [kind, isRepeating ? "repeats" : "once", "default \(defaultValue ?? "none")"]
         + (isOptional ? ["optional"] : []) + (allValues ?? []).map { "takes \($0)" }
     }
@@ -150,7 +149,7 @@ private struct SchemaKeys {
     for value in object["enum"] as? [Any] ?? [] { all.insert("\(path) = \(value)") }
     for (key, value) in object["properties"] as? [String: Any] ?? [:] {
       let value = value as? [String: Any] ?? [:]
-      // What may also be a mapping by now still takes what it took.
+      // A key may gain alternative types, provided that it still accepts the released type.
       for form in value["anyOf"] as? [[String: Any]] ?? [value] {
         all.insert("\(path).\(key)\(form["type"].map { " is \($0)" } ?? "")")
       }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixCLI
 
-@Suite("text output depends only on state")
+@Suite("rendering of plans and diagnostics")
 struct RenderingTests {
   private func plan() throws -> Plan {
     let file = ResourceAddress(host: "master-1", kind: "file", name: "/etc/motd")
@@ -38,7 +38,7 @@ struct RenderingTests {
       ], graph: try StepGraph([write, restart, other]))
   }
 
-  @Test("a plan is rendered like this")
+  @Test("renders a plan's changes, deferrals, interruptions and totals")
   func planText() throws {
     let text = PlanText().render(try plan(), hostCount: 3)
     #expect(
@@ -65,7 +65,7 @@ struct RenderingTests {
         """)
   }
 
-  @Test("with its steps, a plan tells each host by itself and which steps of others they wait for")
+  @Test("a verbose plan lists each host's steps and their dependencies on other hosts")
   func steps() throws {
     let text = PlanText(detail: .steps).render(try plan(), hostCount: 3)
     #expect(
@@ -90,7 +90,7 @@ struct RenderingTests {
         """), "\(text)")
   }
 
-  @Test("a step's dependencies, undo and host are each shown once")
+  @Test("a step's dependencies, rollback and host are each shown once")
   func stepText() throws {
     let service = StepID(ResourceAddress(host: "node-3", kind: "k3s-service"), "start")
     let address = ResourceAddress(host: "node-1", kind: "k3s-uncordon")
@@ -113,7 +113,7 @@ struct RenderingTests {
         """), "\(text)")
   }
 
-  @Test("the graph has every step and what it waits for, for Graphviz and for Mermaid")
+  @Test("renders every step and dependency for Graphviz and Mermaid")
   func graph() throws {
     let graph = try plan().graph
     #expect(
@@ -138,7 +138,7 @@ struct RenderingTests {
   }
 
   @Test("a plan with nothing to do is one line")
-  func nothing() throws {
+  func emptyPlan() throws {
     let plan = Plan(changes: [], graph: .empty)
     #expect(PlanText().render(plan, hostCount: 7) == "No changes. 7 hosts match.\n")
     #expect(PlanText().closingLine(plan, hostCount: 1) == "No changes. 1 host matches.")
@@ -170,7 +170,7 @@ struct RenderingTests {
         """)
   }
 
-  @Test("of a long line, only the part around the marker is shown")
+  @Test("truncates a long source line around the marker")
   func longLine() {
     let line =
       String(repeating: "a", count: 50_000) + "{{ x }}" + String(repeating: "é", count: 900)
@@ -186,7 +186,7 @@ struct RenderingTests {
   }
 
   @Test(
-    "a generated file is named, and shown as a diff with -v; a change within one is always shown")
+    "shows a whole generated file only with -v, but always shows a partial change")
   func generatedFiles() {
     let fields = [
       FieldChange("/etc/unit", diff: unifiedDiff(from: "", to: "[Unit]\n")),

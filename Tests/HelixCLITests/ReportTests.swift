@@ -8,7 +8,7 @@ private let hasChromium =
 @Suite(
   "reports in a browser", .enabled(if: hasChromium, "chromium-headless-shell is not installed"))
 struct ReportTests {
-  /// The name of a host cannot contain a slash.
+  /// An HTML injection without slashes, which host names cannot contain.
   private static let hostile = #""'><img src=x onerror=alert(1)><script>alert(2)&amp;<!--"#
   private static let hostileContent =
     #"</span></pre></details></script><img src=//example.invalid/x onerror=alert(1)>&lt;<!--"#
@@ -40,7 +40,7 @@ struct ReportTests {
     try run(helixInfra, arguments, in: URL(filePath: folder.path))
   }
 
-  /// Writes the report of a source, and returns the values of the actions; the page must load nothing and log nothing.
+  /// Runs browser actions on a report and returns their values; the page must make no requests and log nothing.
   private func browse(_ source: String, _ actions: String...) throws -> [String] {
     struct Result: Decodable { let values, requests, problems: [String] }
     let written = try helix("report", source, "--out", "page.html")
@@ -119,7 +119,7 @@ struct ReportTests {
       ])
   }
 
-  @Test("names, file contents and output are text, and readable in both colour schemes")
+  @Test("escapes names, file contents and output, and has enough contrast in both colour schemes")
   func hostile() throws {
     let rollout = try ExampleRollout(
       nodes: 4, content: "+\(Self.hostileContent)\u{202E}", suffix: Self.hostile)
@@ -173,7 +173,7 @@ struct ReportTests {
         "restarts k3s on master-"))
   }
 
-  @Test("no page has a secret or an extra variable, and none replaces its source")
+  @Test("a report contains no secrets or extra variables, and never overwrites its source")
   func secrets() throws {
     let fixture = try SecretsFixture()
     try fixture.write("creation_rules: [{ age: \(try fixture.prepare()) }]\n", to: ".sops.yaml")

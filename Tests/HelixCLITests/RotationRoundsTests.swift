@@ -1,7 +1,6 @@
 import Testing
 
 @testable import HelixApp
-@testable import HelixCLI
 
 @Suite("rounds of secrets-encrypt rotate-keys")
 struct RotationRoundsTests {

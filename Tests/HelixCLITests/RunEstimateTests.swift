@@ -21,7 +21,7 @@ struct RunEstimateTests {
     RunEstimate(plan, parallelism: parallelism, records: folder.path)
   }
 
-  @Test("without records it says that it uses defaults")
+  @Test("reports that it uses default step times if there are no run records")
   func defaults() {
     #expect(
       EstimateText.line(estimate(rollout.plan), of: rollout.plan)
@@ -31,14 +31,14 @@ struct RunEstimateTests {
   }
 
   @Test(
-    "it follows the critical path, with the step times of the newest run and the limit on parallel steps"
+    "uses the critical path, the newest run's step times and the parallelism limit"
   )
   func earlierRuns() throws {
     let record = try ExampleRollout.record(rollout.events())
     try store(record.replacing("\"seconds\":20", with: "\"seconds\":500"))
     try store(record, second: 1)
     try store("not a record\n", second: 2)
-    // One file, 20 s each for three servers, the first agent and the other agents together, and two watches.
+    // 1 s for a file, 5 × 20 s for restarts (three servers, the canary agent, the rest), 2 × 60 s for watches.
     #expect(estimate(rollout.plan).seconds == 221)
     #expect(estimate(rollout.plan).basis == .earlierRuns)
     #expect(estimate(rollout.plan, parallelism: 1).seconds == 267)
@@ -46,7 +46,7 @@ struct RunEstimateTests {
     #expect(estimate(try ExampleRollout(nodes: 24).plan).seconds == 242)
   }
 
-  @Test("it ignores the runs of other clusters and of older versions, and steps that failed")
+  @Test("ignores failed steps, and runs of other clusters or older versions")
   func ignored() throws {
     let record = try ExampleRollout.record(rollout.events())
     try store(record.replacing("\"cluster\":\"home\"", with: "\"cluster\":\"office\""))

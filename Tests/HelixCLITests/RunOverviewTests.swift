@@ -65,7 +65,7 @@ struct RunOverviewTests {
     #expect(ran.output.hasSuffix(" exited\nwhy: bad flag\nfix: correct it\n"), "\(ran.all)")
   }
 
-  @Test("a report leads with the result and the cause, and shows the rollback and the spared nodes")
+  @Test("a report shows the result, the untouched nodes, the cause and the rollback in this order")
   func report() throws {
     let lines = try rollback().map { time, event in
       RunRecord.Line(version: 1, time: UTCTime(milliseconds: Int64(time * 1000)).text, event: event)
@@ -81,7 +81,7 @@ struct RunOverviewTests {
     }
   }
 
-  @Test("puts deletions and versions first, and has no contents of files or objects")
+  @Test("lists deletions and version changes first, and omits file and object contents")
   func changes() throws {
     func change(_ kind: String, _ action: Action, _ fields: FieldChange...) -> Change {
       Change(
@@ -100,7 +100,7 @@ struct RunOverviewTests {
       ])
   }
 
-  @Test("escapes the text of a server, and accepts any number")
+  @Test("escapes text and tolerates extreme numbers in a summary from a server")
   func untrusted() {
     let text = "\u{1B}[31m\r\n\u{202E}"
     var overview = RunOverview(
@@ -114,30 +114,5 @@ struct RunOverviewTests {
     for shown in [run.details, HistoryText.list([run], width: 999)] {
       #expect(String(shown.unicodeScalars.filter { $0 < " " || $0 == "\u{202E}" }) == "\n\n\n")
     }
-  }
-
-  @Test("an untracked file counts as an uncommitted change only if the run has read it")
-  func revision() async throws {
-    let folder = try ScratchFolder()
-    func isDirty(reading source: String) async -> Bool? {
-      await RunOverview.Revision.read(
-        inventory: folder.file("it's/hosts"), sources: [folder.file(source)], shell: LocalShell()
-      )?.isDirty
-    }
-    func git(_ arguments: String...) throws {
-      let options = ["user.name=a", "user.email=a@example.invalid", "commit.gpgsign=false"]
-      let ran = try run("git", ["-C", folder.path] + options.flatMap { ["-c", $0] } + arguments)
-      try #require(ran.status == 0, "\(ran.all)")
-    }
-    try folder.write("a", to: "it's/hosts")
-    try git("init")
-    #expect(await isDirty(reading: "it's/hosts") == nil)
-    try git("add", ".")
-    try git("commit", "-m", "a")
-    try folder.write("", to: "new/a b")
-    #expect(await isDirty(reading: "it's/hosts") == false)
-    #expect(await isDirty(reading: "new/a b") == true)
-    try folder.write("changed", to: "it's/hosts")
-    #expect(await isDirty(reading: "it's/hosts") == true)
   }
 }

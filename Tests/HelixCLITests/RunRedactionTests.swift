@@ -9,7 +9,7 @@ import Testing
 
 @Suite("the secrets that a run redacts")
 struct RunRedactionTests {
-  @Test("they include those that the playbook does not use, which a hook may print")
+  @Test("redacts secrets that the playbook does not use, because a hook may print them")
   func unusedSecret() throws {
     let project = try Project.load(
       PlanRequest(

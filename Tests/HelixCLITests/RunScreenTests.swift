@@ -30,7 +30,7 @@ struct RunScreenTests {
   }
 
   @Test(
-    "matches its recording",
+    "matches its golden file",
     arguments: [
       ("nodes-1", 1, .success, [13, 999]), ("nodes-7", 7, .success, [0, 95, 210, 999]),
       ("nodes-200", 200, .success, [3, 95, 330, 999]), ("rollback", 7, .rollback, [40, 999]),
@@ -63,7 +63,7 @@ struct RunScreenTests {
     }
   }
 
-  @Test("shows uploads, waits with their own limit, and steps that wait for quorum")
+  @Test("shows uploads, wait timeouts, and steps that wait for quorum")
   func details() throws {
     let id = StepID(ResourceAddress(host: "a", kind: "k"), "s")
     let step = Step(
@@ -147,10 +147,10 @@ struct RunScreenTests {
   }
 
   @Test(
-    "the live region is gone before the plan is printed, however fast the hosts answer",
+    "clears the live view before printing the plan, even if hosts respond immediately",
     arguments: [
       ("plan", "querying 1 host: localhost\r\n\r\u{1B}[1A\u{1B}[Jlocalhost\r\n"),
-      // apply survives Ctrl-C, so the cursor waits above the row, where Task prints its message.
+      // apply handles Ctrl-C, so it leaves the cursor above the view for Task's signal message.
       ("apply </dev/null", "\r\nquerying 1 host: localhost\r\u{1B}[1A\r\u{1B}[Jlocalhost\r\n"),
     ])
   func cleared(command: String, expected: String) throws {

@@ -5,7 +5,7 @@ import Testing
 @testable import HelixPlan
 @testable import HelixRun
 
-@Suite("a run in plain lines")
+@Suite("plain output of a run")
 struct RunTextTests {
   private func end(_ host: String, _ kind: String, _ outcome: StepOutcome) -> RunSummary.End {
     let address = ResourceAddress(host: HostName(host), kind: kind)
@@ -13,7 +13,7 @@ struct RunTextTests {
       step: StepID(address, "start"), title: "start it", host: HostName(host), outcome: outcome)
   }
 
-  @Test("a step has one line, when it has ended, also one of the cluster")
+  @Test("prints one line when a cluster step finishes, and none for a step without a host")
   func lines() {
     var text = RunText(style: .plain)
     let object = StepID(ResourceAddress(.cluster, kind: "object", name: "pod/a"), "apply")
@@ -29,7 +29,7 @@ struct RunTextTests {
       events.flatMap { text.lines($0) } == ["cluster: apply Pod a  failed after 3 s: no room"])
   }
 
-  @Test("by default, hosts share the line of a resource, and each restart has its own")
+  @Test("by default, prints one line per shared resource and one per restart")
   func resources() throws {
     let rollout = try ExampleRollout(nodes: 5)
     var (short, verbose) = (RunText(style: .plain), RunText(style: .plain))
@@ -88,7 +88,7 @@ struct RunTextTests {
         == "1 host skipped: worker-1; changes deferred in: cluster (a webhook is down), linode")
   }
 
-  @Test("what a failure left out is counted by host")
+  @Test("counts the skipped steps by host after a failure")
   func skipped() {
     let blame = StepID(ResourceAddress(host: "master-1", kind: "k3s-service"), "start")
     let skipped = ["master-2", "master-2", "worker-1", "worker-2", "worker-3"].map {

@@ -4,14 +4,13 @@ import HelixSecrets
 import Testing
 
 @testable import HelixApp
-@testable import HelixCLI
 
-@Suite("a saved plan is applied exactly or refused")
+@Suite("staleness checks of a saved plan")
 struct SavedPlanTests {
   private static let address = ResourceAddress(host: "master-1", kind: "file", name: "/etc/motd")
 
   private func plan(
-    writing text: String?, follows: [StepID] = [], beside others: [Step] = []
+    writing text: String?, follows: [StepID] = [], alongside others: [Step] = []
   ) throws -> Plan {
     guard let text else {
       return Plan(
@@ -38,36 +37,36 @@ struct SavedPlanTests {
       secrets: FolderSecretStore(folder: "secrets"))
   }
 
-  @Test("a change that is still the same is applied, whatever the current values are")
-  func sameWork() throws {
+  @Test("accepts an identical change whose order relative to other steps differs")
+  func identicalChange() throws {
     let other = Step(
       StepID(ResourceAddress(host: "master-2", kind: "swap"), "off"), title: "off",
       host: "master-2",
       instructions: [])
-    let now = try plan(writing: "hello", follows: [other.id], beside: [other])
+    let now = try plan(writing: "hello", follows: [other.id], alongside: [other])
     #expect(saved(try plan(writing: "hello")).differingChanges(now: now) == [])
   }
 
   @Test(
-    "a change that now differs, or is already made, is named", arguments: ["bye", nil])
-  func otherWork(_ text: String?) throws {
+    "reports a change that now differs or is already applied", arguments: ["bye", nil])
+  func differingChange(_ text: String?) throws {
     let now = try plan(writing: text)
     #expect(saved(try plan(writing: "hello")).differingChanges(now: now) == [Self.address])
   }
 
   @Test(
-    "of a fact of many lines, the first one that has changed is named",
+    "reports the first changed line of a multi-line fact",
     arguments: [
       ("a\nb\nc", "a\nx\nc", "file:/a, line 2, changed from \"b\""),
       ("a\n", "b", "file:/a, line 1, changed from \"a\""),
       ("a", "a\nb", "file:/a, line 2, changed from (absent)"),
       ("a", "b", "file:/a changed from \"a\""),
     ])
-  func changedLine(before: String, now: String, begin: String) {
+  func changedLine(before: String, now: String, prefix: String) {
     let fact = ChangedFact(
       host: "master-1", fact: FactID("file:/a"), address: Self.address, before: before, now: now)
     #expect(
-      fact.diagnostic.summary.hasPrefix("saved plan is stale: \(begin)"),
+      fact.diagnostic.summary.hasPrefix("saved plan is stale: \(prefix)"),
       "\(fact.diagnostic.summary)")
   }
 
@@ -78,7 +77,7 @@ struct SavedPlanTests {
     #expect(saved.keyMismatch(now: key("a")) == nil)
     #expect(
       saved.keyMismatch(now: key("b"))?.remedy?.contains("HELIX_FINGERPRINT_KEY_FILE") == true)
-    // As plans were that were kept before the key had a mark.
+    // Older saved plans have no identifier of the fingerprint key.
     saved.sources = ["a": "1"]
     #expect(saved.keyMismatch(now: key("b")) == nil)
   }

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A file of commands with what they must say, and the files they work on; see `Scripts/`.
+/// A test case in `Scripts/`: commands, their expected output and their input files.
 struct Script: CustomTestStringConvertible, Sendable {
   struct Run: Sendable {
     var arguments: [String]
@@ -10,16 +10,15 @@ struct Script: CustomTestStringConvertible, Sendable {
   }
 
   let path: URL
-  /// The first line: what the script shows.
-  let sentence: String
+  /// The first line, which describes the tested behaviour.
+  let summary: String
   var runs: [Run] = []
   /// The text of the files, from the first `===` on.
   var filesText = ""
 
-  var testDescription: String { "\(path.lastPathComponent): \(sentence)" }
+  var testDescription: String { "\(path.lastPathComponent): \(summary)" }
 
-  static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-    .appendingPathComponent("Scripts")
+  static let folder = repository.appending(path: "Tests/HelixCLITests/Scripts")
 
   static let all: [Script] = {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
@@ -37,7 +36,7 @@ struct Script: CustomTestStringConvertible, Sendable {
       filesText = String(text[text.index(after: mark.lowerBound)...])
     }
     var lines = head.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
-    sentence = lines.removeFirst()
+    summary = lines.removeFirst()
     for line in lines {
       if line.hasPrefix("$ helix-infra") {
         let arguments = line.dropFirst("$ helix-infra".count).split(separator: " ")
@@ -48,8 +47,8 @@ struct Script: CustomTestStringConvertible, Sendable {
     }
   }
 
-  /// Writes the files into a folder; `=== name -> target` makes a link.
-  func layOut(in folder: URL) throws {
+  /// Writes the input files to a directory; `=== name -> target` creates a symbolic link.
+  func writeFiles(in folder: URL) throws {
     for part in ("\n" + filesText).components(separatedBy: "\n=== ").dropFirst() {
       let newline = part.firstIndex(of: "\n") ?? part.endIndex
       let names = part[..<newline].components(separatedBy: " -> ")
@@ -67,13 +66,13 @@ struct Script: CustomTestStringConvertible, Sendable {
     }
   }
 
-  /// The script with what the runs really said.
-  func recorded(_ said: [String]) -> String {
-    let runs = zip(self.runs, said).map { run, said in
-      "\n$ helix-infra \(run.arguments.joined(separator: " "))\n\(said)"
+  /// Returns the script's text with the actual output as its expectations.
+  func recorded(_ actual: [String]) -> String {
+    let runs = zip(self.runs, actual).map { run, actual in
+      "\n$ helix-infra \(run.arguments.joined(separator: " "))\n\(actual)"
     }
     let files = filesText.isEmpty ? "" : "\n" + filesText
-    return "\(sentence)\n\(runs.joined())\(files)"
+    return "\(summary)\n\(runs.joined())\(files)"
   }
 }
 
@@ -85,22 +84,22 @@ struct ScriptTests {
       .appendingPathComponent("helix-script-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: folder) }
-    try script.layOut(in: folder)
-    let said = try script.runs.map { try say($0.arguments, in: folder) }
+    try script.writeFiles(in: folder)
+    let actual = try script.runs.map { try transcript($0.arguments, in: folder) }
     if isRecording {
-      try script.recorded(said).write(to: script.path, atomically: true, encoding: .utf8)
+      try script.recorded(actual).write(to: script.path, atomically: true, encoding: .utf8)
       Issue.record("recorded; read the difference, then run without HELIX_RECORD")
     }
-    for (run, said) in zip(script.runs, said) {
-      #expect(said == run.expectation, "helix-infra \(run.arguments.joined(separator: " "))")
+    for (run, actual) in zip(script.runs, actual) {
+      #expect(actual == run.expectation, "helix-infra \(run.arguments.joined(separator: " "))")
     }
   }
 
-  @Test("there are scripts to run")
+  @Test("finds the test scripts")
   func scriptsAreFound() { #expect(Script.all.count >= 8) }
 
-  /// Runs the binary and tells status, answers and other words, each line marked.
-  private func say(_ arguments: [String], in folder: URL) throws -> String {
+  /// Runs helix-infra, and returns its exit status and its prefixed stdout and stderr lines.
+  private func transcript(_ arguments: [String], in folder: URL) throws -> String {
     let ran = try run(
       helixInfra, arguments, in: folder,
       environment: [

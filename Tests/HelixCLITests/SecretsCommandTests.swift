@@ -18,12 +18,12 @@ struct SecretsCommandTests {
 
     """
 
-  @Test("keygen writes a file for its owner only, prints the public key, and overwrites nothing")
+  @Test("keygen writes a file with mode 600, prints the public key, and overwrites nothing")
   func keygen() throws {
     let fixture = try SecretsFixture()
-    let made = try fixture.secrets("keygen", "-o", "age.key")
-    #expect(made.status == 0, "\(made.all)")
-    #expect(made.output.hasPrefix("age1") && made.output.split(separator: "\n").count == 1)
+    let created = try fixture.secrets("keygen", "-o", "age.key")
+    #expect(created.status == 0, "\(created.all)")
+    #expect(created.output.hasPrefix("age1") && created.output.split(separator: "\n").count == 1)
     let path = fixture.folder.appendingPathComponent("age.key").path
     let mode = try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int
     #expect(mode == 0o600)
@@ -126,7 +126,7 @@ struct SecretsCommandTests {
     #expect(try fixture.secrets("set", "secrets/list.yaml", #"["a"][0]"#, input: "x").status == 64)
   }
 
-  @Test("a host is reached at a secret address, which no message shows")
+  @Test("connects to an encrypted host address, and redacts it in messages")
   func secretAddress() throws {
     let fixture = try SecretsFixture()
     let recipient = try fixture.prepare()
@@ -183,7 +183,7 @@ struct SecretsCommandTests {
     let failed = try fixture.helix(
       ["secrets", "rotate", "--add-age", other] + files + ["secrets/plain.yaml"])
     #expect(failed.status == 1)
-    #expect(try files.map(fixture.text) == before, "all or nothing")
+    #expect(try files.map(fixture.text) == before, "a failed rotation must change no file")
     let rotated = try fixture.helix(
       ["secrets", "rotate", "--add-age", other, "--remove-age", first] + files)
     #expect(rotated.status == 0, "\(rotated.all)")
@@ -191,16 +191,22 @@ struct SecretsCommandTests {
     #expect(rotated.output.contains(#"secrets/b.yaml ["token"]"#))
     #expect(!rotated.output.contains("motd_unencrypted"))
     #expect(try fixture.secrets("decrypt", "secrets/a.yaml").status == 128)
-    let theirs = ["SOPS_AGE_KEY_FILE": fixture.folder.appendingPathComponent("other.key").path]
-    #expect(try fixture.secrets("decrypt", "secrets/a.yaml", with: theirs).output == Self.plain)
-    let nobody = try fixture.secrets(
-      "rotate", "--remove-age", first, "secrets/a.yaml", with: theirs)
+    let otherIdentity = [
+      "SOPS_AGE_KEY_FILE": fixture.folder.appendingPathComponent("other.key").path
+    ]
     #expect(
-      nobody.status == 1 && nobody.errors.contains("none of the files has the recipient"),
-      "\(nobody.all)")
-    let alone = try fixture.secrets("rotate", "--remove-age", other, "secrets/a.yaml", with: theirs)
+      try fixture.secrets("decrypt", "secrets/a.yaml", with: otherIdentity).output == Self.plain)
+    let unknownRecipient = try fixture.secrets(
+      "rotate", "--remove-age", first, "secrets/a.yaml", with: otherIdentity)
     #expect(
-      alone.status == 1 && alone.errors.contains("cannot remove all recipients"), "\(alone.all)")
+      unknownRecipient.status == 1
+        && unknownRecipient.errors.contains("none of the files has the recipient"),
+      "\(unknownRecipient.all)")
+    let lastRecipient = try fixture.secrets(
+      "rotate", "--remove-age", other, "secrets/a.yaml", with: otherIdentity)
+    #expect(
+      lastRecipient.status == 1 && lastRecipient.errors.contains("cannot remove all recipients"),
+      "\(lastRecipient.all)")
   }
 
   @Test("updatekeys sets the recipients of the rule, and changes nothing else")
@@ -227,19 +233,20 @@ struct SecretsCommandTests {
     #expect(try fixture.secrets("check").status == 0)
   }
 
-  @Test("a secret is generated once, and never because its file could not be decrypted")
+  @Test("generate never replaces a secret, even if its file cannot be decrypted")
   func generate() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    let made = try fixture.secrets("generate", "k3s-token", "--file", "secrets/cluster.sops.yaml")
-    #expect(made.status == 0, "\(made.all)")
+    let created = try fixture.secrets(
+      "generate", "k3s-token", "--file", "secrets/cluster.sops.yaml")
+    #expect(created.status == 0, "\(created.all)")
     let text = try fixture.text("secrets/cluster.sops.yaml")
     let again = try fixture.secrets("generate", "k3s-token", "--file", "secrets/cluster.sops.yaml")
     #expect(again.status == 1 && again.errors.contains("already"), "\(again.all)")
-    let blind = try fixture.secrets(
+    let withoutKey = try fixture.secrets(
       "generate", "other", "--file", "secrets/cluster.sops.yaml",
       with: ["SOPS_AGE_KEY_FILE": "/none"])
-    #expect(blind.status == 128)
+    #expect(withoutKey.status == 128)
     #expect(try fixture.text("secrets/cluster.sops.yaml") == text)
     try fixture.write("from a folder", to: "secrets/in-the-folder")
     let elsewhere = try fixture.secrets(
@@ -280,7 +287,7 @@ struct SecretsCommandTests {
     try fixture.sealed(Self.plain, at: "secrets/a.yaml")
     try fixture.git("init", "-q")
     try fixture.write("home\ntmp\nstdin\nage.key\n", to: ".gitignore")
-    // What Jinja fills in is no secret here.
+    // Jinja templates do not count as plaintext secrets.
     try fixture.write(
       "# {{ a |\n#   b }}\npassword: \"{{ vault.password }}\"\n", to: "secrets/filled.yaml")
     try fixture.write("{% if a %}\nuser: app\n{% endif %}\n", to: "secrets/db.yaml.j2")
@@ -304,7 +311,7 @@ struct SecretsCommandTests {
     #expect(left.output.hasSuffix("1 problem found.\n"), "\(left.all)")
   }
 
-  @Test("a .sops.yaml without rules is named")
+  @Test("encrypt reports a .sops.yaml without creation rules")
   func withoutRules() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
@@ -315,7 +322,7 @@ struct SecretsCommandTests {
     #expect(refused.errors.contains(".sops.yaml has no creation_rules"), "\(refused.all)")
   }
 
-  @Test("the rule that Flux's guide teaches finds Secrets, no playbooks and no ConfigMaps")
+  @Test("with the rule from Flux's guide, check reports Secrets but not playbooks or ConfigMaps")
   func checkByKeys() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
@@ -367,25 +374,25 @@ struct SecretsCommandTests {
   }
 
   @Test(
-    "check finds an encrypted file that was cut off before its keys",
+    "check finds an encrypted file that is truncated before its SOPS metadata",
     arguments: ["a.yaml", "a.json", "a.env", "a.bin"])
-  func cutOff(name: String) throws {
+  func truncatedFile(name: String) throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
     let text = ["a.json": "{\"a\": \"one\", \"b\": \"two\"}", "a.env": "A=one\nB=two\n"]
     try fixture.sealed(text[name] ?? "a: one\nb: two\n", at: "secrets/\(name)")
     #expect(try fixture.secrets("check", "secrets/\(name)").status == 0)
-    // Outside of the rules, where nothing else would tell.
+    // Use a path that no rule matches, so that only the truncation can fail the check.
     let whole = try fixture.text("secrets/\(name)")
     let end = try #require(whole.range(of: "sops"))
     try fixture.write(String(whole[..<end.lowerBound]), to: "elsewhere/\(name)")
     let found = try fixture.secrets("check", "elsewhere/\(name)")
     #expect(found.status == 1, "\(found.all)")
     #expect(found.errors.hasPrefix("elsewhere/\(name):"), "\(found.all)")
-    #expect(!found.errors.contains("secrets encrypt"), "encrypted twice, it would be lost")
+    #expect(!found.errors.contains("secrets encrypt"), "encrypting it again would lose data")
   }
 
-  @Test("check finds a large file in plain text", .long)
+  @Test("check finds a large plaintext file", .long)
   func large() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
@@ -402,14 +409,14 @@ struct SecretsCommandTests {
     #expect(!found.errors.contains("elsewhere"), "\(found.errors)")
   }
 
-  @Test("check finds a file whose name cannot be read")
+  @Test("check reports a file name that is not valid UTF-8")
   func unreadableName() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
     try fixture.git("init", "-q")
-    let made = try run(
+    let created = try run(
       "/bin/sh", ["-c", "echo a: 1 >\"$(printf 'caf\\351.yaml')\""], in: fixture.folder)
-    #expect(made.status == 0)
+    #expect(created.status == 0)
     #expect(try fixture.secrets("check").errors.contains("is not valid UTF-8"))
   }
 
@@ -430,7 +437,7 @@ struct SecretsCommandTests {
     #expect(try fixture.secrets("set", "secrets/d.env", #"["A"]"#, input: #"C:\new"#).status == 23)
   }
 
-  @Test("a program that prints keys gets the wanted recipient")
+  @Test("a key command receives the recipient in SOPS_AGE_RECIPIENT")
   func keyProgram() throws {
     let fixture = try SecretsFixture()
     let recipient = try fixture.prepare()
@@ -463,10 +470,10 @@ struct SecretsCommandTests {
     let fixture = try SecretsFixture()
     try fixture.prepare()
     try fixture.sealed(Self.plain, at: "secrets/a.yaml")
-    let well = try fixture.secrets("doctor", "--offline", "secrets/a.yaml")
-    #expect(well.status == 0, "\(well.all)")
-    #expect(well.output.contains("1 scanned, 1 encrypted, 1 of them for an identity"))
-    #expect(well.output.contains(#"path_regex "^secrets/" matches "secrets/a.yaml""#))
+    let healthy = try fixture.secrets("doctor", "--offline", "secrets/a.yaml")
+    #expect(healthy.status == 0, "\(healthy.all)")
+    #expect(healthy.output.contains("1 scanned, 1 encrypted, 1 of them for an identity"))
+    #expect(healthy.output.contains(#"path_regex "^secrets/" matches "secrets/a.yaml""#))
     let other = try fixture.secrets("keygen", "-o", "other.key")
     try #require(other.status == 0)
     let stray = try fixture.secrets(

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A repository of a test's own, with a home that has no keys of anybody's.
+/// A temporary project with an empty home directory, isolated from the user's keys.
 final class SecretsFixture {
   let folder = FileManager.default.temporaryDirectory
     .appendingPathComponent("helix-secrets-\(UUID().uuidString)")
@@ -16,7 +16,7 @@ final class SecretsFixture {
 
   deinit { try? FileManager.default.removeItem(at: folder) }
 
-  /// Runs helix-infra in the folder, with some text on its standard input.
+  /// Runs helix-infra in the project, with `input` on stdin.
   func helix(
     _ arguments: [String], input: String = "", _ variables: [String: String] = [:]
   ) throws -> ProcessResult {
@@ -45,19 +45,19 @@ final class SecretsFixture {
       environment: environment.merging(["STDIN": stdin.path]) { $1 })
   }
 
-  /// Makes an identity and a rule for everything in `secrets/`; gives the public key.
+  /// Creates an identity and a creation rule for `secrets/`, and returns the public key.
   @discardableResult
   func prepare(rule: String = "") throws -> String {
-    let made = try secrets("keygen", "-o", "age.key")
-    try #require(made.status == 0, "\(made.all)")
-    let recipient = made.output.trimmingCharacters(in: .newlines)
+    let created = try secrets("keygen", "-o", "age.key")
+    try #require(created.status == 0, "\(created.all)")
+    let recipient = created.output.trimmingCharacters(in: .newlines)
     try write(
       "creation_rules:\n  - path_regex: ^secrets/\n    age: \(recipient)\n\(rule)",
       to: ".sops.yaml")
     return recipient
   }
 
-  /// Writes a plain file and encrypts it.
+  /// Writes a file and encrypts it in place.
   func sealed(_ text: String, at path: String) throws {
     try write(text, to: path)
     let ran = try secrets("encrypt", "-i", path)
@@ -75,10 +75,10 @@ final class SecretsFixture {
     try String(contentsOf: folder.appendingPathComponent(path), encoding: .utf8)
   }
 
-  /// A script that edits the file it is given.
+  /// Returns the environment that makes a shell script the editor.
   func editor(_ script: String) throws -> [String: String] {
     try write("\(script)\n", to: "home/editor")
-    // By its interpreter: what was just written cannot always be executed.
+    // Run the script through sh, because executing a newly written file can fail.
     return ["SOPS_EDITOR": "sh \(folder.appendingPathComponent("home/editor").path)"]
   }
 

@@ -33,7 +33,7 @@ struct SimulateTests {
     }
   }
 
-  @Test("unknown hosts, steps and kinds are errors with the nearest name")
+  @Test("rejects unknown hosts, steps and fault kinds, and suggests the nearest name")
   func unknown() throws {
     #expect(try problem("kind=lost,host=master-22")?.remedy == "did you mean \"master-2\"?")
     #expect(try problem("kind=los,host=master-2")?.remedy == "did you mean \"lost\"?")
@@ -46,14 +46,14 @@ struct SimulateTests {
     #expect(try problem("kind=voter-dies,host=master-1,step=master-2/*") == nil)
   }
 
-  @Test("after a broken restart no other server is restarted, and the timeline says why")
-  func story() throws {
+  @Test("restarts no other server after a failed restart, and shows the reason in the timeline")
+  func failedRestart() throws {
     let setup = try setup()
     let faults = try FaultRequest.resolve(
       FaultRequest.read(["kind=broken,step=master-1/*"]), in: setup)
     let report = SimulationBatch(setup: setup, faults: faults, parallelism: 10, seed: 1, runs: 1)
       .report
-    let text = SimulationText(style: .plain, tellsWorst: true).render(report)
+    let text = SimulationText(style: .plain, showsWorstRun: true).render(report)
     #expect(report.violations.isEmpty)
     #expect(text.contains("restart k3s on master-1 fails"))
     #expect(text.contains("stopping master-2 would leave 1, but quorum requires 2"))
@@ -67,7 +67,7 @@ struct SimulateTests {
         """)
   }
 
-  @Test("a bad change is taken back on its host, which then votes again")
+  @Test("rolls back a bad change, after which the etcd member recovers")
   func badChange() throws {
     let setup = try setup()
     let faults = try FaultRequest.resolve(

@@ -2,7 +2,6 @@ import HelixModel
 import HelixSpec
 import Testing
 
-@testable import HelixCLI
 @testable import HelixStatus
 
 @Suite("Velero backups in status")
@@ -14,7 +13,7 @@ struct StatusBackupTests {
   private static let yesterday = "2023-11-13T02:00:00Z"
   private static let longAgo = "2023-01-01T00:00:00Z"
 
-  @Test("only the newest finished backup can fail a schedule")
+  @Test("warns about a failed backup only if it is the newest finished one")
   func failures() throws {
     let old = backup("Completed", Self.yesterday)
     let running = backup("InProgress", "2023-11-14T22:00:00Z")
@@ -36,7 +35,7 @@ struct StatusBackupTests {
       ])
   }
 
-  @Test("a backup is overdue after the longest interval and five hours")
+  @Test("a backup is overdue five hours after the schedule's longest interval")
   func lateBackups() throws {
     #expect(try warnings(schedule(), backup("Completed", "2023-11-13T17:13:20Z")) == [])
     let late = backup("Completed", "2023-11-13T17:13:19Z")
@@ -62,7 +61,7 @@ struct StatusBackupTests {
       try warnings(schedule(), weekly, backup("Failed", Self.today, of: "")) == [Self.overdue])
   }
 
-  @Test("reports a schedule or a list that cannot be checked")
+  @Test("warns if a schedule cannot be checked or backups cannot be listed")
   func unchecked() throws {
     #expect(
       try warnings(schedule("nightly", phase: "FailedValidation")) == [
@@ -91,7 +90,7 @@ struct StatusBackupTests {
     }
   }
 
-  @Test("parses timestamps in UTC and no others")
+  @Test("parses only UTC timestamps")
   func timestamps() {
     for text in ["2023-11-14T22:13:20Z", "2023-11-14T22:13:20", "2023-11-14T22:13:20.999Z"] {
       #expect(UTCTimestamp.seconds(text) == StatusCase.now, "\(text)")

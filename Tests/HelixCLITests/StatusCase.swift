@@ -1,15 +1,16 @@
-import Foundation
-import HelixModel
-import HelixPlan
+package import Foundation
+package import HelixModel
+package import HelixPlan
 import HelixSpec
+import TestSupport
 import Testing
 
 @testable import HelixApp
-@testable import HelixCLI
-@testable import HelixStatus
+@testable package import HelixStatus
 
-/// A fixture folder: a declared cluster, what its hosts answered, and the screen and document that
-/// must come of it.
+/// A fixture directory with a cluster definition, host facts, and the expected text and JSON of `status`.
+///
+/// The definition in cluster.txt consists of lines such as these:
 ///
 ///     server master-1 server
 ///     agent worker-1 silent
@@ -34,9 +35,9 @@ import Testing
 ///     lock master-1 live 12 alice taken=89816 renewed=89997
 ///     snapshot SAVED|unread RPO [TIME-OF-A-FAILED-UPLOAD]
 ///
-/// The word after a host is its profile: a folder of `hosts`, or `silent`. A file of the case
-/// itself, `facts/HOST/FACT.txt`, outweighs the profile's.
-struct StatusCase: CustomTestStringConvertible, Sendable {
+/// The word after a host is its profile: a directory in `hosts`, or `silent` for an unreachable host.
+/// The case's own `facts/HOST/FACT.txt` overrides the profile's file.
+package struct StatusCase: CustomTestStringConvertible, Sendable {
   struct CaseHost: Sendable {
     var name: HostName
     var isServer: Bool
@@ -44,7 +45,7 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
     var address: String
   }
 
-  let folder: URL
+  package let folder: URL
   private(set) var hosts: [CaseHost] = []
   private var endpoint: String?
   private var endpointIsDown = false
@@ -58,27 +59,26 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
   private var pods: [[String]] = []
   private var plans: [[String]] = []
   private var locks: [String: [String]] = [:]
-  /// When the newest snapshot in S3 was saved, and how old the failover target wants it to be.
+  /// The time of the newest snapshot in S3, and the failover target's recovery point objective.
   private var snapshot: [String]?
   private var pools: [String] = []
   /// The site that the hosts belong to.
   private var site: String?
   /// Further lines in the response of the API.
-  var extraRows: [String] = []
+  package var extraRows: [String] = []
 
-  static let release = "v1.29.1+k3s2"
-  static let now = 1_700_000_000
+  package static let release = "v1.29.1+k3s2"
+  package static let now = 1_700_000_000
   private static let ca = String(repeating: "ca01", count: 16)
-  private static let root = URL(filePath: #filePath).deletingLastPathComponent()
-    .appending(path: "Fixtures/status")
+  package static let root = repository.appending(path: "Tests/HelixCLITests/Fixtures/status")
 
-  static let all: [StatusCase] = {
+  package static let all: [StatusCase] = {
     let cases = root.appending(path: "cases")
     let names = (try? FileManager.default.contentsOfDirectory(atPath: cases.path)) ?? []
     return names.sorted().compactMap { try? StatusCase(folder: cases.appending(path: $0)) }
   }()
 
-  init(folder: URL) throws {
+  package init(folder: URL) throws {
     self.folder = folder
     let text = try String(contentsOf: folder.appending(path: "cluster.txt"), encoding: .utf8)
     for line in text.split(separator: "\n") where !line.hasPrefix("#") {
@@ -87,10 +87,10 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
     }
   }
 
-  var testDescription: String { folder.lastPathComponent }
+  package var testDescription: String { folder.lastPathComponent }
 
   /// Applies one line of cluster.txt.
-  mutating func take(_ word: String, _ rest: [String]) {
+  package mutating func take(_ word: String, _ rest: [String]) {
     switch word {
     case "server", "agent":
       let number = hosts.count { $0.isServer == (word == "server") } + 1
@@ -111,17 +111,17 @@ struct StatusCase: CustomTestStringConvertible, Sendable {
     case "pool": pools.append(rest[0])
     case "site": site = rest[0]
     case "lock": locks[rest[0]] = Array(rest.dropFirst())
-    default: Issue.record("no word \"\(word)\" in cluster.txt")
+    default: Issue.record("unknown keyword \"\(word)\" in cluster.txt")
     }
   }
 
-  /// What `status` would tell of it.
-  func report(hasEnded: (LockHolder) -> Bool = { _ in false }) throws -> StatusReport {
+  /// Returns the status report for this cluster.
+  package func report(hasEnded: (LockHolder) -> Bool = { _ in false }) throws -> StatusReport {
     try query().report(observe().observation, now: Self.now, hasEnded: hasEnded)
   }
 
   /// Answers the requests of `status`, round by round.
-  func observe() throws -> (observation: Observation, rounds: [[HostName: [FactRequest]]]) {
+  package func observe() throws -> (observation: Observation, rounds: [[HostName: [FactRequest]]]) {
     let query = try query()
     var observation = Observation()
     var rounds: [[HostName: [FactRequest]]] = []

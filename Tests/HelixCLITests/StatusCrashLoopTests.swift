@@ -10,12 +10,11 @@ struct StatusCrashLoopTests {
   private let report: StatusReport
 
   init() throws {
-    let folder = URL(filePath: #filePath).deletingLastPathComponent()
-      .appending(path: "Fixtures/status/crash-loop")
+    let folder = StatusCase.root.appending(path: "crash-loop")
     report = try StatusCase(folder: folder).report()
   }
 
-  @Test("a loop is an error with its fatal line, whether the unit is starting or active")
+  @Test("reports a crash loop with its fatal log line, whether the unit is starting or active")
   func problems() {
     let loops = report.problems.filter { $0.summary.hasPrefix("k3s is in a crash loop on ") }
     #expect(loops.map(\.severity) == [.error, .error])
@@ -28,7 +27,7 @@ struct StatusCrashLoopTests {
     #expect(loops.last?.remedy == "check the logs: helix-infra logs worker-1")
   }
 
-  @Test("the table shows the loop, and nothing reports it as a start or as past exits")
+  @Test("shows the state as crash loop, not as starting or exited")
   func text() {
     let text = StatusText().render(report)
     let rows = text.split(separator: "\n").filter {
@@ -38,10 +37,9 @@ struct StatusCrashLoopTests {
     #expect(!text.contains("starting") && !text.contains("exited unexpectedly"), "\(text)")
   }
 
-  @Test("one dead server of five has a fix that removes it")
+  @Test("suggests --lost if one of five servers is down")
   func deadServerOfFive() throws {
-    let folder = URL(filePath: #filePath).deletingLastPathComponent()
-      .appending(path: "Fixtures/status/one-of-five-down")
+    let folder = StatusCase.root.appending(path: "one-of-five-down")
     let remedies = try StatusCase(folder: folder).report().problems.compactMap(\.remedy)
     #expect(
       remedies.contains { $0.hasSuffix(": helix-infra apply --lost master-2") }, "\(remedies)")

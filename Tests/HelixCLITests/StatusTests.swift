@@ -10,7 +10,7 @@ import Testing
 @Suite("cluster status as text and JSON")
 struct StatusTests {
   @Test(
-    "recorded answers give the recorded text, JSON and exit status", arguments: StatusCase.all)
+    "the text, JSON and exit status match the golden files", arguments: StatusCase.all)
   func recorded(_ fixture: StatusCase) throws {
     let report = try fixture.report()
     let screen = "exit \(report.isHealthy ? 0 : 1)\n" + StatusText().render(report)
@@ -20,7 +20,7 @@ struct StatusTests {
   }
 
   @Test(
-    "reports what it could not read, and a chart that is retried",
+    "reports unreadable cluster data, and a chart that is being retried",
     arguments: [
       ("first-api-times-out", "error: 1 pod in kube-system is not ready"),
       ("objects-unreadable", "error: cannot read the cluster's objects"),
@@ -51,12 +51,12 @@ struct StatusTests {
       ])
   }
 
-  @Test("there is a case for every problem")
+  @Test("finds the fixture cases")
   func casesAreFound() { #expect(StatusCase.all.count >= 23) }
 
   @Test(
     "every document matches its schema",
-    .enabled(if: JSONSchemaOracle.isThere, "Python's jsonschema is not installed"))
+    .enabled(if: JSONSchemaOracle.isInstalled, "Python's jsonschema is not installed"))
   func schema() throws {
     let documents = StatusCase.all.map { $0.folder.appending(path: "status.json") }
     let checked = try JSONSchemaOracle.check(documents, against: OutputSchemas.status)
@@ -73,7 +73,7 @@ struct StatusTests {
   @Test("the cluster and its nodes fit 80 columns", arguments: StatusCase.all)
   func width(_ fixture: StatusCase) throws {
     let report = try fixture.report()
-    // Unless nodes run other releases, or have long names.
+    // Version differences and long node names may exceed the width.
     guard report.nodes.allSatisfy({ $0.version == report.release && $0.name.count < 10 }) else {
       return
     }
@@ -97,7 +97,7 @@ struct StatusTests {
     #expect(text.contains("y\\u{1b}[2J"))
   }
 
-  @Test("of a hundred agents only those with problems have a line")
+  @Test("lists only the agents with problems in a large cluster")
   func manyAgents() throws {
     var report = try healthy()
     let agent = try #require(report.nodes.last)
@@ -113,7 +113,7 @@ struct StatusTests {
     #expect(text.contains("  and 99 more nodes, all ready\n"))
   }
 
-  @Test("a lock whose process on this machine has ended blocks nobody")
+  @Test("reports a lock as stale if its process on this machine has exited")
   func endedRun() throws {
     let held = try #require(StatusCase.all.first { $0.testDescription == "lock-held" })
     #expect(try held.report().lock?.state == .live)
@@ -126,7 +126,7 @@ struct StatusTests {
     )
   }
 
-  @Test("the lock is free only if a majority of the servers says so")
+  @Test("reports the lock as free only if a majority of servers confirms it")
   func unknownLock() throws {
     #expect(try healthy().lock == .init(state: .free, copies: 3))
     let down = try #require(StatusCase.all.first { $0.testDescription == "two-servers-silent" })

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("the overview of a step graph")
 struct StepDiagramTests {
-  @Test("groups steps by host, marks restarts and has no implied arrows")
+  @Test("groups steps by host, highlights restarts and omits transitive edges")
   func overview() throws {
     let graph = GraphText(try ExampleRollout(nodes: 4).plan.graph, isComplete: false)
     #expect(graph.diagram.edgeCount == 7)
@@ -36,7 +36,7 @@ struct StepDiagramTests {
   }
 
   @Test(
-    "keeps the order of random graphs, and needs each of its arrows",
+    "preserves the order of random graphs without redundant edges",
     arguments: 0..<UInt64(tries(80)))
   func random(seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)

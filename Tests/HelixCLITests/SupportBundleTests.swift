@@ -52,7 +52,7 @@ struct SupportBundleTests {
       uniqueKeysWithValues: root.files(below: "out").map { ($0, root.text(of: "out/\($0)")) })
   }
 
-  @Test("without any host, the archive has the local data, no secret, and lists what is missing")
+  @Test("if no host is reachable, archives the redacted local data and lists the missing parts")
   func withoutHosts() throws {
     let secrets = "canaryAAAAAA canaryBBBBBB canaryCCCCCC canaryDDDDDD canaryEEEEEE"
     try root.write("{}\n", to: ".helix-infra/runs/20260101T000000Z-1.jsonl")
@@ -86,7 +86,7 @@ struct SupportBundleTests {
     #expect(root.text(of: "b.tar.gz") == "mine")
   }
 
-  @Test("a secret that is absent, or unused and unreadable, is a warning")
+  @Test("warns about missing and unreadable secrets, even unused ones")
   func unreadableSecret() throws {
     try FileManager.default.removeItem(atPath: root.file("secrets/k3s-token"))
     try root.write("two\nlines\n", to: "secrets/unused")
@@ -122,7 +122,7 @@ struct SupportBundleTests {
     #expect(try unpack("a.tar.gz") == files)
   }
 
-  @Test("the credentials of an adopted node are in neither its configuration nor any journal")
+  @Test("redacts an adopted node's credentials in its configuration and journal")
   func adoptedNode() throws {
     try writeAdoptedNode()
     let inventory = try Project.inventory(root.file("inventory"), reader: DiskSourceReader())
@@ -150,7 +150,7 @@ struct SupportBundleTests {
     }
   }
 
-  @Test("events that were cut lose their first line, and an API error is reported")
+  @Test("drops the first line of truncated events, and reports an API error")
   func events() throws {
     let cut = "nary\n" + String(repeating: "x", count: 2 << 20)
     #expect(try !SupportFacts.events.parse(FactAnswer(status: 0, output: cut)).contains("nary"))

@@ -53,7 +53,7 @@ struct SupportRedactionTests {
   func container(form: String, value: String) {
     let text = patterns.redacted(form.replacing("§", with: "canary\(value)canary"))
     #expect(!text.contains("canary"), "\(text)")
-    // A closing without its opening hides the start of the line too.
+    // An unmatched closing delimiter also redacts the start of the line.
     if !value.contains("ValueFrom") { #expect(text == form.replacing("§", with: "‹redacted›")) }
   }
 
@@ -77,7 +77,7 @@ struct SupportRedactionTests {
   }
 
   @Test(
-    "a value that the start or end of a journal cuts is redacted, and other records are kept",
+    "redacts a value that is truncated at the start or end of a journal, and keeps other entries",
     arguments: [
       "{Name:ndots Value:5}\npanic: kept", "{Name:ndots Value:5}\nk3s.service: kept",
       "canary\ncanary,ValueFrom:nil,}\nI1227 11:00:15.928 kept",
@@ -85,7 +85,7 @@ struct SupportRedactionTests {
       "EnvVar{Name:A,Value:canary\ntime=\"2026-12-27\" kept",
       "{\"level\":\"info\"} kept\ncanary,ValueFrom:nil,}",
     ], ["", "2026-12-27T11:00:15.928Z k3s[7]: "])
-  func cutValue(messages: String, prefix: String) {
+  func truncatedValue(messages: String, prefix: String) {
     let text = patterns.redacted(journal: prefix + messages.replacing("\n", with: "\n\(prefix)"))
     #expect(!text.contains("canary") && text.contains("kept"), "\(text)")
   }
@@ -104,7 +104,7 @@ struct SupportRedactionTests {
     ])
   func kept(text: String) { #expect(patterns.redacted(text) == text) }
 
-  @Test("a known value is found truncated, escaped by Go, and inside a longer credential")
+  @Test("redacts a known value that is truncated, escaped by Go, or part of a longer credential")
   func known() {
     let redactor = TextRedactor(values: [
       ("long", SecretValue("canary-0123456789abcdef")), ("odd", SecretValue(#"a&b"cä<"#)),

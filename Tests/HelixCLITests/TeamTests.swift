@@ -47,7 +47,7 @@ struct TeamTests {
       """)
   }
 
-  @Test("a second operator gets access by the printed commands", arguments: [false, true])
+  @Test("the suggested commands grant a second operator access", arguments: [false, true])
   func secondOperator(hasProjectKey: Bool) throws {
     if hasProjectKey {
       try shell(
@@ -62,7 +62,7 @@ struct TeamTests {
     try shell("git clone -q ../../alice/project .", as: "bob")
     let decrypt = "helix-infra secrets decrypt manifests/s.yaml"
     let refusal = try shell(decrypt, as: "bob", succeeds: false)
-    // A plan shows the message without its location.
+    // The message must name the file, because a plan shows it without its location.
     #expect(refusal.contains("cannot decrypt manifests/s.yaml"), "\(refusal)")
     let keygen = try command("helix-infra secrets keygen", in: refusal)
     #expect(try shell("helix-infra secrets doctor", as: "bob", succeeds: false).contains(keygen))

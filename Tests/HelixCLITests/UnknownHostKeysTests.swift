@@ -8,7 +8,7 @@ import Testing
 
 @Suite(
   "unknown host keys on the command line", .timeLimit(.minutes(3)),
-  .enabled(if: PersistentConnectionsFixture.isPossible, "sshd is not installed"))
+  .enabled(if: PersistentConnectionsFixture.isAvailable, "sshd is not installed"))
 struct UnknownHostKeysTests {
   private static let files: [String: String] = [
     "known_hosts": "",
@@ -86,7 +86,9 @@ struct UnknownHostKeysTests {
     }
   }
 
-  @Test("apply lists servers and agents together, prompts only a user, and advises no restore")
+  @Test(
+    "apply lists all unknown keys at once, prompts only in interactive runs, and suggests no restore"
+  )
   func listAndPrompt() throws {
     try withCluster { fixture in
       let list = /2 host keys are unknown\n(  web-\d \S+ +ED25519 SHA256:\S{43}\n){2}/

@@ -11,7 +11,7 @@ import Testing
 struct UpgradeStatusTextTests {
   private static let place = SourceLocation(file: "inventory/cluster.yaml", line: 3, column: 12)
 
-  /// One server that is done and one agent that is not, as a server tells it.
+  /// Returns the status of an upgraded server and an agent that is not upgraded yet.
   private func status() throws -> UpgradeStatus {
     let host = HostName("master-1")
     let located = { (text: String) in Located(text, at: Self.place) }
@@ -39,38 +39,38 @@ struct UpgradeStatusTextTests {
     let read = try UpgradeStatus.read(
       Observation(hosts: [host: .answered(Dictionary(uniqueKeysWithValues: answers))]),
       inventory: inventory)
-    guard case .answered(let status) = read else { throw Diagnostic("nobody answered") }
+    guard case .answered(let status) = read else { throw Diagnostic("no server responded") }
     return status
   }
 
-  @Test("--watch continues without answers or while stuck, and ends when the upgrade is done")
+  @Test("--watch polls until the upgrade completes, even if it is stuck or no server responds")
   func watching() async throws {
     var stuck = try status()
     stuck.state = .stuck
     var done = stuck
     done.state = .done
-    let silences = ["timed out", "refused"].map {
+    let failures = ["timed out", "refused"].map {
       UpgradeStatus.Answer.unavailable(Diagnostic("no server answers", reason: $0))
     }
-    let answers = [silences[0], .answered(stuck), .answered(stuck)] + silences + [.answered(done)]
-    var left = answers
+    let answers = [failures[0], .answered(stuck), .answered(stuck)] + failures + [.answered(done)]
+    var remaining = answers
     var shown: [UpgradeStatus.Answer] = []
     let last = try await UpgradeWatch(
-      ask: { left.removeFirst() }, show: { shown.append($0) }, pause: {}
+      fetchStatus: { remaining.removeFirst() }, show: { shown.append($0) }, pause: {}
     ).run()
     #expect(last == done)
-    #expect(shown == [silences[0], .answered(stuck), silences[0], .answered(done)])
+    #expect(shown == [failures[0], .answered(stuck), failures[0], .answered(done)])
   }
 
   @Test("an upgrade that has not started is not in progress")
-  func notBegun() throws {
+  func notStarted() throws {
     var status = try status()
     status.nodes.removeFirst()
     let text = UpgradeStatusText().render(status)
     #expect(text.hasSuffix("\nNot started. 0 of 1 nodes run v1.29.15+k3s1.\n"), "\(text)")
   }
 
-  @Test("a row for each node, and a summary")
+  @Test("renders a row for each node, and a summary")
   func table() throws {
     #expect(
       UpgradeStatusText().render(try status()) == """

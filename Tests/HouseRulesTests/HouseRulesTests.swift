@@ -7,18 +7,20 @@ private let modules =
   .filter { !$0.hasPrefix("C") }.sorted()
 
 /// Pure modules that import nothing from the platform, not even Foundation.
-private let bareModules: Set<String> = [
+private let platformIndependentModules: Set<String> = [
   "HelixAnsible", "HelixHost", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinode",
   "HelixManifests", "HelixModel", "HelixPackages", "HelixPlan", "HelixRE2", "HelixSpec",
   "HelixStatus", "HelixTemplates", "HelixUpgradeController", "HelixYAML",
 ]
 
-/// Modules that only compute: no waiting, no clock, no chance, no files, no network.
-private let pureModules = bareModules.union(["HelixInventory", "HelixPlaybooks"])
+/// Modules without side effects: no async code, clock, randomness, files or network.
+private let pureModules = platformIndependentModules.union(["HelixInventory", "HelixPlaybooks"])
 
-@Suite("the house keeps its rules")
+@Suite("source code conventions")
 struct HouseRulesTests {
-  @Test("bare modules import no platform library", arguments: bareModules.sorted())
+  @Test(
+    "platform-independent modules import no platform library",
+    arguments: platformIndependentModules.sorted())
   func imports(module: String) throws {
     for file in try sources(of: module) {
       for (number, line) in file.lines.enumerated() {
@@ -30,8 +32,8 @@ struct HouseRulesTests {
     }
   }
 
-  @Test("libssh2 stays behind one door and out of its signatures")
-  func oneDoorToC() throws {
+  @Test("libssh2 is confined to HelixSSH and is not part of its API")
+  func libssh2IsEncapsulated() throws {
     for module in modules {
       for file in try sources(of: module) {
         for line in file.lines where importedModule(line) == "CLibSSH2" {
@@ -44,7 +46,7 @@ struct HouseRulesTests {
     }
   }
 
-  @Test("modules that only compute never wait", arguments: pureModules.sorted())
+  @Test("pure modules use no async code, clock or randomness", arguments: pureModules.sorted())
   func pureModulesAreSynchronous(module: String) throws {
     let ports = "/HelixModel/Protocols/"
     for file in try sources(of: module) where !file.path.contains(ports) {
@@ -57,14 +59,14 @@ struct HouseRulesTests {
     }
   }
 
-  /// HelixModel's TextByScalars sees to the rest; a loop over text and a type are what it cannot reach.
-  @Test("no text is taken apart by Characters")
+  /// Checks `for` loops and the `Character` type, which the redefined `String` methods in HelixModel cannot cover.
+  @Test("text is processed by Unicode scalar, not by Character")
   func textIsScalars() throws {
     for module in modules {
       for file in try sources(of: module) {
         for (number, line) in file.code.enumerated() {
           let place = "\(file.path):\(number + 1)"
-          // To make one of a scalar is fine.
+          // Creating a `Character` from a scalar is allowed.
           let isType = hasWord(line, "Character") && line.contains(/\bCharacter\b(?!\()/)
           #expect(!isType, "\(place): a Character may hold a quotation mark and more")
           guard hasWord(line, "for") else { continue }
@@ -76,8 +78,8 @@ struct HouseRulesTests {
     }
   }
 
-  @Test("only the console prints")
-  func nobodyPrints() throws {
+  @Test("no module calls print")
+  func noPrintCalls() throws {
     for module in modules {
       for file in try sources(of: module) {
         for (number, line) in file.code.enumerated() {
@@ -87,7 +89,7 @@ struct HouseRulesTests {
     }
   }
 
-  @Test("no crash is written on purpose")
+  @Test("no module uses fatalError, preconditionFailure, try! or as!")
   func noTraps() throws {
     for module in modules {
       for file in try sources(of: module) {
@@ -100,7 +102,7 @@ struct HouseRulesTests {
     }
   }
 
-  @Test("every package-level declaration says in a sentence what it is")
+  @Test("every top-level package declaration has a doc comment")
   func documented() throws {
     let starts = [
       "package struct ", "package enum ", "package protocol ", "package actor ",
@@ -156,15 +158,15 @@ private func importedModule(_ line: String) -> String? {
   return String(words.last ?? "").split(separator: ".").first.map(String.init)
 }
 
-/// Whether a word stands alone in code; what is in quotation marks is not code.
+/// Returns whether a line contains a whole word outside string literals.
 private func hasWord(_ line: String, _ word: String) -> Bool {
-  // True of few lines, and quick.
+  // Fast path: few lines contain the word at all.
   guard line.contains(word) else { return false }
   let code = line.split(separator: "\"", omittingEmptySubsequences: false).enumerated()
     .filter { $0.offset.isMultiple(of: 2) }.map(\.element).joined(separator: " ")
   guard let range = code.range(of: word) else { return false }
   let after = code[range.upperBound...].first
-  let goesOn = word.last?.isLetter == true && after?.isLetter == true
-  guard let before = code[..<range.lowerBound].last, !goesOn else { return !goesOn }
+  let isPrefixOfWord = word.last?.isLetter == true && after?.isLetter == true
+  guard let before = code[..<range.lowerBound].last, !isPrefixOfWord else { return !isPrefixOfWord }
   return !(before.isLetter || before.isNumber || before == "_" || before == ".")
 }

@@ -76,23 +76,24 @@ struct ExecCommand: AsyncParsableCommand {
       let connections = try await HostConnections(
         selection.inventory, only: Set(selection.names), connection.settings())
       let input: CommandInput = stdin ? .secret(try StandardInput.read()) : .nothing
-      let orders = selection.names.map { name in
-        (host: name, command: order(for: selection.inventory.host(name), input))
+      let commands = selection.names.map { name in
+        (host: name, command: remoteCommand(for: selection.inventory.host(name), input))
       }
-      let tally = await carryOut(orders, connections, console)
+      let tally = await execute(commands, connections, console)
       await connections.close()
       guard tally.status == 0 else { throw ExitCode(tally.status) }
     }
   }
 
-  private func order(for host: Host?, _ input: CommandInput) -> Command {
+  private func remoteCommand(for host: Host?, _ input: CommandInput) -> Command {
     Command(
       command.joined(separator: " "), input: input, become: user(on: host), effect: .change,
       timeout: .seconds(timeout))
   }
 
-  /// An `ansible_become` in the inventory is for playbooks: what is typed by hand becomes another
-  /// user only when it says so itself.
+  /// Returns the user that runs the command.
+  ///
+  /// Only the command's flags enable privilege escalation; `ansible_become` in the inventory is for playbooks.
   private func user(on host: Host?) -> Become {
     if let becomeUser { return becomeUser == "root" ? .root : .user(becomeUser) }
     guard become else { return .never }
@@ -100,19 +101,19 @@ struct ExecCommand: AsyncParsableCommand {
     return .user(name)
   }
 
-  private func carryOut(
-    _ orders: [(host: HostName, command: Command)], _ connections: HostConnections,
+  private func execute(
+    _ commands: [(host: HostName, command: Command)], _ connections: HostConnections,
     _ console: Console
   ) async -> ExecTally {
-    let text = ExecText(hosts: orders.map(\.host), output: console.output, errors: console.errors)
-    var tally = ExecTally(hosts: orders.count)
+    let text = ExecText(hosts: commands.map(\.host), output: console.output, errors: console.errors)
+    var tally = ExecTally(hosts: commands.count)
     let clock = SystemClock()
     let stop = StopRequest()
     let signals = StopSignals(stop)
     await ParallelExec(
       shells: connections.shells, parallelism: parallelism.parallelism, clock: clock
     )
-    .run(orders, stop: stop) { answer in
+    .run(commands, stop: stop) { answer in
       tally.count(answer)
       if json {
         if let line = try? ExecLine(answer).jsonLine() { console.answer(line) }
@@ -130,12 +131,12 @@ struct ExecCommand: AsyncParsableCommand {
 
 /// Standard input that a command passes on to hosts.
 enum StandardInput {
-  /// It stays in memory until the last host has it.
+  /// The maximum size in bytes; the input stays in memory until every host has received it.
   static let limit = 16 * 1024 * 1024
 
-  /// Reads all of it; it may hold a secret.
+  /// Reads stdin to the end, and treats the content as a secret.
   ///
-  /// - Throws: a `Diagnostic` when it cannot be read or is larger than the limit.
+  /// - Throws: a `Diagnostic` if stdin cannot be read or exceeds the limit.
   static func read() throws(Diagnostic) -> SecretValue {
     var bytes: [UInt8] = []
     var chunk = [UInt8](repeating: 0, count: 64 * 1024)
@@ -159,7 +160,7 @@ enum StandardInput {
   }
 }
 
-/// One host's answer to `exec --json`, a line of JSON.
+/// One line of `exec --json`, with the result for one host.
 struct ExecLine: Encodable {
   private let answer: ParallelExec.Answer
 
@@ -184,15 +185,14 @@ struct ExecLine: Encodable {
   }
 }
 
-/// How an exec went on all hosts together.
+/// The number of hosts with each outcome of `exec`.
 struct ExecTally: Equatable {
   private(set) var hosts: Int
   private(set) var done = 0
   private(set) var failed = 0
   private(set) var unreachable = 0
-  private var highest = 0
+  private var highestStatus = 0
 
-  /// A tally of so many hosts, none of which has answered yet.
   init(hosts: Int) { self.hosts = hosts }
 
   mutating func count(_ answer: ParallelExec.Answer) {
@@ -200,22 +200,22 @@ struct ExecTally: Equatable {
     case .ended(let output) where output.status == 0: done += 1
     case .ended(let output):
       failed += 1
-      highest = max(highest, output.status)
+      highestStatus = max(highestStatus, output.status)
     case .unreachable:
       unreachable += 1
-      highest = Self.unreachableStatus
+      highestStatus = Self.unreachableStatus
     }
   }
 
-  /// Hosts that were interrupted or not started.
+  /// The number of hosts on which the command was interrupted or not started.
   var interrupted: Int { hosts - done - failed - unreachable }
 
-  /// What the process says to its caller.
+  /// The exit status of `exec`.
   var status: Int32 {
     interrupted > 0
-      ? ExitStatus.interrupted.rawValue : Int32(min(highest, Self.unreachableStatus))
+      ? ExitStatus.interrupted.rawValue : Int32(min(highestStatus, Self.unreachableStatus))
   }
 
-  /// As ssh has it.
+  /// The exit status that ssh also uses for a connection failure.
   private static let unreachableStatus = 255
 }

@@ -4,7 +4,7 @@ import HelixModel
 import HelixPlan
 import HelixStatus
 
-/// Shows facts about hosts, in the cluster or not.
+/// Shows facts about any hosts of the inventory.
 struct FactsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "facts", abstract: "Show facts about hosts: OS, hardware, network and k3s.",
@@ -40,30 +40,30 @@ struct FactsCommand: AsyncParsableCommand {
       )
       .observe(requests, Progress(console), followUp: FactsReport.followUp)
       let report = FactsReport(observation, of: selection.names)
-      console.report(report.unread + report.warnings)
+      console.report(report.parseErrors + report.warnings)
       if json {
         console.answer(try report.jsonDocument())
       } else {
         console.answer(FactsText(style: console.output).render(report))
       }
-      guard report.isWhole else { throw Failure(.failed) }
+      guard report.isComplete else { throw Failure(.failed) }
     }
   }
 }
 
 /// The facts of hosts, as `facts` prints them.
 struct FactsReport {
-  /// What is known of one host.
+  /// The result for one host.
   enum Entry {
     case known(HostFacts)
     case unreachable(Diagnostic)
   }
 
-  /// In the order in which the hosts were named.
+  /// The results, in the order of the host selection.
   let entries: [(host: HostName, entry: Entry)]
-  /// Why answers that came could not be read.
-  private(set) var unread: [Diagnostic] = []
-  /// Why hosts were queried without root.
+  /// The errors for responses that could not be parsed.
+  private(set) var parseErrors: [Diagnostic] = []
+  /// The warnings for hosts on which the login user could not become root.
   let warnings: [Diagnostic]
 
   /// Returns the requests for the hosts on which the login user could not become root.
@@ -77,7 +77,7 @@ struct FactsReport {
   }
 
   init(_ observation: Observation, of hosts: [HostName]) {
-    var unread: [Diagnostic] = []
+    var parseErrors: [Diagnostic] = []
     var warnings: [Diagnostic] = []
     entries = hosts.map { host in
       do throws(Diagnostic) {
@@ -92,21 +92,21 @@ struct FactsReport {
           }
           return (host, .known(facts))
         } catch {
-          var placed = error
-          placed.place = placed.place ?? .host(host, address: nil)
-          unread.append(placed)
-          throw placed
+          var located = error
+          located.place = located.place ?? .host(host, address: nil)
+          parseErrors.append(located)
+          throw located
         }
       } catch {
         return (host, .unreachable(error))
       }
     }
-    self.unread = unread
+    self.parseErrors = parseErrors
     self.warnings = warnings
   }
 
   /// Whether every host has reported its facts.
-  var isWhole: Bool {
+  var isComplete: Bool {
     entries.allSatisfy { if case .known = $0.entry { true } else { false } }
   }
 }

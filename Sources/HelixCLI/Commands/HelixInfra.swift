@@ -55,10 +55,9 @@ package struct HelixInfra: AsyncParsableCommand {
 
   package init() {}
 
-  /// Runs the command line, and ends the process.
+  /// Runs the command line and exits the process.
   ///
-  /// It ends without what C libraries have registered for the end: OpenSSL, behind libssh2, frees then what
-  /// a connection that is still open may be using.
+  /// Skips the `atexit` handlers: that of OpenSSL frees memory that an open libssh2 connection may still use.
   package static func runProcess() async -> Never {
     HomeDirectory.export()
     var status = ExitCode.success

@@ -98,7 +98,7 @@ struct HistoryCommand: AsyncParsableCommand {
 
   private func show(_ record: String, on console: Console) throws {
     let entry = try RunHistory.find(record)
-    // This comes first, because a run that ends in between has written its end by the time it is read.
+    // Check before reading the record, so that a run that finishes in between is not shown as aborted.
     let isRunning = RunHistory.running().contains(entry)
     let reading = try RunHistory.read(entry.path)
     let lines = reading.lines

@@ -65,9 +65,9 @@ struct NewClusterOptions: ParsableArguments {
     console.answer(Self.nextSteps(name))
   }
 
-  /// Reports a word after other addresses that may be meant as the cluster name, unless a name was given.
+  /// Reports trailing addresses that were probably meant as the cluster name, unless a name was given.
   ///
-  /// It is an error if no other host has such a short name.
+  /// The diagnostic is an error if the address is the only unqualified host name, and otherwise a warning.
   private func misplacedNames(in arguments: [String], name: String) -> [Diagnostic] {
     let values = server + agent + [user ?? ""]
     guard arguments.count(where: { $0 == name }) <= values.count(where: { $0 == name }) else {

@@ -1,7 +1,7 @@
 import ArgumentParser
 import HelixK3sOps
 
-/// Nodes of the cluster that playbooks do not speak of.
+/// The subcommands that manage nodes without a playbook.
 struct NodeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "node", abstract: "Remove nodes from the cluster.",
@@ -14,7 +14,7 @@ struct NodeCommand: AsyncParsableCommand {
     subcommands: [NodeRemoveCommand.self])
 }
 
-/// Takes nodes out of the cluster for good.
+/// Removes nodes from the cluster permanently.
 struct NodeRemoveCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "remove", abstract: "Drain nodes, delete them from the cluster and uninstall k3s.",

@@ -7,19 +7,19 @@ import HelixPlan
 import HelixRun
 import HelixSpec
 
-/// When to use colours.
+/// The values of `--color`.
 enum ColourChoice: String, ExpressibleByArgument, CaseIterable {
   case auto, always, never
 }
 
-/// What every command understands.
+/// The options of every command.
 struct CommonOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
       "When to use color. With auto, setting NO_COLOR disables it.", valueName: "when"))
   var color: ColourChoice = .auto
 
-  /// The style for text on a stream: colours only where a person reads.
+  /// Returns the style for an output stream; `auto` uses colours only on a terminal.
   func style(for descriptor: Int32) -> Style {
     switch color {
     case .always: .coloured
@@ -33,7 +33,7 @@ struct CommonOptions: ParsableArguments {
   private var environment: [String: String] { ProcessInfo.processInfo.environment }
 }
 
-/// Which inventory.
+/// The options for reading the inventory.
 struct InventoryOptions: ParsableArguments {
   @Option(
     name: [.customShort("i"), .customLong("inventory")],
@@ -61,7 +61,7 @@ struct InventoryOptions: ParsableArguments {
 
   var selection: InventorySelection { InventorySelection(path) }
 
-  /// The inventory; commands that reach no host do without decrypted values.
+  /// Reads the inventory; `isLocked` skips decryption, for commands that connect to no host.
   func read(isLocked: Bool = false) throws(Diagnostics) -> Inventory {
     let selection = selection
     var inventory = try Project.inventory(
@@ -71,7 +71,7 @@ struct InventoryOptions: ParsableArguments {
   }
 }
 
-/// Which inventory and playbooks, and how much of them.
+/// The options that select the inventory, and filter its hosts, resources and tasks.
 struct ProjectOptions: ParsableArguments {
   @Option(
     name: .shortAndLong,
@@ -120,7 +120,7 @@ struct ProjectOptions: ParsableArguments {
   static let defaultPlaybookHelp =
     "default: playbook in cluster.yaml, or \(PlanRequest.defaultPlaybook)"
 
-  /// The request without any option.
+  /// The request that results from the default options.
   static var standardRequest: PlanRequest {
     let selection = InventorySelection(nil)
     return PlanRequest(
@@ -146,7 +146,7 @@ struct ProjectOptions: ParsableArguments {
   }
 }
 
-/// From what a plan is made.
+/// The options of commands that create a plan.
 struct PlanOptions: ParsableArguments {
   @OptionGroup var project: ProjectOptions
   @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
@@ -162,7 +162,7 @@ struct PlanOptions: ParsableArguments {
   }
 }
 
-/// How a plan is shown.
+/// The options that select a plan's format and level of detail.
 struct PlanDetailOptions: ParsableArguments {
   @Flag(
     name: .shortAndLong,
@@ -182,7 +182,7 @@ struct PlanDetailOptions: ParsableArguments {
     }
   }
 
-  /// Renders a plan; `errors` are printed on stderr, so the plan repeats them only for a reader who cannot see that.
+  /// Renders a plan; it repeats `errors` only if stderr, where they are printed, is separate from stdout.
   func text(
     of plan: Plan, hostCount: Int, style: Style, parallelism: Int = ParallelismOptions.standard,
     errors: [Diagnostic] = []
@@ -200,7 +200,7 @@ struct PlanDetailOptions: ParsableArguments {
   }
 }
 
-/// How hosts are reached.
+/// The options for SSH connections.
 struct ConnectionOptions: ParsableArguments {
   @Flag(
     help: "Add the keys of unknown hosts to known_hosts. Changed keys are still refused.")
@@ -251,7 +251,7 @@ struct ConnectionOptions: ParsableArguments {
     Set(arguments.prefix { $0 != "--" }).isDisjoint(with: ["--auto-approve", "--json"])
   }
 
-  /// How long connections are to be kept, from the command line or the environment; nil is silence.
+  /// The value of `--keep-connections` or its environment variable; nil if neither is set.
   var persistDuration: PersistDuration? {
     get throws {
       if let keepConnections { return keepConnections }
@@ -261,7 +261,7 @@ struct ConnectionOptions: ParsableArguments {
       }
       guard let time = PersistDuration(argument: text) else {
         throw ValidationError(
-          "invalid \(PersistDuration.variable) \"\(text)\": \(PersistDuration.form)")
+          "invalid \(PersistDuration.variable) \"\(text)\": \(PersistDuration.formatHint)")
       }
       return time
     }
@@ -270,7 +270,7 @@ struct ConnectionOptions: ParsableArguments {
 
 extension LogLevel: ExpressibleByArgument {}
 
-/// Where the secrets of a plan are.
+/// The option for the directory of plaintext secrets.
 struct SecretsOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
@@ -279,7 +279,7 @@ struct SecretsOptions: ParsableArguments {
   var secrets = "secrets"
 }
 
-/// How much is done at once; asking is not bounded by it.
+/// The limit on parallel steps, which does not apply to fact gathering.
 struct ParallelismOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
@@ -296,13 +296,14 @@ struct ParallelismOptions: ParsableArguments {
   }
 }
 
-/// How long connections live on after a run, as the command line has it: `10m`, `90s`, `1h`, `0`.
+/// The time for which connections stay open after a run, such as `10m`, `90s`, `1h` or `0`.
 struct PersistDuration: ExpressibleByArgument, Hashable {
   /// The environment variable that is the option's default.
   static let variable = "HELIX_KEEP_CONNECTIONS"
-  static let form = "use a duration such as 90s, 10m or 1h, up to 24h, or 0 to close connections"
+  static let formatHint =
+    "use a duration such as 90s, 10m or 1h, up to 24h, or 0 to close connections"
 
-  private static let longest = 24 * 3600
+  private static let maxSeconds = 24 * 3600
 
   let duration: Duration
 
@@ -311,7 +312,7 @@ struct PersistDuration: ExpressibleByArgument, Hashable {
     let unit = argument.drop { ("0"..."9").contains($0) }
     guard unit.count <= 1,
       let seconds = DurationSyntax.standard.seconds(unit.isEmpty ? argument + "s" : argument),
-      seconds <= (unit.isEmpty ? 0 : Self.longest)
+      seconds <= (unit.isEmpty ? 0 : Self.maxSeconds)
     else { return nil }
     duration = .seconds(seconds)
   }

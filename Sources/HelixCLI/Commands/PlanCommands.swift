@@ -49,9 +49,9 @@ struct PlanCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console(options.common).reportingErrors { console in
-      let answers = AnswerCount()
+      let reachability = ReachabilityCounter()
       let session = try await options.context(
-        playbooks: playbooks, events: MultiplexEventSink([Progress(console), answers]))
+        playbooks: playbooks, events: MultiplexEventSink([Progress(console), reachability]))
       let project = session.project
       let plan = try await session.plan(savingFactsTo: keepAnswers).plan
       await session.close()
@@ -65,35 +65,37 @@ struct PlanCommand: AsyncParsableCommand {
         console.answer(
           detail.text(of: plan, hostCount: project.hosts.count, style: console.output))
       }
-      // For its owner alone: it names hosts, files and what is on them.
+      // Only the owner may read the plan, because it contains host names and file contents.
       if let out { try OwnerOnlyFile.write(try saved.jsonDocument(), to: out) }
       guard plan.refusals.isEmpty else { throw Failure(.refused) }
-      if let silence = await answers.silence { throw Failure(.failed, silence) }
+      if let allUnreachableError = await reachability.allUnreachableError {
+        throw Failure(.failed, allUnreachableError)
+      }
       let isDone = plan.pending.isEmpty && plan.deferred.isEmpty
       if detailedExitcode, !isDone { throw Failure(.changesPending) }
     }
   }
 }
 
-/// Counts the hosts that answered, and those that could not be asked.
-private actor AnswerCount: EventSink {
-  private var answered = 0
-  private var silent = 0
+/// Counts the reachable and unreachable hosts.
+private actor ReachabilityCounter: EventSink {
+  private var reachable = 0
+  private var unreachable = 0
 
   func report(_ event: Event) {
     switch event {
-    case .hostAnswered: answered += 1
-    case .hostSilent: silent += 1
+    case .hostAnswered: reachable += 1
+    case .hostSilent: unreachable += 1
     default: break
     }
   }
 
-  /// Why a plan says nothing; nil when it is about at least one host that answered.
-  var silence: Diagnostic? {
-    guard answered == 0, silent > 0 else { return nil }
+  /// The error to report if every queried host was unreachable; otherwise nil.
+  var allUnreachableError: Diagnostic? {
+    guard reachable == 0, unreachable > 0 else { return nil }
     return Diagnostic(
-      silent == 1
-        ? "the host could not be queried" : "none of the \(silent) hosts could be queried",
+      unreachable == 1
+        ? "the host could not be queried" : "none of the \(unreachable) hosts could be queried",
       reason: "a plan requires the current state of at least one host",
       remedy: "fix the errors above, then run plan again")
   }
@@ -132,7 +134,7 @@ struct ShowCommand: AsyncParsableCommand {
   }
 }
 
-/// Shows what is different from the playbooks, and who has changed it.
+/// Lists the resources that differ from the playbooks, and the origin of each difference.
 struct DriftCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "drift", abstract: "Detect drift between the hosts and the configuration files.",
@@ -198,12 +200,12 @@ struct GraphCommand: AsyncParsableCommand {
       let graph = GraphText(try await Plan.read(plans, options, console).graph, isComplete: verbose)
       console.answer(graph.render(as: format))
       let lines = graph.diagram.edgeCount
-      if format == .mermaid, lines > GraphText.mostMermaidLines {
+      if format == .mermaid, lines > GraphText.maxMermaidEdges {
         console.report([
           Diagnostic(
             "the graph has \(lines) edges",
             reason:
-              "Mermaid renders at most \(GraphText.mostMermaidLines) edges by default",
+              "Mermaid renders at most \(GraphText.maxMermaidEdges) edges by default",
             remedy: "use --format dot, or narrow the plan with --limit or --tags",
             severity: .warning)
         ])
@@ -237,7 +239,7 @@ struct ValidateCommand: AsyncParsableCommand {
         self.project.request(playbooks: playbooks), catalogue: .all, vault: vault)
       console.report(project.warnings + project.unknownSecrets())
       for plays in project.desired.resources.compactMap({ $0 as? AnsiblePlays }) {
-        // It needs no password, unless the tasks themselves are encrypted.
+        // The syntax check needs a vault password only if the tasks themselves are encrypted.
         let environment =
           try self.project.vault.isGiven ? vault.environment() : ExtraEnvironment()
         let output = try await LocalShell.withWholeEnvironment(as: .ansible, environment).run(
@@ -253,7 +255,7 @@ struct ValidateCommand: AsyncParsableCommand {
 }
 
 extension Plan {
-  /// The plan in a file, or a new one of some playbooks.
+  /// Reads a saved plan, or creates a plan from playbooks.
   static func read(
     _ plans: [String], _ options: PlanOptions, _ console: Console, warnsOfOtherRun: Bool = false
   ) async throws -> Plan {

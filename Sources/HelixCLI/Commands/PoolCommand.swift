@@ -4,7 +4,7 @@ import HelixCloud
 import HelixLinode
 import HelixModel
 
-/// The pools of machines that come and go.
+/// The subcommands for Linode node pools.
 struct PoolCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "pool", abstract: "List and scale Linode node pools.",
@@ -66,7 +66,7 @@ struct PoolListCommand: AsyncParsableCommand {
   }
 }
 
-/// Gives a pool another number of machines.
+/// Sets the number of machines in a pool.
 struct PoolScaleCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "scale", abstract: "Set the number of Linodes in a node pool.",

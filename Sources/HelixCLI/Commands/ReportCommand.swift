@@ -40,13 +40,13 @@ struct ReportCommand: AsyncParsableCommand {
             "the report would overwrite its source \"\(input)\"",
             remedy: "specify another file with --out"))
       }
-      // For its owner alone, like a saved plan: it names hosts and shows their files.
+      // Only the owner may read the report, because it contains host names and file contents.
       try OwnerOnlyFile.write(Data(page.html.utf8), to: out)
       console.note("wrote \(out)\n")
     }
   }
 
-  /// Whether the source is a file other than a run record, whose first line is an event.
+  /// Whether the source is an existing file that is not a run record; run records start with an event.
   private var isSavedPlan: Bool {
     struct Line: Decodable { let event: String }
     guard !source.hasSuffix(".jsonl"), let data = FileManager.default.contents(atPath: source)
@@ -65,7 +65,7 @@ struct ReportCommand: AsyncParsableCommand {
 
   private func runPage() throws -> (ReportPage, input: String) {
     let entry = try RunHistory.find(source)
-    // This comes first, because a run that ends in between has written its end by the time it is read.
+    // Check before reading the record, so that a run that finishes in between is not shown as aborted.
     let isRunning = RunHistory.running().contains(entry)
     let timeline = RunTimeline(try RunHistory.read(entry.path).lines)
     return (RunReport(timeline: timeline, isRunning: isRunning).page, entry.path)

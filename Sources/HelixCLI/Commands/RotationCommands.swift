@@ -2,7 +2,7 @@ import ArgumentParser
 import HelixApp
 import HelixK3sOps
 
-/// The token that servers and agents join the cluster with.
+/// The subcommands for the token with which nodes join the cluster.
 struct TokenCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "token", abstract: "Rotate the cluster token.",
@@ -15,7 +15,7 @@ struct TokenCommand: AsyncParsableCommand {
     subcommands: [TokenRotateCommand.self])
 }
 
-/// Gives the cluster the token that its secret has now.
+/// Rotates the cluster token to the current value of its secret.
 struct TokenRotateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "rotate", abstract: "Rotate the cluster token to the current value of its secret.",
@@ -43,7 +43,7 @@ struct TokenRotateCommand: AsyncParsableCommand {
   }
 }
 
-/// The key with which k3s encrypts Secrets in its datastore.
+/// The subcommands for the key that encrypts Secrets in the k3s datastore.
 struct SecretsEncryptCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "secrets-encrypt",
@@ -84,7 +84,7 @@ struct SecretsEncryptRotateKeysCommand: AsyncParsableCommand {
   }
 }
 
-/// The certificates of the cluster, and the authorities that sign them.
+/// The subcommands for the cluster's certificates and CAs.
 struct CertificateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "certificate", abstract: "Rotate certificates or certificate authorities (CAs).",
@@ -98,7 +98,7 @@ struct CertificateCommand: AsyncParsableCommand {
     subcommands: [CertificateRotateCommand.self, CertificateRotateCACommand.self])
 }
 
-/// Makes the certificates of all nodes anew.
+/// Reissues the certificates of all nodes.
 struct CertificateRotateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "rotate", abstract: "Rotate the certificates of all nodes.",

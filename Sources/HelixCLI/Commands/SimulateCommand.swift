@@ -72,7 +72,7 @@ struct SimulateCommand: AsyncParsableCommand {
       if json {
         console.answer(try report.jsonDocument())
       } else {
-        console.answer(SimulationText(style: console.output, tellsWorst: verbose).render(report))
+        console.answer(SimulationText(style: console.output, showsWorstRun: verbose).render(report))
       }
       guard report.violations.isEmpty else { throw Failure(.failed) }
     }

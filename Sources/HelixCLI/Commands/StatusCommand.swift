@@ -43,16 +43,16 @@ struct StatusCommand: AsyncParsableCommand {
       guard let cluster = selection.inventory.cluster else {
         throw Diagnostics(Self.noCluster(in: selection.inventory.directory))
       }
-      let inquiry = try StatusQuery(
+      let query = try StatusQuery(
         cluster, inventory: selection.inventory, shown: selection.names)
       let progress = Progress(console)
       let observation = try await HostConnections(
         selection.inventory, only: Set(selection.inventory.clusterMembers), connection.settings()
       )
       .observe(
-        inquiry.requiredFacts, progress, events: UnreachableHostFilter(progress),
-        followUp: inquiry.followUp)
-      let report = inquiry.report(
+        query.requiredFacts, progress, events: UnreachableHostFilter(progress),
+        followUp: query.followUp)
+      let report = query.report(
         observation, now: Int(Date().timeIntervalSince1970), hasEnded: \.isGone)
       if json {
         console.answer(try report.jsonDocument())
@@ -72,7 +72,7 @@ struct StatusCommand: AsyncParsableCommand {
   }
 }
 
-/// Passes events on, but for why a host is silent: the answer says that in its place.
+/// Drops the events for unreachable hosts, because the status report includes their errors.
 private struct UnreachableHostFilter: EventSink {
   private let sink: any EventSink
 

@@ -5,7 +5,7 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// Shows who holds the lock of the cluster, and removes it.
+/// Shows the holder of the cluster lock, and removes the lock.
 struct UnlockCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "unlock",
@@ -66,18 +66,18 @@ struct UnlockCommand: AsyncParsableCommand {
     if !json { console.answer(text.render(report)) }
     let mayRemove = try await mayRemove(report, console)
     var removed: [HostName] = []
-    var faults: [Diagnostic] = []
+    var problems: [Diagnostic] = []
     if mayRemove, !report.holders.isEmpty {
-      (removed, faults) = await lock.remove(report)
+      (removed, problems) = await lock.remove(report)
     }
-    console.report(faults)
+    console.report(problems)
     if json {
       console.answer(try LockDocument(cluster: cluster, report, removed: removed).jsonDocument())
     } else if !removed.isEmpty {
       console.answer(text.removed(removed))
     }
-    if !mayRemove, let holder = report.living { throw Failure(.locked, alive(holder)) }
-    guard !report.isMajorityUnreachable, !faults.contains(where: { $0.severity == .error }) else {
+    if !mayRemove, let holder = report.living { throw Failure(.locked, stillLockedError(holder)) }
+    guard !report.isMajorityUnreachable, !problems.contains(where: { $0.severity == .error }) else {
       throw Failure(.failed)
     }
   }
@@ -94,7 +94,7 @@ struct UnlockCommand: AsyncParsableCommand {
     }
   }
 
-  private func alive(_ holder: LockHolder) -> Diagnostic {
+  private func stillLockedError(_ holder: LockHolder) -> Diagnostic {
     Diagnostic(
       "the lock is still held by \(holder.description)",
       reason: "that run is still active: it renewed the lock \(holder.renewed) s ago",
@@ -102,12 +102,12 @@ struct UnlockCommand: AsyncParsableCommand {
   }
 }
 
-/// Who holds a cluster's lock, for programs.
+/// The document that `unlock --json` prints.
 struct LockDocument: Encodable {
   let format = "helix-infra/lock"
   let version = 1
   let cluster: String
-  /// In the inventory's order.
+  /// The servers, in inventory order.
   let servers: [Server]
 
   struct Server: Encodable {
@@ -115,9 +115,9 @@ struct LockDocument: Encodable {
     /// `free`, `live`, `gone`, `expired` or `silent`.
     let state: String
     let holder: LockHolder?
-    /// Whether the copy was taken away from its holder.
+    /// Whether the lock was removed from this server.
     let removed: Bool
-    /// Why it did not answer.
+    /// The connection error, if the server is unreachable.
     let unreachable: Diagnostic?
   }
 

@@ -6,7 +6,7 @@ import HelixRun
 import HelixSpec
 import HelixUpgradeController
 
-/// Shows the current and the desired release of every node, and what blocks its upgrade.
+/// Shows the current and desired version of every node, and what blocks its upgrade.
 struct UpgradeStatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status", abstract: "Show the upgrade status of every node.",
@@ -32,8 +32,8 @@ struct UpgradeStatusCommand: AsyncParsableCommand {
   @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
   @OptionGroup var common: CommonOptions
 
-  private static let pause: Duration = .seconds(5)
-  private static let patience: Duration = .seconds(60)
+  private static let pollInterval: Duration = .seconds(5)
+  private static let queryTimeout: Duration = .seconds(60)
 
   func validate() throws {
     guard !(watch && json) else {
@@ -48,8 +48,8 @@ struct UpgradeStatusCommand: AsyncParsableCommand {
       let servers = Set(clusterInventory.cluster?.k3s.servers ?? [])
       let connections = try await HostConnections(
         clusterInventory, only: servers, connection.settings())
-      let inquiry: Inquiry = { try await ask(clusterInventory, servers, connections, console) }
-      let status = watch ? try await follow(inquiry, console) : try await once(inquiry, console)
+      let query: Query = { try await fetchStatus(clusterInventory, servers, connections, console) }
+      let status = watch ? try await follow(query, console) : try await showOnce(query, console)
       await connections.close()
       switch status.state {
       case .done: return
@@ -59,10 +59,10 @@ struct UpgradeStatusCommand: AsyncParsableCommand {
     }
   }
 
-  private typealias Inquiry = () async throws -> UpgradeStatus.Answer
+  private typealias Query = () async throws -> UpgradeStatus.Answer
 
-  private func once(_ inquiry: Inquiry, _ console: Console) async throws -> UpgradeStatus {
-    switch try await inquiry() {
+  private func showOnce(_ query: Query, _ console: Console) async throws -> UpgradeStatus {
+    switch try await query() {
     case .unavailable(let why): throw Failure(.failed, why)
     case .answered(let status):
       console.answer(
@@ -75,37 +75,37 @@ struct UpgradeStatusCommand: AsyncParsableCommand {
   }
 
   private func follow(
-    _ inquiry: @escaping Inquiry, _ console: Console
+    _ query: @escaping Query, _ console: Console
   ) async throws -> UpgradeStatus {
     var isFirst = true
     return try await UpgradeWatch(
-      ask: inquiry,
+      fetchStatus: query,
       show: { answer in
         switch answer {
         case .unavailable(let why): console.report([why])
         case .answered(let status):
           let text = UpgradeStatusText(style: console.output).render(status)
-          console.answer(text, after: isFirst || !isTerminal ? "" : Self.home)
+          console.answer(text, after: isFirst || !isTerminal ? "" : Self.clearScreen)
           console.report(status.problems)
           isFirst = false
         }
       },
-      pause: { try await Task.sleep(for: Self.pause) }
+      pause: { try await Task.sleep(for: Self.pollInterval) }
     ).run()
   }
 
   private var isTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
-  /// Back to the top of a cleared screen.
-  private static let home = "\u{1B}[H\u{1B}[2J"
+  /// The control sequence that clears the screen and moves the cursor to the top.
+  private static let clearScreen = "\u{1B}[H\u{1B}[2J"
 
-  private func ask(
+  private func fetchStatus(
     _ clusterInventory: Inventory, _ servers: Set<HostName>, _ connections: HostConnections,
     _ console: Console
   ) async throws -> UpgradeStatus.Answer {
     let progress = Progress(console)
-    // No answer shows a fingerprint, so there is nothing that a lasting key would be for.
+    // A random key is enough, because the status shows no fingerprints.
     let observation = try await Observer(
-      shells: connections.shells, key: SecretValue(randomNonce()), timeout: Self.patience,
+      shells: connections.shells, key: SecretValue(randomNonce()), timeout: Self.queryTimeout,
       events: watch ? MultiplexEventSink([]) : progress
     ).observe(
       Dictionary(uniqueKeysWithValues: servers.map { ($0, UpgradeStatus.requests) }))
@@ -113,7 +113,7 @@ struct UpgradeStatusCommand: AsyncParsableCommand {
     do {
       return try UpgradeStatus.read(observation, inventory: clusterInventory)
     } catch {
-      // What was written down was read before; this is what the cluster said, or did not.
+      // The inventory is already validated, so these errors come from the cluster and are not invalid input.
       throw Failure(.failed, error.all)
     }
   }
@@ -135,7 +135,7 @@ private struct UpgradeStatusDocument: Encodable {
   }
 }
 
-/// Everything about upgrades that is no plan.
+/// The subcommands that monitor an upgrade.
 struct UpgradeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "upgrade", abstract: "Monitor a cluster upgrade.",
@@ -148,29 +148,30 @@ struct UpgradeCommand: AsyncParsableCommand {
     subcommands: [UpgradeStatusCommand.self])
 }
 
-/// Asks for the status of an upgrade again and again, until it is done.
+/// Polls the status of an upgrade until it completes.
 ///
-/// Servers that do not answer end nothing: the only server of a cluster is away while it is upgraded.
-/// Neither does a status that is stuck, since somebody may be mending it.
+/// Polling continues while no server responds, because a single server is down during its upgrade.
+/// It also continues while the upgrade is stuck, because an operator may be fixing the cause.
 struct UpgradeWatch {
-  let ask: () async throws -> UpgradeStatus.Answer
-  /// Shows what is new.
+  let fetchStatus: () async throws -> UpgradeStatus.Answer
+  /// Displays a status that has changed.
   let show: (UpgradeStatus.Answer) -> Void
   let pause: () async throws -> Void
 
   func run() async throws -> UpgradeStatus {
     var last: UpgradeStatus.Answer?
     while true {
-      let answer = try await ask()
-      if isNews(answer, after: last) { show(answer) }
+      let answer = try await fetchStatus()
+      if hasChanged(answer, after: last) { show(answer) }
       if case .answered(let status) = answer, status.state == .done { return status }
       last = answer
       try await pause()
     }
   }
 
-  /// A lack of answers is shown once, even if its reason changes.
-  private func isNews(_ answer: UpgradeStatus.Answer, after last: UpgradeStatus.Answer?) -> Bool {
+  /// Returns whether the status has changed; consecutive failures count as equal, even if their reasons differ.
+  private func hasChanged(_ answer: UpgradeStatus.Answer, after last: UpgradeStatus.Answer?) -> Bool
+  {
     if case .unavailable = answer, case .unavailable? = last { return false }
     return answer != last
   }

@@ -2,7 +2,7 @@ import ArgumentParser
 import HelixModel
 import HelixSecrets
 
-/// Where the passwords of ansible-vault are, beside those that Ansible's settings name.
+/// The sources of Ansible Vault passwords, in addition to those in Ansible's configuration.
 struct VaultOptions: ParsableArguments {
   @Option(
     name: .customLong("vault-id"),
@@ -26,9 +26,9 @@ struct VaultOptions: ParsableArguments {
 
   var isGiven: Bool { !identities.isEmpty || !passwordFiles.isEmpty || asks }
 
-  /// What decrypts with them; where it is locked, only Ansible's own programs get them.
+  /// Returns the configured vault; a locked vault only passes its passwords on to Ansible's programs.
   ///
-  /// - Throws: mistakes in ansible.cfg.
+  /// - Throws: `Diagnostics` if ansible.cfg is invalid.
   func vault(isLocked: Bool = false) throws(Diagnostics) -> AnsibleVault {
     try AnsibleVault.configured { settings in
       settings.isLocked = isLocked

@@ -2,14 +2,14 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// One line of a plan, without its colours.
+/// One line of a plan, before colour codes are added.
 struct PlanLine: Hashable {
   enum Role {
     /// An explanation or a step.
     case plain
     /// A short value; several may share a line.
     case field
-    /// Names the text that follows.
+    /// The heading of the content that follows.
     case label
     /// A line of a file or an object.
     case content
@@ -28,18 +28,18 @@ struct PlanLine: Hashable {
   }
 }
 
-/// What a plan says of one resource.
+/// The text for one resource's change in a plan.
 struct ChangeText {
   let mark: PlanLine
   /// The resource without its host: `file:/etc/motd`.
   private(set) var name: String
   private(set) var reason: String
-  /// Fields, whole contents, and why something is deferred or refused.
+  /// The changed fields and contents, or the reason that the change is deferred or refused.
   private(set) var details: [PlanLine] = []
 }
 
 extension ChangeText {
-  /// How the files that helix-infra generates are shown where they are new.
+  /// The level of detail for new files that helix-infra generates.
   enum GeneratedFiles { case names, contents }
 
   init(_ change: Change, generated: GeneratedFiles = .names) {
@@ -70,12 +70,12 @@ extension ChangeText {
 
   var title: String { reason.isEmpty ? name : "\(name)  \(reason)" }
 
-  /// All its text: the name, the reason, and the details.
+  /// The name, the reason and the details, in this order.
   var lines: [String] { [name, reason] + details.map(\.text) }
 
   mutating func replaceLines(with lines: [String]) {
     (name, reason) = (lines[0], lines[1])
-    for place in details.indices { details[place].text = lines[place + 2] }
+    for index in details.indices { details[index].text = lines[index + 2] }
   }
 
   static func mark(_ action: Action) -> PlanLine {
@@ -126,7 +126,7 @@ extension ChangeText {
         let replaces = field.isWholeGeneratedFile && field.before != nil ? " is replaced with" : ""
         texts.append(PlanLine("\(printable(field.name))\(replaces):", role: .label))
       }
-      texts += isNewText(diff) && field.isGenerated != true ? newText(diff) : difference(diff)
+      texts += isNewText(diff) && field.isGenerated != true ? newText(diff) : diffLines(diff)
     }
     return values + texts
   }
@@ -138,17 +138,17 @@ extension ChangeText {
     return added == 0 ? fields : others + [FieldChange("tracked objects", note: "\(added) added")]
   }
 
-  /// What the text of a file or an object is called; the resource's name says which one it is.
+  /// The fields that need no label, because the resource's name already identifies their file or object.
   private static let contentFields: Set<String> = ["content", "manifest"]
 
-  /// Returns a new text without the marks that every line would have.
+  /// Returns the lines of a diff that only adds content, without their `+` prefixes.
   private static func newText(_ diff: String) -> [PlanLine] {
     diff.split(separator: "\n", omittingEmptySubsequences: false).dropFirst().map { line in
       PlanLine(printable(line.hasPrefix("+") ? line.dropFirst() : line), role: .content)
     }
   }
 
-  private static func difference(_ diff: String) -> [PlanLine] {
+  private static func diffLines(_ diff: String) -> [PlanLine] {
     diff.split(separator: "\n", omittingEmptySubsequences: false).map { line in
       let colour: Style.Colour? =
         switch line.utf8.first {
@@ -165,13 +165,13 @@ extension ChangeText {
 /// Returns whether a diff only adds lines.
 private func isNewText(_ diff: String) -> Bool {
   let lines = diff.split(separator: "\n", omittingEmptySubsequences: false)
-  // The last line may say that the text has no newline at its end.
+  // The last line may be the marker "\ No newline at end of file".
   return lines.count > 1
     && lines.dropFirst().allSatisfy { $0.utf8.first == UInt8(ascii: "+") || $0.hasPrefix("\\ ") }
 }
 
 extension FieldChange {
-  /// Whether it is a generated file that is written as a whole, so that no line of it is of special interest.
+  /// Whether the field is a generated file that is written in full, so that a plan can omit its lines.
   var isWholeGeneratedFile: Bool { isGenerated == true && diff.map(isNewText) != false }
 
   /// The diff of values that have several lines; nil for other values.

@@ -1,21 +1,21 @@
 import HelixInventory
 import HelixModel
 
-/// Diagnostics as people and editors read them.
+/// Renders diagnostics in a format that editors can also parse.
 struct DiagnosticText {
   var style = Style.plain
-  /// More of a line is not shown; the rest of a file in one line tells nobody anything.
-  private static let longestLine = 160
+  /// The maximum length of a quoted source line; a whole file may be on one line.
+  private static let maxLineLength = 160
 
-  /// The lines of a source file, of which one is shown; none when it cannot be had.
+  /// Returns the lines of a source file, or no lines if the file is unavailable.
   var source: (String) -> [Substring] = { _ in [] }
 
-  /// Several, each ended by a newline.
+  /// Renders diagnostics, each with a trailing newline.
   func render(_ diagnostics: [Diagnostic]) -> String {
     diagnostics.map { render($0) + "\n" }.joined()
   }
 
-  /// One, without a newline at its end.
+  /// Renders a diagnostic without a trailing newline.
   func render(_ diagnostic: Diagnostic) -> String {
     var lines = [headline(diagnostic)] + diagnostic.items.map { "  \(printable($0))" }
     if let location = diagnostic.location { lines += snippet(at: location) }
@@ -47,7 +47,7 @@ struct DiagnosticText {
   }
 
   private func snippet(at location: SourceLocation) -> [String] {
-    // What should be encrypted may stand in plain text by mistake.
+    // Never quote an encrypted file, because it may contain a plaintext secret by mistake.
     guard !EncryptedVariables.isEncryptedFile(location.file) else { return [] }
     let lines = source(location.file)
     guard lines.indices.contains(location.line - 1) else { return [] }
@@ -55,33 +55,32 @@ struct DiagnosticText {
     let number = String(location.line)
     let gutter = String(repeating: " ", count: max(0, 4 - number.count)) + number
     let blank = String(repeating: " ", count: gutter.count)
-    // Tabs stay tabs, so that the marker stands under what it marks.
+    // Keep tabs, so that the marker aligns with the source line.
     let indent = line.prefix(column - 1).map { scalar in
-      scalar == "\t" ? "\t" : takesRoom(scalar) ? " " : ""
+      scalar == "\t" ? "\t" : advancesCursor(scalar) ? " " : ""
     }
-    let room = max(1, line.count - (column - 1))
-    let marker = String(repeating: "^", count: max(1, min(location.length, room)))
+    let available = max(1, line.count - (column - 1))
+    let marker = String(repeating: "^", count: max(1, min(location.length, available)))
     return [
       style.paint("\(gutter) | ", .faint) + printable(line),
       style.paint("\(blank) | ", .faint) + indent.joined() + style.paint(marker, .red),
     ]
   }
 
-  /// A line without the carriage return that ends it on Windows, and what a long one has around a column,
-  /// with that column's place in it.
+  /// Strips a trailing CR and truncates a long line around `column`; also returns the adjusted column.
   private func excerpt(of line: Substring, around column: Int) -> (line: String, column: Int) {
     let line = line.hasSuffix("\r") ? line.dropLast() : line
-    // No more is counted than it takes to know.
-    guard line.dropFirst(Self.longestLine).isEmpty == false else { return (String(line), column) }
-    let skipped = max(0, column - Self.longestLine / 2)
+    // Unlike `count`, this does not scan a very long line to its end.
+    guard line.dropFirst(Self.maxLineLength).isEmpty == false else { return (String(line), column) }
+    let skipped = max(0, column - Self.maxLineLength / 2)
     let rest = line.dropFirst(skipped)
-    let shown = rest.prefix(Self.longestLine)
+    let shown = rest.prefix(Self.maxLineLength)
     let (start, end) = (skipped > 0 ? "…" : "", shown.endIndex < rest.endIndex ? "…" : "")
     return (start + shown + end, column - skipped + start.count)
   }
 
-  /// Whether a terminal moves on for a scalar; accents and joiners stand on the one before.
-  private func takesRoom(_ scalar: Unicode.Scalar) -> Bool {
+  /// Returns whether a scalar advances the cursor; combining marks and joiners do not.
+  private func advancesCursor(_ scalar: Unicode.Scalar) -> Bool {
     switch scalar.properties.generalCategory {
     case .nonspacingMark, .enclosingMark, .format: false
     default: true

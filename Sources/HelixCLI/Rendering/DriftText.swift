@@ -20,7 +20,7 @@ struct DriftText {
   private var differences: [String] {
     let all = plan.changes.filter { $0.action != .none }
     let causes = all.filter { !plan.notes.consequences.contains($0.address) }
-    // A plan with changes must never look like one without drift.
+    // List the consequences if there is nothing else, so that a plan with changes never prints "No drift".
     let shown = causes.isEmpty && uncompared.isEmpty && unreachable.isEmpty ? all : causes
     return shown.map { change in
       let label: String? =
@@ -33,7 +33,7 @@ struct DriftText {
     }
   }
 
-  /// One line for each reason on a reachable host, however many resources share it.
+  /// The lines for deferred and refused resources on reachable hosts, one per host and reason.
   private var uncompared: [String] {
     let rows = plan.changes.compactMap { change -> (address: ResourceAddress, text: String)? in
       let isUnreachable = change.address.host.map { plan.notes.unreachable[$0] != nil } ?? false

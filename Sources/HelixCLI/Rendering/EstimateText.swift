@@ -24,7 +24,7 @@ enum EstimateText {
     return "Estimate: \(parts.joined(separator: ", ")) (\(basis))."
   }
 
-  /// Returns a duration with no more precision than an estimate has: `about 40 s`, `about 6 min`.
+  /// Formats a coarsely rounded duration: `about 40 s`, `about 6 min`.
   static func duration(_ seconds: Double) -> String {
     let seconds = min(seconds, 1e9)
     func rounded(to unit: Double) -> Int { Int((seconds / unit).rounded() * unit) }

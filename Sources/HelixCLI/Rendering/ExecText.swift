@@ -7,23 +7,23 @@ struct ExecText {
   let errors: Style
   private let width: Int
 
-  /// Names are as wide as the widest of the hosts'.
+  /// Creates a renderer that pads each prefix to the longest host name.
   init(hosts: [HostName], output: Style = .plain, errors: Style = .plain) {
     self.output = output
     self.errors = errors
     width = hosts.map(\.rawValue.count).max() ?? 0
   }
 
-  /// What goes to standard output.
-  func output(_ said: CommandOutput, of host: HostName) -> String {
-    lines(said.output).map { prefix(host, output) + $0 + "\n" }.joined()
+  /// Returns the command's stdout with prefixes.
+  func output(_ result: CommandOutput, of host: HostName) -> String {
+    lines(result.output).map { prefix(host, output) + $0 + "\n" }.joined()
   }
 
-  /// What goes to standard error: the command's own words, and how it ended if not well.
-  func errors(_ said: CommandOutput, of host: HostName) -> String {
-    var words = lines(said.errors)
-    if said.isTruncated { words.append(errors.paint("the output was truncated", .yellow)) }
-    if said.status != 0 { words.append(errors.paint("exit status \(said.status)", .red)) }
+  /// Returns the command's stderr with prefixes, followed by any truncation notice and nonzero exit status.
+  func errors(_ result: CommandOutput, of host: HostName) -> String {
+    var words = lines(result.errors)
+    if result.isTruncated { words.append(errors.paint("the output was truncated", .yellow)) }
+    if result.status != 0 { words.append(errors.paint("exit status \(result.status)", .red)) }
     return words.map { prefix(host, errors) + $0 + "\n" }.joined()
   }
 
@@ -51,7 +51,7 @@ struct ExecText {
     return style.paint("\(host)\(gap) |", .cyan) + " "
   }
 
-  /// Split by bytes, for Swift takes a carriage return and what follows it for one character.
+  /// Splits text into escaped lines; it works on bytes, because Swift treats CR LF as one `Character`.
   private func lines(_ text: String) -> [String] {
     var lines = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
     if lines.last?.isEmpty == true { lines.removeLast() }

@@ -2,7 +2,7 @@ import HelixModel
 import HelixRun
 import HelixStatus
 
-/// Hosts' facts for people: a block for each host, a line for each thing.
+/// Renders host facts as one block per host.
 struct FactsText {
   private typealias Line = (name: String, text: String)
 
@@ -36,30 +36,30 @@ struct FactsText {
           machine.virtualisation == "none" ? "bare metal" : machine.virtualisation,
         ])
       ),
-      ("memory", room(facts.memory)), ("swap", facts.swap.total == 0 ? "none" : room(facts.swap)),
-      ("root disk", room(facts.rootDisk)),
+      ("memory", usage(facts.memory)), ("swap", facts.swap.total == 0 ? "none" : usage(facts.swap)),
+      ("root disk", usage(facts.rootDisk)),
     ]
   }
 
   private func network(_ network: HostFacts.Network) -> [Line] {
     var rows = network.interfaces.sorted { $0.key < $1.key }.compactMap { name, addresses in
-      // Every bridge and pod has a link-local address, and nobody is reached by it.
-      let wide = addresses.filter { !$0.hasPrefix("fe80:") }
-      return wide.isEmpty ? nil : "\(name) \(wide.joined(separator: " "))"
+      // Skip link-local addresses: every bridge and pod has one, and they are not used to reach the host.
+      let routable = addresses.filter { !$0.hasPrefix("fe80:") }
+      return routable.isEmpty ? nil : "\(name) \(routable.joined(separator: " "))"
     }
     if rows.isEmpty { rows = [network.addresses.joined(separator: " ")] }
     let routes = network.defaultRoutes.map { route in
       "\(route.gateway.map { "\($0) " } ?? "")on \(route.interface)"
         + (route.address.map { " from \($0)" } ?? "")
     }
-    return named("addresses", rows) + named("default route", routes)
+    return labelledLines("addresses", rows) + labelledLines("default route", routes)
   }
 
   private func software(_ facts: HostFacts) -> [Line] {
     [
       ("systemd", facts.systemd.map { list([$0.version, $0.state]) } ?? "none"),
       ("k3s", facts.k3s.map(k3s) ?? "none"),
-    ] + named("needs root", facts.needsRoot.map { [list($0)] } ?? [])
+    ] + labelledLines("needs root", facts.needsRoot.map { [list($0)] } ?? [])
   }
 
   private func k3s(_ k3s: HostFacts.K3s) -> String {
@@ -88,7 +88,7 @@ struct FactsText {
 // MARK: - Formatting
 
 extension FactsText {
-  private func named(_ name: String, _ rows: [String]) -> [Line] {
+  private func labelledLines(_ name: String, _ rows: [String]) -> [Line] {
     rows.enumerated().map { ($0 == 0 ? name : "", $1) }
   }
 
@@ -96,7 +96,7 @@ extension FactsText {
     words.compactMap(\.self).joined(separator: ", ")
   }
 
-  private func room(_ space: HostFacts.Space) -> String {
+  private func usage(_ space: HostFacts.Space) -> String {
     guard let total = space.total else { return "unknown" }
     return list([size(total), space.available.map { "\(size($0)) available" }])
   }
@@ -119,7 +119,7 @@ extension FactsText {
   private func clock(_ clock: HostFacts.Clock) -> String {
     let time = "\(UTCTime(milliseconds: Int64(clock.time) * 1000).text.prefix(19))Z"
     guard let offset = clock.offset else { return time }
-    // The question was some of that time on its way.
+    // Network latency can account for a small offset.
     guard abs(offset) > 2 else { return "\(time), in sync with this machine" }
     return "\(time), \(abs(offset)) s \(offset > 0 ? "ahead of" : "behind") this machine"
   }

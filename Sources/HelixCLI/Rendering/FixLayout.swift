@@ -7,7 +7,7 @@ enum FixLayout {
   private static let programs: Set<Substring> = [
     "helix-infra", "chmod", "chown", "echo", "git", "kubectl", "mv", "rm", "systemctl",
   ]
-  /// Plans indent a fix by this much, and the content of files by more.
+  /// The indentation of a fix in a plan; lines with deeper indentation are file content.
   private static let maximumIndent: Int = 6
 
   /// Returns the text with every fix wrapped.
@@ -17,7 +17,7 @@ enum FixLayout {
       .map { wrappedFix($0, width: width) ?? String($0) }.joined(separator: "\n")
   }
 
-  /// Returns nil unless the line is a fix that is too long.
+  /// Wraps a fix that exceeds `width`; returns nil for any other line.
   static func wrappedFix(_ line: Substring, width: Int) -> String? {
     let indent = String(line.prefix { $0 == " " })
     let text = line.dropFirst(indent.count)
@@ -33,7 +33,7 @@ enum FixLayout {
     return indent + lines.joined(separator: "\n  \(indent)")
   }
 
-  /// Returns the first word of what may be pasted: the text after a colon, or else from the name of a program.
+  /// Returns the index of the command's first word: the word after a colon, or else a known program name.
   private static func commandStart(in words: [Substring]) -> Int? {
     let program = words.firstIndex { programs.contains($0) }
     if program == 0 || words.first == "sudo" { return 0 }

@@ -2,21 +2,23 @@ import ArgumentParser
 import HelixPlan
 import HelixRun
 
-/// A step graph in a language that other programs draw.
+/// Renders a step graph for Graphviz or Mermaid.
 ///
-/// A step that must succeed is a line, one that must only have ended a dashed line.
+/// An edge is solid if the earlier step must succeed, and dashed if it only has to finish.
 struct GraphText {
   enum Format: String, ExpressibleByArgument, CaseIterable {
     case dot, mermaid
   }
 
+  /// Mermaid's default limit on edges.
+  ///
   /// Source: maxEdges in https://mermaid.js.org/config/schema-docs/config.html.
-  static let mostMermaidLines = 500
+  static let maxMermaidEdges = 500
   /// The fill colour of steps that restart a node.
   private static let highlight = "#ffe0a3"
 
   let diagram: StepDiagram
-  /// Whether it has every step and dependency, instead of an overview that is grouped by host.
+  /// Whether to show every step and dependency, instead of an overview that is grouped by host.
   private let isComplete: Bool
 
   init(_ graph: StepGraph, isComplete: Bool) {

@@ -5,7 +5,7 @@ import HelixRun
 /// The summary of a run as text; it may come from a server, so no part of it is trusted.
 struct HistoryText {
   let run: RunExcerpt
-  /// Nil for a summary from the servers, which cannot tell a running command from a killed one.
+  /// Whether the run is still active; nil for a summary from the servers, where this is unknown.
   var isRunning: Bool?
 
   /// Returns a table of runs: wrapped to the width of a terminal, and otherwise with one line for each run.
@@ -73,7 +73,7 @@ struct HistoryText {
     lines.map { "    \(escaped($0))\n" }.joined()
   }
 
-  /// Also escapes the controls of text direction, which could make a line read differently.
+  /// Escapes control characters, including bidirectional controls, which could reorder the displayed text.
   private func escaped(_ text: String) -> String {
     printable(text).unicodeScalars.map {
       $0.properties.isBidiControl ? "\\u{\(String($0.value, radix: 16))}" : String($0)
@@ -82,19 +82,19 @@ struct HistoryText {
 }
 
 extension RunOverview {
-  /// Returns the first changes, and the number of the others.
+  /// Returns lines for the first `most` changes, followed by a count of the rest.
   func changeLines(most: Int) -> [String] {
-    let lines = changes.prefix(most).map { $0.text + $0.place }
+    let lines = changes.prefix(most).map { $0.text + $0.hostsSuffix }
     guard changeCount > lines.count else { return lines }
     return lines + [counted(changeCount - lines.count, "more change")]
   }
 }
 
 extension RunOverview.Item {
-  /// `update k3s-config (added max-pods=200)`.
+  /// A description such as `update k3s-config (added max-pods=200)`.
   var text: String { "\(action.rawValue) \(resource)" + (detail.isEmpty ? "" : " (\(detail))") }
 
-  fileprivate var place: String {
+  fileprivate var hostsSuffix: String {
     guard hosts != [ResourceAddress.clusterPrefix] else { return "" }
     return " on " + (hostCount > hosts.count ? counted(hostCount, "host") : nameRanges(hosts))
   }

@@ -4,7 +4,7 @@ import HelixRun
 import HelixStatus
 
 extension JournalEntry {
-  /// Returns the lines of the message, each after the time in UTC and the source; control characters remain.
+  /// Returns the message's lines, prefixed with the UTC time and the source; control characters are not escaped.
   func lines() -> [String] { lines(source: source, message: message) }
 
   /// Returns the lines of each entry; a host's entries are redacted together, because a secret may span several.

@@ -1,14 +1,14 @@
 import HelixSSH
 import HelixSpec
 
-/// A number and its noun: `1 server`, `2 servers`.
+/// Formats a count with its noun: `1 server`, `2 servers`.
 func counted(_ number: Int, _ noun: String) -> String {
   "\(number) \(noun)\(number == 1 ? "" : "s")"
 }
 
-/// Names as people write them down: `worker-1 … worker-4, worker-7`.
+/// Joins names and collapses consecutive numbers into ranges: `worker-1 … worker-4, worker-7`.
 ///
-/// At most so many parts are listed; the rest is counted.
+/// Lists up to `most` names or ranges, followed by a count of the remaining names.
 func nameRanges(_ names: [String], most: Int = .max) -> String {
   var runs: [[NumberedName]] = []
   for name in names.map(NumberedName.init) {
@@ -18,23 +18,23 @@ func nameRanges(_ names: [String], most: Int = .max) -> String {
       runs.append([name])
     }
   }
-  // Two names are as short as a range of two.
+  // A range saves space only for three or more names.
   let parts = runs.flatMap { run in run.count < 3 ? run.map { [$0] } : [run] }
   var shown = parts.prefix(most).map { part in
-    part.count == 1 ? part[0].whole : "\(part[0].whole) … \(part[part.count - 1].whole)"
+    part.count == 1 ? part[0].fullName : "\(part[0].fullName) … \(part[part.count - 1].fullName)"
   }
   let rest = parts.dropFirst(most).reduce(0) { $0 + $1.count }
   if rest > 0 { shown.append("\(rest) more") }
   return shown.joined(separator: ", ")
 }
 
-/// Values in which hosts differ, as one word: `node-{1 … 4}`, `{0600, 0644}`.
+/// Combines values by putting their differing parts in braces: `node-{1 … 4}`, `{0600, 0644}`.
 func variants(_ values: [String]) -> String {
   guard values.count > 1 else { return values.first ?? "" }
   let all = values.map { Array($0.unicodeScalars) }
   let scalars = all[0]
   var start = all.map { zip(scalars, $0).prefix { $0 == $1 }.count }.min() ?? 0
-  // A number or a word is never cut in two.
+  // Never split a number or a word.
   while start > 0, isWord(scalars[start - 1]) { start -= 1 }
   var end = all.map { zip(scalars.reversed(), $0.reversed()).prefix { $0 == $1 }.count }.min() ?? 0
   end = min(end, (all.map(\.count).min() ?? 0) - start)
@@ -52,17 +52,17 @@ private func text(_ scalars: ArraySlice<Unicode.Scalar>) -> String {
   String(String.UnicodeScalarView(scalars))
 }
 
-/// A name around its last number, as `rack2-node` `07` ``.
+/// A name that is split at its last number, such as `rack2-node07` into `rack2-node` and `07`.
 private struct NumberedName {
-  let whole: String
+  let fullName: String
   private var before: Substring = ""
   private var digits: Substring = ""
   private var after: Substring = ""
 
   init(_ name: String) {
-    whole = name
+    fullName = name
     let scalars = name.unicodeScalars
-    // The parts of an IPv6 address are no decimal numbers.
+    // Skip IPv6 addresses, whose groups are hexadecimal.
     guard let last = scalars.lastIndex(where: isDigit), scalars.count(where: { $0 == ":" }) < 2
     else { return }
     let end = scalars.index(after: last)
@@ -84,16 +84,16 @@ private struct NumberedName {
 private func isDigit(_ scalar: Unicode.Scalar) -> Bool { ("0"..."9").contains(scalar) }
 
 extension Sequence {
-  /// The elements by a key, both in the order in which they first appear.
+  /// Groups the elements by key, and preserves the order of keys and elements.
   func groups<Key: Hashable>(by key: (Element) -> Key) -> [(key: Key, elements: [Element])] {
-    var places: [Key: Int] = [:]
+    var positions: [Key: Int] = [:]
     var groups: [(key: Key, elements: [Element])] = []
     for element in self {
       let key = key(element)
-      if let place = places[key] {
-        groups[place].elements.append(element)
+      if let position = positions[key] {
+        groups[position].elements.append(element)
       } else {
-        places[key] = groups.count
+        positions[key] = groups.count
         groups.append((key, [element]))
       }
     }
@@ -102,7 +102,7 @@ extension Sequence {
 }
 
 extension String {
-  /// The text with a name replaced where it stands as a whole word: `node` is none in `node-1`.
+  /// Replaces whole-word occurrences of a name; `node` does not match in `node-1`.
   func replacingName(_ name: String, with other: String) -> String {
     guard !name.isEmpty, contains(name) else { return self }
     let scalars = unicodeScalars
@@ -122,7 +122,7 @@ extension String {
   }
 }
 
-/// Rows of cells in columns that are as wide as they need to be.
+/// Renders rows as a table in which each column fits its widest cell.
 func plainTable(_ rows: [[String]]) -> String { tableLines(rows).map { $0 + "\n" }.joined() }
 
 func tableLines(_ rows: [[String]]) -> [String] {
@@ -137,9 +137,9 @@ func tableLines(_ rows: [[String]]) -> [String] {
   }
 }
 
-/// What the inventory declares beyond hosts, in lines for people.
+/// Renders the cloud resources of an inventory.
 enum InventoryText {
-  /// Linode pools and AWS targets, one line each; empty when there are none.
+  /// Returns one line for each Linode pool and AWS target.
   static func cloud(_ inventory: Inventory) -> String {
     let pools = (inventory.linode?.pools ?? []).map { pool in
       "linode/pool:\(pool.name.value)  \(pool.minimum) to \(pool.maximum) of type \(pool.type.value) "
@@ -156,7 +156,7 @@ enum InventoryText {
 
 /// Persistent connections as a table.
 struct PersistentConnectionsText {
-  /// They have just been ended.
+  /// Whether the command has just closed the connections.
   let isClosed: Bool
 
   func render(_ connections: [PersistentConnection]) -> String {
@@ -171,7 +171,7 @@ struct PersistentConnectionsText {
     return plainTable(rows)
   }
 
-  /// `45 s`, `3 min`, `2 h 5 min`.
+  /// Formats a duration: `45 s`, `3 min`, `2 h 5 min`.
   private func durationText(_ duration: Duration) -> String {
     let seconds = Int(duration.components.seconds)
     if seconds < 60 { return "\(seconds) s" }

@@ -2,12 +2,12 @@ import HelixApp
 import HelixModel
 import HelixRun
 
-/// Who holds a cluster's lock, for people.
+/// Renders the state of the cluster lock.
 struct LockText {
   let cluster: String
   let style: Style
 
-  /// A line for each server, and what follows from them.
+  /// Returns one line per server, and a summary if the lock is free or its holder is unknown.
   func render(_ report: LockReport) -> String {
     let width = report.servers.map(\.host.rawValue.count).max() ?? 0
     var lines = report.servers.map { host, answer in
@@ -22,7 +22,7 @@ struct LockText {
     return lines.map { $0 + "\n" }.joined()
   }
 
-  /// Where it was taken away.
+  /// Returns the message that lists the hosts from which the lock was removed.
   func removed(_ hosts: [HostName]) -> String {
     "Removed the lock on \(hosts.map(\.rawValue).joined(separator: ", ")); "
       + "the previous lock holder can make no further changes.\n"

@@ -4,21 +4,21 @@ package import HelixRun
 
 /// A plan as text.
 package struct PlanText {
-  /// How much of a plan is shown.
+  /// The level of detail.
   package enum Detail: Sendable {
-    /// What is created, replaced and deleted, what restarts, and what is left out.
+    /// Only creations, replacements, deletions, restarts, and deferred or refused changes.
     case summary
-    /// Every change, told once for all hosts that share it.
+    /// Every change, shown once for all hosts that share it.
     case changes
-    /// Every host by itself with its steps, and what needs no change.
+    /// Each host separately, including its steps and unchanged resources.
     case steps
   }
 
-  /// No line is wider where we choose its end.
+  /// The column at which text wraps.
   static let width = 100
-  /// So many lines of a new text are shown.
-  private static let mostNewLines = 4
-  private static let isCutHint = "Use -v to show every change and step for each host."
+  /// The number of leading lines that are shown of new content.
+  private static let maxNewLines = 4
+  private static let truncationHint = "Use -v to show every change and step for each host."
 
   let style: Style
   let detail: Detail
@@ -34,13 +34,13 @@ package struct PlanText {
     self.detail = detail
   }
 
-  /// The whole plan, ended by its closing line and a newline.
+  /// Renders the whole plan, including its closing line and a trailing newline.
   package func render(_ plan: Plan, hostCount: Int, estimate: RunEstimate? = nil) -> String {
     let time = estimate.flatMap { EstimateText.line($0, of: plan) }.map { $0 + "\n" } ?? ""
     return body(plan) + time + closingLine(plan, hostCount: hostCount) + "\n"
   }
 
-  /// All but the closing line.
+  /// Renders the changes and interruptions, without the closing line.
   func body(_ plan: Plan) -> String {
     let changes =
       switch detail {
@@ -51,7 +51,7 @@ package struct PlanText {
     return changes + interruptions(plan)
   }
 
-  /// `Plan: 12 to create, …` or `No changes. …`.
+  /// Returns `Plan: 12 to create, …` or `No changes. …`.
   func closingLine(_ plan: Plan, hostCount: Int) -> String {
     let counts = plan.counts
     let (deferred, refused) = plan.exceptions
@@ -84,21 +84,21 @@ extension PlanText {
           return entry(change.text.mark, title(of: change, taking: &lines)) + render(lines)
         }.joined() + "\n"
     }.joined()
-    let isWhole = sections.allSatisfy { section in
+    let isComplete = sections.allSatisfy { section in
       section.scopes.count == 1
         && section.changes.allSatisfy {
-          $0.change.bundle == nil && !isCut($0)
+          $0.change.bundle == nil && !isTruncated($0)
             && !$0.change.fields.contains(where: \.isWholeGeneratedFile)
         }
     }
-    return isWhole ? text : text + style.paint(Self.isCutHint, .faint) + "\n\n"
+    return isComplete ? text : text + style.paint(Self.truncationHint, .faint) + "\n\n"
   }
 
   private func sections(_ plan: Plan) -> [SharedChanges.Section] {
     SharedChanges.sections(plan.changes.filter(\.isDifference))
   }
 
-  /// What is deferred or refused, each reason once.
+  /// Renders the deferred and refused changes, grouped by reason.
   private func exceptions(_ section: SharedChanges.Section, _ refusals: inout Set<[PlanLine]>)
     -> String
   {
@@ -106,7 +106,7 @@ extension PlanText {
     return exceptions.groups { $0.text.details }.map { details, changes in
       let titles = changes.groups { $0.text.mark }.map { mark, changes in
         let names = changes.map(\.text.name)
-        // What is refused has to be known whole; of a host that is off nothing is known.
+        // List every refusal. Shorten deferrals, because an unreachable host defers all its resources.
         let isShort = isDeferred(changes[0]) && names.count > 3
         let list =
           isShort ? "\(names[0]) and \(names.count - 1) more" : names.joined(separator: ", ")
@@ -135,7 +135,7 @@ extension PlanText {
     if case .deferred = change.change.status { true } else { false }
   }
 
-  /// What stands behind the mark: a single detail, too, where there is room for it.
+  /// Returns the title of a change, and moves a single field from `details` into the title if it fits.
   private func title(of change: SharedChange, taking details: inout [PlanLine]) -> String {
     let title = change.text.title
     guard details.count == 1, details[0].role == .field,
@@ -144,7 +144,7 @@ extension PlanText {
     return "\(title) (\(details.removeLast().text))"
   }
 
-  /// The details without the end of new texts, and without most of what stays as it is.
+  /// Returns the details with new content truncated and most context lines removed.
   private func shortened(_ change: SharedChange) -> [PlanLine] {
     var lines: [PlanLine] = []
     var place = 0
@@ -161,20 +161,21 @@ extension PlanText {
     return lines
   }
 
-  /// Values in one line where they fit; those of something new in as few as possible.
+  /// Joins fields into one line if they fit, or if the resource is new.
   private func joined(_ fields: [PlanLine], isNew: Bool) -> [PlanLine] {
     let text = fields.map(\.text).joined(separator: ", ")
     return isNew || text.count <= Self.width - 6 ? [PlanLine(text, role: .field)] : fields
   }
 
-  /// Of a new text its first lines and those in which hosts differ; of a difference all that changes,
-  /// with the lines beside it.
+  /// Returns the changed lines of a diff, with one line of context.
+  ///
+  /// For new content, returns the first lines and the lines that differ between hosts.
   private func excerpt(_ block: ArraySlice<PlanLine>, keeping variants: Set<Int>) -> [PlanLine] {
     let isNew = isNewText(block)
     let changed = block.indices.filter { [.green, .red].contains(block[$0].colour) }
     let kept =
       isNew
-      ? Set(block.indices.prefix(isCut(block) ? Self.mostNewLines : .max)).union(variants)
+      ? Set(block.indices.prefix(isTruncated(block) ? Self.maxNewLines : .max)).union(variants)
       : Set(changed.flatMap { [$0 - 1, $0, $0 + 1] })
     var lines: [PlanLine] = []
     var last = block.startIndex - 1
@@ -196,20 +197,20 @@ extension PlanText {
     block.allSatisfy { $0.colour == nil }
   }
 
-  /// Whether a new text is too long; one line is not worth a line that says so.
-  private func isCut(_ block: ArraySlice<PlanLine>) -> Bool {
-    isNewText(block) && block.count > Self.mostNewLines + 1
+  /// Returns whether new content is truncated; a single extra line is shown instead of "… 1 more".
+  private func isTruncated(_ block: ArraySlice<PlanLine>) -> Bool {
+    isNewText(block) && block.count > Self.maxNewLines + 1
   }
 
   private func isLong(_ line: PlanLine) -> Bool { line.text.count > Self.width - 8 }
 
-  private func isCut(_ change: SharedChange) -> Bool {
+  private func isTruncated(_ change: SharedChange) -> Bool {
     let content = change.text.details.filter { $0.role == .content }[...]
-    return isCut(content) || isNewText(content) && content.contains(where: isLong)
+    return isTruncated(content) || isNewText(content) && content.contains(where: isLong)
   }
 }
 
-// MARK: - What a person decides by
+// MARK: - Summary
 
 extension PlanText {
   private func summary(_ plan: Plan) -> String {
@@ -222,8 +223,9 @@ extension PlanText {
         let types = created.groups(by: \.change.address.kind).map { type, all in
           all.count == 1 ? type : "\(all.count) \(type)"
         }
-        // Objects have names that say more than their type.
-        let titles = section.isOfHosts ? [types.joined(separator: ", ")] : created.map(\.text.title)
+        // List objects by name, which is more informative than their type.
+        let titles =
+          section.isHostSection ? [types.joined(separator: ", ")] : created.map(\.text.title)
         lines += titles.map { entry(mark, $0) }.joined()
       }
       for change in planned where [.replace, .delete].contains(change.change.action) {
@@ -234,7 +236,7 @@ extension PlanText {
     }.joined()
   }
 
-  /// What users will notice, in the order of the graph; the same on several hosts is one line.
+  /// Renders the service interruptions in dependency order; hosts with the same interruption share a line.
   private func interruptions(_ plan: Plan) -> String {
     let lines = plan.interruptionLines
     guard !lines.isEmpty else { return "" }
@@ -274,7 +276,7 @@ extension PlanText {
       let undo = step.undo.map { printable($0.summary) }.joined(separator: ", then ")
       notes.append("if it fails: \(undo)")
     }
-    // That a host's own changes come one after the other surprises nobody.
+    // Omit dependencies within one host, because they are obvious.
     let others = { (ids: [StepID]) in
       ids.filter { $0.address.scope != change.address.scope }.compactMap { steps[$0] }
         .filter { $0.host != nil }.map(\.title)
@@ -318,7 +320,7 @@ extension PlanText {
     line.colour.map { style.paint(line.text, $0) } ?? line.text
   }
 
-  /// Text behind blanks, in lines that fit; those after the first begin two columns further on.
+  /// Wraps and indents text; continuation lines get two more spaces.
   private func indented(_ text: String, by indent: Int, _ colour: Style.Colour? = nil) -> String {
     wrapped(text, width: Self.width - indent, indent: 2).enumerated().map { number, line in
       String(repeating: " ", count: number == 0 ? indent : indent + 2)

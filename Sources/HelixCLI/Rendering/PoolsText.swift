@@ -1,6 +1,6 @@
 import HelixLinode
 
-/// The pools for programs.
+/// The document that `pool list --json` prints.
 struct PoolsDocument: Encodable {
   let format = "helix-infra/pools"
   let version = 1
@@ -9,7 +9,7 @@ struct PoolsDocument: Encodable {
   struct Pool: Encodable {
     let name, type, region: String
     let minimum, maximum: Int
-    /// US dollars an hour for all its machines.
+    /// The cost of all machines in the pool, in US dollars per hour.
     let hourlyCost: Double
     let machines: [PoolReport.Machine]
   }
@@ -23,7 +23,7 @@ struct PoolsDocument: Encodable {
   }
 }
 
-/// Pools with their machines.
+/// Renders node pools and their machines.
 enum PoolsText {
   static func render(_ report: PoolReport) -> String {
     report.pools.map { pool in

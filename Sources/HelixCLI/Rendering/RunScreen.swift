@@ -11,8 +11,8 @@ struct RunScreen {
     var colour: Style.Colour?
   }
 
-  /// With more nodes than this, those that are not being changed share rows.
-  private static let mostNodeRows = 12
+  /// The number of nodes above which idle nodes share rows.
+  private static let maxNodeRows = 12
   private static let barWidth = 20
 
   let state: RunState
@@ -23,32 +23,32 @@ struct RunScreen {
 
   /// Returns the lines while the run is active; they leave the last column and line free, so that nothing scrolls.
   func lines(now: Double, secondsLeft: Double) -> [String] {
-    let footer = ([progress(now, secondsLeft)] + [quorum].compactMap(\.self)).map(cut)
+    let footer = ([progress(now, secondsLeft)] + [quorum].compactMap(\.self)).map(truncated)
     return Array((nodeLines(now: now, most: height - 1 - footer.count) + footer).suffix(height - 1))
   }
 
-  /// Returns the rows of the nodes, in at most so many lines.
+  /// Returns the rows of the nodes in up to `most` lines.
   func nodeLines(now: Double, most: Int) -> [String] {
     let rows = rows(now, most: max(1, most))
     let nameWidth = min(rows.map(\.name.columns).max() ?? 0, width / 3)
     return rows.map { row in
       let time = row.time.isEmpty ? "" : "  \(row.time)"
-      let room = width - 1 - nameWidth - 2 - time.count
-      guard room > 0 else { return cut("\(row.name)  \(row.text)") }
-      var text = row.text.fitted(to: room)
+      let available = width - 1 - nameWidth - 2 - time.count
+      guard available > 0 else { return truncated("\(row.name)  \(row.text)") }
+      var text = row.text.fitted(to: available)
       if time.isEmpty { text = String(text.dropLast { $0 == " " }) }
       return row.name.fitted(to: nameWidth) + "  "
         + (row.colour.map { style.paint(text, $0) } ?? text) + time
     }
   }
 
-  private func cut(_ line: String) -> String {
+  private func truncated(_ line: String) -> String {
     String(line.fitted(to: width - 1).dropLast { $0 == " " })
   }
 
   private func rows(_ now: Double, most: Int) -> [Row] {
     let all = state.nodes.map { (node: $0, row: row($0, now)) }
-    guard all.count > min(most, Self.mostNodeRows) else { return all.map(\.row) }
+    guard all.count > min(most, Self.maxNodeRows) else { return all.map(\.row) }
     let failed = all.filter { $0.node.failure != nil }
     let active = all.filter { $0.node.failure == nil && !$0.node.activities.isEmpty }
     let idle = all.filter { $0.node.failure == nil && $0.node.activities.isEmpty }
@@ -60,11 +60,11 @@ struct RunScreen {
         colour: members[0].row.colour)
     }
     var own = (failed + active).map(\.row)
-    let room = max(1, min(most - groups.count, Self.mostNodeRows))
-    if own.count > room {
-      let rest = own[(room - 1)...].map(\.name)
+    let available = max(1, min(most - groups.count, Self.maxNodeRows))
+    if own.count > available {
+      let rest = own[(available - 1)...].map(\.name)
       let more = Row(name: "\(rest.count) more", text: nameRanges(rest, most: 4), colour: .faint)
-      own = own.prefix(room - 1) + [more]
+      own = own.prefix(available - 1) + [more]
     }
     return own + groups
   }
@@ -99,14 +99,14 @@ struct RunScreen {
 
   private func action(_ activity: RunState.Activity) -> String {
     let step = activity.step
-    // The detail reports the wait when it begins.
+    // Drop the wait from the title, because the detail shows it once it starts.
     let title = step.title.firstRange(of: " and wait until ").map { step.title[..<$0.lowerBound] }
     let parts = [title.map(String.init) ?? step.title, activity.detail].filter { !$0.isEmpty }
     return printable(omitting(step.id.subject, in: parts.joined(separator: ": ")))
   }
 
   private func progress(_ now: Double, _ secondsLeft: Double) -> String {
-    // The run is not complete while this line is shown.
+    // Never show 100% while the run is active.
     let percent = min(99, Int(state.fraction(now: now) * 100))
     let filled = percent * Self.barWidth / 100
     let bar =
@@ -132,7 +132,7 @@ struct RunScreen {
 }
 
 extension Event.Voters {
-  /// `2 of 3 members healthy, 1 being changed; quorum is 2`.
+  /// A description such as `2 of 3 members healthy, 1 being changed; quorum is 2`.
   var text: String {
     guard total > 0 else { return "no members yet" }
     return "\(healthy) of \(counted(total, "member")) healthy"

@@ -4,15 +4,15 @@ import HelixRun
 
 /// The state of a run for the live view, as a pure function of its plan and its events.
 ///
-/// Times are seconds since any fixed moment.
+/// Times are seconds since an arbitrary origin.
 struct RunState {
   /// A step that is running, or that waits for quorum.
   struct Activity {
     let step: Step
-    /// Nil while it waits for quorum.
+    /// The start time; nil while the step waits for quorum.
     var start: Double?
     var detail = ""
-    /// The start and the seconds of the time limit that applies now: that of the instruction or of the step.
+    /// The start of the current instruction's or step's timeout, which lasts `limit` seconds.
     var since: Double
     var limit: Int?
   }
@@ -25,7 +25,7 @@ struct RunState {
     var activities: [Activity] = []
     /// The wall time during which at least one of its steps was running.
     var seconds = 0.0
-    /// The start of the time that `seconds` does not include yet; nil while no step is running.
+    /// The time at which `seconds` was last updated; nil while no step is running.
     var busySince: Double?
     /// The first outcome of a step that ran and did not succeed.
     var failure: StepOutcome?
@@ -120,7 +120,7 @@ struct RunState {
     }
   }
 
-  /// Returns the finished share of the expected work, so that a restart counts for more than a file.
+  /// Returns the progress from 0 to 1, with each step weighted by its estimated duration.
   func fraction(now: Double) -> Double {
     let running = elapsed(now: now).map { min($0.value, estimate.seconds(of: $0.key)) }
     return work.total > 0 ? min(1, running.reduce(work.ended, +) / work.total) : 0
@@ -132,7 +132,7 @@ struct RunState {
 }
 
 extension RunState.Activity {
-  /// Starts the instruction with a number from 1.
+  /// Records the start of an instruction; `number` is 1-based.
   fileprivate mutating func begin(_ number: Int, _ now: Double) {
     (detail, since, limit) = ("", start ?? now, step.timeout)
     switch step.instructions.dropFirst(max(0, number - 1)).first {

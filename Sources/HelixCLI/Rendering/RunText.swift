@@ -2,10 +2,10 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// A run in plain lines: one when a step has ended, and its totals.
+/// Renders a run as plain lines: one per finished step, then the totals.
 struct RunText {
   let style: Style
-  /// What the steps that have begun are called.
+  /// The titles of the running steps.
   private var titles: [StepID: String] = [:]
   private var shared = SharedSteps()
   /// The steps that get a line only if they do not succeed.
@@ -25,7 +25,7 @@ struct RunText {
     case .hostSilent(let silent):
       return [DiagnosticText(style: style).render(silent.diagnostic)]
     case .stepStarted(let step):
-      // One without a host only marks a place in the order.
+      // Steps without a host only order other steps, so they get no line.
       if step.host != nil { titles[step.step] = step.title }
       return []
     case .note(let note):
@@ -69,7 +69,7 @@ struct RunText {
 // MARK: - The end of a run
 
 extension RunText {
-  /// What was done, failed and skipped, and the path of the record; what failed is told after it.
+  /// Returns the step totals and the path of the run record; errors are printed separately afterwards.
   func summary(_ summary: RunSummary, record: String) -> String {
     var lines = summary.ends.filter { $0.outcome == .interrupted }.map {
       "interrupted \($0.step), which may be partially applied"
@@ -89,7 +89,7 @@ extension RunText {
     return lines.map { $0 + "\n" }.joined()
   }
 
-  /// Where not everything was done; nil where it was.
+  /// Describes the rollbacks, skipped hosts and deferred changes; returns nil if there are none.
   static func rest(leftOut: [LeftOut], rolledBackHosts: [HostName]) -> String? {
     let described = { (left: LeftOut) in
       left.host + (left.reason.map { " (\(printable($0)))" } ?? "")
@@ -107,11 +107,11 @@ extension RunText {
     return parts.isEmpty ? nil : parts.joined(separator: "; ")
   }
 
-  /// Counts names: `12 steps on master-2, 11 on each of worker-1 … worker-4`.
+  /// Formats step counts by host: `12 steps on master-2, 11 on each of worker-1 … worker-4`.
   private func byHost(_ names: [String]) -> String {
     let groups = names.groups { $0 }.groups { $0.elements.count }
-    return groups.enumerated().map { place, group in
-      let steps = place > 0 ? "\(group.key)" : counted(group.key, "step")
+    return groups.enumerated().map { index, group in
+      let steps = index > 0 ? "\(group.key)" : counted(group.key, "step")
       return "\(steps) on \(group.elements.count > 1 ? "each of " : "")"
         + nameRanges(group.elements.map(\.key))
     }.joined(separator: ", ")

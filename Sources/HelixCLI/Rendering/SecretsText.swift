@@ -1,7 +1,7 @@
 import HelixSOPS
 import HelixSecrets
 
-/// What `secrets doctor` found, before the list of problems.
+/// Renders the overview that `secrets doctor` prints before its diagnostics.
 struct DoctorText {
   /// Files whose rule is explained line by line.
   let explained: [String]
@@ -19,7 +19,7 @@ struct DoctorText {
       if finding.isAbsent { return ["  \(finding.source): does not exist"] }
       return finding.recipients.isEmpty
         ? ["  \(finding.source): \(finding.problem == nil ? "no identities" : "cannot be read")"]
-        : finding.recipients.map { "  \(finding.source): \(short($0))" }
+        : finding.recipients.map { "  \(finding.source): \(abbreviated($0))" }
     }
     return "Identities on this machine\n" + (lines.isEmpty ? "  none\n" : text(lines))
   }
@@ -28,7 +28,7 @@ struct DoctorText {
     guard let config = reading.config else { return "Rules\n  no .sops.yaml found\n" }
     let lines = (config.rules ?? []).map { rule in
       let path = rule.pathPattern.map { "path_regex \"\($0.text)\"" } ?? "every path"
-      let keys = rule.keyGroups.flatMap(\.keys).map { short($0.name) }
+      let keys = rule.keyGroups.flatMap(\.keys).map { abbreviated($0.name) }
       return "  \(rule.number). \(path): \(keys.joined(separator: ", "))"
     }
     return "Rules in \(config.file)\n" + (lines.isEmpty ? "  none\n" : text(lines))
@@ -37,11 +37,11 @@ struct DoctorText {
   private func files(_ reading: DoctorInput) -> String {
     let own = Set(reading.findings.flatMap(\.recipients))
     let sealed = reading.scan.sealed
-    let opened = sealed.count { _, document in
+    let decryptable = sealed.count { _, document in
       own.contains { document.isWrapped(for: .age($0)) }
     }
     return "Files\n  \(reading.scan.count) scanned, \(sealed.count) encrypted, "
-      + "\(opened) of them for an identity on this machine\n"
+      + "\(decryptable) of them for an identity on this machine\n"
   }
 
   private func explanations(_ reading: DoctorInput) -> String {
@@ -55,7 +55,7 @@ struct DoctorText {
     guard let cluster else { return "" }
     let lines = cluster.entries.map { entry in
       let unknown = entry.unknown > 0 ? ["\(entry.unknown) not found on this machine"] : []
-      let keys = entry.recipients.map(short) + unknown
+      let keys = entry.recipients.map(abbreviated) + unknown
       return "  \(entry.namespace)/\(cluster.name) \(entry.key): "
         + (keys.isEmpty ? "no identity" : keys.joined(separator: ", "))
     }
@@ -65,13 +65,13 @@ struct DoctorText {
 
   private func text(_ lines: [String]) -> String { lines.map { $0 + "\n" }.joined() }
 
-  /// Hybrid recipients have some two thousand letters.
-  private func short(_ recipient: String) -> String {
+  /// Abbreviates a long recipient; hybrid recipients have about 2,000 characters.
+  private func abbreviated(_ recipient: String) -> String {
     recipient.count > 100 ? "\(recipient.prefix(24))…\(recipient.suffix(8))" : recipient
   }
 }
 
-/// What a rotation did, or would do, as text.
+/// Renders the result of a data key rotation or its dry run.
 struct RotationText {
   let isDone: Bool
 
@@ -83,7 +83,7 @@ struct RotationText {
     return files.joined() + advice(rotations.filter { !$0.rotation.change.removed.isEmpty })
   }
 
-  /// The values that a removed recipient still knows.
+  /// Lists the values that a removed recipient could read.
   private func advice(_ rotations: [(path: String, rotation: Rotation)]) -> String {
     let places = rotations.flatMap { path, rotation in
       rotation.places.map { place in
@@ -97,7 +97,7 @@ struct RotationText {
   }
 }
 
-/// How the recipients of a file change, as text.
+/// Renders the changes to a file's recipients.
 enum KeyChangeText {
   static func render(_ change: KeyChange, of path: String) -> String {
     guard !change.isEmpty else { return "\(path): its recipients match its rule\n" }

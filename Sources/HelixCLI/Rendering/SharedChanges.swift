@@ -1,12 +1,12 @@
 import HelixModel
 import HelixPlan
 
-/// Changes that are the same on several hosts, told once.
+/// Groups equivalent changes on several hosts, so that a plan shows them once.
 ///
-/// Two are the same when they differ in nothing but numbers and the host's own name, and each host has
-/// its own: `node-ip: 10.0.0.{11 … 13}`.
+/// Equivalent changes may differ in numbers and host names, provided that the value is unique on every host:
+/// `node-ip: 10.0.0.{11 … 13}`.
 enum SharedChanges {
-  /// Some hosts and all that they have in common.
+  /// A set of hosts and the changes that they share.
   struct Section {
     var scopes: [ResourceAddress.Scope]
     var changes: [SharedChange]
@@ -16,10 +16,10 @@ enum SharedChanges {
       nameRanges(scopes.map(\.name)) + (scopes.count > 1 ? " (\(scopes.count) hosts)" : "")
     }
 
-    var isOfHosts: Bool { if case .host = scopes.first { true } else { false } }
+    var isHostSection: Bool { if case .host = scopes.first { true } else { false } }
   }
 
-  /// The changes by the hosts that share them, hosts before the cluster and providers.
+  /// Groups changes by the hosts that share them; the cluster and providers come last.
   static func sections(_ changes: [Change]) -> [Section] {
     var order: [ResourceAddress.Scope: Int] = [:]
     for change in changes where order[change.address.scope] == nil {
@@ -28,11 +28,11 @@ enum SharedChanges {
     let sections = shared(changes).groups { change in
       change.scopes.sorted { order[$0, default: 0] < order[$1, default: 0] }
     }.map { Section(scopes: $0.key, changes: $0.elements) }
-    return sections.filter(\.isOfHosts) + sections.filter { !$0.isOfHosts }
+    return sections.filter(\.isHostSection) + sections.filter { !$0.isHostSection }
   }
 
   private static func shared(_ changes: [Change]) -> [SharedChange] {
-    // Most are the same to the letter on all hosts; text has to be made of one of them only.
+    // Most changes are identical on all hosts, so group them first and render one per group.
     let equal = changes.groups(by: Content.init).map { content, changes in
       SharedChange(scopes: changes.map(\.address.scope), change: changes[0])
     }
@@ -41,7 +41,7 @@ enum SharedChanges {
     }
   }
 
-  /// Changes of one host each as one where every host has its own value, or all have the same.
+  /// Merges single-host changes in which each word is either equal on all hosts or unique on every host.
   private static func merged(_ changes: [SharedChange]) -> [SharedChange] {
     guard changes.count > 1 else { return changes }
     let texts = changes.map(\.words)
@@ -56,14 +56,14 @@ enum SharedChanges {
     return [SharedChange(merging: changes)]
   }
 
-  /// What a change says; equal for hosts on which the same is done.
+  /// The host-independent content of a change, used as a grouping key.
   private struct Content: Hashable {
     private let change: Change
     private let scope: ResourceAddress.Scope?
 
     init(_ change: Change) {
       var content = change
-      // What several objects install together is one change for people.
+      // The objects of a bundle are shown as one change.
       if let bundle = change.bundle {
         content = Change(
           address: ResourceAddress(.cluster, kind: "bundle", name: bundle), action: change.action,
@@ -80,13 +80,13 @@ enum SharedChanges {
   }
 }
 
-/// One change on every host that shares it.
+/// A change and the hosts that share it.
 struct SharedChange {
   private(set) var scopes: [ResourceAddress.Scope]
   let change: Change
-  /// Name, reason, and details, in which hosts may differ: the same word of each is a `{variant}`.
+  /// The text of the change, with the values that differ between hosts in braces.
   private(set) var text: ChangeText
-  /// Places of the details in which they do.
+  /// The indices of the detail lines that differ between hosts.
   private(set) var variants: Set<Int> = []
 
   fileprivate init(scopes: [ResourceAddress.Scope], change: Change) {
@@ -114,7 +114,7 @@ struct SharedChange {
     text.replaceLines(with: lines)
   }
 
-  /// What changes have in common that can be told as one.
+  /// A key that is equal for changes that may be merged.
   fileprivate var pattern: [String] {
     guard let host = change.address.host?.rawValue else { return ["\(change.address)"] }
     return [text.mark.text, text.name.replacingName(host, with: "\0")]
@@ -128,7 +128,7 @@ struct SharedChange {
   }
 }
 
-/// A word without the host's name, numbers, checksums and addresses.
+/// Replaces the host name, numbers, checksums and addresses in a word with placeholders.
 private func wordPattern(_ word: String, on host: String) -> String {
   if word.utf8.count(where: { $0 == UInt8(ascii: ":") }) > 1,
     word.allSatisfy({ $0.isHexDigit || ":./[]".contains($0) })

@@ -2,7 +2,7 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// The steps that change the same resource on several hosts, or the objects of one bundle, which share a line of output.
+/// Groups of steps that share a line of output: one resource on several hosts, or the objects of a bundle.
 ///
 /// A step that interrupts a node, or is one of several for its resource, is a phase of the run and has its own line.
 struct SharedSteps {

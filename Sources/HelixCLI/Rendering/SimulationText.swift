@@ -1,12 +1,12 @@
 import HelixApp
 
-/// Simulated runs as text: what an operator must know, and the worst of them if somebody asks.
+/// Renders the summary of a simulation, and optionally the timeline of its worst run.
 struct SimulationText {
   let style: Style
-  var tellsWorst = false
+  var showsWorstRun = false
 
   func render(_ report: SimulationReport) -> String {
-    var lines = tellsWorst ? story(report) : []
+    var lines = showsWorstRun ? story(report) : []
     lines += report.violations.prefix(10).map {
       style.paint("violation, seed \($0.seed): \(printable($0.text))", .red)
     }
@@ -18,10 +18,10 @@ struct SimulationText {
     let story = report.story
     var lines = report.runs > 1 ? [style.paint("run with seed \(story.seed)", .bold)] : []
     lines += story.moments.map { "  \(time($0.seconds))  \(printable($0.text))" }
-    let left = story.ends.filter { $0.outcome != "done" }
-    if !left.isEmpty {
+    let incomplete = story.ends.filter { $0.outcome != "done" }
+    if !incomplete.isEmpty {
       lines += ["", style.paint("steps not completed", .bold)]
-      lines += left.map(line)
+      lines += incomplete.map(line)
     }
     return lines + [""]
   }
@@ -51,14 +51,14 @@ struct SimulationText {
   }
 
   private func verdict(_ report: SimulationReport) -> String {
-    let worst = tellsWorst ? "" : " Use -v to show the worst run."
+    let worst = showsWorstRun ? "" : " Use -v to show the worst run."
     return report.violations.isEmpty
       ? "No safety rule was violated: in every case, running apply again resumes the work.\(worst)"
       : "\(counted(report.violations.count, "run")) violated a safety rule: do not apply this plan,"
         + " and report a bug.\(worst)"
   }
 
-  /// Minutes and seconds since the run began.
+  /// Formats the time since the start of the run as `MM:SS`.
   private func time(_ seconds: Double) -> String {
     let (minutes, rest) = Int(seconds).quotientAndRemainder(dividingBy: 60)
     return "\(String(minutes).zeroPadded(to: 2)):\(String(rest).zeroPadded(to: 2))"

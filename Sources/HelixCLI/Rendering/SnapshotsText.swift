@@ -1,16 +1,16 @@
 import Foundation
 import HelixK3s
 
-/// The snapshots for programs.
+/// The document that `etcd list --json` prints.
 struct SnapshotsDocument: Encodable {
   let format = "helix-infra/snapshots"
   let version = 1
-  /// Newest first.
+  /// The snapshots, newest first.
   let snapshots: [Snapshot]
 
   struct Snapshot: Encodable {
     let name: String
-    /// Nil for one in S3.
+    /// The server that stores the snapshot; nil for a snapshot in S3.
     let server: String?
     let location: String
     let bytes: Int
@@ -29,7 +29,7 @@ struct SnapshotsDocument: Encodable {
   }
 }
 
-/// Snapshots in a table.
+/// Renders snapshots as a table.
 enum SnapshotsText {
   static func render(_ snapshots: [EtcdSnapshot], now: Int) -> String {
     guard !snapshots.isEmpty else { return "No snapshots found.\n" }

@@ -1,16 +1,16 @@
 import HelixStatus
 
-/// The nodes of a cluster in a table, those that say nothing folded where there are many.
+/// Renders the nodes as a table, which omits healthy agents in a large cluster.
 struct StatusTable {
   private typealias Cell = (text: String, colour: Style.Colour?)
 
-  /// More agents than this do not fit on a screen.
-  private static let mostRows = 24
-  private static let head = [
+  /// The number of rows that fit on a screen.
+  private static let maxRows = 24
+  private static let header = [
     "node", "role", "version", "state", "etcd", "fsync", "clock", "certs", "free", "pods",
   ]
 
-  /// Columns that are left out where every node has what it should have: 80 columns are few.
+  /// The columns that are hidden unless a node has an unexpected value, to fit an 80-column terminal.
   private static let shownIfDifferent = ["version", "clock"]
 
   let style: Style
@@ -19,11 +19,11 @@ struct StatusTable {
     guard !report.nodes.isEmpty else { return "" }
     let shown = shownNodes(report)
     let cells = shown.map { row($0, report) }
-    let columns = Self.head.indices.filter { column in
-      !Self.shownIfDifferent.contains(Self.head[column])
+    let columns = Self.header.indices.filter { column in
+      !Self.shownIfDifferent.contains(Self.header[column])
         || cells.contains { $0[column].colour != nil }
     }
-    let rows = ([Self.head.map { ($0, Style.Colour.faint) as Cell }] + cells).map { row in
+    let rows = ([Self.header.map { ($0, Style.Colour.faint) as Cell }] + cells).map { row in
       columns.map { row[$0] }
     }
     let widths = columns.indices.map { column in
@@ -36,8 +36,8 @@ struct StatusTable {
       let line = "  " + cells.joined(separator: "  ")
       return String(line.dropLast { $0 == " " }) + "\n"
     }
-    let folded = report.nodes.count - shown.count
-    return lines.joined() + (folded > 0 ? "  and \(folded) more nodes, all ready\n" : "")
+    let omitted = report.nodes.count - shown.count
+    return lines.joined() + (omitted > 0 ? "  and \(omitted) more nodes, all ready\n" : "")
   }
 
   private func painted(_ cell: Cell) -> String {
@@ -45,15 +45,15 @@ struct StatusTable {
   }
 
   private func shownNodes(_ report: StatusReport) -> [StatusReport.Node] {
-    guard report.nodes.count > Self.mostRows else { return report.nodes }
-    let worth = report.nodes.filter { node in
-      node.role == .server || node.isStranger || node.unreachable != nil || node.ready != true
-        || node.cordoned || isNamed(node, report)
+    guard report.nodes.count > Self.maxRows else { return report.nodes }
+    let notable = report.nodes.filter { node in
+      node.role == .server || node.isUndeclared || node.unreachable != nil || node.ready != true
+        || node.cordoned || hasProblem(node, report)
     }
-    return worth.count < report.nodes.count - 1 ? worth : report.nodes
+    return notable.count < report.nodes.count - 1 ? notable : report.nodes
   }
 
-  private func isNamed(_ node: StatusReport.Node, _ report: StatusReport) -> Bool {
+  private func hasProblem(_ node: StatusReport.Node, _ report: StatusReport) -> Bool {
     report.problems.contains { problem in
       if case .host(let host, _) = problem.place {
         (report.nodeNames[host] ?? host.rawValue) == node.name
@@ -64,12 +64,12 @@ struct StatusTable {
   }
 }
 
-// MARK: - A row
+// MARK: - Rows
 
 extension StatusTable {
   private func row(_ node: StatusReport.Node, _ report: StatusReport) -> [Cell] {
     [
-      (printable(node.name), nil), (node.role.rawValue + (node.isStranger ? "?" : ""), nil),
+      (printable(node.name), nil), (node.role.rawValue + (node.isUndeclared ? "?" : ""), nil),
       release(node, report), state(node, report), etcd(node), fsync(node), clock(node, report),
       certificate(node), disk(node), pods(node),
     ]
@@ -139,9 +139,9 @@ extension StatusTable {
 }
 
 extension StatusReport.Node {
-  /// Whether it is neither in the inventory nor of a pool.
-  fileprivate var isStranger: Bool { !declared && pool == nil }
+  /// Whether the node is neither in the inventory nor in a pool.
+  fileprivate var isUndeclared: Bool { !declared && pool == nil }
 
-  /// Whether its host did not respond; the API reports a dead node and its pods as ready for almost a minute.
+  /// Whether the host did not respond; the API reports a dead node and its pods as ready for almost a minute.
   fileprivate var mayBeDown: Bool { unreachable?.isAccessDenied == false }
 }

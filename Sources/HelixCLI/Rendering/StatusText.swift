@@ -3,10 +3,9 @@ import HelixModel
 import HelixStatus
 import HelixUpgradeController
 
-/// Cluster status as text: a headline, the cluster, a line for each node, the pods
-/// that are not ready, and what is wrong.
+/// Renders the cluster status: a headline, an overview, the nodes, the unready pods and the problems.
 struct StatusText {
-  /// So many pods and problems are told in full; the document has the rest.
+  /// The limits on listed pods and problems; the JSON output includes the rest.
   private static let shownPods = 5
   private static let shownProblems = 8
 
@@ -33,7 +32,7 @@ struct StatusText {
     return "\(name): \(style.paint("unhealthy", .red)): \(printable(summary(first)))\(more)\n"
   }
 
-  /// What is wrong, with the host unless it names it.
+  /// Returns a problem's summary, prefixed with the host unless the summary already names it.
   private func summary(_ problem: Diagnostic) -> String {
     guard case .host(let host, _) = problem.place, !problem.summary.contains(host.rawValue) else {
       return problem.summary
@@ -42,7 +41,7 @@ struct StatusText {
   }
 }
 
-// MARK: - The whole
+// MARK: - Overview
 
 extension StatusText {
   private typealias Line = (name: String, text: String)
@@ -162,7 +161,7 @@ extension StatusText {
 
   private func pods(_ report: StatusReport) -> String {
     guard let pods = report.pods, pods.notReady > 0 else { return "" }
-    // Those that the cluster lives on first.
+    // List system pods first, because the cluster depends on them.
     let system = pods.first.filter { $0.namespace == "kube-system" }
     let shown = (system + pods.first.filter { $0.namespace != "kube-system" }).prefix(
       Self.shownPods)
@@ -205,7 +204,7 @@ extension StatusText {
   }
 }
 
-/// An upgrade as a table, node by node; the same text for the same status.
+/// Renders the upgrade status deterministically, as a table with one row per node.
 struct UpgradeStatusText {
   var style = Style.plain
 
@@ -223,23 +222,24 @@ struct UpgradeStatusText {
     return table + "\n" + lastLine(status)
   }
 
-  /// What it comes to, in one line.
+  /// Returns the overall state of the upgrade in one line.
   private func lastLine(_ status: UpgradeStatus) -> String {
     let done = status.nodes.count { $0.to == nil }
     let all = status.nodes.count
-    let way = status.hop == status.wanted ? "" : " (final version: \(status.wanted))"
+    let finalVersion = status.hop == status.wanted ? "" : " (final version: \(status.wanted))"
     switch status.state {
     case .done: return style.paint("Done.", .green) + " \(all) nodes run \(status.hop).\n"
     case .underWay:
-      let silent = status.nodes.filter { !$0.isReady }.map(\.node)
-      if done == all, !silent.isEmpty {
+      let notReady = status.nodes.filter { !$0.isReady }.map(\.node)
+      if done == all, !notReady.isEmpty {
         return style.paint("Not healthy.", .yellow)
-          + " \(all) nodes run \(status.hop); not ready: \(nameRanges(silent)).\n"
+          + " \(all) nodes run \(status.hop); not ready: \(nameRanges(notReady)).\n"
       }
       return style.paint(status.hasStarted ? "In progress." : "Not started.", .yellow)
-        + " \(done) of \(all) nodes run \(status.hop)\(way).\n"
+        + " \(done) of \(all) nodes run \(status.hop)\(finalVersion).\n"
     case .stuck:
-      return style.paint("Stuck.", .red) + " \(done) of \(all) nodes run \(status.hop)\(way).\n"
+      return style.paint("Stuck.", .red)
+        + " \(done) of \(all) nodes run \(status.hop)\(finalVersion).\n"
     }
   }
 }

@@ -7,7 +7,7 @@ extension Step {
 
   var reboots: Bool { instructions.contains { if case .reboot = $0 { true } else { false } } }
 
-  /// Whether it only marks a place in the order, or tracks which hooks are pending.
+  /// Whether the step only orders other steps, or tracks pending hooks.
   var isBookkeeping: Bool {
     host == nil || HookStep.Phase(rawValue: id.address.kind) != nil && HookStep(id) == nil
   }
@@ -18,7 +18,7 @@ extension StepID {
   var subject: String { address.scope.name }
 }
 
-/// Returns a text without "on NODE", for a place that already names the node.
+/// Removes "on NODE" from a text that is shown next to the node's name.
 func omitting(_ node: String, in text: String) -> String {
   text.replacingName(node, with: "\0").replacing(" on \0", with: "").replacing("\0", with: node)
 }
@@ -31,16 +31,16 @@ extension ResourceAddress {
 extension Plan {
   /// The disruptions that users will notice, in the order of the graph.
   var interruptions: [(host: String, text: String)] {
-    var noticed: [StepID: (host: String, text: String)] = [:]
+    var byLastStep: [StepID: (host: String, text: String)] = [:]
     for change in pending {
       if let disruption = change.disruption, let last = change.steps.last {
-        noticed[last] = (change.address.scope.name, printable(disruption))
+        byLastStep[last] = (change.address.scope.name, printable(disruption))
       }
     }
-    return noticed.isEmpty ? [] : graph.steps.compactMap { noticed[$0.id] }
+    return byLastStep.isEmpty ? [] : graph.steps.compactMap { byLastStep[$0.id] }
   }
 
-  /// The interruptions as lines, in which consecutive hosts with the same one are combined.
+  /// The interruptions as lines; consecutive hosts with the same interruption share a line.
   var interruptionLines: [String] {
     var lines: [(hosts: [String], text: String)] = []
     for (host, text) in interruptions {
@@ -63,7 +63,7 @@ extension Plan {
 }
 
 extension [Change] {
-  /// The number of differences of each sort: `3 to create, 1 deferred`.
+  /// The number of changes by action or status: `3 to create, 1 deferred`.
   var tally: String {
     filter(\.isDifference).map { change in
       switch change.status {

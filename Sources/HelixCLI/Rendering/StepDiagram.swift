@@ -25,7 +25,7 @@ struct StepDiagram {
 
   var edgeCount: Int { nodes.reduce(0) { $0 + $1.edges.count } }
 
-  /// The same order without bookkeeping steps, and without the arrows that others imply.
+  /// The diagram without bookkeeping steps and transitive edges.
   var simplified: StepDiagram {
     var diagram = self
     diagram.removeImpliedEdges()
@@ -34,13 +34,15 @@ struct StepDiagram {
     return diagram
   }
 
-  /// An arrow that needs success is implied only by a path on which every arrow does.
+  /// Computes the transitive reduction.
+  ///
+  /// An edge that requires success is redundant only if every edge of another path requires success too.
   private mutating func removeImpliedEdges() {
     var earlier: [(any: IndexBits, succeeded: IndexBits)] = []
     for index in nodes.indices {
       var reached = (any: IndexBits(count: index), succeeded: IndexBits(count: index))
       var kept: [Edge] = []
-      // A step can only be reached through later ones, so those are visited first.
+      // Visit later steps first, because only their paths can make the edge from an earlier step redundant.
       let edges = nodes[index].edges.sorted {
         ($0.source, $0.needsSuccess ? 1 : 0) > ($1.source, $1.needsSuccess ? 1 : 0)
       }
@@ -56,12 +58,12 @@ struct StepDiagram {
     }
   }
 
-  /// Keeps a step that joins many steps to many others, because each pair would need an arrow without it.
+  /// Removes bookkeeping steps, except many-to-many joins, whose removal would multiply the edges.
   private mutating func removeBookkeeping() {
     var outgoing = [Int](repeating: 0, count: nodes.count)
     for edge in nodes.flatMap(\.edges) { outgoing[edge.source] += 1 }
     var kept: [(step: Step, edges: [Edge])] = []
-    // For each step, the arrows that replace an arrow from it.
+    // For each step, the edges that replace its outgoing edges.
     var replacements: [[Edge]] = []
     for (index, node) in nodes.enumerated() {
       let edges = node.edges.flatMap { edge in
@@ -80,7 +82,7 @@ struct StepDiagram {
   }
 }
 
-/// A set of the indices below a count.
+/// A fixed-size bit set of step indices.
 private struct IndexBits {
   private var words: [UInt64]
 
@@ -88,7 +90,7 @@ private struct IndexBits {
 
   subscript(index: Int) -> Bool { words[index / 64] >> UInt64(index % 64) & 1 == 1 }
 
-  /// Inserts an index and a set of lower ones.
+  /// Inserts `index` and all members of `lower`, which must not have a larger capacity.
   mutating func insert(_ index: Int, and lower: IndexBits) {
     for position in lower.words.indices { words[position] |= lower.words[position] }
     words[index / 64] |= 1 << UInt64(index % 64)

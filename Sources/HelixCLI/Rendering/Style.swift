@@ -1,4 +1,4 @@
-/// Colours and marks for people; every renderer takes one, so that text is a function of state.
+/// The colour setting for output; renderers take it as an input, so that they stay pure functions.
 package struct Style: Sendable, Equatable {
   enum Colour: String, Sendable, CaseIterable {
     case red = "31"
@@ -14,16 +14,15 @@ package struct Style: Sendable, Equatable {
   package static let plain = Style(isColoured: false)
   package static let coloured = Style(isColoured: true)
 
-  /// The text in a colour, if there are colours.
+  /// Wraps text in a colour code if colours are enabled.
   func paint(_ text: String, _ colour: Colour) -> String {
     isColoured ? "\u{1B}[\(colour.rawValue)m\(text)\u{1B}[0m" : text
   }
 }
 
-/// Several lines made safe for a terminal, whoever wrote what stands in them: of all control characters
-/// only our own colours are obeyed.
+/// Escapes control characters in untrusted text, except newlines, tabs and the colour codes of `Style`.
 func sanitizedKeepingColours(_ text: String) -> String {
-  guard mayHoldControl(text, besides: UInt8(ascii: "\n")) else { return text }
+  guard mayContainControlCharacter(text, besides: UInt8(ascii: "\n")) else { return text }
   let codes = ["[0m"] + Style.Colour.allCases.map { "[\($0.rawValue)m" }
   let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
     let pieces = line.split(separator: "\u{1B}", omittingEmptySubsequences: false)
@@ -35,9 +34,9 @@ func sanitizedKeepingColours(_ text: String) -> String {
   return lines.joined(separator: "\n")
 }
 
-/// Text from machines made safe for a terminal: control characters are shown, never obeyed.
+/// Escapes control characters other than tabs, so that text from hosts cannot control the terminal.
 func printable(_ text: some StringProtocol) -> String {
-  guard mayHoldControl(text) else { return String(text) }
+  guard mayContainControlCharacter(text) else { return String(text) }
   var safe = ""
   for scalar in text.unicodeScalars {
     if scalar.properties.generalCategory == .control && scalar != "\t" {
@@ -49,9 +48,12 @@ func printable(_ text: some StringProtocol) -> String {
   return safe
 }
 
-/// Whether any byte could belong to a control character; a plan has a million lines of plain text,
-/// and this is much faster than asking for every character's category.
-private func mayHoldControl(_ text: some StringProtocol, besides allowed: UInt8 = 0x09) -> Bool {
+/// Returns whether any byte could belong to a control character.
+///
+/// This is much faster than checking Unicode categories, and a plan can have a million lines.
+private func mayContainControlCharacter(_ text: some StringProtocol, besides allowed: UInt8 = 0x09)
+  -> Bool
+{
   // U+0080 to U+009F begin with 0xC2.
   text.utf8.contains {
     ($0 < 0x20 && $0 != 0x09 && $0 != allowed) || $0 == 0x7F || $0 == 0xC2

@@ -48,13 +48,13 @@ extension String {
 }
 
 extension Unicode.Scalar {
-  /// East Asian scripts and emoji take two columns; counting a few narrow ones as wide only shortens a line.
+  /// The approximate terminal width: 2 for East Asian scripts and emoji; an overestimate only shortens a line.
   fileprivate var columns: Int {
     value >= 0x2E80 || (0x1100...0x115F).contains(value) || properties.isEmojiPresentation ? 2 : 1
   }
 }
 
-/// Rounds a duration; an edited run record may have one that no `Int` can hold.
+/// Rounds and clamps a duration, because a value in an edited run record could overflow `Int`.
 func wholeSeconds(_ seconds: Double) -> Int { Int(min(max(0, seconds), 1e9).rounded()) }
 
 /// Formats a duration for a narrow column: `12s`, `1m05s`, `10m`, `1h30m`.

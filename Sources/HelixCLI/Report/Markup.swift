@@ -2,7 +2,7 @@ import HelixModel
 
 /// HTML in which only string literals are markup; interpolated text is always escaped.
 ///
-/// The escaping holds in elements and in quoted attributes.
+/// The escaping is safe in element content and in quoted attributes.
 struct Markup: ExpressibleByStringInterpolation {
   let html: String
 
@@ -23,7 +23,7 @@ struct Markup: ExpressibleByStringInterpolation {
       for scalar in printable(text).unicodeScalars {
         switch scalar {
         case "&", "<", ">", "\"", "'": html += "&#\(scalar.value);"
-        // The controls of text direction could make a line read differently from what it contains.
+        // Bidirectional control characters could reorder the displayed text.
         case _ where scalar.properties.isBidiControl:
           html += "\\u{\(String(scalar.value, radix: 16))}"
         default: html.unicodeScalars.append(scalar)

@@ -7,7 +7,7 @@ import HelixRun
 /// It shows neither the scripts of steps nor the options of the command, whose extra variables may be secrets.
 struct PlanReport {
   /// With more hosts than this, their changes start collapsed.
-  private static let mostOpenHosts = 4
+  private static let maxExpandedHosts = 4
 
   let plan: Plan
   let hostCount: Int
@@ -41,7 +41,7 @@ struct PlanReport {
   private var changes: [Markup] {
     let hosts = plan.changesByScope.filter { $0.elements.contains(where: \.isDifference) }
     guard !hosts.isEmpty else { return [] }
-    let open: Markup = hosts.count <= Self.mostOpenHosts ? " open" : ""
+    let open: Markup = hosts.count <= Self.maxExpandedHosts ? " open" : ""
     return [ReportPage.filter]
       + hosts.map { scope, changes in
         """
@@ -75,7 +75,7 @@ struct PlanReport {
       "<pre>\(html: details.map { "<span class=\"\(style(of: $0))\">\($0.text)</span>" })</pre>"
   }
 
-  /// Returns the CSS class of a line; one of a new text has no colour in a terminal.
+  /// Returns the CSS class of a line; uncoloured file content has its own class.
   private func style(of line: PlanLine) -> String {
     switch line.colour {
     case .green: "added"

@@ -36,7 +36,7 @@ struct ReportPage {
     return page.html
   }
 
-  /// Forbids every request, and every script but the page's own.
+  /// The Content Security Policy, which blocks all requests and allows only the page's own script.
   private static var policy: String {
     let digits = sha256(of: PackageResources.report_js).map { UInt8(String($0), radix: 16) ?? 0 }
     let digest = stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }

@@ -5,7 +5,7 @@ import HelixRun
 /// A run as a page: its result, its failures with their evidence, and its timeline.
 struct RunReport {
   let timeline: RunTimeline
-  /// Whether the run is still in progress; otherwise a record without an end is that of a killed run.
+  /// Whether the run is still in progress; if not, a record without an end event means that the run was killed.
   let isRunning: Bool
 
   var page: ReportPage {
@@ -20,7 +20,7 @@ struct RunReport {
       ])
   }
 
-  /// The lead of the page: the result, the nodes and the main change.
+  /// The opening paragraph: the result, the nodes and the main change.
   private var outcome: Markup {
     let (style, sentence) = result
     var details: [String] = []
@@ -128,7 +128,7 @@ struct RunReport {
 }
 
 extension RunTimeline.Span {
-  /// The title without the node, for a place that names it.
+  /// The step's title without the node's name.
   var action: String { omitting(step.subject, in: title) }
 
   var result: String {

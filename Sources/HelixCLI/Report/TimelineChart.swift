@@ -6,9 +6,9 @@ import HelixRun
 struct TimelineChart {
   private typealias Span = RunTimeline.Span
 
-  private static let mostTicks = 8
-  /// The share of the timeline from which a bar has room for its title.
-  private static let narrowestLabelledBar = 0.06
+  private static let maxTicks = 8
+  /// The minimum width of a bar that shows its title, as a fraction of the timeline.
+  private static let minLabelledBarWidth = 0.06
 
   private let timeline: RunTimeline
   private let spans: [Span]
@@ -51,7 +51,7 @@ struct TimelineChart {
 
   private var axis: Markup {
     let steps: [Double] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600]
-    let least = length / Double(Self.mostTicks)
+    let least = length / Double(Self.maxTicks)
     let step = steps.first { $0 >= least } ?? (least / 3600).rounded(.up) * 3600
     let ticks = stride(from: 0, to: length * 0.96, by: step).map { time -> Markup in
       "<span style=\"left:\(percent: time / length)\">\(compactDuration(time))</span>"
@@ -76,7 +76,7 @@ struct TimelineChart {
 
   private func bars(of span: Span) -> [Markup] {
     func bar(_ style: String, _ title: String, from start: Double, to end: Double) -> Markup {
-      let label = (end - start) / length >= Self.narrowestLabelledBar ? title : ""
+      let label = (end - start) / length >= Self.minLabelledBarWidth ? title : ""
       return """
         <i class="\(style)\(span.isCritical ? " critical" : "")" \
         style="\(html: position(from: start, to: end))" \

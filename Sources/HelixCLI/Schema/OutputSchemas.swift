@@ -2,7 +2,7 @@ internal import HelixInventory
 
 /// The JSON Schemas of what commands print with `--json`.
 enum OutputSchemas {
-  /// For a saved plan; docs/reference/json-output.md describes the same.
+  /// The schema of a saved plan; see docs/reference/json-output.md.
   static let plan = JSONSchema.object([
     "format": .constant("helix-infra/plan"),
     "request": .object([
@@ -117,7 +117,7 @@ enum OutputSchemas {
     "changeCount": .integer(),
   ])
 
-  /// For one line of `apply --json`; docs/reference/json-output.md describes the same.
+  /// The schema of one line of `apply --json`; see docs/reference/json-output.md.
   static let events = JSONSchema.openObject([
     "version?": .exactly(1), "time?": .string(),
     "event": .word(
@@ -188,7 +188,7 @@ enum OutputSchemas {
   )
   .document(title: "helix-infra event, version 1")
 
-  /// For one line of `exec --json`; docs/reference/json-output.md describes the same.
+  /// The schema of one line of `exec --json`; see docs/reference/json-output.md.
   static let exec = JSONSchema.object([
     "host": .string(), "seconds": .number(from: 0),
     "status?": .integer(
@@ -205,7 +205,7 @@ enum OutputSchemas {
       "diagnostic": diagnostic
     ])
 
-  /// For `facts --json`; docs/reference/json-output.md describes the same.
+  /// The schema of `facts --json`; see docs/reference/json-output.md.
   static let facts = JSONSchema.object([
     "format": .constant("helix-infra/facts"), "version": .exactly(1),
     "hosts": .mapping(of: .one([.reference("facts"), .reference("silence")])),
@@ -258,7 +258,7 @@ enum OutputSchemas {
       ]),
     ])
 
-  /// For `simulate --json`; docs/guides/simulate.md describes the same.
+  /// The schema of `simulate --json`; see docs/guides/simulate.md.
   static let simulate = JSONSchema.object([
     "format": .constant("helix-infra/simulation"), "runs": .integer(from: 1),
     "seed": .integer("the seed of the first run; each later run adds 1"), "steps": .integer(),
@@ -286,7 +286,7 @@ enum OutputSchemas {
     ),
   ]).document(title: "helix-infra simulation")
 
-  /// For `etcd list --json`.
+  /// The schema of `etcd list --json`.
   static let snapshots = JSONSchema.object([
     "format": .constant("helix-infra/snapshots"), "version": .exactly(1),
     "snapshots": .list(
@@ -305,7 +305,7 @@ enum OutputSchemas {
       ]), "newest first"),
   ]).document(title: "helix-infra snapshots, version 1")
 
-  /// For `pool list --json`.
+  /// The schema of `pool list --json`.
   static let pools = JSONSchema.object([
     "format": .constant("helix-infra/pools"), "version": .exactly(1),
     "pools": .list(
@@ -325,7 +325,7 @@ enum OutputSchemas {
       ])),
   ]).document(title: "helix-infra pools, version 1")
 
-  /// An error or a warning, wherever one stands.
+  /// The schema of an error, warning or note in any document.
   static let diagnostic = JSONSchema.object([
     "severity": .word(["error", "warning", "note"]), "summary": .string(), "reason?": .string(),
     "remedy?": .string(), "place?": .openObject().single, "evidence?": .openObject(),
@@ -341,7 +341,7 @@ enum OutputSchemas {
       "total": .integer(from: 0),
     ], "the voting members of etcd, according to the last quorum check and the steps since then")
 
-  /// How a step ended.
+  /// The schema of a step's outcome.
   private static let outcome = JSONSchema.word(
     [
       "done", "failed", "skipped", "interrupted", "not-begun",
@@ -352,7 +352,7 @@ enum OutputSchemas {
     """
   )
 
-  /// What an event of one kind has besides.
+  /// Returns a conditional schema with the additional properties of one event type.
   private static func when(_ event: String, _ properties: [String: JSONSchema]) -> JSONSchema {
     .when("event", is: .constant(event), .properties(properties))
   }

@@ -1,7 +1,7 @@
 internal import HelixInventory
 
 extension OutputSchemas {
-  /// For `status --json`; docs/reference/json-output.md describes the same.
+  /// The schema of `status --json`; see docs/reference/json-output.md.
   static let status = JSONSchema.object([
     "format": .constant("helix-infra/status"), "version": .exactly(1),
     "healthy": .bool("true if no problem has the severity error"), "cluster": .string(),
@@ -116,7 +116,7 @@ extension OutputSchemas {
       ]),
     ])
 
-  /// For `upgrade status --json`; docs/guides/upgrade.md describes the same.
+  /// The schema of `upgrade status --json`; see docs/guides/upgrade.md.
   static let upgradeStatus = JSONSchema.object([
     "format": .constant("helix-infra/upgrade-status"), "version": .exactly(1),
     "state": .word(
@@ -161,7 +161,7 @@ extension OutputSchemas {
       "diagnostic": diagnostic,
     ])
 
-  /// For `unlock --json`; docs/design/locking.md describes the same.
+  /// The schema of `unlock --json`; see docs/design/locking.md.
   static let lock = JSONSchema.object([
     "format": .constant("helix-infra/lock"), "version": .exactly(1), "cluster": .string(),
     "servers": .list(of: .reference("server")),
@@ -194,7 +194,7 @@ extension OutputSchemas {
         ])),
     ])
 
-  /// Who holds the lock.
+  /// The schema of the lock holder.
   private static let holder = JSONSchema.object([
     "number": .integer("the fencing token, which is higher than that of any earlier run", from: 0),
     "run": .string(),

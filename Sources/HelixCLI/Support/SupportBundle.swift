@@ -65,7 +65,7 @@ struct SupportBundle {
     }
   }
 
-  /// Returns the last line of the command.
+  /// Returns the summary line that `support-bundle` prints.
   func summary(path: String, unreadableSecrets: [Diagnostic]) -> String {
     var line = "Wrote \(printable(path)). "
     line +=

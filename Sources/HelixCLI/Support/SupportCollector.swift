@@ -13,7 +13,7 @@ import HelixStatus
 /// only that part.
 struct SupportCollector {
   typealias Requests = [HostName: [FactRequest]]
-  /// Reads facts, and the follow-up requests that the function returns.
+  /// Gathers facts; the second argument returns any follow-up requests.
   typealias Read = (Requests, (Observation) -> Requests) async throws -> Observation
 
   private static let journalEntries = 2000

@@ -3,7 +3,7 @@ import HelixK3sOps
 import HelixSecrets
 import HelixSystem
 
-/// Snapshots of etcd, which hold the whole state of a cluster.
+/// The subcommands for etcd snapshots and maintenance.
 struct EtcdCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "etcd",
@@ -57,7 +57,7 @@ struct EtcdSaveCommand: AsyncParsableCommand {
 
   func validate() throws {
     try options.rejectFilters("etcd save")
-    guard EtcdPruneCommand.isName(name) else {
+    guard EtcdPruneCommand.isValidName(name) else {
       throw ValidationError("--name must contain only letters, digits, dots and hyphens")
     }
   }
@@ -70,7 +70,7 @@ struct EtcdSaveCommand: AsyncParsableCommand {
   }
 }
 
-/// Goes back to a snapshot.
+/// Restores the cluster from a snapshot.
 struct EtcdRestoreCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "restore", abstract: "Restore the cluster from an etcd snapshot.",
@@ -111,7 +111,7 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
     try await options.apply("etcd restore", restore)
   }
 
-  /// Of a file on this machine; nil when the name is one of a snapshot on a server.
+  /// Returns the SHA-256 of a local snapshot file, or nil if the argument names a remote snapshot.
   private func checksum() throws -> String? {
     guard snapshot.contains("/") else { return nil }
     do {
@@ -125,7 +125,7 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
   }
 }
 
-/// Gives back the space of deleted data.
+/// Defragments etcd to reclaim disk space.
 struct EtcdDefragmentCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "defragment", abstract: "Defragment etcd to reclaim disk space.",
@@ -176,7 +176,7 @@ struct EtcdPruneCommand: AsyncParsableCommand {
 
   func validate() throws {
     try options.rejectFilters("etcd prune")
-    guard keep >= 0, Self.isName(name) else {
+    guard keep >= 0, Self.isValidName(name) else {
       throw ValidationError(
         "--keep must be 0 or more, and --name must contain only letters, digits, dots and hyphens")
     }
@@ -186,7 +186,7 @@ struct EtcdPruneCommand: AsyncParsableCommand {
     try await options.apply("etcd prune", PruneSnapshots(name: name, keep: keep))
   }
 
-  static func isName(_ name: String) -> Bool {
+  static func isValidName(_ name: String) -> Bool {
     !name.isEmpty && !name.hasPrefix("-")
       && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-".contains($0)) }
   }

@@ -48,9 +48,11 @@ struct EtcdListCommand: AsyncParsableCommand {
           console.report([warning])
         }
       }
-      let silent = requests.keys.sorted().filter { observation.unreachableReason(of: $0) != nil }
-      guard !snapshots.isEmpty || silent.isEmpty else {
-        throw Diagnostics(silent.compactMap(observation.unreachableReason))
+      let unreachable = requests.keys.sorted().filter {
+        observation.unreachableReason(of: $0) != nil
+      }
+      guard !snapshots.isEmpty || unreachable.isEmpty else {
+        throw Diagnostics(unreachable.compactMap(observation.unreachableReason))
       }
       snapshots.sort { ($0.saved, $0.name) > ($1.saved, $1.name) }
       if json {

@@ -2,7 +2,7 @@ import ArgumentParser
 import HelixApp
 import HelixSecrets
 
-/// Finds what must not be committed.
+/// Finds secrets that must not be committed.
 struct CheckCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "check", abstract: "Find secrets that must not be committed.",

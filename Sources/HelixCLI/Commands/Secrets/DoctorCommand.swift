@@ -7,7 +7,7 @@ import HelixRun
 import HelixSecrets
 import HelixSpec
 
-/// Finds out why something cannot be decrypted, here or in the cluster.
+/// Diagnoses decryption problems on this machine and in the cluster.
 struct DoctorCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "doctor",
@@ -39,19 +39,19 @@ struct DoctorCommand: AsyncParsableCommand {
       let search = try context.config()
       for path in files { _ = try AtomicFile.given(path) }
       let scan = context.scan(files, config: search.config)
-      let (cluster, silence) = try await clusterKeys(context, Progress(console))
+      let (cluster, queryWarnings) = try await clusterKeys(context, Progress(console))
       let reading = DoctorInput(
         findings: context.findings, configuredIdentity: context.configuredIdentity,
         config: search.config,
         scan: scan, cluster: cluster)
       console.answer(DoctorText(explained: files).render(reading))
-      let problems = search.warnings + reading.problems() + silence
+      let problems = search.warnings + reading.problems() + queryWarnings
       console.report(problems)
       guard problems.allSatisfy({ $0.severity != .error }) else { throw Failure(.failed) }
     }
   }
 
-  /// The keys in the cluster's Secret, or why the cluster could not be queried.
+  /// Returns the keys in the cluster's Secret, or a warning if the cluster could not be queried.
   private func clusterKeys(
     _ context: SecretsContext, _ progress: Progress
   ) async throws -> (ClusterKeys?, [Diagnostic]) {
@@ -60,7 +60,7 @@ struct DoctorCommand: AsyncParsableCommand {
     let servers = Set(clusterInventory.cluster?.k3s.servers ?? [])
     let fact = ClusterAgeKeys.fact(name: bootstrap.name.value)
     let fingerprints = KeyedFingerprinter(
-      // Only compared within this run, so there is nothing that a lasting key would be for.
+      // A random key is enough, because the fingerprints are only compared within this run.
       key: SecretValue(randomNonce() + randomNonce()), secrets: context.store(directory: ""))
     let connections = try await HostConnections(
       clusterInventory, only: servers, connection.settings())
@@ -76,7 +76,7 @@ struct DoctorCommand: AsyncParsableCommand {
       else { continue }
       return (try keys(reading, bootstrap, context, fingerprints), [])
     }
-    return (nil, [unasked(servers.sorted().compactMap(observation.unreachableReason))])
+    return (nil, [queryFailedWarning(servers.sorted().compactMap(observation.unreachableReason))])
   }
 
   private func keys(
@@ -98,10 +98,10 @@ struct DoctorCommand: AsyncParsableCommand {
       })
   }
 
-  private func unasked(_ silences: [Diagnostic]) -> Diagnostic {
+  private func queryFailedWarning(_ errors: [Diagnostic]) -> Diagnostic {
     Diagnostic(
       "the cluster could not be queried",
-      reason: silences.first?.summary ?? "no server is reachable",
+      reason: errors.first?.summary ?? "no server is reachable",
       remedy: "make sure that a server is running and reachable, or skip this check with --offline",
       severity: .warning)
   }

@@ -41,9 +41,9 @@ struct EditCommand: AsyncParsableCommand {
     let document = try context.opener.open(file, format: format.format(of: file.path))
     var random = SystemRandomNumberGenerator()
     try edit(try document.decrypted(), context, console) { text in
-      let sealed = try document.reencrypted(text, tools: context.tools, random: &random)
-      guard let sealed else { throw unchanged(console) }
-      try file.replace(with: sealed)
+      let encrypted = try document.reencrypted(text, tools: context.tools, random: &random)
+      guard let encrypted else { throw unchanged(console) }
+      try file.replace(with: encrypted)
     }
   }
 
@@ -52,36 +52,36 @@ struct EditCommand: AsyncParsableCommand {
     var random = SystemRandomNumberGenerator()
     try edit([], context, console) { text in
       guard !text.isEmpty else { throw unchanged(console) }
-      let sealed = try SOPSDocument.encrypt(
+      let encrypted = try SOPSDocument.encrypt(
         text, format: format.format(of: file), file: file, options: options, tools: context.tools,
         random: &random)
-      try NewFile.write(sealed, to: file, mode: 0o644)
+      try NewFile.write(encrypted, to: file, mode: 0o644)
     }
   }
 
-  /// Opens the editor until the text can be encrypted and written; only then it is wiped.
+  /// Reopens the editor until the text is encrypted and saved, then wipes the temporary file.
   private func edit(
-    _ text: [UInt8], _ context: SecretsContext, _ console: Console, keep: ([UInt8]) throws -> Void
+    _ text: [UInt8], _ context: SecretsContext, _ console: Console, save: ([UInt8]) throws -> Void
   ) throws {
     let scratch = try EditorTempFile(name: (file as NSString).lastPathComponent, text)
     defer { scratch.wipe() }
     while true {
       try scratch.edit()
       do {
-        return try keep(try scratch.text())
+        return try save(try scratch.text())
       } catch let problem as SOPSProblem {
-        try askAgain(problem, context.opener.diagnostics(for: problem), console)
+        try promptToRetry(problem, context.opener.diagnostics(for: problem), console)
       } catch let problem as Diagnostic {
-        try askAgain(problem, [problem], console)
+        try promptToRetry(problem, [problem], console)
       }
     }
   }
 
-  private func askAgain(
-    _ problem: any Error, _ words: [Diagnostic], _ console: Console
+  private func promptToRetry(
+    _ problem: any Error, _ diagnostics: [Diagnostic], _ console: Console
   ) throws {
     guard isatty(STDIN_FILENO) == 1 else { throw problem }
-    console.report(words)
+    console.report(diagnostics)
     console.note("Press Enter to return to the editor, or Ctrl-D to discard your changes: ")
     guard readLine() != nil else { throw Failure(.failed) }
   }

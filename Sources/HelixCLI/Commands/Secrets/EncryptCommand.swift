@@ -4,7 +4,7 @@ import HelixModel
 import HelixSOPS
 import HelixSecrets
 
-/// Encrypts a file by its rule.
+/// Encrypts a file with its creation rule.
 struct EncryptCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "encrypt",
@@ -40,14 +40,16 @@ struct EncryptCommand: AsyncParsableCommand {
       let file = try AtomicFile.given(file)
       let options = try context.options(for: file.path, recipients: recipients(in: age))
       var random = SystemRandomNumberGenerator()
-      let sealed = try SOPSDocument.encrypt(
+      let encrypted = try SOPSDocument.encrypt(
         file.bytes, format: format.format(of: file.path), file: file.path, options: options,
         tools: context.tools, random: &random)
-      if inPlace { try file.replace(with: sealed) } else { console.answer(bytes: sealed) }
-      if inPlace, isIgnoredByMistake { console.report([ignored]) }
+      if inPlace { try file.replace(with: encrypted) } else { console.answer(bytes: encrypted) }
+      if inPlace, isIgnoredByMistake { console.report([ignoredWarning]) }
     }
   }
 
+  /// Whether git ignores the encrypted file, although it belongs in the repository.
+  ///
   /// The .gitignore that earlier versions of `init` wrote excludes the subdirectories of secrets/.
   private var isIgnoredByMistake: Bool {
     guard file.hasPrefix("secrets/"), file.hasSuffix(".sops.yaml") else { return false }
@@ -55,7 +57,7 @@ struct EncryptCommand: AsyncParsableCommand {
     return git.wouldCommit(".sops.yaml") && !git.wouldCommit(file)
   }
 
-  private var ignored: Diagnostic {
+  private var ignoredWarning: Diagnostic {
     Diagnostic(
       "git ignores \(file)", reason: "other clones will not have this encrypted file",
       remedy: "git add --force \(shellQuoted(file))", severity: .warning)

@@ -34,8 +34,8 @@ struct GenerateCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
-      guard let path = file ?? context.spec?.files.first?.value else { throw noFile }
-      try refuseSecond(of: path, context)
+      guard let path = file ?? context.spec?.files.first?.value else { throw noFileError }
+      try rejectDuplicate(outside: path, context)
       if try AtomicFile.exists(path) {
         try add(to: path, context)
       } else {
@@ -46,8 +46,8 @@ struct GenerateCommand: AsyncParsableCommand {
     }
   }
 
-  /// A value that is kept in another place would from then on have a second one beside it.
-  private func refuseSecond(of path: String, _ context: SecretsContext) throws {
+  /// Throws if the secret is already stored outside `path`, because it would then have two values.
+  private func rejectDuplicate(outside path: String, _ context: SecretsContext) throws {
     let others = (context.spec?.files.map(\.value) ?? []).filter { $0 != path }
     for other in others where try AtomicFile.exists(other) {
       let document = try context.opener.open(try AtomicFile(reading: other))
@@ -69,7 +69,7 @@ struct GenerateCommand: AsyncParsableCommand {
       throw alreadyExists(path)
     }
     guard let changed = try context.adding(SecretName(name), .random(), to: document) else {
-      throw wouldBePlain(path)
+      throw plaintextError(path)
     }
     try file.replace(with: changed)
   }
@@ -88,14 +88,14 @@ struct GenerateCommand: AsyncParsableCommand {
       remedy: remedy)
   }
 
-  private func wouldBePlain(_ path: String) -> Diagnostic {
+  private func plaintextError(_ path: String) -> Diagnostic {
     Diagnostic(
       "\(name) would be stored in plaintext in \(path)",
       reason: "the SOPS settings of the file do not encrypt this key",
       remedy: "choose another file with --file")
   }
 
-  private var noFile: Diagnostic {
+  private var noFileError: Diagnostic {
     Diagnostic(
       "no file is configured to store \(name)",
       reason: "cluster.yaml has no secrets.files",

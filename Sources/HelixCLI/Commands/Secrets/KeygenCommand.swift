@@ -56,7 +56,7 @@ struct KeygenCommand: AsyncParsableCommand {
       }
       console.answer(pair.recipient + "\n")
       guard hasRules else { return }
-      // The default file is for the project's key, which a project with rules usually has already.
+      // The default path is for the project's key. If the project has rules, that key usually exists already.
       let step =
         output == nil || isProjectKey(path)
         ? "delete \(path), and " + AccessAdvice.generation

@@ -4,7 +4,7 @@ import HelixModel
 import HelixSOPS
 import HelixSecrets
 
-/// Gives encrypted files a new data key, and adds or removes recipients.
+/// Rotates the data key of encrypted files, and adds or removes recipients.
 struct RotateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "rotate", abstract: "Rotate the data key of files, and add or remove recipients.",
@@ -43,10 +43,10 @@ struct RotateCommand: AsyncParsableCommand {
       var rotations: [RotatedFile] = []
       for path in files {
         let file = try AtomicFile.given(path)
-        rotations.append(try turn(file, adding: added, removing: removed, context))
+        rotations.append(try rotate(file, adding: added, removing: removed, context))
       }
-      for key in removed where !rotations.contains(where: { $0.wasFor(key) }) {
-        throw nobodyOfThatName(key)
+      for key in removed where !rotations.contains(where: { $0.hadRecipient(key) }) {
+        throw unknownRecipientError(key)
       }
       if !dryRun {
         try AtomicFile.replaceAll(rotations.map { ($0.file, $0.rotation.bytes) })
@@ -56,29 +56,28 @@ struct RotateCommand: AsyncParsableCommand {
     }
   }
 
-  /// One file and its rotation.
   private struct RotatedFile {
     let file: AtomicFile
     let document: SOPSDocument
     let rotation: Rotation
 
-    func wasFor(_ key: MasterKey) -> Bool { document.encrypted.isWrapped(for: key) }
+    func hadRecipient(_ key: MasterKey) -> Bool { document.encrypted.isWrapped(for: key) }
   }
 
-  private func turn(
+  private func rotate(
     _ file: AtomicFile, adding added: [MasterKey], removing removed: [MasterKey],
     _ context: SecretsContext
   ) throws -> RotatedFile {
     let document = try context.opener.open(file)
     let groups = document.encrypted.recipients(adding: added, removing: removed)
-    guard groups.allSatisfy({ !$0.keys.isEmpty }) else { throw nobodyLeft(file.path) }
+    guard groups.allSatisfy({ !$0.keys.isEmpty }) else { throw noRecipientsError(file.path) }
     var random = SystemRandomNumberGenerator()
     let rotation = try document.rotated(
       to: groups, threshold: document.encrypted.threshold, tools: context.tools, random: &random)
     return RotatedFile(file: file, document: document, rotation: rotation)
   }
 
-  private func nobodyOfThatName(_ key: MasterKey) -> Diagnostic {
+  private func unknownRecipientError(_ key: MasterKey) -> Diagnostic {
     Diagnostic(
       "none of the files has the recipient \(key.name)",
       reason: "--remove-age must name an existing recipient",
@@ -86,7 +85,7 @@ struct RotateCommand: AsyncParsableCommand {
         + files.map(shellQuoted).joined(separator: " "))
   }
 
-  private func nobodyLeft(_ path: String) -> Diagnostic {
+  private func noRecipientsError(_ path: String) -> Diagnostic {
     Diagnostic(
       "cannot remove all recipients of \(path)",
       reason: "no key could decrypt the file afterwards",

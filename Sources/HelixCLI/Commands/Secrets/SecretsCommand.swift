@@ -27,7 +27,7 @@ struct SecretsCommand: AsyncParsableCommand {
     ])
 }
 
-/// How a file is read.
+/// The option that overrides the detected file format.
 struct FormatOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
@@ -39,7 +39,7 @@ struct FormatOptions: ParsableArguments {
 
 extension SOPSFormat: ExpressibleByArgument {}
 
-/// The inventory folder, for commands that use `-i` for something else.
+/// The `--inventory` option without its short form, for commands in which `-i` has another meaning.
 struct InventoryFolderOptions: ParsableArguments {
   @Option(
     name: .customLong("inventory"),
@@ -52,15 +52,15 @@ struct InventoryFolderOptions: ParsableArguments {
 extension Console {
   func answer(bytes: [UInt8]) { answer(Data(bytes)) }
 
-  /// A console that shows no line of a file that may hold a secret.
+  /// Disables core dumps, and returns a console that never quotes a file that may contain secrets.
   static func forSecrets(_ options: CommonOptions) -> Console {
     CoreDumps.disable()
     return Console(options, quotingOnly: [".sops.yaml", "cluster.yaml"])
   }
 
-  /// Runs a command about encrypted files with the secrets of the inventory.
+  /// Runs the body of a secrets command with the inventory's secrets configuration.
   ///
-  /// What SOPS has an exit status for ends with that.
+  /// Errors exit with the same status as in sops.
   func withSecretsContext(
     _ clusterInventory: InventoryFolderOptions,
     _ body: (Console, SecretsContext) async throws -> Void
@@ -80,7 +80,7 @@ extension Console {
   }
 }
 
-/// A file that was named is not there; sops has an exit status for that alone.
+/// The error for a file argument that does not exist, which has its own exit status in sops.
 private struct MissingFile: Error {
   let path: String
 
@@ -90,7 +90,7 @@ private struct MissingFile: Error {
 }
 
 extension AtomicFile {
-  /// Reads a file that a command was given.
+  /// Reads a file that is named on the command line.
   static func given(_ path: String) throws -> AtomicFile {
     guard try exists(path) else { throw MissingFile(path: path) }
     return try AtomicFile(reading: path)

@@ -106,7 +106,7 @@ struct SetCommand: AsyncParsableCommand {
 }
 
 extension SOPSValue {
-  /// One value in JSON; nil for anything else.
+  /// Parses a JSON scalar; returns nil for any other input.
   fileprivate init?(json bytes: [UInt8]) {
     let text = String(decoding: bytes, as: UTF8.self).trimmingCharacters(in: .whitespaces)
     switch text {

@@ -6,10 +6,10 @@ import Testing
 @testable import HelixApp
 @testable import HelixCLI
 
-@Suite("facts that plan queries for the lab's playbook")
-struct PrepareQuestionsTests {
+@Suite("fact requests for the example's prepare playbook")
+struct PrepareFactRequestsTests {
   @Test("a host gets one query per task and loop item, without duplicates")
-  func questions() throws {
+  func requests() throws {
     let folder = releasedExample.path
     let project = try Project.load(
       PlanRequest(

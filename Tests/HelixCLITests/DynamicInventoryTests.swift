@@ -5,14 +5,16 @@ import Testing
 private let oracles = ProcessInfo.processInfo.environment["HELIX_ORACLES"]
 
 @Suite(
-  "inventories that are programs",
+  "dynamic inventory",
   .enabled(if: oracles != nil, "ansible is not in $HELIX_ORACLES/bin"))
-struct InventoryProgramsTests {
+struct DynamicInventoryTests {
   private let folder: ScratchFolder
 
   init() throws { folder = try ScratchFolder() }
 
-  /// Terraform of conda-forge, and the collection of its plugin, which has to be installed by hand:
+  /// The paths of Terraform from conda-forge and of its Ansible collection.
+  ///
+  /// Install the collection manually:
   /// `ansible-galaxy collection install cloud.terraform -p $HELIX_ORACLES/collections`.
   private static let terraform = "\(oracles ?? "")/conda/bin/terraform"
   private static let collections = "\(oracles ?? "")/collections"
@@ -31,7 +33,7 @@ struct InventoryProgramsTests {
       in: URL(filePath: folder.path), environment: environment)
   }
 
-  /// A script that notes its calls and answers with hosts.
+  /// Writes an inventory script that logs its calls and prints `hosts`.
   private func script(_ hosts: String, before: String = "", _ name: String = "inventory/hosts.sh")
     throws
   {
@@ -58,15 +60,15 @@ struct InventoryProgramsTests {
     }
     """
 
-  /// Ansible's own listing of the same files, by lines, which need not come in the same order.
-  private func theirs(_ files: String...) throws -> [String] {
-    let said = try run(
+  /// Returns the output of `ansible-inventory --list` as sorted lines.
+  private func ansibleListing(_ files: String...) throws -> [String] {
+    let result = try run(
       "ansible-inventory", ["--list"] + files.flatMap { ["-i", "inventory/\($0)"] },
       in: URL(filePath: folder.path), environment: environment)
-    try #require(said.status == 0, "\(said.all)")
-    // Its JSON marks what may be no template.
+    try #require(result.status == 0, "\(result.all)")
+    // Remove the `__ansible_unsafe` wrappers, which mark strings that must not be templated.
     return lines(
-      said.output.replacing(
+      result.output.replacing(
         /\{\s*"__ansible_unsafe": ("(?:[^"\\]|\\.)*")\s*\}/, with: { "\($0.output.1)" }))
   }
 
@@ -74,7 +76,7 @@ struct InventoryProgramsTests {
     text.split(separator: "\n").map { $0.trimmingCharacters(in: [" ", ","]) }.sorted()
   }
 
-  /// A value as ansible-vault encrypts it with the password of the file `password`.
+  /// Encrypts a value with ansible-vault and the password in the file `password`.
   private func vaulted(_ value: String) throws -> String {
     try folder.write(value, to: "value")
     let ran = try run(
@@ -84,18 +86,18 @@ struct InventoryProgramsTests {
     return folder.text(of: "value")
   }
 
-  @Test("a script, with group_vars beside it, gives what ansible-inventory lists")
+  @Test("a script with group_vars produces the same listing as ansible-inventory")
   func scripts() throws {
     try script(Self.hosts)
     try folder.write("who: group_vars\n", to: "inventory/group_vars/web.yml")
     let listed = try helix("inventory", "--list")
     #expect(listed.status == 0, "\(listed.all)")
-    #expect(lines(listed.output) == (try theirs("hosts.sh")))
+    #expect(lines(listed.output) == (try ansibleListing("hosts.sh")))
     let host = try helix("inventory", "-i", "inventory/hosts.sh", "--host", "w1")
     #expect(host.output.contains("\"who\": \"group_vars\""), "\(host.all)")
   }
 
-  @Test("plugins build on the files before them, and secrets in those stay secret")
+  @Test("plugins can use earlier inventory files without revealing their secrets")
   func constructed() throws {
     try script(Self.hosts, "inventory/10-cloud.sh")
     try folder.write("horse", to: "password")
@@ -114,7 +116,7 @@ struct InventoryProgramsTests {
     try folder.write("[defaults]\nvault_password_file = password\n", to: "ansible.cfg")
     let listed = try helix("inventory", "--list")
     #expect(listed.status == 0, "\(listed.all)")
-    // The secret is written in another way, and lies in a mapping of its own.
+    // Ignore the secret: helix-infra prints a placeholder, and Ansible a nested mapping.
     func plain(_ lines: [String]) -> [String] {
       lines.filter { line in
         let isSecret = ["ansible_host\": \"‹", "\"ansible_host\": {", "__ansible_vault"].contains(
@@ -124,13 +126,13 @@ struct InventoryProgramsTests {
     }
     #expect(
       plain(lines(listed.output))
-        == plain(try theirs("10-cloud.sh", "20-plain.yaml", "30-constructed.yml")))
+        == plain(try ansibleListing("10-cloud.sh", "20-plain.yaml", "30-constructed.yml")))
     #expect(listed.output.contains("ansible_host\": \"‹"))
     #expect(!listed.all.contains("10.0.0.9"))
     let tried = try helix("exec", "db", "--vault-password-file", "password", "--", "true")
     #expect(tried.all.contains("db"), "\(tried.all)")
     #expect(!tried.all.contains("10.0.0.9"), "\(tried.all)")
-    // What is made of a secret is one, and text that a plugin marks is no template.
+    // A value derived from a secret is secret too, and text that a plugin marks unsafe is not templated.
     try folder.write(
       """
       plugin: constructed
@@ -156,8 +158,8 @@ struct InventoryProgramsTests {
     #expect(!applied.all.contains("10.0.0.9"), "\(applied.all)")
   }
 
-  @Test("a secret that is a word in other names hides neither hosts nor the way to them")
-  func wordsThatAreSecret() throws {
+  @Test("does not redact host names or key paths that happen to contain a secret's value")
+  func secretInsideNames() throws {
     try folder.write("horse", to: "password")
     let text = try vaulted("worker").replacing("\n", with: "\n      ")
     try folder.write(
@@ -175,12 +177,12 @@ struct InventoryProgramsTests {
     let host = try helix("inventory", "--vault-password-file", "password", "--host", "worker-1")
     #expect(host.output.contains("/home/worker/key"), "\(host.all)")
     #expect(host.output.contains("\"tiny\": 1e-05"), "\(host.all)")
-    // Nobody is asked for a password that nothing needs.
-    let unasked = try helix("inventory", "--vault-id", "dev@prompt")
-    #expect(unasked.status == 0, "\(unasked.all)")
+    // The command does not prompt for a password that it does not need.
+    let withoutPrompt = try helix("inventory", "--vault-id", "dev@prompt")
+    #expect(withoutPrompt.status == 0, "\(withoutPrompt.all)")
   }
 
-  @Test("groups without hosts stay, and what nobody can read in the folder is told")
+  @Test("keeps empty groups, and reports unreadable inventory files")
   func emptyGroups() throws {
     try script(#"{ "server": { "hosts": ["s1"] }, "agent": { "hosts": [] } }"#)
     let listed = try helix("inventory", "--graph")
@@ -188,17 +190,18 @@ struct InventoryProgramsTests {
     try folder.write("all: { hosts: { plain: } }\n", to: "inventory/hosts.yaml")
     try folder.write("#!/bin/sh\necho '{}'\n", to: "inventory/more.sh")
     try folder.write("$ANSIBLE_VAULT;1.1;AES256\n6162\n", to: "inventory/more.yaml")
-    let told = try helix("inventory")
+    let warned = try helix("inventory")
     #expect(
-      told.errors.contains("warning: dynamic inventory script inventory/more.sh is not executable"))
-    #expect(told.errors.contains("warning: cannot read inventory/more.yaml"), "\(told.all)")
+      warned.errors.contains(
+        "warning: dynamic inventory script inventory/more.sh is not executable"))
+    #expect(warned.errors.contains("warning: cannot read inventory/more.yaml"), "\(warned.all)")
     let named = try helix("inventory", "-i", "inventory/more.sh")
     #expect(
       named.errors.contains("error: dynamic inventory script inventory/more.sh is not executable"),
       "\(named.all)")
   }
 
-  /// Two machines of Terraform's own provider, which needs no other.
+  /// Creates two placeholder machines with Terraform's built-in provider.
   private func applyTerraform() throws {
     try folder.write(
       """
@@ -221,30 +224,31 @@ struct InventoryProgramsTests {
 
       """, to: "terraform/main.tf")
     for words in [["init"], ["apply", "-auto-approve"]] {
-      let said = try run(
+      let result = try run(
         Self.terraform, ["-chdir=terraform"] + words, in: URL(filePath: folder.path),
         environment: environment)
-      try #require(said.status == 0, "\(said.all)")
+      try #require(result.status == 0, "\(result.all)")
     }
   }
 
   private static let hasTerraform = FileManager.default.isExecutableFile(atPath: terraform)
 
-  @Test("Terraform's output has the hosts", .enabled(if: hasTerraform, "terraform is not there"))
+  @Test(
+    "reads hosts from terraform output", .enabled(if: hasTerraform, "terraform is not installed"))
   func terraformOutput() throws {
     try applyTerraform()
     try folder.program(
       "#!/bin/sh\nexec terraform -chdir=terraform output -json inventory\n", "inventory/hosts.sh")
     let listed = try helix("inventory", "--list")
-    #expect(lines(listed.output) == (try theirs("hosts.sh")), "\(listed.all)")
+    #expect(lines(listed.output) == (try ansibleListing("hosts.sh")), "\(listed.all)")
     #expect(listed.output.contains("\"ansible_host\": \"10.0.0.11\""))
   }
 
   @Test(
-    "Terraform's state has the hosts, by the plugin that reads it",
+    "reads hosts from Terraform state through the inventory plugin",
     .enabled(
       if: hasTerraform && FileManager.default.fileExists(atPath: collections),
-      "terraform or its collection is not there"))
+      "terraform or its collection is not installed"))
   func terraformState() throws {
     try applyTerraform()
     try folder.write(
@@ -260,11 +264,11 @@ struct InventoryProgramsTests {
 
       """, to: "inventory/terraform_state.yml")
     let listed = try helix("inventory", "--list")
-    #expect(lines(listed.output) == (try theirs("terraform_state.yml")), "\(listed.all)")
+    #expect(lines(listed.output) == (try ansibleListing("terraform_state.yml")), "\(listed.all)")
     #expect(listed.output.contains("\"ansible_host\": \"10.0.0.11\""))
   }
 
-  @Test("a slow one is waited for, and asked once for each command")
+  @Test("waits for a slow script, and runs it once per command")
   func slow() throws {
     try script(Self.hosts, before: "sleep 2")
     try folder.write(
@@ -274,7 +278,7 @@ struct InventoryProgramsTests {
     #expect(folder.text(of: "calls") == "called\n")
   }
 
-  @Test("one that fails, or knows no host, ends the command: no host looks like a removed one")
+  @Test("exits if a script fails or returns no hosts, instead of treating the hosts as removed")
   func failing() throws {
     try folder.write("all: { hosts: { plain: } }\n", to: "inventory/hosts.yaml")
     let faults = [
@@ -292,8 +296,8 @@ struct InventoryProgramsTests {
     }
   }
 
-  @Test("a mistake names the host, the variable and the source")
-  func mistakes() throws {
+  @Test("an error names the host, the variable and the source")
+  func invalidVariable() throws {
     try script(
       Self.hosts.replacing(
         "\"ansible_port\": 1, \"tags\"", with: "\"ansible_port\": \"x\", \"tags\""))
@@ -306,7 +310,7 @@ struct InventoryProgramsTests {
         """), "\(listed.all)")
   }
 
-  @Test("a saved plan notices that another answer has come")
+  @Test("a saved plan is stale after the script's output changes")
   func savedPlan() throws {
     try folder.write(
       "- hosts: local\n  tasks:\n    - copy: { content: a, dest: \(folder.path)/b }\n",

@@ -3,12 +3,11 @@ import HelixSpec
 import Testing
 
 @testable import HelixApp
-@testable import HelixCLI
 
-@Suite("where a release is declared")
-struct ReleasePlaceTests {
-  @Test("an error about a missing release names the line that declares it")
-  func place() throws {
+@Suite("the source location of a k3s version")
+struct VersionLocationTests {
+  @Test("finds the line of cluster.yaml that declares a version")
+  func declaringLine() throws {
     let at = { (line: Int) in SourceLocation(file: "inventory/cluster.yaml", line: line, column: 3)
     }
     let wanted = try #require(K3sVersion("v1.30.14+k3s2"))

@@ -1,0 +1,26 @@
+import HelixModel
+import HelixPlan
+import Testing
+
+@testable import HelixApp
+
+@Suite("the suggested --limit after a refusal")
+struct LimitAdviceTests {
+  @Test("excludes refused hosts, unless a cluster-wide change is refused or no host remains")
+  func limit() {
+    func change(_ host: String?, refused: Bool) -> Change {
+      let scope = host.map { ResourceAddress.Scope.host(HostName($0)) } ?? .cluster
+      return Change(
+        address: ResourceAddress(scope, kind: "k"), action: refused ? .none : .update, reason: "",
+        status: refused ? .refused(Diagnostic("no")) : .planned)
+    }
+    func limit(_ changes: [Change], _ given: String? = nil) -> String? {
+      Plan(changes: changes, graph: .empty).limitWithoutRefusals(given)
+    }
+    let changes = [change("a", refused: true), change("b", refused: false)]
+    #expect(limit(changes) == "all,!a")
+    #expect(limit(changes, "a,b") == "a,b,!a")
+    #expect(limit(changes + [change(nil, refused: true)]) == nil)
+    #expect(limit([changes[0]]) == nil)
+  }
+}
