@@ -2,13 +2,13 @@ package import HelixModel
 package import HelixSpec
 internal import HelixYAML
 
-/// Reads an inventory folder: hosts, variables and the typed documents.
+/// Reads an inventory directory: hosts, variables and the typed documents.
 package enum InventoryReader {
-  /// Everything the folder says exists; what is odd but no error is in `warnings`.
+  /// Reads and validates an inventory, storing non-fatal problems in its `warnings`.
   ///
-  /// The folder may also be the hosts file in it. Templates see `extraVariables` before all others.
+  /// `folder` can also be a hosts file. In templates, `extraVariables` has the highest precedence.
   ///
-  /// - Throws: every mistake that was found, in order of files and lines.
+  /// - Throws: all errors, sorted by file and line.
   package static func read(
     folder source: String, reader: any SourceReader, extraVariables: Mapping = Mapping()
   ) throws(Diagnostics) -> Inventory {
@@ -31,10 +31,10 @@ package enum InventoryReader {
     inventory.source = source
     inventory.vaultedValues = VaultedValues(reader)
     inventory.hostsFiles = ansible.hostsFiles
-    // What cluster.yaml says about hosts can be judged only when the hosts were read well.
+    // Host references in cluster.yaml can be validated only if the hosts files had no errors.
     var documents = TypedDocuments(inventorySource, reader: reader, extraVariables: extraVariables)
     documents.read(names: names, into: &inventory, checkingHosts: ansible.problems.isEmpty)
-    // A value that many hosts share is wrong once.
+    // Report an invalid value once, even if many hosts share it.
     let problems = (ansible.problems(withNodesOf: inventory) + documents.problems).uniqued()
     guard problems.isEmpty else { throw Diagnostics(problems) }
     inventory.warnings = Diagnostics(inventory.warnings.uniqued()).all
@@ -59,10 +59,9 @@ package enum InventoryReader {
       remedy: "create it, or select another inventory with --inventory", at: setting.location)
   }
 
-  /// What cluster.yaml says of secrets, for commands that need nothing else of the inventory; nil
-  /// when there is no such file or no such part.
+  /// Reads only the `secrets` section of cluster.yaml; returns nil if the file or section is missing.
   ///
-  /// - Throws: a `Diagnostic` when cluster.yaml cannot be read; its other parts are not judged.
+  /// - Throws: a `Diagnostic` if cluster.yaml cannot be read; other sections are not validated.
   package static func secrets(
     folder: String, reader: any SourceReader
   ) throws(Diagnostics) -> SecretsSpec? {
@@ -104,7 +103,7 @@ struct InventorySource {
   /// A directory, or one hosts file in it.
   struct Part {
     let folder: String
-    /// The name of a file in the folder; nil leaves the choice to the reader.
+    /// The name of the hosts file; nil to discover the hosts files in the directory.
     let hostsFile: String?
 
     init(_ path: String, reader: any SourceReader) throws(Diagnostic) {
@@ -130,7 +129,7 @@ struct InventorySource {
   /// The directories whose group_vars/ and host_vars/ apply, lowest precedence first.
   var variableFolders: [String] { Array(parts.map(\.folder).reversed()).uniqued().reversed() }
 
-  /// - Throws: a `Diagnostic` when something has that name and cannot be read.
+  /// - Throws: a `Diagnostic` if a source exists but cannot be read.
   init(_ source: String, reader: any SourceReader) throws(Diagnostic) {
     home = reader.environment("HOME")
     let listed = source.split(separator: ",").map(String.init)
@@ -141,10 +140,10 @@ struct InventorySource {
     self.parts = parts
   }
 
-  /// A path of cluster.yaml as it is found from the working folder.
+  /// Converts a path in cluster.yaml to a path that is valid from the working directory.
   ///
-  /// Such paths begin in the folder above the inventory. Where the inventory is the working folder
-  /// itself, that is where the project is, and they begin there.
+  /// Paths are relative to the inventory's parent directory. If the inventory is the working directory, it is also
+  /// the project root, and paths are relative to it.
   func resolved(_ path: Located<String>) -> Located<String> {
     if let home, path.value.hasPrefix("~/") {
       return Located(home + path.value.dropFirst(), at: path.location)
@@ -162,7 +161,7 @@ struct InventorySource {
 }
 
 extension SecretsSpec {
-  /// The same with its paths as they are found from the working folder.
+  /// Returns a copy whose paths are valid from the working directory.
   func resolved(from inventorySource: InventorySource) -> SecretsSpec {
     var spec = self
     spec.files = files.map(inventorySource.resolved)
@@ -172,7 +171,7 @@ extension SecretsSpec {
 }
 
 extension SourceReader {
-  /// Whether a file or a directory has that name, even if it cannot be read.
+  /// Returns whether a file or directory exists, even if it cannot be read.
   func exists(_ path: String) -> Bool {
     do throws(Diagnostic) {
       if try names(in: path) != nil { return true }
@@ -182,6 +181,6 @@ extension SourceReader {
     }
   }
 
-  /// Whether a folder of that name can be read.
+  /// Returns whether the path is a readable directory.
   func isFolder(_ path: String) -> Bool { ((try? names(in: path)) ?? nil) != nil }
 }

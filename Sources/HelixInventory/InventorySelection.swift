@@ -12,7 +12,7 @@ package struct InventorySelection: Sendable {
   /// The differences from what Ansible would select.
   package private(set) var warnings: [Diagnostic] = []
 
-  /// Why cluster.yaml must not be written next to the inventory: it would change the selected hosts.
+  /// The error to report if creating cluster.yaml in the inventory would change the selected hosts.
   package private(set) var clusterFileConflict: Diagnostic?
 
   /// The sources that Ansible's settings select, relative to the working directory if they are in it.

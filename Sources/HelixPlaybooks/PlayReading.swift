@@ -2,10 +2,10 @@ internal import HelixInventory
 internal import HelixModel
 import HelixSpec
 
-/// Reads one play, and decides who runs it.
+/// Reads a play and selects the engine that runs it.
 ///
-/// What is native is native as a whole; any other play belongs to `ansible-playbook`, unless its variable
-/// `helix_engine` says otherwise.
+/// A play runs natively only if all of it is supported. Otherwise it is delegated to `ansible-playbook`. The
+/// variable `helix_engine` overrides this choice.
 struct PlayReading {
   private enum Engine: String, CaseIterable {
     case native, ansible
@@ -16,12 +16,12 @@ struct PlayReading {
   private let entry: PlayEntry
   private let source: PlaySource
   private let problems: Problems
-  /// What keeps this program from running it.
+  /// The problems that prevent the play from running natively.
   private let own = Problems()
   private let play: PlaySyntax?
   private let renderer: PlayRenderer
   private let call: PlayCall?
-  private let wish: YAMLNode?
+  private let requestedEngine: YAMLNode?
   private let vaultedValues: VaultedValues?
 
   init(
@@ -38,16 +38,16 @@ struct PlayReading {
     call = play.flatMap(renderer.playCall)
     vaultedValues = selection.inventory.vaultedValues as? VaultedValues
     let name = Self.engineName
-    wish =
+    requestedEngine =
       scope.extraVariables[name] ?? entry.variables[name] ?? entry.mapping["vars"]?.mapping?[name]
   }
 
-  /// The play; nil, with messages, when nobody can run it.
+  /// Returns the play, or records errors and returns nil if neither engine can run it.
   ///
-  /// What an earlier play defines is known where Ansible runs both.
+  /// With `afterOthers`, an undefined variable causes delegation, because an earlier delegated play may define it.
   func playCall(afterOthers: Bool) -> PlayCall? {
-    let engine = wish.flatMap { $0.text.flatMap(Engine.init) }
-    if let wish, engine == nil { problems.add(wrongEngine(wish)) }
+    let engine = requestedEngine.flatMap { $0.text.flatMap(Engine.init) }
+    if let requestedEngine, engine == nil { problems.add(wrongEngine(requestedEngine)) }
     let isNative = play?.roles.isEmpty == false
     let first =
       Diagnostics(own.all).all.reasonForAnsible(afterOthers: afterOthers) ?? encryptedTemplate
@@ -56,7 +56,8 @@ struct PlayReading {
       case .native: nil as Diagnostic?
       case .ansible:
         Diagnostic(
-          "\(Self.engineName) is set to ansible", at: .source(wish?.location ?? entry.location))
+          "\(Self.engineName) is set to ansible",
+          at: .source(requestedEngine?.location ?? entry.location))
       case nil: first
       }
     guard let reason else {
@@ -78,7 +79,7 @@ struct PlayReading {
     ).delegated(because: reason, prompts: prompts)
   }
 
-  /// What the play asks for; a mistake in it is Ansible's to tell.
+  /// The play's `vars_prompt` entries; Ansible reports invalid entries.
   private var prompts: [VariablePrompt] {
     (entry.mapping["vars_prompt"]?.list ?? []).compactMap(\.mapping).compactMap { prompt in
       guard let name = prompt["name"]?.scalarText else { return nil }
@@ -90,7 +91,7 @@ struct PlayReading {
     }
   }
 
-  /// A task that needs a template in a file that ansible-vault has encrypted.
+  /// A diagnostic for the first task that uses a template stored in a vault-encrypted file.
   private var encryptedTemplate: Diagnostic? {
     for case .tasks(let calls) in call?.items ?? [] {
       for entry in calls.flatMap(\.arguments.entries) {
@@ -115,19 +116,19 @@ struct PlayReading {
     return diagnostic
   }
 
-  private func wrongEngine(_ wish: YAMLNode) -> Diagnostic {
+  private func wrongEngine(_ requestedEngine: YAMLNode) -> Diagnostic {
     let known = Engine.allCases.map(\.rawValue)
     return Diagnostic(
       "\"\(Self.engineName)\" must be \(known.joined(separator: " or "))",
       reason: "it selects the engine that runs the play",
-      remedy: suggestion(for: wish.text ?? "", among: known)
+      remedy: suggestion(for: requestedEngine.text ?? "", among: known)
         ?? "use one of these values, or remove it",
-      at: wish.location)
+      at: requestedEngine.location)
   }
 }
 
 extension PlayCall {
-  /// Whether `ansible-playbook` runs it.
+  /// Whether `ansible-playbook` runs the play.
   var isDelegated: Bool {
     items.contains { if case .ansible = $0 { true } else { false } }
   }

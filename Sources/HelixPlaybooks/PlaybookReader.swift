@@ -3,7 +3,7 @@ package import HelixModel
 package import HelixSpec
 internal import HelixTemplates
 
-/// What the command line adds to the playbooks.
+/// The command-line options that affect playbooks.
 package struct PlaybookOptions: Sendable {
   /// `--limit`: a host pattern that narrows every play.
   package var limit: Located<String>?
@@ -11,7 +11,7 @@ package struct PlaybookOptions: Sendable {
   package var tags: [String]
   /// `--skip-tags`; empty means none.
   package var skipTags: [String]
-  /// `-e`: they win over every other variable.
+  /// The variables from `-e`, which have the highest precedence.
   package var extraVariables: Mapping
 
   package init(
@@ -42,10 +42,11 @@ package struct PlaybookReader: Sendable {
     self.options = options
   }
 
-  /// The plays of playbooks, in order, on the hosts and with the tags that the options leave; what is odd
-  /// about the variables beside them; and the inventory, with hosts reached as those variables say.
+  /// Reads the playbooks and returns their plays in order, filtered by `--limit` and tags.
   ///
-  /// - Throws: all independent mistakes, those in plays that tags leave out as well.
+  /// The warnings and the inventory's connection settings reflect the variable files next to the playbooks.
+  ///
+  /// - Throws: all independent errors, including errors in plays that tags exclude.
   package func read(
     _ paths: [String]
   ) throws(Diagnostics) -> (plays: [PlayCall], warnings: [Diagnostic], inventory: Inventory) {
@@ -91,8 +92,9 @@ package struct PlaybookReader: Sendable {
     return (playCalls, warnings, reached ?? inventory)
   }
 
-  /// What the plays of a folder's playbooks know of hosts: as with Ansible, an imported playbook has the
-  /// group_vars/ and host_vars/ beside itself, and not those of the one that imports it.
+  /// Returns the inventory with a playbook directory's group_vars/ and host_vars/ applied.
+  ///
+  /// As in Ansible, an imported playbook uses its own directory, not the importing playbook's.
   private func inventory(
     besidePlaybooksIn folder: String, _ problems: Problems, _ warnings: inout [Diagnostic]
   ) -> Inventory {
@@ -117,15 +119,15 @@ package struct PlaybookReader: Sendable {
   }
 }
 
-/// What every stage of reading playbooks shares.
+/// The state shared by all stages of reading playbooks.
 struct PlaybookContext {
   let catalogue: ModuleCatalogue
   let sources: SourceFiles
   var problems: Problems
-  /// Whether an earlier play may bring hosts and groups that no inventory has.
+  /// Whether an earlier play may add hosts or groups at run time.
   var makesGroups = false
 
-  /// A node whose texts may be templates; nil after adding their mistakes.
+  /// Parses the templates in a node; records any errors and returns nil.
   func template(_ node: YAMLNode) -> TemplatedNode? {
     problems.catchingAll { () throws(Diagnostics) in
       try TemplatedNode(node, sources: sources.reader)
@@ -136,11 +138,11 @@ struct PlaybookContext {
 /// The hosts and tasks that the options select.
 struct PlaySelection {
   let inventory: Inventory
-  /// Nil: every host.
+  /// The hosts selected by `--limit`; nil means all hosts.
   let limit: Set<HostName>?
   let tags: TagFilter
 
-  /// The hosts of a play.
+  /// Returns the hosts that match both the pattern and `--limit`.
   func hosts(of pattern: HostPattern) throws(Diagnostic) -> [HostName] {
     let hosts = try pattern.select(from: inventory)
     guard let limit else { return hosts }
@@ -161,7 +163,7 @@ struct TagFilter {
     self.skip = Set(skip.flatMap(Coercion.separated))
   }
 
-  /// Whether something with these tags runs.
+  /// Returns whether a task or role with these tags runs.
   func selects(_ tags: Set<String>) -> Bool {
     let tags = tags.isEmpty ? Self.untagged : tags
     return isWanted(tags) && !isSkipped(tags)
@@ -179,7 +181,7 @@ struct TagFilter {
   }
 }
 
-/// Collects the mistakes of one reading; the same mistake on many hosts counts once.
+/// Collects errors, merging the same error from multiple hosts.
 final class Problems {
   private struct Key: Hashable {
     var location: SourceLocation?
@@ -188,7 +190,7 @@ final class Problems {
 
   private struct Entry {
     var diagnostic: Diagnostic
-    /// The hosts it was seen on; empty when it has nothing to do with hosts.
+    /// The affected hosts; empty if the error is not host-specific.
     var hosts: [HostName]
   }
 
@@ -209,7 +211,7 @@ final class Problems {
     for diagnostic in diagnostics.all { add(diagnostic) }
   }
 
-  /// The result of work; nil after adding what it threw.
+  /// Returns the result of `work`, or records its error and returns nil.
   func catching<Result>(_ work: () throws(Diagnostic) -> Result) -> Result? {
     do { return try work() } catch {
       add(error)
@@ -217,7 +219,7 @@ final class Problems {
     }
   }
 
-  /// The result of work; nil after adding all that it threw.
+  /// Returns the result of `work`, or records its errors and returns nil.
   func catchingAll<Result>(_ work: () throws(Diagnostics) -> Result) -> Result? {
     do { return try work() } catch {
       add(error)
@@ -225,7 +227,7 @@ final class Problems {
     }
   }
 
-  /// In the order in which they were found.
+  /// The errors, in the order in which they were found.
   var all: [Diagnostic] { entries.map(Self.finished) }
 
   func throwIfAny() throws(Diagnostics) {

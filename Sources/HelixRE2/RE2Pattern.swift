@@ -1,25 +1,25 @@
 private import CRE2
 
-/// A regular expression with the syntax of RE2 and Go's `regexp`, which is what SOPS matches with.
+/// A regular expression in the syntax of RE2 and Go's `regexp`, which SOPS uses.
 ///
-/// Matching takes time in proportion to the text, whatever the pattern.
+/// Matching takes linear time in the length of the input, for any pattern.
 package final class RE2Pattern: Sendable {
   /// The pattern as it was written.
   package let text: String
   private let isAnchored: Bool
-  // Never changed after init, and RE2 lets all threads match with one expression.
+  // Immutable after init, and RE2 supports concurrent matching.
   private nonisolated(unsafe) let expression: OpaquePointer
 
-  /// Reads a pattern, which matches anywhere or, where `isAnchored`, only from a text's beginning.
+  /// Compiles a pattern; with `isAnchored`, it matches only at the start of the input.
   package init(_ text: String, isAnchored: Bool = false) throws(RE2Problem) {
     var expression = helix_pattern_create(text, text.utf8.count)
-    // RE2 before 2023 knows named groups as `(?P<name>…)` alone, Go both.
+    // RE2 before 2023 accepts only `(?P<name>…)` for named groups; Go also accepts `(?<name>…)`.
     let named = text.replacing("(?<", with: "(?P<")
     if helix_pattern_error(expression) != nil, named != text {
       let other = helix_pattern_create(named, named.utf8.count)
-      let isRead = helix_pattern_error(other) == nil
-      helix_pattern_free(isRead ? expression : other)
-      if isRead { expression = other }
+      let isValid = helix_pattern_error(other) == nil
+      helix_pattern_free(isValid ? expression : other)
+      if isValid { expression = other }
     }
     if let error = helix_pattern_error(expression) {
       defer { helix_pattern_free(expression) }
@@ -32,17 +32,17 @@ package final class RE2Pattern: Sendable {
 
   deinit { helix_pattern_free(expression) }
 
-  /// Whether the pattern matches in a text.
+  /// Returns whether the text contains a match.
   package func matches(_ text: String) -> Bool {
     helix_pattern_matches(expression, text, text.utf8.count, isAnchored)
   }
 
-  /// Whether the pattern matches in bytes; U+FFFD stands for those that are not UTF-8.
+  /// Returns whether the bytes contain a match, treating invalid UTF-8 as U+FFFD.
   package func matches(_ bytes: [UInt8]) -> Bool { matches(String(decoding: bytes, as: UTF8.self)) }
 }
 
-/// Why a pattern is not one that RE2 can read.
+/// A syntax error in an RE2 pattern.
 package struct RE2Problem: Error, Hashable, Sendable {
-  /// RE2's own words, with the part that it means.
+  /// RE2's error message, which includes the invalid part of the pattern.
   package let summary: String
 }

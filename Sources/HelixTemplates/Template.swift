@@ -1,9 +1,9 @@
 package import HelixModel
 
-/// A text with Jinja2 expressions, taken apart once and filled in as often as needed.
+/// A parsed Jinja2 template that can be rendered repeatedly.
 ///
-/// What is understood: `{{ expressions }}` and `{# comments #}`. Statements, macros, functions and
-/// unknown filters are refused at their place, so that nothing is ever left in silently.
+/// Only `{{ expressions }}` and `{# comments #}` are supported. Statements, macros, functions and unknown filters
+/// are errors, so they never reach the output unrendered.
 package struct Template: Sendable {
   enum Part: Sendable {
     case text(String)
@@ -15,17 +15,16 @@ package struct Template: Sendable {
 
   let source: TemplateSource
   let parts: [Part]
-  /// The variables that its expressions name.
+  /// The variables that the template references.
   let variables: Set<String>
-  /// How many line ends the text ends with; Ansible keeps them all.
+  /// The number of trailing newlines, all of which Ansible preserves.
   private let finalLineEnds: Int
 
-  /// Where the text was written.
   package var origin: TextOrigin { source.origin }
 
-  /// Takes a text apart.
+  /// Parses a template.
   ///
-  /// - Throws: all its mistakes.
+  /// - Throws: all syntax errors.
   package init(_ text: String, origin: TextOrigin) throws(Diagnostics) {
     let source = TemplateSource(text: text, origin: origin)
     let scalars = Array(text.unicodeScalars)
@@ -35,7 +34,7 @@ package struct Template: Sendable {
       (self.parts, variables, finalLineEnds) = ([.text(text)], [], 0)
       return
     }
-    // Jinja2 drops one final line end; `endingLines` puts back what is missing.
+    // Jinja2 drops one trailing newline; `endingLines` restores it.
     let body = Self.withoutLineEnd(scalars)
     var scanner = Scanner(body, readsEscapes: origin.readsEscapes)
     if case .file = origin { scanner.readHeader() }
@@ -79,9 +78,9 @@ package struct Template: Sendable {
     return scalars.suffix(2) == ["\r", "\n"] ? scalars.dropLast(2) : scalars.dropLast()
   }
 
-  /// The result with as many final line ends as the template has, as Ansible's template module.
+  /// Restores the template's trailing newlines in the result, as Ansible's template module does.
   ///
-  /// A secret at the end is taken for one without a final line end.
+  /// A trailing secret is assumed not to end in a newline.
   func endingLines(_ result: Value) -> Value {
     var end = ""
     switch result {
@@ -100,7 +99,7 @@ package struct Template: Sendable {
 }
 
 extension TextOrigin {
-  /// Whether `\n` in an expression's text means a line end.
+  /// Whether escape sequences such as `\n` are decoded in string literals.
   fileprivate var readsEscapes: Bool {
     if case .file = self { true } else { false }
   }

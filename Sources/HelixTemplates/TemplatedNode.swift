@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// A node whose texts may be templates, taken apart once.
+/// A YAML node with the templates in its strings parsed.
 package struct TemplatedNode: Sendable {
   indirect enum Form: Sendable {
     case constant
@@ -9,18 +9,18 @@ package struct TemplatedNode: Sendable {
     case mapping([(Mapping.Entry, TemplatedNode)])
   }
 
-  /// The node as written.
+  /// The unrendered node.
   package let node: YAMLNode
   let form: Form
 
-  /// Whether it renders to the node itself, for every host.
+  /// Whether the node contains no templates.
   package var isConstant: Bool { if case .constant = form { true } else { false } }
 
-  /// Takes every text of a node apart; keys of mappings are never templates.
+  /// Parses the templates in a node's values; mapping keys are never templates.
   ///
-  /// With `sources`, messages point into scalars, see `TextOrigin`.
+  /// With `sources`, diagnostics point inside scalars; see `TextOrigin`.
   ///
-  /// - Throws: all mistakes of all its templates.
+  /// - Throws: all syntax errors in the templates.
   package init(_ node: YAMLNode, sources: (any SourceReader)?) throws(Diagnostics) {
     var problems: [Diagnostic] = []
     let template = Self.template(node, sources, &problems)
@@ -55,7 +55,7 @@ package struct TemplatedNode: Sendable {
     return TemplatedNode(node, .constant)
   }
 
-  /// Whether a text has anything that a template would change.
+  /// Returns whether a text contains `{{`, `{%` or `{#`.
   package static func mayBeTemplate(_ text: String) -> Bool {
     var previous: UInt8 = 0
     for byte in text.utf8 {

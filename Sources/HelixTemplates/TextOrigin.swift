@@ -1,15 +1,16 @@
 package import HelixModel
 
-/// Where a template's text was written; decides how places are counted and how `\` is read.
+/// The source of a template, which determines its source locations and the handling of backslashes.
 package enum TextOrigin: Sendable {
-  /// The text is a whole template file; strings in its expressions know `\n` and its like.
+  /// A template file, whose string literals support escape sequences such as `\n`.
   case file(String)
-  /// The text is a YAML scalar that begins at a place. YAML has already read its backslashes, so
-  /// that in expressions they stand for themselves, as with Ansible. The reader serves messages:
-  /// with it, they point into the scalar, without it, at its start.
+  /// A YAML scalar at a source location.
+  ///
+  /// YAML has already decoded its escapes, so backslashes in expressions are literal, as in Ansible. With a reader,
+  /// diagnostics point inside the scalar instead of at its start.
   case scalar(SourceLocation, (any SourceReader)?)
 
-  /// Where the text begins.
+  /// The location of the template's first character.
   package var start: SourceLocation {
     switch self {
     case .file(let name): SourceLocation(file: name)
@@ -19,9 +20,9 @@ package enum TextOrigin: Sendable {
 }
 
 extension TextOrigin {
-  /// Where a stretch of the text, counted in Unicode scalars, stands in the user's file.
+  /// Maps a range of Unicode scalars in the template to its location in the source file.
   ///
-  /// It may read the file again, so it is for messages only.
+  /// This may reread the file, so use it only for diagnostics.
   package func location(of range: Range<Int>, in text: String) -> SourceLocation {
     let scalars = Array(text.unicodeScalars)
     let span = Span(start: range.lowerBound, end: range.upperBound)
@@ -60,10 +61,10 @@ extension TextOrigin {
   }
 }
 
-/// Finds the place of a decoded YAML scalar's characters in the file it was decoded from.
+/// Maps the characters of a decoded YAML scalar to their positions in the source file.
 ///
-/// Quotation marks, escapes, indentation and folded line breaks are in the file but not in the
-/// value. Both are walked side by side; blanks are never compared, because folding changes them.
+/// Quotes, escapes, indentation and folded line breaks appear only in the source. The source and the value are
+/// scanned in parallel, ignoring whitespace because folding changes it.
 struct ScalarAlignment {
   private enum Style { case plain, single, double }
 
@@ -79,14 +80,14 @@ struct ScalarAlignment {
     case "'": (style, self.start) = (.single, start + 1)
     case "\"": (style, self.start) = (.double, start + 1)
     case "|", ">":
-      // The header of a block scalar: the text begins on the next line.
+      // A block scalar's content starts on the line after its header.
       style = .plain
       self.start = raw[start...].firstIndex(of: "\n") ?? raw.count
     default: (style, self.start) = (.plain, start)
     }
   }
 
-  /// The stretch of the file that a stretch of the value came from; nil when they do not match.
+  /// Returns the source span for a span of the value, or nil if source and value do not match.
   func span(of wanted: Span) -> Span? {
     var position = start
     var first: Int?
@@ -117,7 +118,7 @@ struct ScalarAlignment {
     return position
   }
 
-  /// The end of the piece of the file that stands for one character.
+  /// Returns the end of the source characters that encode one decoded character.
   private func unit(at position: Int, for scalar: Unicode.Scalar) -> Int? {
     guard position < raw.count else { return nil }
     let next = position + 1 < raw.count ? raw[position + 1] : " "

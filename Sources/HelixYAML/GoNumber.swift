@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// Numbers as Go's strconv reads and formats them.
+/// Parses and formats numbers like Go's strconv.
 package enum GoNumber {
   /// `ParseInt` with base 0: the prefixes 0x, 0o, 0b, and 0 for octal.
   package static func integer(_ text: String) -> Int64? {
@@ -27,12 +27,12 @@ package enum GoNumber {
       case "b", "B": (text.dropFirst(2), 2)
       default: (text.dropFirst(), 8)
       }
-    // A second sign is no digit, though Swift would take it.
+    // Reject a sign after the prefix, which Swift would accept.
     guard let first = rest.first, first.isHexDigit else { return nil }
     return (rest, radix)
   }
 
-  /// go-yaml's `^[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?$`.
+  /// Returns whether the text matches go-yaml's `^[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?$`.
   package static func looksLikeFloat(_ text: String) -> Bool {
     var rest = text.utf8[...]
     func isSign(_ byte: UInt8?) -> Bool { byte == UInt8(ascii: "-") || byte == UInt8(ascii: "+") }
@@ -57,7 +57,7 @@ package enum GoNumber {
     return rest.isEmpty
   }
 
-  /// `ParseFloat` of decimal text; nil also where the number is too large for a double.
+  /// Parses decimal text like `ParseFloat`; returns nil if it is invalid or overflows a double.
   package static func float(_ text: String) -> Double? {
     guard let plain = withoutUnderscores(text), looksLikeFloat(plain) else { return nil }
     guard let value = Double(plain), value.isFinite else { return nil }
@@ -71,7 +71,7 @@ package enum GoNumber {
     guard number.magnitude >= 1e6, !text.contains("e") else {
       return text.hasSuffix(".0") ? String(text.dropLast(2)) : text
     }
-    // Go uses an exponent for smaller numbers than Swift does.
+    // Go switches to exponent notation at a lower magnitude than Swift.
     let parts = "\(number.magnitude)".split(separator: ".")
     let digits = parts.joined().dropLast { $0 == "0" }
     let fraction = digits.count > 1 ? ".\(digits.dropFirst())" : ""
@@ -79,7 +79,7 @@ package enum GoNumber {
     return "\(number < 0 ? "-" : "")\(digits.prefix(1))\(fraction)e+\(exponent)"
   }
 
-  /// Underscores stand between digits only.
+  /// Removes underscores; returns nil unless each is between two digits.
   private static func withoutUnderscores(_ text: String) -> String? {
     guard text.utf8.contains(UInt8(ascii: "_")) else { return text }
     let bytes = Array(text.utf8)

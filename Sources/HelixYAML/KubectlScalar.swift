@@ -70,8 +70,8 @@ enum KubectlScalar {
         "Kubernetes does not accept infinity or NaN", reason: "JSON cannot represent this number",
         remedy: "put the value in quotes if it is a string", at: place, severity: .warning)
     }
-    // kubectl does not escape these in its JSON, and the API server parses an apply patch as YAML
-    // (k8s.io/apiserver pkg/endpoints/handlers/patch.go). An escape in the input of kubectl does not help.
+    // kubectl does not escape these characters in JSON, and the API server parses an apply patch as YAML
+    // (k8s.io/apiserver pkg/endpoints/handlers/patch.go). Escaping them in kubectl's input does not help.
     guard case .text(let text) = value,
       let scalar = text.unicodeScalars.first(where: {
         $0.value >= 0x7F && ($0.value == 0x85 || !YAMLCharacters.isAllowed($0.value))

@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// Makes located values of the nodes of a text, and collects all errors.
+/// Converts a syntax tree to values with source locations, collecting all errors.
 struct NodeConverter {
   /// The program whose rules apply to scalars, tags, keys and merges.
   enum Dialect: Equatable {
@@ -12,8 +12,9 @@ struct NodeConverter {
   private let scalar: YAMLScalar
   private let dialect: Dialect
   private let places: [SourceLocation]
-  /// Aliases of aliases can make a small file stand for billions of values; without any, a file
-  /// has fewer values than characters.
+  /// The limit on expanded values, since nested aliases can expand a small file to billions.
+  ///
+  /// A file without aliases has fewer values than characters, so it never reaches the limit.
   private let maxNodes: Int
   private var count = 0
   /// The number of lists and mappings around the current node, including those reached through aliases.
@@ -41,7 +42,7 @@ struct NodeConverter {
     }
   }
 
-  /// Where a node begins, its tag and anchor included.
+  /// Returns a node's start offset, including its tag and anchor.
   static func start(of index: Int, in tree: TextTree) -> Int {
     guard let extras = tree.extras[index] else { return tree.nodes[index].start }
     return min(
@@ -49,7 +50,7 @@ struct NodeConverter {
       tree.nodes[index].start)
   }
 
-  /// How many characters of its first line a marker underlines.
+  /// Returns the number of characters to underline on a node's first line.
   private static func length(of index: Int, in tree: TextTree, _ text: [UInt8]) -> Int {
     let node = tree.nodes[index]
     let isQuoted = node.style == .single || node.style == .double
@@ -61,7 +62,7 @@ struct NodeConverter {
     return max(1, line.count { $0 & 0xC0 != 0x80 })
   }
 
-  /// The located node for one of the text's.
+  /// Converts the syntax node at an index.
   mutating func convert(_ index: Int) -> YAMLNode {
     let place = places[index]
     count += 1
@@ -86,7 +87,7 @@ struct NodeConverter {
     }
   }
 
-  /// What Ansible's JSON has for tags: a mapping with one key that says what its text is.
+  /// Decodes the single-key mappings that represent `!vault` and `!unsafe` in Ansible's JSON.
   private func marked(_ mapping: Mapping, at place: SourceLocation) -> YAMLNode? {
     guard !isManifest, mapping.entries.count == 1, let text = mapping.entries[0].value.text else {
       return nil
@@ -157,7 +158,7 @@ extension NodeConverter {
         own.set(entry)
       }
     }
-    // What a merge brings stands before the mapping's own entries, which win.
+    // Merged entries come first, and the mapping's own entries override them.
     return merged.isEmpty ? own : merged.merging(own)
   }
 
@@ -178,7 +179,7 @@ extension NodeConverter {
       decoding: scalar.value(of: tree.nodes[index], extras: tree.extras[index]), as: UTF8.self)
   }
 
-  /// A key that is a list or a mapping is nearly always an expression whose quotes are missing.
+  /// Returns the error for a non-scalar key, which is usually an unquoted template.
   private func keyProblem(_ node: TextNode, at place: SourceLocation) -> Diagnostic {
     if node.start > 0, scalar.text[(node.start - 1)...].starts(with: "{{".utf8) {
       return Diagnostic(
@@ -193,7 +194,7 @@ extension NodeConverter {
       remedy: "use a string as the key, quoted if necessary", at: place)
   }
 
-  /// What `<<` brings in: a mapping, or a list of mappings of which the first wins.
+  /// Returns the entries of a `<<` merge; in a list of mappings, earlier mappings take precedence.
   private mutating func merge(_ value: YAMLNode) -> Mapping {
     switch value.value {
     case .mapping(let mapping): return mapping
@@ -229,7 +230,7 @@ extension NodeConverter {
     let text = text(of: index)
     switch tag {
     case "" where tree.nodes[index].style == .plain: return plain(text, at: place)
-    // "! test -e file" would silently become the opposite.
+    // Parsing "!" as a tag would silently drop the negation from "! test -e file".
     case "!" where tree.nodes[index].style == .plain && text.contains(" "):
       reportUnknown(tag, at: place)
     case "", "!", "tag:yaml.org,2002:str": return YAMLNode(.text(text), at: place)
@@ -260,7 +261,7 @@ extension NodeConverter {
     return YAMLNode(.sensitive("\(secret: name)"), at: place, written: text)
   }
 
-  /// Text that is no template, as one that gives it.
+  /// Escapes template syntax so that the text renders literally.
   private func literal(_ text: String, at place: SourceLocation) -> YAMLNode {
     let isTemplate = ["{{", "{%", "{#"].contains(where: text.contains)
     let opening = isTemplate ? text.replacing("{", with: "{{ '{' }}") : text

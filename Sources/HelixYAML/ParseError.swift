@@ -1,12 +1,12 @@
 package import HelixModel
 
-/// Why a text cannot be read, and where; it never quotes the text, which may be secret.
+/// A syntax error and its byte offset; it never quotes the input, which may be secret.
 package struct ParseError: Error {
   package var reason: String
   package var offset: Int
-  /// What is wrong with YAML, where readers have more to say of it than the reason.
+  /// The error category, if a more detailed diagnostic exists for it.
   var problem: YAMLProblem?
-  /// The map or list that was being read.
+  /// The mapping or list that contains the error.
   var container: TextNode?
 
   package init(_ reason: String, at offset: Int) {
@@ -21,7 +21,7 @@ package struct ParseError: Error {
   }
 }
 
-/// What is often wrong with YAML.
+/// Common YAML syntax errors.
 enum YAMLProblem: String {
   case badAnchor = "an anchor name can contain only letters, digits, \"-\" and \"_\""
   case controlCharacter = "control characters are not allowed"
@@ -40,7 +40,7 @@ enum YAMLProblem: String {
   case tab = "a tab is used where YAML needs spaces"
 }
 
-/// Lines and columns of offsets near each other, so that asking for all costs no more than a pass.
+/// Converts byte offsets to lines and columns incrementally, so that sequential lookups take one pass in total.
 package struct LocationCursor {
   private let file: String
   private let bytes: [UInt8]
@@ -53,7 +53,7 @@ package struct LocationCursor {
     self.bytes = bytes
   }
 
-  /// The place of an offset.
+  /// Returns the source location of a byte offset.
   package mutating func location(of wanted: Int) -> SourceLocation {
     if wanted < offset { goBack(to: wanted) }
     let end = min(wanted, bytes.count)
@@ -70,7 +70,7 @@ package struct LocationCursor {
     return SourceLocation(file: file, line: line, column: column)
   }
 
-  /// Goes back to the start of the line of an offset; on the same line only as far as needed.
+  /// Rewinds to an offset on the current line, or to the start of the earlier line that contains it.
   private mutating func goBack(to wanted: Int) {
     var hasLeftLine = false
     while offset > wanted || hasLeftLine && offset > 0 && bytes[offset - 1] != 0x0A {

@@ -1,11 +1,11 @@
 internal import HelixModel
 
-/// Reads unquoted scalars as YAML 1.1 does in PyYAML, and so in Ansible.
+/// Resolves unquoted scalars by the YAML 1.1 rules of PyYAML, which Ansible uses.
 ///
-/// `yes` and `off` are boolean values, `0644` is octal, `1:30` counts in sixties, and `1e3`, having
-/// no point, is text. Whole numbers that do not fit in 64 bits stay text, because no digit may be lost.
+/// `yes` and `off` are booleans, `0644` is octal, `1:30` is base 60, and `1e3` is a string because it has no decimal
+/// point. Integers that exceed 64 bits stay strings to preserve all digits.
 enum PlainScalar {
-  /// The value that an unquoted scalar stands for.
+  /// Returns the value of an unquoted scalar.
   static func value(of text: String) -> Value {
     if let constant = constants[text] { return constant }
     guard let first = text.utf8.first, startsNumber(first) else { return .text(text) }
@@ -62,7 +62,7 @@ enum PlainScalar {
     return decimalFraction(body, point: point).map { Double(sign) * $0 }
   }
 
-  /// `12.5`, `12.`, `.5`, each with an exponent that carries its own sign, as YAML 1.1 wants it.
+  /// Parses `12.5`, `12.` or `.5` with an optional exponent, which must have a sign in YAML 1.1.
   private static func decimalFraction(_ body: Substring, point: Substring.Index) -> Double? {
     let tail = body[body.index(after: point)...]
     let exponentAt = tail.firstIndex { $0 == "e" || $0 == "E" }
@@ -100,7 +100,7 @@ enum PlainScalar {
     return Int((sign < 0 ? "-" : "") + bare, radix: radix)
   }
 
-  /// `1:30:05` or `1:30.5`, in sixties; no part after the first may reach sixty.
+  /// Parses a base-60 number such as `1:30:05` or `1:30.5`; every part after the first must be below 60.
   private static func sexagesimal(_ body: Substring) -> Double? {
     let parts = body.split(separator: ":", omittingEmptySubsequences: false)
     guard let first = parts.first?.first, first.isASCII, first.isNumber else { return nil }
@@ -129,10 +129,10 @@ extension String {
 }
 
 extension PlainScalar {
-  /// An unquoted time as Python's `str()` writes it; nil when a text is none.
+  /// Formats an unquoted timestamp like Python's `str()`; returns nil for other text.
   ///
-  /// PyYAML makes a `datetime` of it (`construct_yaml_timestamp`), and so `2024-01-01T10:00:00Z` in a
-  /// playbook arrives in files as `2024-01-01 10:00:00+00:00`. A date alone stays as it is.
+  /// PyYAML converts timestamps to `datetime` (`construct_yaml_timestamp`), so `2024-01-01T10:00:00Z` in a playbook
+  /// renders as `2024-01-01 10:00:00+00:00`. A date without a time is not converted.
   static func time(_ text: String) -> String? {
     guard text.utf8.count > 15, text.utf8.dropFirst(4).first == UInt8(ascii: "-"),
       let parts = text.wholeMatch(of: form)?.output
@@ -154,7 +154,7 @@ extension PlainScalar {
     return time + "\(zone.prefix(1))\(hours):\(offset.count > 1 ? offset[1] : "00")"
   }
 
-  // PyYAML's resolver.py has the same expression.
+  // The timestamp pattern from PyYAML's resolver.py.
   private static var form:
     Regex<
       (

@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// Says what is wrong with a text that is no YAML, and how to correct it.
+/// Converts a YAML syntax error to a diagnostic with a suggested fix.
 struct SyntaxProblem {
   private struct Message {
     var summary: String
@@ -17,7 +17,7 @@ struct SyntaxProblem {
   }
 
   func diagnostic(for error: ParseError) -> Diagnostic {
-    // A key without a colon is noticed where the next line begins.
+    // A missing colon is reported at the start of the next line.
     let offset = error.problem == .keyWithoutColon ? nextLine(after: error.offset) : error.offset
     let indentation = bytes[lineStart(of: offset)...].prefix { $0 == 0x20 || $0 == 0x09 }
     if let tab = indentation.firstIndex(of: 0x09) { return tabProblem(at: tab) }
@@ -61,7 +61,7 @@ struct SyntaxProblem {
     return start
   }
 
-  /// Whether the line before stands at the same indentation and has no key: `host:10.0.0.1`.
+  /// Returns whether the previous line has the same indentation but no valid key, as in `host:10.0.0.1`.
   private func lineBeforeIsBare(_ offset: Int) -> Bool {
     let start = lineStart(of: offset)
     guard start > 0 else { return false }

@@ -1,7 +1,7 @@
-/// A value, key, map or list of a text with values in one another.
+/// A node in the syntax tree of a YAML or JSON file.
 ///
-/// All nodes of a text stand in one array, each before what it holds; a map holds keys and values
-/// in turn. Walking is counting up, and `next` leaps over what a node holds.
+/// Nodes are stored in one array in pre-order, and a map's children alternate between keys and values. Increment
+/// the index to traverse the tree, or use `next` to skip a subtree.
 package struct TextNode: Sendable {
   package enum Kind: UInt8 {
     case scalar, map, list, alias
@@ -9,74 +9,73 @@ package struct TextNode: Sendable {
 
   package enum Style: UInt8 {
     case plain, single, double, literal, folded
-    /// Maps and lists by indentation, and in brackets.
+    /// The collection styles: indented and bracketed.
     case block, flow
   }
 
   package var kind: Kind
   package var style: Style
-  /// Whether it stands between brackets, where the rules for plain text are tighter.
+  /// Whether the node is inside a flow collection, where plain scalars are more restricted.
   package var isInFlow: Bool
-  /// The first byte of the value itself; what a tag or anchor takes stands before it.
+  /// The offset of the value's first byte, after any tag or anchor.
   package var start: Int
-  /// Behind the last byte; for maps and lists by indentation the end of the last value.
+  /// The exclusive end offset; a block collection ends with its last value.
   package var end: Int
-  /// The index behind everything that it holds.
+  /// The index of the first node after this node's subtree.
   package var next: Int
-  /// The column of the keys or dashes of a map or list by indentation.
+  /// The column of a block collection's keys or dashes.
   package var column: Int
-  /// The indentation of the block that it stands in; minus one at a document's root.
+  /// The indentation of the enclosing block; -1 at the document root.
   package var parentIndent: Int
 }
 
-/// What few nodes have.
+/// The rarely used properties of a `TextNode`, stored separately.
 package struct TextNodeExtras: Sendable {
-  /// The tag's bytes, and what it means in full; nil when there is none.
+  /// The byte range of the tag, and its expanded name; nil if the node has no tag.
   package var tag: Range<Int>?
   package var meaning: String?
   package var anchor: String?
-  /// The bytes of the anchor with its mark.
+  /// The byte range of the anchor, including `&`.
   package var anchorRange: Range<Int>?
-  /// Of a block scalar: where the first line of content begins, and its indentation.
+  /// The offset and indentation of a block scalar's first content line.
   package var contentStart = 0
   package var contentIndent = 0
-  /// Of an alias: the node that it stands for.
+  /// The index of the node that an alias refers to.
   package var target: Int?
 }
 
-/// The nodes of a text whose values stand in one another, YAML or JSON.
+/// The syntax tree of a YAML or JSON file.
 package struct TextTree: Sendable {
   package var nodes: [TextNode] = []
-  /// What few nodes have, by their index.
+  /// Rarely used node properties, by node index.
   package var extras: [Int: TextNodeExtras] = [:]
   package var comments: [YAMLComment] = []
   package var documents: [Document] = []
-  /// Where the text says that it is YAML 1.2.
+  /// The offset of the first `%YAML 1.2` directive, if any.
   package var newerVersion: Int?
 
-  /// One document of a text.
   package struct Document: Sendable {
-    /// The index of its root.
+    /// The index of the root node.
     package var root: Int
-    /// Where its content begins, behind its mark.
+    /// The offset of the content, after any `---` marker.
     package var start: Int
-    /// Where its text ends: before the next document's mark, or at the end of the text.
+    /// The offset of the next document marker, or the end of the input.
     package var end: Int
   }
 }
 
-/// What a text may ask of memory and stack before it is refused.
+/// The memory and nesting limits for parsing.
 ///
-/// A text made of nothing but the smallest of values would take many times its size; what people
-/// keep secrets in takes a few times its size, and is never refused.
+/// Input that consists only of tiny values would need many times its size in memory. Real secret files need a few
+/// times their size, and stay within the limits.
 package enum TextLimit {
-  /// Levels of maps and lists; far more than any file that people keep secrets in.
+  /// The maximum nesting depth of maps and lists, far above that of real files.
   package static let depth = 300
 
-  /// How many bytes reading a text of some size may take.
+  /// Returns the memory budget in bytes for an input of `size` bytes.
   package static func memory(for size: Int) -> Int { 64 << 20 + 9 * size }
 
-  /// About what one of each takes, with what an array that grows holds in reserve; as measured.
+  /// The approximate measured size in bytes of each element type, including spare array capacity.
   package static let node = 100
   package static let extras = 480
   package static let comment = 130
@@ -84,7 +83,7 @@ package enum TextLimit {
   package static let line = 480
   package static let section = 1000
 
-  /// How many obstacles are told of; nobody reads more.
+  /// The maximum number of problems to report.
   package static let obstacles = 100
 
   package static let tooDeep = "mappings and lists are nested more than \(depth) levels deep"
@@ -92,7 +91,7 @@ package enum TextLimit {
 }
 
 extension TextTree {
-  /// About what the tree takes in memory.
+  /// The approximate memory use of the tree, in bytes.
   package var memory: Int {
     (nodes.count + documents.count) * TextLimit.node + extras.count * TextLimit.extras
       + comments.count * TextLimit.comment

@@ -1,6 +1,6 @@
-/// Which bytes may stand in YAML.
+/// Validates the characters of YAML input.
 package enum YAMLCharacters {
-  /// Refuses what go-yaml refuses: bytes that are not UTF-8, and control characters.
+  /// Rejects invalid UTF-8 and control characters, as go-yaml does.
   static func check(_ bytes: [UInt8]) throws(ParseError) {
     if bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF]) {
       throw ParseError("the file is encoded as UTF-16; save it as UTF-8", at: 0)
@@ -28,7 +28,7 @@ package enum YAMLCharacters {
     if let fault { throw fault }
   }
 
-  /// Whether a character may stand in YAML as it is.
+  /// Returns whether YAML allows a character without escaping.
   package static func isAllowed(_ scalar: UInt32) -> Bool {
     switch scalar {
     case 0x09, 0x0A, 0x0D, 0x20...0x7E, 0x85, 0xA0...0xD7FF, 0xE000...0xFFFD,
@@ -39,9 +39,9 @@ package enum YAMLCharacters {
   }
 }
 
-/// One character of UTF-8 after the other.
+/// Decodes UTF-8 one scalar at a time.
 package enum UTF8Step {
-  /// The character at an index and its length; nil where the bytes are not UTF-8.
+  /// Returns the scalar at an index and its length in bytes, or nil for invalid UTF-8.
   @inline(__always)
   static func decode(_ text: UnsafeBufferPointer<UInt8>, at index: Int) -> (UInt32, Int)? {
     let first = text[index]
@@ -67,7 +67,6 @@ package enum UTF8Step {
     return (scalar, length)
   }
 
-  /// Whether bytes are UTF-8.
   package static func isValid(_ bytes: [UInt8]) -> Bool {
     bytes.withUnsafeBufferPointer { text in
       var index = 0

@@ -1,6 +1,6 @@
-/// The states inside of lists and maps.
+/// The parser states for lists and maps.
 extension YAMLParser {
-  /// Goes on with a node and comes back to a state behind it.
+  /// Parses a node, then resumes in `state`.
   mutating func node(
     then state: State, isBlock: Bool, takesPlainList: Bool = false
   ) throws(ParseError) {
@@ -8,9 +8,9 @@ extension YAMLParser {
     try node(isBlock: isBlock, takesPlainList: takesPlainList)
   }
 
-  /// Skips a mark and reads the node behind it, which is empty where one of `ends` follows.
+  /// Consumes an indicator and parses the following node, which is empty if the next token is in `ends`.
   private mutating func node(
-    behind mark: YAMLToken, orEmptyBefore ends: [YAMLToken.Kind], then state: State, isBlock: Bool,
+    after mark: YAMLToken, orEmptyBefore ends: [YAMLToken.Kind], then state: State, isBlock: Bool,
     takesPlainList: Bool = false
   ) throws(ParseError) {
     scanner.skip()
@@ -22,7 +22,7 @@ extension YAMLParser {
     addEmpty(at: mark.end)
   }
 
-  /// The next token in brackets, behind a comma unless it is the first or the end.
+  /// Returns the next token of a flow collection, consuming the comma required between entries.
   private mutating func entry(
     isFirst: Bool, end: YAMLToken.Kind, missingComma problem: YAMLProblem
   ) throws(ParseError) -> YAMLToken {
@@ -46,7 +46,7 @@ extension YAMLParser {
       return scanner.skip()
     }
     try node(
-      behind: token, orEmptyBefore: [.blockEntry, .blockEnd], then: .blockList, isBlock: true)
+      after: token, orEmptyBefore: [.blockEntry, .blockEnd], then: .blockList, isBlock: true)
   }
 
   mutating func plainListItem() throws(ParseError) {
@@ -56,7 +56,7 @@ extension YAMLParser {
       return pop()
     }
     try node(
-      behind: token, orEmptyBefore: [.blockEntry, .key, .value, .blockEnd], then: .plainList,
+      after: token, orEmptyBefore: [.blockEntry, .key, .value, .blockEnd], then: .plainList,
       isBlock: true)
   }
 
@@ -65,7 +65,7 @@ extension YAMLParser {
     switch token.kind {
     case .key:
       try node(
-        behind: token, orEmptyBefore: [.key, .value, .blockEnd], then: .blockMapValue,
+        after: token, orEmptyBefore: [.key, .value, .blockEnd], then: .blockMapValue,
         isBlock: true, takesPlainList: true)
     case .blockEnd:
       closeBlock()
@@ -82,7 +82,7 @@ extension YAMLParser {
       return addEmpty(at: lastEnd)
     }
     try node(
-      behind: token, orEmptyBefore: [.key, .value, .blockEnd], then: .blockMapKey, isBlock: true,
+      after: token, orEmptyBefore: [.key, .value, .blockEnd], then: .blockMapKey, isBlock: true,
       takesPlainList: true)
   }
 
@@ -118,7 +118,7 @@ extension YAMLParser {
       return addEmpty(at: lastEnd)
     }
     try node(
-      behind: token, orEmptyBefore: [.flowEntry, .flowListEnd], then: .pairEnd, isBlock: false)
+      after: token, orEmptyBefore: [.flowEntry, .flowListEnd], then: .pairEnd, isBlock: false)
   }
 
   mutating func flowMapKey(isFirst: Bool) throws(ParseError) {
@@ -130,7 +130,7 @@ extension YAMLParser {
       scanner.skip()
     case .key:
       try node(
-        behind: token, orEmptyBefore: [.value, .flowEntry, .flowMapEnd], then: .flowMapValue,
+        after: token, orEmptyBefore: [.value, .flowEntry, .flowMapEnd], then: .flowMapValue,
         isBlock: false)
     default: try node(then: .flowMapEmptyValue, isBlock: false)
     }
@@ -143,6 +143,6 @@ extension YAMLParser {
       return addEmpty(at: lastEnd)
     }
     try node(
-      behind: token, orEmptyBefore: [.flowEntry, .flowMapEnd], then: .flowMapKey, isBlock: false)
+      after: token, orEmptyBefore: [.flowEntry, .flowMapEnd], then: .flowMapKey, isBlock: false)
   }
 }

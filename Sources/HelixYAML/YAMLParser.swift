@@ -1,11 +1,11 @@
-/// Reads the tokens of YAML into nodes by libyaml's grammar, without recursion.
+/// Parses YAML tokens into nodes with libyaml's grammar, without recursion.
 package struct YAMLParser {
   var scanner: YAMLScanner
   var tree = TextTree()
   var states: [State] = []
   var state: State? = .implicitDocument
   private var open: [Int] = []
-  /// Where the last value ends that was read to its end.
+  /// The end offset of the last completed value.
   var lastEnd = 0
   private var anchors: [String: Int] = [:]
   private var handles: [String: String] = [:]
@@ -32,7 +32,7 @@ package struct YAMLParser {
     limit = memory
   }
 
-  /// The documents of the text, and the text with zeros behind it; `memory` is what that may take.
+  /// Returns the syntax tree and the zero-padded input; `memory` is the memory budget in bytes.
   package static func parse(
     _ bytes: [UInt8], memory: Int? = nil, onlyFirst: Bool = false
   ) throws(ParseError) -> (tree: TextTree, padded: [UInt8]) {
@@ -97,7 +97,7 @@ package struct YAMLParser {
     lastEnd = range.upperBound
   }
 
-  /// The indentation of the innermost map or list by indentation.
+  /// The indentation of the innermost block collection.
   private var blockIndent: Int {
     open.last { tree.nodes[$0].style == .block }.map { tree.nodes[$0].column } ?? -1
   }
@@ -105,7 +105,7 @@ package struct YAMLParser {
   /// The map or list that is being read.
   var container: TextNode? { open.last.map { tree.nodes[$0] } }
 
-  /// What stands in brackets is in flow, however deep.
+  /// Whether the parser is inside a flow collection.
   private var isInFlow: Bool { open.last.map { tree.nodes[$0].style == .flow } ?? false }
 
   mutating func openNode(
@@ -125,13 +125,13 @@ package struct YAMLParser {
     lastEnd = end
   }
 
-  /// Closes a map or list by indentation, which ends where its last value does.
+  /// Closes a block collection at the end of its last value.
   mutating func closeBlock() {
     guard let index = open.last else { return }
     close(at: max(lastEnd, tree.nodes[index].start))
   }
 
-  /// A value that is not written, at the end of what was.
+  /// Adds a zero-length scalar for an omitted key or value.
   mutating func addEmpty(at offset: Int) {
     add(.scalar, .plain, offset..<offset, column: 0, Properties(start: offset))
   }
@@ -268,7 +268,7 @@ package struct YAMLParser {
     guard let target = anchors[name] else {
       throw ParseError(.noAnchor, at: token.start)
     }
-    // A map or list that holds itself has no end; go-yaml refuses it as well.
+    // Reject recursive aliases, as go-yaml does.
     guard !open.contains(target) else {
       throw ParseError("an alias is inside the value it refers to", at: token.start)
     }
@@ -297,7 +297,7 @@ package struct YAMLParser {
     }
   }
 
-  /// A tag in full: handles replaced by what they stand for.
+  /// Expands a tag's handle to its full prefix.
   private func meaning(ofTag tag: String) -> String {
     if tag.hasPrefix("!<") { return String(tag.dropFirst(2).dropLast()) }
     if let second = tag.dropFirst().firstIndex(of: "!") {

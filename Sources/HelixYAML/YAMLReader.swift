@@ -1,17 +1,15 @@
 package import HelixModel
 
-/// Reads YAML as Ansible does, and keeps the place of every key and value.
+/// Reads YAML as Ansible does, and records the source location of every key and value.
 ///
-/// - Scalars follow YAML 1.1 (see `PlainScalar`). A plain scalar that became a number, a boolean
-///   value or nothing keeps its text in `YAMLNode.written`, so that `mode: 0644` and `version: 1.30`
-///   can be read as their author meant them.
-/// - Anchors, aliases and merge keys are resolved; a value taken over an alias has the place of
-///   its anchor.
-/// - The same key twice in a mapping is an error that names both lines.
-/// - Keys are text, whatever they look like.
-/// - Times without quotation marks are text as Python writes them, or as written with `keepingTimes`.
+/// - Scalars follow YAML 1.1 (see `PlainScalar`). A plain scalar that resolves to a number, boolean or null keeps its
+///   source text in `YAMLNode.written`, so that `mode: 0644` and `version: 1.30` can be recovered.
+/// - Anchors, aliases and merge keys are resolved; an aliased value has the location of its anchor.
+/// - A duplicate key is an error that reports both lines.
+/// - Keys are always strings.
+/// - Unquoted timestamps become strings in Python's format, or stay unchanged with `keepingTimes`.
 package enum YAMLReader {
-  /// The documents of a text, in order; none for a text without any.
+  /// Returns the documents in order; the result is empty for empty input.
   package static func read(
     _ text: String, file: String, keepingTimes: Bool = false, onlyFirst: Bool = false
   ) throws(Diagnostics) -> [YAMLNode] {
@@ -20,10 +18,10 @@ package enum YAMLReader {
     ).documents
   }
 
-  /// How a manifest reaches kubectl.
+  /// The route by which a manifest reaches kubectl.
   package enum ManifestSource: Sendable {
     case plain
-    /// Through `sops decrypt`, which quotes the keys that kubectl would convert.
+    /// Decrypted by `sops decrypt`, which quotes the keys that kubectl would convert.
     case encrypted
   }
 
@@ -45,7 +43,7 @@ package enum YAMLReader {
     let bytes = Array((text.first == "\u{FEFF}" ? text.dropFirst() : text[...]).utf8)
     let parsed: (tree: TextTree, padded: [UInt8])
     var isJSON = false
-    // JSON has surrogate pairs, and characters that YAML rejects or reads as line breaks.
+    // Try JSON first, because it allows surrogate pairs and characters that YAML rejects or reads as line breaks.
     if case .kubectl = dialect, bytes.first(where: { $0 > 0x20 }) == UInt8(ascii: "{"),
       let json = try? TextTree.parseJSON(bytes)
     {
@@ -65,7 +63,7 @@ package enum YAMLReader {
     return (documents, converter.warnings)
   }
 
-  /// The value of a text in JSON; one with what only Python writes there, such as `NaN`, is read as YAML.
+  /// Parses JSON, falling back to YAML for Python's extensions such as `NaN`.
   package static func readJSON(_ text: String, file: String) throws(Diagnostics) -> YAMLNode {
     let bytes = Array(text.utf8)
     guard let (tree, padded) = try? TextTree.parseJSON(bytes) else {
@@ -79,7 +77,7 @@ package enum YAMLReader {
     return document
   }
 
-  /// The one document of a text; nil when it has none or holds nothing.
+  /// Parses a single document; returns nil if the input is empty or null.
   package static func readOne(
     _ text: String, file: String
   ) throws(Diagnostics) -> YAMLNode? {

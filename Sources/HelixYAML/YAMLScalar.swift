@@ -1,10 +1,10 @@
 import HelixModel
 
-/// The text of a YAML scalar: quotes, escapes and line folding undone.
+/// Decodes the quotes, escapes and line folding of YAML scalars.
 package struct YAMLScalar {
-  /// The document, with anything behind it.
+  /// The input bytes, including any padding.
   package let text: [UInt8]
-  /// Whether the document is JSON, whose quotes follow rules of their own.
+  /// Whether to decode quoted strings by the rules of JSON.
   package let isJSON: Bool
 
   package init(text: [UInt8], isJSON: Bool = false) {
@@ -12,7 +12,7 @@ package struct YAMLScalar {
     self.isJSON = isJSON
   }
 
-  /// What stands in the bytes of a node.
+  /// Returns the decoded bytes of a scalar node.
   package func value(of node: TextNode, extras: TextNodeExtras?) -> [UInt8] {
     switch node.style {
     case .plain: plain(node.start..<node.end)
@@ -33,18 +33,18 @@ package struct YAMLScalar {
     return quoted(range, style: .plain)
   }
 
-  /// Undoes folding, doubled quotes and escapes.
+  /// Decodes line folding, doubled quotes and escapes.
   private func quoted(_ range: Range<Int>, style: TextNode.Style) -> [UInt8] {
     var result: [UInt8] = []
     result.reserveCapacity(range.count)
     var index = range.lowerBound
-    // Blanks before a line break are dropped, but escaped ones are text.
+    // Whitespace before a line break is trimmed unless it was escaped.
     var kept = 0
     while index < range.upperBound {
       let byte = text[index]
       if byte == UInt8(ascii: "\\"), style == .double {
         if breakLength(index + 1) > 0 {
-          // Behind an escaped line break blanks go, and empty lines stay.
+          // After an escaped line break, drop leading whitespace but keep empty lines.
           index = skipBreaks(index + 1 + breakLength(index + 1), &result, range)
           kept = result.count
           continue
@@ -75,7 +75,7 @@ package struct YAMLScalar {
     return result
   }
 
-  /// Writes what a line break and the empty lines behind it mean; the index of the next text.
+  /// Folds a line break and any following empty lines, and returns the index of the next content.
   private func fold(_ start: Int, _ result: inout [UInt8], _ range: Range<Int>) -> Int {
     var breaks: [UInt8] = []
     let first = breakText(start)
@@ -104,7 +104,7 @@ package struct YAMLScalar {
     return index
   }
 
-  // MARK: Blocks
+  // MARK: Block scalars
 
   private func block(_ node: TextNode, _ extras: TextNodeExtras?) -> [UInt8] {
     guard let extras else { return [] }
@@ -139,7 +139,7 @@ package struct YAMLScalar {
     return result
   }
 
-  /// Leaps over the indentation of a line and over empty lines, which are gathered.
+  /// Skips indentation and empty lines, appending their line breaks to `breaks`.
   private func skipEmptyLines(_ start: Int, _ indent: Int, _ breaks: inout [UInt8]) -> Int {
     var index = start
     while true {
@@ -154,8 +154,7 @@ package struct YAMLScalar {
     }
   }
 
-  /// The sign in a block's header that says what happens to the line breaks at its end; zero when
-  /// there is none.
+  /// Returns a block scalar's chomping indicator (`+` or `-`), or zero if it has none.
   package func chomping(_ start: Int) -> UInt8 {
     for index in (start + 1)..<min(start + 3, text.count) {
       let byte = text[index]
@@ -172,15 +171,15 @@ package struct YAMLScalar {
     return LineBreak.length(text, at: index)
   }
 
-  /// What a line break is read as: all but two kinds are a line feed.
+  /// Normalizes a line break to LF, except for U+2028 and U+2029.
   private func breakText(_ index: Int) -> [UInt8] {
     text[index] == 0xE2 ? Array(text[index..<(index + 3)]) : [0x0A]
   }
 }
 
-/// The five line breaks of YAML 1.1, which go-yaml heeds.
+/// The five line breaks of YAML 1.1, which go-yaml recognizes.
 package enum LineBreak {
-  /// How many bytes the line break at an index takes; zero when there is none.
+  /// Returns the length in bytes of the line break at an index, or zero if there is none.
   @inline(__always)
   package static func length(_ text: [UInt8], at index: Int) -> Int {
     let byte = text[index]
@@ -193,14 +192,14 @@ package enum LineBreak {
   }
 }
 
-/// An escape in double quotes.
+/// An escape sequence in a double-quoted scalar.
 struct YAMLEscape {
-  /// The character that it stands for.
+  /// The decoded character.
   var scalar: Unicode.Scalar
-  /// How many bytes it takes, the backslash included.
+  /// The length in bytes, including the backslash.
   var length: Int
 
-  /// Reads the escape whose backslash stands at an index; nil when it is none.
+  /// Parses the escape sequence that starts at an index; returns nil if it is invalid.
   init?(_ text: [UInt8], at index: Int) {
     guard index + 1 < text.count else { return nil }
     let letter = text[index + 1]

@@ -1,4 +1,4 @@
-/// How far the tokens with text in them reach; what the text means is told by `YAMLScalar`.
+/// Finds the boundaries of scalars, anchors and tags; `YAMLScalar` decodes the scalars.
 extension YAMLScanner {
   // MARK: Characters
 
@@ -16,12 +16,12 @@ extension YAMLScanner {
   @inline(__always)
   func isBlankOrEnd(_ index: Int) -> Bool { isBlank(index) || isBreakOrEnd(index) }
 
-  /// Whether a comment's mark stands there with a blank before it.
+  /// Returns whether the byte is a `#` preceded by whitespace.
   func isComment(_ index: Int) -> Bool {
     text[index] == UInt8(ascii: "#") && isBlank(index - 1)
   }
 
-  /// Leaps over the line break at the position.
+  /// Consumes the line break at the current position.
   @inline(__always)
   mutating func skipBreak() {
     position += LineBreak.length(text, at: position)
@@ -30,7 +30,7 @@ extension YAMLScanner {
     lineHasContent = false
   }
 
-  /// Whether `---` or `...` stands at the position, which is the start of a line.
+  /// Whether the current position, which must start a line, has `---` or `...`.
   var isDocumentMark: Bool {
     let byte = text[position]
     return (byte == UInt8(ascii: "-") || byte == UInt8(ascii: "."))
@@ -46,7 +46,7 @@ extension YAMLScanner {
     }
   }
 
-  /// What tags are made of; escapes of other characters in them are nobody's custom.
+  /// Returns whether a byte is valid in a tag; the rarely used percent escapes are not supported.
   private static func isTagByte(_ byte: UInt8) -> Bool {
     isWord(byte) || ";/?:@&=+$.!~*'()".utf8.contains(byte)
   }
@@ -99,7 +99,7 @@ extension YAMLScanner {
     return YAMLToken(.tag, start: start, end: position, column: startColumn)
   }
 
-  // MARK: Quoted text
+  // MARK: Quoted scalars
 
   mutating func scanQuoted(_ style: TextNode.Style) throws(ParseError) -> YAMLToken {
     let start = position
@@ -138,8 +138,7 @@ extension YAMLScanner {
     }
   }
 
-  /// Leaps over an escape in double quotes; a wrong one is refused here, so that reading the text
-  /// later cannot fail.
+  /// Validates and consumes an escape sequence, so that decoding cannot fail later.
   private mutating func skipEscape() throws(ParseError) {
     if isBreak(position + 1) {
       position += 1
@@ -151,9 +150,9 @@ extension YAMLScanner {
     position += escape.length
   }
 
-  // MARK: Plain text
+  // MARK: Plain scalars
 
-  /// The token, and whether the search for its end went over a line break.
+  /// Scans a plain scalar, and returns its token and whether scanning stopped on a new line.
   mutating func scanPlain() throws(ParseError) -> (YAMLToken, Bool) {
     var token = YAMLToken(.scalar, start: position, end: position, column: column)
     let least = indent + 1
@@ -186,14 +185,14 @@ extension YAMLScanner {
     return (token, isOnNewLine)
   }
 
-  /// Whether the byte at the position belongs to plain text.
+  /// Returns whether the current byte continues a plain scalar.
   @inline(__always)
   private func isPlain() throws(ParseError) -> Bool {
     let byte = text[position]
     if byte <= 0x20 { return false }
     if byte == UInt8(ascii: ":") {
       if isBlankOrEnd(position + 1) { return false }
-      // Where brackets follow, readers do not agree what this is.
+      // YAML parsers disagree about a colon followed by a flow indicator, so reject it.
       let next = text[position + 1]
       if flowLevel > 0, Self.isFlowMark(next) || next == UInt8(ascii: "?") {
         throw ParseError("\":\" must be followed by a space", at: position)
@@ -204,7 +203,7 @@ extension YAMLScanner {
     return !(flowLevel > 0 && Self.isFlowMark(byte))
   }
 
-  // MARK: Blocks of text
+  // MARK: Block scalars
 
   mutating func scanBlockScalar(_ style: TextNode.Style) throws(ParseError) -> YAMLToken {
     var token = YAMLToken(.scalar, start: position, end: position, column: column)
@@ -234,7 +233,7 @@ extension YAMLScanner {
     return token
   }
 
-  /// The digit of a block's header, if there is one.
+  /// Consumes a block scalar header and returns its indentation indicator, if any.
   private mutating func scanBlockHeader() throws(ParseError) -> Int? {
     var increment: Int?
     var hasChomping = false
@@ -254,7 +253,7 @@ extension YAMLScanner {
     }
   }
 
-  /// Leaps over empty lines; finds out the indentation when it is not known.
+  /// Skips empty lines, and detects the content indentation if it is not yet known.
   private mutating func skipBlockBreaks(_ contentIndent: inout Int) throws(ParseError) {
     var deepest = 0
     while true {

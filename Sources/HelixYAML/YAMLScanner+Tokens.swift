@@ -1,9 +1,9 @@
-/// The tokens, one function each.
+/// The scanning functions for each token type.
 extension YAMLScanner {
   mutating func fetchEnd() throws(ParseError) {
     unroll(to: -1)
     try removeKey()
-    // What stands open in brackets waits for no more text to become a key.
+    // Advance the line to expire possible keys in unclosed flow collections.
     line += 1
     try dropStaleKeys()
     isKeyAllowed = false
@@ -124,7 +124,7 @@ extension YAMLScanner {
     let (token, endedOnNewLine) = try scanPlain()
     if endedOnNewLine { isKeyAllowed = true }
     tokens.append(token)
-    // What follows on a new line has nothing of the scalar's before it.
+    // If scanning stopped on a new line, that line has no content yet.
     lineHasContent = !endedOnNewLine
   }
 }

@@ -1,9 +1,9 @@
-/// Cuts YAML into tokens by the rules of libyaml, of which go-yaml, that SOPS reads with, is a
-/// translation: what one of them takes for a key, the other must not take for text.
+/// Tokenizes YAML by the rules of libyaml.
 ///
-/// It keeps what a binding of libyaml cannot tell: the exact bytes of every token and comment.
+/// SOPS uses go-yaml, a port of libyaml, and this scanner must agree with it on which text is a key. Unlike a libyaml
+/// binding, the scanner records the exact byte range of every token and comment.
 struct YAMLScanner {
-  /// The text with zeros behind it, so that looking ahead needs no checks; a zero cannot be in it.
+  /// The input, padded with NUL bytes so that lookahead needs no bounds checks; valid input contains no NUL.
   let text: [UInt8]
   let size: Int
   var position = 0
@@ -23,7 +23,7 @@ struct YAMLScanner {
   var isKeyAllowed = true
   var keys: [PossibleKey] = [PossibleKey()]
 
-  /// A place that turns out to be a key when a colon follows.
+  /// A token that becomes a key if a colon follows.
   struct PossibleKey {
     var isPossible = false
     var isRequired = false
@@ -52,13 +52,13 @@ struct YAMLScanner {
 
   // MARK: Tokens
 
-  /// The next token, left in place.
+  /// Returns the next token without consuming it.
   mutating func peek() throws(ParseError) -> YAMLToken {
     if head == tokens.count || mayBecomeKey { try fetchMore() }
     return tokens[head]
   }
 
-  /// Takes the token that was peeked at.
+  /// Consumes the token that `peek` returned.
   mutating func skip() {
     head += 1
     taken += 1
@@ -71,7 +71,7 @@ struct YAMLScanner {
     }
   }
 
-  /// Whether the next token may yet have a key's mark put before it.
+  /// Whether a key token may still be inserted before the next token.
   private var mayBecomeKey: Bool {
     keys.contains { $0.isPossible && $0.token == taken }
   }
@@ -135,9 +135,9 @@ struct YAMLScanner {
     }
   }
 
-  // MARK: Gaps
+  // MARK: Whitespace and comments
 
-  /// Leaps over blanks, line breaks and comments, which are noted.
+  /// Skips whitespace and line breaks, and records comments.
   private mutating func skipToNextToken() throws(ParseError) {
     while true {
       while text[position] == UInt8(ascii: " ")
@@ -152,7 +152,7 @@ struct YAMLScanner {
     }
   }
 
-  /// Notes the comment at the position and leaps to the end of its line.
+  /// Records the comment at the current position and advances to the end of the line.
   mutating func scanComment() throws(ParseError) {
     guard comments.count * TextLimit.comment <= memory else {
       throw ParseError(TextLimit.tooMany, at: position)
@@ -175,7 +175,7 @@ struct YAMLScanner {
     }
   }
 
-  /// Whether more than 1,024 characters lie between; such a thing is no key.
+  /// Returns whether the text from `offset` exceeds the limit of 1,024 characters for a key.
   private func isFar(_ offset: Int) -> Bool {
     guard position - offset > 1024 else { return false }
     guard position - offset <= 4096 else { return true }
@@ -200,7 +200,7 @@ struct YAMLScanner {
 
   // MARK: Indentation
 
-  /// Opens a block when the column is deeper than the last; `token` tells where its mark belongs.
+  /// Opens a block if the indentation increased, inserting its start token before `token`.
   mutating func roll(
     to column: Int, before token: Int?, _ kind: YAMLToken.Kind, at offset: Int
   ) throws(ParseError) {
@@ -225,7 +225,7 @@ struct YAMLScanner {
   }
 }
 
-/// A token of YAML and the bytes that it takes.
+/// A YAML token and its byte range.
 struct YAMLToken {
   enum Kind: UInt8 {
     case streamEnd, documentStart, documentEnd, versionDirective, tagDirective
@@ -236,16 +236,16 @@ struct YAMLToken {
   }
 
   var kind: Kind
-  /// How a scalar is written.
+  /// The style of a scalar token.
   var style = TextNode.Style.plain
   var start: Int
   var end: Int
-  /// The column of its first byte, from zero.
+  /// The zero-based column of the first byte.
   var column: Int
-  /// Where a block scalar's first line of content begins, and how far its content is indented.
+  /// The offset and indentation of a block scalar's first content line.
   var contentStart = 0
   var contentIndent = 0
-  /// The indentation of the block that a block scalar stands in.
+  /// The indentation of the block that encloses a block scalar.
   var parentIndent = 0
 
   init(_ kind: Kind, start: Int, end: Int, column: Int) {
@@ -256,12 +256,12 @@ struct YAMLToken {
   }
 }
 
-/// A comment as it stands in the text, from its mark to the end of the line.
+/// The byte range of a comment, from `#` to the end of the line.
 package struct YAMLComment {
   package var start: Int
   package var end: Int
-  /// From zero.
+  /// The zero-based column.
   package var column: Int
-  /// Whether something other than a comment stands before it on its line.
+  /// Whether the comment follows other content on the same line.
   package var isInline: Bool
 }

@@ -27,8 +27,8 @@ struct AnsibleConfigurationTests {
   ]
 
   @Test(
-    "connections have the settings that ansible-config finds",
-    .enabled(if: Oracle.mustRun, Oracle.whyNot), arguments: 1...UInt64(tries(8)))
+    "connection settings match the output of ansible-config",
+    .enabled(if: Oracle.mustRun, Oracle.skipReason), arguments: 1...UInt64(tries(8)))
   func settings(seed: UInt64) throws {
     let program = try #require(Oracle.program).replacing(
       "ansible-inventory", with: "ansible-config")
@@ -40,7 +40,7 @@ struct AnsibleConfigurationTests {
     environment["HOME"] = "/home/ops"
     let variables = Self.environment(seed: seed)
     environment.merge(variables) { _, new in new }
-    // NAME(ORIGIN) = VALUE
+    // Each output line has the form NAME(ORIGIN) = VALUE.
     let answer = try run(program, ["dump", "--only-changed"], environment: environment)
     var known: [String: String] = [:]
     for line in answer.output.split(separator: "\n") {
@@ -59,7 +59,7 @@ struct AnsibleConfigurationTests {
     {
       known["ansible_\(setting.name)"] = setting.value.text
     }
-    // Something empty is as good as nothing.
+    // An empty value means unset.
     known = known.filter { !$0.value.isEmpty }
     var found: [String: String] = [:]
     let reader = Reader(path: folder.file("ansible.cfg"), text: text, variables: variables)
@@ -70,7 +70,7 @@ struct AnsibleConfigurationTests {
   }
 
   private struct Setting: Decodable {
-    /// Arguments of ssh are text, and others are not looked at.
+    /// A string value; other types decode as empty, because only SSH arguments are compared.
     struct Text: Decodable {
       let text: String
 
@@ -83,7 +83,7 @@ struct AnsibleConfigurationTests {
     let value: Text
   }
 
-  /// Some of the variables that outweigh ansible.cfg.
+  /// Returns a random subset of the environment variables that override ansible.cfg.
   private static func environment(seed: UInt64) -> [String: String] {
     var random = SeededGenerator(seed: seed &+ 100)
     let variables = [
@@ -95,7 +95,7 @@ struct AnsibleConfigurationTests {
     return variables.filter { names.contains($0.key) }
   }
 
-  /// Lines that mean something, in sections that exist and others.
+  /// Generates an ansible.cfg with random settings, some of them in the wrong section.
   private static func configuration(seed: UInt64) -> String {
     var random = SeededGenerator(seed: seed)
     let lines = [
@@ -113,7 +113,7 @@ struct AnsibleConfigurationTests {
       .map { section in
         seen = []
         let chosen = lines.shuffled(using: &random).prefix(12).filter { line in
-          // configparser refuses a key that stands twice in a section.
+          // configparser rejects duplicate keys in a section.
           seen.insert(line.prefix { !" =:".contains($0) }.lowercased()).inserted
         }
         return ([section] + chosen).joined(separator: separator) + separator

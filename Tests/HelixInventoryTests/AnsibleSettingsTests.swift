@@ -15,7 +15,7 @@ struct AnsibleSettingsTests {
     return try InventoryReader.read(folder: "inventory", reader: reader).warnings
   }
 
-  @Test("a setting that helix-infra does not apply is named in a warning")
+  @Test("warns about a setting that helix-infra does not apply")
   func reported() throws {
     let text = "[defaults]\nhash_behaviour = merge\n"
     #expect(
@@ -31,7 +31,7 @@ struct AnsibleSettingsTests {
   }
 
   @Test("values that match the behavior of helix-infra cause no warning")
-  func satisfied() throws {
+  func matchingSettings() throws {
     let text = """
       [defaults]
       vars_plugins_enabled = ansible.builtin.host_group_vars, community.sops.sops
@@ -43,7 +43,7 @@ struct AnsibleSettingsTests {
     #expect(try warnings(text) == [])
   }
 
-  @Test("an option of community.sops is named in a warning, without its key")
+  @Test("warns about community.sops options without printing the age key")
   func sops() throws {
     let found = try warnings(
       "[community.sops]\nvalid_extensions = .enc.yaml\nvars_cache = false\n",
@@ -61,7 +61,7 @@ struct AnsibleSettingsTests {
 
   @Test(
     "every setting of ansible-config list is applied, reported or irrelevant",
-    .enabled(if: Oracle.mustRun, Oracle.whyNot))
+    .enabled(if: Oracle.mustRun, Oracle.skipReason))
   func classified() throws {
     let known = Set(
       AnsibleConfiguration.appliedNames + ReportedSetting.all.flatMap { $0.keys + $0.environment })
@@ -77,7 +77,7 @@ struct AnsibleSettingsTests {
     #expect(unclassified == [:])
   }
 
-  /// Returns the names in ansible.cfg and in the environment, by `NAME` or `plugin.option`.
+  /// Returns each setting's ansible.cfg keys and environment variables, by `NAME` or `plugin.option`.
   private func settings() throws -> [String: [String]] {
     let program = try #require(Oracle.program).replacing(
       "ansible-inventory", with: "ansible-config")
@@ -86,7 +86,7 @@ struct AnsibleSettingsTests {
     let document = try JSONSerialization.jsonObject(with: Data(answer.output.utf8))
     var definitions = try #require(document as? [String: Any])
     let plugins = definitions.removeValue(forKey: "PLUGINS") as? [String: [String: Any]] ?? [:]
-    // Other connection and become plugins are refused by name.
+    // helix-infra rejects all other connection and become plugins.
     let supported = ["CONNECTION": ["ssh", "local"], "BECOME": ["sudo"]]
     for type in ["CONNECTION", "BECOME", "VARS", "INVENTORY"] {
       for (plugin, options) in plugins[type] ?? [:] where supported[type]?.contains(plugin) ?? true

@@ -12,7 +12,7 @@ struct ConnectionTests {
     return (reader.connection(), reader.problems.map(\.summary))
   }
 
-  @Test("variables become a connection")
+  @Test("builds a connection from ansible_* variables")
   func variables() throws {
     let (connection, problems) = try connection(
       """
@@ -29,14 +29,14 @@ struct ConnectionTests {
           address: "10.0.0.1", port: 2222, user: "ops", privateKeyFile: ".lab/key", become: .root))
   }
 
-  @Test("a host without variables is reached by its name, with the defaults")
+  @Test("uses the host name and defaults when no connection variables are set")
   func defaults() throws {
     let (connection, problems) = try connection("other: 1\n")
     #expect(problems == [])
     #expect(connection == Connection(address: "web-1"))
   }
 
-  @Test("ssh arguments keep their order and are normalized, ansible_ssh_args separately")
+  @Test("normalizes SSH arguments in order and keeps ansible_ssh_args separate")
   func arguments() throws {
     let (connection, problems) = try connection(
       """
@@ -88,7 +88,7 @@ struct ConnectionTests {
   }
 
   @Test("passwords, become settings, a pinned host key and the transport are read")
-  func trust() throws {
+  func credentials() throws {
     let (connection, problems) = try connection(
       """
       ansible_ssh_pass: 0123
@@ -115,7 +115,7 @@ struct ConnectionTests {
     #expect(never.becomeMethod.user == .user("postgres"))
   }
 
-  @Test("templates are rendered with the variables of the host and of others")
+  @Test("renders connection templates with variables from any host")
   func templates() throws {
     let folder = try #require(FixtureFolder.all("good").first { $0.name == "templates" })
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
@@ -133,8 +133,8 @@ struct ConnectionTests {
     #expect(inventory.host("worker-1")?.variables["ansible_port"]?.text == "{{ ssh.port }}")
   }
 
-  @Test("a template that cannot be rendered is an error of its host only")
-  func unfilled() throws {
+  @Test("a template error affects only its own host")
+  func templateErrorIsPerHost() throws {
     let hosts = """
       all:
         hosts:
@@ -169,7 +169,7 @@ struct ConnectionTests {
         """)
   }
 
-  @Test("templates of cluster.yaml use values that are the same on all nodes")
+  @Test("renders cluster.yaml templates with variables that all nodes share")
   func clusterTemplates() throws {
     let folder = try #require(FixtureFolder.all("good").first { $0.name == "templates" })
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
@@ -191,10 +191,10 @@ struct ConnectionTests {
     #expect(names == ["k3s.example.org", "10.0.0.10"])
   }
 
-  @Test("the repository's own inventory is the lab's")
-  func own() throws {
+  @Test("reads the lab's settings from the released example inventory")
+  func releasedInventory() throws {
     let inventory = try InventoryReader.read(
-      folder: "inventory", reader: FixtureFolder.own.reader)
+      folder: "inventory", reader: FixtureFolder.released.reader)
     let connection = try #require(inventory.host("worker-4")?.connection)
     #expect(
       connection
@@ -213,7 +213,7 @@ struct ConnectionTests {
     #expect(inventory.aws?.targets.map(\.platform) == [.ec2, .eks])
   }
 
-  @Test("the reference cluster is read whole")
+  @Test("reads the nodes and settings of the reference cluster")
   func reference() throws {
     let folder = try #require(FixtureFolder.all("good").first { $0.name == "reference" })
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
@@ -239,7 +239,7 @@ struct ConnectionTests {
   }
 
   @Test(
-    "networks know what they hold",
+    "checks whether a CIDR range contains an address",
     arguments: [
       ("10.42.0.0/16", "10.42.255.1", true), ("10.42.0.0/16", "10.43.0.1", false),
       ("0.0.0.0/0", "1.2.3.4", true), ("fd00:42::/56", "fd00:42:0:ff::1", true),
@@ -251,15 +251,15 @@ struct ConnectionTests {
   }
 
   @Test(
-    "what is no address is not taken for one",
+    "rejects malformed IP addresses",
     arguments: [
       "10.0.0", "10.0.0.256", "010.0.0.1", "1::2::3", "12345::", "", ":::", "1:2:3:4:5:6:7",
     ])
-  func noAddresses(text: String) {
+  func invalidAddresses(text: String) {
     #expect(IPAddress(text) == nil)
   }
 
-  @Test("durations are read as Kubernetes writes them")
+  @Test("parses durations in Kubernetes syntax")
   func durations() {
     let place = SourceLocation(file: "d", line: 1, column: 1)
     let seconds = ["300s", "5m", "1h30m", "90", "5 minutes", "s", "", "-5s"].map {
@@ -268,7 +268,7 @@ struct ConnectionTests {
     #expect(seconds == [300, 300, 5400, nil, nil, nil, nil, nil])
   }
 
-  @Test("every typed document has a schema that names its keys", arguments: DocumentSchemas.files)
+  @Test("every typed document has a strict JSON Schema", arguments: DocumentSchemas.files)
   func schemas(file: String) throws {
     let text = try #require(DocumentSchemas.schema(of: file))
     let schema = try #require(try YAMLReader.readOne(text, file: "schema.json"))

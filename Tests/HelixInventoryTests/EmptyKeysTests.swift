@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixInventory
 
-@Suite("a key without a value counts as absent")
+@Suite("Keys without a value")
 struct EmptyKeysTests {
   private func read(_ rest: String, and others: [String: String] = [:]) throws -> Inventory {
     let files = [
@@ -22,7 +22,7 @@ struct EmptyKeysTests {
       folder: "inventory", reader: MemoryReader(files: files.merging(others) { $1 }))
   }
 
-  @Test("in cluster.yaml", arguments: ["", "~", "null"])
+  @Test("treats empty keys in cluster.yaml as absent", arguments: ["", "~", "null"])
   func cluster(empty: String) throws {
     let cluster = try #require(
       try read(
@@ -46,7 +46,7 @@ struct EmptyKeysTests {
     #expect(cluster.rollout.after.map(\.hosts) == [nil])
   }
 
-  @Test("in aws.yaml and linode.yaml")
+  @Test("treats empty keys in aws.yaml and linode.yaml as absent")
   func clouds() throws {
     let inventory = try read(
       "",

@@ -15,7 +15,7 @@ struct EncryptedManifestsTests {
 
   private static func value(_ data: String) -> String { "\"ENC[AES256_GCM,data:\(data)]\"" }
 
-  /// The file `built` is the output of kustomize.
+  /// An in-memory reader that returns the file `built` as the output of kustomize.
   private struct Reader: SourceReader {
     let files: [String: String]
     func text(of path: String) -> String? { files[path] }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixInventory
 
-@Suite("variables that SOPS has encrypted")
+@Suite("SOPS-encrypted variables")
 struct EncryptedVariablesTests {
   private static let canary = "Y2FuYXJ5"
 
@@ -30,7 +30,7 @@ struct EncryptedVariablesTests {
     try #require(inventory.host(HostName(host))).variables[name]?.value
   }
 
-  private func mistakes(_ files: [String: String]) -> [String] {
+  private func errors(_ files: [String: String]) -> [String] {
     do {
       _ = try read(files)
       return []
@@ -41,7 +41,7 @@ struct EncryptedVariablesTests {
     }
   }
 
-  @Test("are secrets named by their path, and plain values stay plain")
+  @Test("turns encrypted values into secrets named by key path and keeps plaintext values")
   func names() throws {
     let inventory = try read([
       "group_vars/all.sops.yaml": Self.encrypted(
@@ -86,7 +86,7 @@ struct EncryptedVariablesTests {
     #expect(inventory.warnings.isEmpty)
   }
 
-  @Test("override plain files of the same rank, as with Ansible's plugin")
+  @Test("encrypted files override plaintext files at the same precedence level")
   func precedence() throws {
     let inventory = try read(
       [
@@ -101,7 +101,7 @@ struct EncryptedVariablesTests {
       ].filter { $0.key != "group_vars/blue.yaml" })
     #expect(try value("a", of: "w1", in: inventory) == .text("all"))
     #expect(try value("b", of: "w1", in: inventory) == .text("web"))
-    // What a parent has encrypted beats what its child has plain.
+    // A parent group's encrypted value overrides a child group's plaintext value.
     #expect(try value("c", of: "w1", in: inventory) == .text("web"))
     #expect(
       try value("d", of: "w1", in: inventory)?.secrets
@@ -109,7 +109,7 @@ struct EncryptedVariablesTests {
     #expect(try value("d", of: "d1", in: inventory) == .text("all"))
   }
 
-  @Test("can be in folders, and only the first of several extensions is read")
+  @Test("reads encrypted files in directories and rejects a file shadowed by another extension")
   func folders() throws {
     let inventory = try read([
       "group_vars/web/a.sops.yaml": Self.encrypted("a: SECRET"),
@@ -117,7 +117,7 @@ struct EncryptedVariablesTests {
     ])
     #expect(try value("a", of: "w1", in: inventory)?.holdsSecret == true)
     #expect(
-      mistakes([
+      errors([
         "group_vars/web.sops.yml": Self.encrypted("a: 1"),
         "group_vars/web.sops.yaml": Self.encrypted("a: 2"),
       ]) == [
@@ -125,15 +125,15 @@ struct EncryptedVariablesTests {
       ])
   }
 
-  @Test("are refused where they would not be secret, and are never quoted")
+  @Test("rejects unencrypted, misnamed and corrupt files without quoting their contents")
   func refused() {
     #expect(
-      mistakes(["group_vars/all.sops.yaml": "password: SECRET"])
+      errors(["group_vars/all.sops.yaml": "password: SECRET"])
         == [
           "inventory/group_vars/all.sops.yaml:1:1: inventory/group_vars/all.sops.yaml is not encrypted"
         ])
     #expect(
-      mistakes(["group_vars/all.yaml": Self.encrypted("password: SECRET")]) == [
+      errors(["group_vars/all.yaml": Self.encrypted("password: SECRET")]) == [
         "inventory/group_vars/all.yaml:1:1: inventory/group_vars/all.yaml is encrypted with SOPS, but "
           + "is not named like a SOPS file"
       ])
@@ -142,7 +142,7 @@ struct EncryptedVariablesTests {
       a: ENC[AES256_GCM,data:\(Self.canary),iv:a=,tag:b=,type:time]
       b: ENC[AES256_GCM,data:\(Self.canary)
       """)
-    let found = mistakes(["group_vars/all.sops.yaml": odd])
+    let found = errors(["group_vars/all.sops.yaml": odd])
     #expect(
       found == [
         "inventory/group_vars/all.sops.yaml:1:4: a secret cannot be an unquoted timestamp",
@@ -150,17 +150,17 @@ struct EncryptedVariablesTests {
       ])
     #expect(!"\(found)".contains(Self.canary))
     #expect(
-      mistakes(["group_vars/all.sops.yaml": "a: b\n\(Self.canary): \"c"]) == [
+      errors(["group_vars/all.sops.yaml": "a: b\n\(Self.canary): \"c"]) == [
         "inventory/group_vars/all.sops.yaml:2:11: inventory/group_vars/all.sops.yaml is not "
           + "valid YAML"
       ])
     #expect(
-      mistakes(["group_vars/all.sops.yaml": "[\(Self.canary)]"]) == [
+      errors(["group_vars/all.sops.yaml": "[\(Self.canary)]"]) == [
         "inventory/group_vars/all.sops.yaml:1:1: a variables file must be a mapping, not a list"
       ])
   }
 
-  @Test("may be passwords, addresses and users, but no other connection variables")
+  @Test("allows only passwords, addresses and users as secret connection variables")
   func connections() throws {
     let inventory = try read([
       "group_vars/all.sops.yaml": Self.encrypted(
@@ -190,7 +190,7 @@ struct EncryptedVariablesTests {
       ])
   }
 
-  @Test("are listed by name, never as ciphertext")
+  @Test("the inventory listing shows secret names instead of ciphertext")
   func listing() throws {
     let inventory = try read(["host_vars/w1.sops.yaml": Self.encrypted("a: SECRET\nb:\n  - SECRET")]
     )
@@ -201,7 +201,7 @@ struct EncryptedVariablesTests {
     #expect(!text.contains("ENC["))
   }
 
-  /// The name of every secret is its value.
+  /// A store that returns each secret's name as its value.
   private struct PasswordStore: SecretStore {
     func value(of name: SecretName) throws -> SecretValue { SecretValue(name.rawValue) }
   }

@@ -3,7 +3,7 @@ import HelixModel
 import TestSupport
 import Testing
 
-/// A folder of files under Fixtures/, named for the mistake or the feature that it shows.
+/// A directory under Fixtures/, named for the error or feature that it tests.
 struct FixtureFolder: Sendable, CustomTestStringConvertible {
   let name: String
   let url: URL
@@ -14,11 +14,11 @@ struct FixtureFolder: Sendable, CustomTestStringConvertible {
     .appendingPathComponent("Fixtures")
 
   /// The inventory of the released example.
-  static let own = FixtureFolder(
+  static let released = FixtureFolder(
     name: "the repository's own",
     url: releasedExample.appendingPathComponent("inventory"))
 
-  /// All folders of a collection, sorted.
+  /// Returns the directories of a fixture collection, sorted by name.
   static func all(_ collection: String) -> [FixtureFolder] {
     let folder = root.appendingPathComponent(collection)
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
@@ -26,14 +26,14 @@ struct FixtureFolder: Sendable, CustomTestStringConvertible {
       .map { FixtureFolder(name: $0, url: folder.appendingPathComponent($0)) }
   }
 
-  /// Its files, seen as `inventory/…`.
+  /// A reader that mounts the directory at `inventory/`.
   var reader: FolderReader { FolderReader(mounted: "inventory", on: url) }
 
-  /// The recording of its errors or warnings.
+  /// The golden file with the expected errors or warnings.
   var expected: URL { url.appending(path: "expected.txt") }
 }
 
-/// Reads real files under a name of the test's choosing.
+/// Reads a real directory mounted at a virtual path.
 struct FolderReader: SourceReader {
   private let mount: String
   private let url: URL
@@ -61,13 +61,13 @@ struct FolderReader: SourceReader {
   func names(in folder: String) -> [String]? {
     guard let place = place(of: folder) else { return nil }
     let names = try? FileManager.default.contentsOfDirectory(atPath: place)
-    // What a fixture expects is no part of its inventory.
+    // The fixture's golden file and README are not part of the inventory.
     return names?.filter { $0 != "expected.txt" && $0 != "README.md" }.sorted()
   }
 }
 
 extension Diagnostic {
-  /// The plain form that fixtures hold.
+  /// The diagnostic in the format of the golden files.
   var plainText: String {
     var lines = ["\(location?.description ?? "?"): \(severity.rawValue): \(summary)"]
     if let reason { lines.append("why: \(reason)") }

@@ -31,7 +31,7 @@ struct HostConfigTests {
   }
 
   @Test(
-    "accepts unusual values that k3s runs with",
+    "accepts unusual settings that are valid in k3s",
     arguments: [
       "etcd-arg: [-a=b]", "v: '0x2'", "kubelet-arg: [config=/a, image-gc-high-threshold=50]",
       "kine-tls: true", "flannel-backend: tailscale",
@@ -73,7 +73,7 @@ struct HostConfigTests {
   }
 
   @Test(
-    "accepts values that k3s or the API takes",
+    "accepts valid labels, taints, S3 endpoints and snapshot schedules",
     arguments: [
       "node-label: [gpu, 'a,b=1']", "node-label: [node-role.kubernetes.io/worker=true]",
       "node-taint: ['a=1:NoSchedule,b:NoExecute']",
@@ -114,7 +114,7 @@ struct HostConfigTests {
   }
 
   @Test(
-    "a host with node-name needs no valid node name of its own",
+    "a host name need not be a valid node name if node-name is set",
     arguments: ["192.0.2.11", "2001:db8::11", "Pi_1"])
   func nodeName(_ host: String) throws {
     let inventory = try read("k3s_config: { node-name: Master-1 }", hosts: "\"\(host)\": {}")
@@ -158,10 +158,10 @@ struct HostConfigTests {
       "extra_agent_args: ''", "k3s_release_version: false", "k3s_agent: {}", "token: abc",
       "k3s_version: v1.31.12+k3s1",
     ])
-  func harmless(_ variables: String) throws { #expect(try read(variables).warnings == []) }
+  func harmlessVariables(_ variables: String) throws { #expect(try read(variables).warnings == []) }
 
   @Test("a variable that cluster.yaml uses gets no warning")
-  func used() throws {
+  func usedVariable() throws {
     let inventory = try read("k3s_version: v1.31.12", version: "{{ k3s_version }}+k3s1")
     #expect(inventory.warnings == [])
   }

@@ -34,7 +34,7 @@ struct HostPatternTests {
   }
 
   @Test(
-    "select the hosts that Ansible selects",
+    "selects the same hosts as Ansible",
     arguments: [
       ("all", "db.lan master-1 master-2 master-3 worker-1 worker-2"),
       ("*", "db.lan master-1 master-2 master-3 worker-1 worker-2"),
@@ -56,14 +56,14 @@ struct HostPatternTests {
     #expect(try select(pattern) == hosts)
   }
 
-  @Test("a range of digits at the end is a subscript, not a set of characters")
+  @Test("parses a trailing digit range as a subscript, not a character class")
   func rangeAfterName() {
     let error = #expect(throws: Diagnostic.self) { try select("master-[1-2]") }
     #expect(error?.summary == "unknown host or group \"master-\"")
   }
 
   @Test(
-    "refuse what selects nothing or makes no sense",
+    "rejects malformed patterns and names that match nothing",
     arguments: [
       ("worker:!mastr", "p:1:12: unknown host or group \"mastr\"", "did you mean \"master\"?"),
       ("web*", "p:1:5: no host or group matches \"web*\"", nil),
@@ -74,10 +74,10 @@ struct HostPatternTests {
       ("all:!", "p:1:9: incomplete host pattern \"!\"", nil),
       ("~(", "p:1:5: invalid regular expression \"~(\"", nil),
     ] as [(String, String, String?)])
-  func refusals(pattern: String, summary: String, remedy: String?) throws {
+  func invalidPatterns(pattern: String, summary: String, remedy: String?) throws {
     do {
       _ = try select(pattern)
-      Issue.record("nothing was refused")
+      Issue.record("the pattern was accepted")
     } catch {
       #expect("\(error.location?.description ?? ""): \(error.summary)" == summary)
       if let remedy { #expect(error.remedy == remedy) }

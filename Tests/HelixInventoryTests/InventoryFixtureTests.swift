@@ -6,15 +6,15 @@ import Testing
 
 @testable import HelixInventory
 
-@Suite("Inventory folders")
+@Suite("Inventory fixtures")
 struct InventoryFixtureTests {
   @Test(
-    "a broken inventory is refused with its exact diagnostics",
+    "rejects an invalid inventory with the expected diagnostics",
     arguments: FixtureFolder.all("broken"))
   func broken(folder: FixtureFolder) throws {
     var problems: [Diagnostic]
     do {
-      // A run that uses these hosts reports their errors.
+      // Per-host errors are not thrown until a run uses the host.
       let hosts = try InventoryReader.read(folder: "inventory", reader: folder.reader).hosts
       problems = Diagnostics(hosts.flatMap(\.connectionProblems).uniqued()).all
     } catch {
@@ -24,23 +24,24 @@ struct InventoryFixtureTests {
     try expectRecorded(problems.plainText, at: folder.expected)
   }
 
-  @Test("an inventory is read with exactly these warnings", arguments: FixtureFolder.all("odd"))
-  func odd(folder: FixtureFolder) throws {
+  @Test("reports the expected inventory warnings", arguments: FixtureFolder.all("odd"))
+  func warnings(folder: FixtureFolder) throws {
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
     #expect(!inventory.warnings.isEmpty)
     try expectRecorded(inventory.warnings.plainText, at: folder.expected)
   }
 
   @Test(
-    "a good inventory has nothing odd", arguments: FixtureFolder.all("good") + [FixtureFolder.own])
+    "a valid inventory produces no warnings",
+    arguments: FixtureFolder.all("good") + [FixtureFolder.released])
   func good(folder: FixtureFolder) throws {
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
     #expect(inventory.warnings.plainText == "")
     #expect(!inventory.hosts.isEmpty)
   }
 
-  @Test("at least forty-five broken inventories are kept, each for one mistake or more")
-  func enough() {
+  @Test("there are at least 45 invalid inventory fixtures")
+  func fixtureCount() {
     #expect(FixtureFolder.all("broken").count >= 45)
   }
 }

@@ -56,7 +56,7 @@ struct InventorySelectionTests {
     #expect(select(reader, path: "other").source == "other")
   }
 
-  @Test("inventory/cluster.yaml keeps its hosts, with a warning if Ansible selects others")
+  @Test("uses inventory/ if it contains cluster.yaml, and warns if Ansible selects other hosts")
   func managedCluster() throws {
     var reader = ConfiguredReader(files: Self.environments)
     reader.files["inventory/cluster.yaml"] = Self.cluster
@@ -73,7 +73,7 @@ struct InventorySelectionTests {
     #expect(select(reader).warnings == [])
   }
 
-  @Test("cluster.yaml must not be written where it would add another environment's hosts")
+  @Test("reports a conflict if creating cluster.yaml would add another environment's hosts")
   func clusterFileConflict() {
     var reader = ConfiguredReader(files: Self.environments)
     #expect(
@@ -86,7 +86,7 @@ struct InventorySelectionTests {
   }
 
   @Test(
-    "finds the inventory after a byte order mark, before a comment, and in [DEFAULT]",
+    "parses the inventory setting with a byte order mark, an inline comment or [DEFAULT]",
     arguments: [
       "\u{FEFF}[defaults]\r\ninventory = inventory/staging.yml\r\n",
       "[defaults]\ninventory = inventory/staging.yml\t; not production\n",
@@ -99,7 +99,7 @@ struct InventorySelectionTests {
     #expect(select(reader).source == "inventory/staging.yml")
   }
 
-  @Test("an invalid host name is a warning, and an error only for that host")
+  @Test("an invalid host name causes a warning and makes only that host unusable")
   func invalidHostName() throws {
     let inventory = try read(ConfiguredReader(files: ["inventory/hosts": "web-1\nadmin@nas\n"]))
     #expect(inventory.warnings.map(\.summary) == ["invalid host name \"admin@nas\""])
@@ -180,7 +180,7 @@ struct InventorySelectionTests {
   }
 
   @Test(
-    "resolves the paths that ansible-config resolves", .enabled(if: Oracle.mustRun, Oracle.whyNot))
+    "resolves inventory paths like ansible-config", .enabled(if: Oracle.mustRun, Oracle.skipReason))
   func paths() throws {
     let folder = try ScratchFolder()
     let text = """

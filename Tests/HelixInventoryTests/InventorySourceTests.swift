@@ -16,7 +16,7 @@ struct InventorySourceTests {
     """
 
   @Test(
-    "a folder or a file is read, with the variables beside it",
+    "reads an inventory directory or hosts file with its group_vars",
     arguments: [
       ("inventory", "inventory/inventory.yml", yaml), (".", "./inventory.yaml", yaml),
       ("inventory", "inventory/inventory.ini", ini), ("inventory/", "inventory/inventory", ini),
@@ -33,7 +33,7 @@ struct InventorySourceTests {
     #expect(inventory.host("node-1")?.variables["zone"]?.text == "cellar")
   }
 
-  @Test("hosts.yaml goes before inventory.yml")
+  @Test("reads hosts.yaml when inventory.yml also exists")
   func preference() throws {
     let reader = MemoryReader(files: [
       "inventory/hosts.yaml": Self.yaml, "inventory/inventory.yml": "all: {}",
@@ -43,7 +43,7 @@ struct InventorySourceTests {
   }
 
   @Test(
-    "paths of cluster.yaml begin in the folder above it",
+    "resolves paths in cluster.yaml against the inventory's parent directory",
     arguments: [
       ("inventory", "inventory", ""), ("second/inventory", "second/inventory", "second/"),
       ("second/inventory/hosts.yaml", "second/inventory", "second/"), (".", ".", ""),

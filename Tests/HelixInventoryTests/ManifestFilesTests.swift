@@ -12,7 +12,7 @@ struct ManifestFilesTests {
     return try #require(inventory.cluster?.manifests)
   }
 
-  @Test("objects keep the order of the files, each in the namespace that Kubernetes would use")
+  @Test("keeps objects in file order and assigns default namespaces")
   func order() throws {
     let manifests = try manifests()
     let summaries = manifests.objects.map { "\($0.kind) \($0.namespace ?? "-") \($0.name)" }
@@ -22,13 +22,13 @@ struct ManifestFilesTests {
         "CustomResourceDefinition - shops.example.org", "ConfigMap default web",
         "Namespace - shop", "Till default front", "Shop - big", "Any - any", "Deployment shop web",
       ])
-    // The API server would drop it, too.
+    // The API server also drops the namespace of a cluster-scoped object.
     let shop = manifests.objects.first { $0.kind == "Shop" }
     #expect(shop?.body["metadata"]?.mapping?.keys == ["name"])
     #expect(!manifests.prune)
   }
 
-  @Test("the controller's folder is read like any other, beside the files of manifests")
+  @Test("reads the upgrade controller's manifests separately from the manifests section")
   func controller() throws {
     let folder = try #require(
       FixtureFolder.all("good").first { $0.name == "upgrade-controller" })
@@ -40,7 +40,7 @@ struct ManifestFilesTests {
     #expect(inventory.cluster?.manifests == nil)
   }
 
-  @Test("text is unchanged, and every object has its source location")
+  @Test("preserves strings and records each object's source location")
   func text() throws {
     let web = try #require(try manifests().objects.first { $0.name == "web" })
     #expect(web.body["data"]?.mapping?["text"]?.text == "{{ not.a.template }}")

@@ -30,7 +30,7 @@ struct OctalVariableTests {
   }
 
   @Test(
-    "a mode keeps its digits",
+    "a templated file mode keeps its octal digits",
     arguments: [
       ("mode", "0640"), ("indirect", "0640"), ("modes.admin[0]", "0644"),
       ("hostvars['s1'].mode", "0640"), ("missing | default(mode)", "0640"),
@@ -41,7 +41,7 @@ struct OctalVariableTests {
     #expect(inventory.cluster?.k3s.serverConfig["write-kubeconfig-mode"]?.scalarText == expected)
   }
 
-  @Test("a mode keeps its digits inside a mapping from a variable")
+  @Test("a file mode keeps its octal digits inside a templated mapping")
   func mapping() throws {
     let inventory = try read("\"{{ settings }}\"")
     #expect(inventory.cluster?.k3s.serverConfig["write-kubeconfig-mode"]?.scalarText == "0640")
@@ -58,7 +58,7 @@ struct OctalVariableTests {
     #expect(inventory.cluster?.k3s.serverConfig["etcd-s3-folder"]?.scalarText == expected)
   }
 
-  @Test("a mode that has become decimal is refused", arguments: ["416", "\"{{ mode | int }}\""])
+  @Test("rejects a file mode converted to decimal", arguments: ["416", "\"{{ mode | int }}\""])
   func decimal(value: String) {
     let error = #expect(throws: Diagnostics.self) {
       try read("{ write-kubeconfig-mode: \(value) }")

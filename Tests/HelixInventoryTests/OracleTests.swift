@@ -6,7 +6,7 @@ import HelixYAML
 
 @testable import HelixInventory
 
-/// `ansible-inventory`, when it is on this machine.
+/// Runs the installed `ansible-inventory` as the reference implementation.
 enum Oracle {
   static let program: String? = {
     let environment = ProcessInfo.processInfo.environment
@@ -17,19 +17,19 @@ enum Oracle {
       .first { FileManager.default.isExecutableFile(atPath: $0) }
   }()
 
-  /// On a build server the oracle must be there; elsewhere its absence skips the tests by name.
+  /// Whether to run the comparison tests: always in CI, and otherwise only if Ansible is installed.
   static var mustRun: Bool {
     program != nil || ProcessInfo.processInfo.environment["CI"] == "true"
   }
 
-  static let whyNot: Comment =
+  static let skipReason: Comment =
     "ansible-inventory is neither on PATH nor in $HELIX_ORACLES/bin (pip install ansible-core)"
 
-  static func ask(_ arguments: [String], about file: URL) throws -> String {
+  static func query(_ arguments: [String], about file: URL) throws -> String {
     try answer(of: try #require(program), ["-i", file.path] + arguments)
   }
 
-  /// Runs a script with the Python that Ansible itself runs on.
+  /// Runs a script with Ansible's Python interpreter.
   static func python(_ script: URL, _ arguments: [String]) throws -> String {
     let program = try String(contentsOfFile: try #require(program), encoding: .utf8)
     let first = try #require(program.split(separator: "\n").first)
@@ -47,9 +47,9 @@ enum Oracle {
   }
 }
 
-/// Values of INI inventories by chance.
+/// Generates random values for INI inventories.
 private enum INISample {
-  /// What may stand on a host's line without quotation marks.
+  /// Values that can appear unquoted on a host line.
   static let words = [
     "a#b", "80,443", "12_345", "0644", "'x'#y", "True#c", "x\\#y", "#c", "1.50",
   ]
@@ -63,11 +63,11 @@ private enum INISample {
   ]
   private static let ends = ["", "", "", " # c", "#c", " ; c", ",", " 'b'", " #"]
 
-  static func value(_ chance: inout SeededGenerator) -> String {
-    func one(_ texts: [String]) -> String { texts.randomElement(using: &chance) ?? "" }
+  static func value(_ random: inout SeededGenerator) -> String {
+    func one(_ texts: [String]) -> String { texts.randomElement(using: &random) ?? "" }
     let atom = one(atoms)
     let body =
-      switch Int.random(in: 0..<9, using: &chance) {
+      switch Int.random(in: 0..<9, using: &random) {
       case 0: "[\(atom), \(one(atoms))]"
       case 1: "(\(atom))"
       case 2: "(\(atom), [\(one(atoms)),], ())"
@@ -80,13 +80,14 @@ private enum INISample {
   }
 }
 
-@Suite("Compared with ansible-inventory", .enabled(if: Oracle.mustRun, Oracle.whyNot), .serialized)
+@Suite(
+  "Comparison with ansible-inventory", .enabled(if: Oracle.mustRun, Oracle.skipReason), .serialized)
 struct OracleTests {
-  static let folders = FixtureFolder.all("good") + [FixtureFolder.own]
+  static let folders = FixtureFolder.all("good") + [FixtureFolder.released]
 
   private func hostsFile(of folder: FixtureFolder) throws -> URL {
     let names = try #require(folder.reader.names(in: "inventory"))
-    // Ansible would take our own files for hosts files, too.
+    // Given the directory, Ansible would also parse cluster.yaml as a hosts file.
     guard names.contains("cluster.yaml"),
       let name = HostsFiles.names.first(where: names.contains)
     else {
@@ -95,22 +96,22 @@ struct OracleTests {
     return folder.url.appendingPathComponent(name)
   }
 
-  /// Compares by lines, so that a failure shows where.
+  /// Compares line by line, so that a failure shows the differing lines.
   private func expectSame(_ ours: String, _ theirs: String) {
     #expect(
       ours.split(separator: "\n", omittingEmptySubsequences: false)
         == theirs.split(separator: "\n", omittingEmptySubsequences: false))
   }
 
-  @Test("--list and --graph are the same, byte for byte", arguments: sampled(folders))
+  @Test("--list and --graph output is identical to Ansible's", arguments: sampled(folders))
   func listings(folder: FixtureFolder) throws {
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
     let file = try hostsFile(of: folder)
-    expectSame(InventoryListing.list(inventory), try Oracle.ask(["--list"], about: file))
-    try expectSame(InventoryListing.graph(inventory), Oracle.ask(["--graph"], about: file))
+    expectSame(InventoryListing.list(inventory), try Oracle.query(["--list"], about: file))
+    try expectSame(InventoryListing.graph(inventory), Oracle.query(["--graph"], about: file))
   }
 
-  @Test("--host is the same, byte for byte")
+  @Test("--host output is identical to Ansible's")
   func host() throws {
     let folder = try #require(FixtureFolder.all("good").first { $0.name == "precedence" })
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
@@ -118,23 +119,23 @@ struct OracleTests {
     for name in inventory.hosts.map(\.name) {
       try expectSame(
         InventoryListing.host(name, in: inventory),
-        Oracle.ask(["--host", name.rawValue], about: file))
+        Oracle.query(["--host", name.rawValue], about: file))
     }
   }
 
-  /// Literals of Python, what is nearly one, and comments, at random: the same each time.
-  @Test("INI values mean the same, with comments and without")
+  /// Generates valid and malformed Python literals and comments from a fixed seed.
+  @Test("parses INI values like Ansible, with and without comments")
   func values() throws {
-    var chance = SeededGenerator(seed: 20)
+    var random = SeededGenerator(seed: 20)
     var lines = ["[servers]"]
     for number in 0..<40 {
-      let quoted = INISample.value(&chance).replacing("\\", with: "\\\\")
+      let quoted = INISample.value(&random).replacing("\\", with: "\\\\")
         .replacing("\"", with: "\\\"")
-      let word = INISample.words.randomElement(using: &chance) ?? ""
+      let word = INISample.words.randomElement(using: &random) ?? ""
       lines.append("host-\(number) quoted=\"\(quoted)\" word=\(word) last=1")
     }
     lines.append("[servers:vars]")
-    lines += (0..<600).map { "v\($0) = \(INISample.value(&chance))" }
+    lines += (0..<600).map { "v\($0) = \(INISample.value(&random))" }
     let text = lines.joined(separator: "\n") + "\n"
     let folder = try ScratchFolder()
     let file = URL(fileURLWithPath: folder.path).appendingPathComponent("hosts.ini")
@@ -144,13 +145,14 @@ struct OracleTests {
     for host in ["host-0", "host-1"] {
       try expectSame(
         InventoryListing.host(HostName(host), in: inventory),
-        Oracle.ask(["--host", host], about: file))
+        Oracle.query(["--host", host], about: file))
     }
   }
 
-  /// Ansible passes over names that it does not know; here they are errors, so each pattern is
-  /// compared where its names exist, which must be in one inventory at least.
-  @Test("host patterns select the same hosts in the same order")
+  /// Compares each pattern only in inventories that define its names, and requires at least one comparison.
+  ///
+  /// Ansible ignores unknown names, but helix-infra rejects them.
+  @Test("host patterns select the same hosts in the same order as Ansible")
   func patterns() throws {
     let root = FixtureFolder.root.appendingPathComponent("oracle")
     let list = root.appendingPathComponent("patterns.txt")
@@ -173,7 +175,7 @@ struct OracleTests {
     #expect(patterns.filter { !compared.contains($0) } == [])
   }
 
-  @Test("plain scalars mean the same")
+  @Test("resolves plain scalars like Ansible")
   func scalars() throws {
     let root = FixtureFolder.root.appendingPathComponent("oracle")
     let list = root.appendingPathComponent("scalars.txt")

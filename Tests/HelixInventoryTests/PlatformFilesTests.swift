@@ -7,7 +7,7 @@ import Testing
 
 @testable import HelixInventory
 
-/// The files of playbooks/platform, in the phases of docs/guides/platform.md.
+/// Tests the manifests in playbooks/platform with the phases from docs/guides/platform.md.
 @Suite("the example platform")
 struct PlatformFilesTests {
   private static let folder = "playbooks/platform"
@@ -47,7 +47,7 @@ struct PlatformFilesTests {
     try String(contentsOf: repository.appending(path: path), encoding: .utf8)
   }
 
-  @Test("eleven components are in the phases of the manual, the network first")
+  @Test("the documented phases install eleven charts, starting with the network")
   func components() {
     #expect(
       phases.map(\.name) == [
@@ -77,7 +77,7 @@ struct PlatformFilesTests {
       ])
   }
 
-  @Test("a chart gets only values that it has at its release")
+  @Test("each chart sets only values that its pinned version supports")
   func values() throws {
     for chart in phases.flatMap(\.objects) where chart.kind == "HelmChart" {
       let spec = try #require(chart.body["spec"]?.mapping)
@@ -85,14 +85,14 @@ struct PlatformFilesTests {
       let name = try #require(spec["chart"]?.text)
       #expect(
         spec["version"]?.scalarText == recorded[name]?.mapping?["release"]?.scalarText,
-        "look up the values of \(name) at this release, and note them")
+        "look up the values of \(name) at this version, and update the fixture")
       guard let text = spec["valuesContent"]?.text else { continue }
       let values = try #require(try YAMLReader.readOne(text, file: name)?.mapping)
       #expect(try unknown(values, to: name) == [])
     }
   }
 
-  /// What is set and not recorded, or of another type.
+  /// Returns the paths of values that are missing from the chart's fixture or have a different type.
   private func unknown(_ values: Mapping, to chart: String) throws -> [String] {
     let known = try #require(recorded[chart]?.mapping?["values"]?.mapping, "\(chart)")
     func unknown(_ values: Mapping, below path: String) -> [String] {

@@ -18,7 +18,7 @@ struct RegistriesChecksTests {
   }
 
   @Test(
-    "reports what k3s ignores or cannot read, without quoting a value",
+    "warns about ignored or invalid registry settings without quoting their values",
     arguments: [
       ("{ mirrors: { a: { endpoints: [canary] } } }", "unknown key \"endpoints\""),
       ("{ mirrors: { configs: { a: { auth: {} } } } }", "\"configs\" is inside"),
@@ -34,14 +34,14 @@ struct RegistriesChecksTests {
       ("{ auths: { a: {} } }", "ignores \"auths\""),
       ("{}, config: { private-registry: /other.yaml }", "names another file"),
     ])
-  func mistakes(registries: String, summary: String) throws {
+  func errors(registries: String, summary: String) throws {
     let found = try warnings("registries: \(registries)")
     #expect(
       found.map { $0.summary.contains(summary) } == [true] && !"\(found)".contains("canary"),
       "\(found)")
   }
 
-  @Test("accepts a valid file")
+  @Test("accepts a valid registries configuration")
   func valid() throws {
     let mirrors =
       "{ '*': null, 'a:5000': { endpoint: ['https://b/v2', { secret: e }], rewrite: { '^a/(.*)': b/$1 } } }"
@@ -51,7 +51,7 @@ struct RegistriesChecksTests {
   }
 
   @Test("reports servers that differ in supervisor-metrics")
-  func differing() throws {
+  func differingServers() throws {
     let host = "k3s_config: { supervisor-metrics: true }"
     #expect(
       try warnings("", host: host).map(\.summary) == [

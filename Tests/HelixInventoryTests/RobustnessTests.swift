@@ -18,7 +18,7 @@ struct MemoryReader: SourceReader {
   }
 }
 
-@Suite("Damaged and large inventories")
+@Suite("Malformed and large inventories")
 struct RobustnessTests {
   private func files(_ url: URL) throws -> [String: String] {
     let names = try #require(FileManager.default.enumerator(atPath: url.path))
@@ -31,7 +31,7 @@ struct RobustnessTests {
     return files
   }
 
-  /// What a finger may do to each line: leave it out, double it, indent it, cut it, lose a mark.
+  /// Returns variants with a typo in one line, such as deletion, duplication, truncation or lost punctuation.
   private func damaged(_ lines: [Substring], at line: Int) -> [[Substring]] {
     let text = lines[line]
     let half = text.prefix(text.count / 2)
@@ -43,9 +43,9 @@ struct RobustnessTests {
     return replacements.map { Array(lines[..<line]) + $0 + Array(lines[(line + 1)...]) }
   }
 
-  @Test("no damaged line crashes the reader, and every refusal has a place and words")
-  func damage() throws {
-    let good = try files(FixtureFolder.own.url)
+  @Test("a malformed line never crashes the reader, and every error has a location and summary")
+  func malformedLines() throws {
+    let good = try files(FixtureFolder.released.url)
     #expect(good.count == 5)
     var refused = 0
     for (path, text) in good.sorted(by: { $0.key < $1.key }) {
@@ -68,9 +68,9 @@ struct RobustnessTests {
   }
 
   @Test(
-    "ten thousand hosts in a file of 10 MB are read", .long,
+    "reads 10,000 hosts from a 10 MB file", .long,
     .timeLimit(.minutes(5)))
-  func tenThousand() throws {
+  func tenThousandHosts() throws {
     var hosts = "all:\n  children:\n    servers:\n      hosts:\n        server-[1:3]:\n"
     hosts += "    agents:\n      vars: { ansible_user: ops }\n      hosts:\n"
     let notes = String(repeating: "n", count: 1000)

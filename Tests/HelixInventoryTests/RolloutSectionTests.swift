@@ -36,7 +36,7 @@ struct RolloutSectionTests {
   }
 
   @Test(
-    "rollout and turns give the same spec without diagnostics",
+    "the rollout section and its deprecated alias produce the same spec",
     arguments: [
       "rollout: { watch: 5s, hooks: { \(hooks) } }", "turns: { watch: 5s, \(hooks) }",
       "rollout:\nturns: { watch: 5s, \(hooks) }",
@@ -57,12 +57,12 @@ struct RolloutSectionTests {
     #expect(rollout.afterAll == [HookCommand("./finish")])
   }
 
-  @Test("watch does not need hooks")
+  @Test("accepts rollout.watch without hooks")
   func watchAlone() throws {
     #expect(try read("rollout: { watch: 5s }").cluster?.rollout.watch == 5)
   }
 
-  @Test("watch may be zero, unless there are checks that need it")
+  @Test("rollout.watch can be zero only if there are no checks")
   func noWatch() throws {
     for zero in ["0s", "0"] {
       #expect(try read("rollout: { watch: \(zero) }").cluster?.rollout.watch == 0)
@@ -71,8 +71,8 @@ struct RolloutSectionTests {
       errors("rollout: { watch: 0s, checks: a }").plainText.contains("checks would never run"))
   }
 
-  @Test("setting both rollout and turns is an error")
-  func both() {
+  @Test("rejects a file with both rollout and its deprecated alias")
+  func conflictingSections() {
     #expect(
       errors("rollout: { watch: 5s }\nturns: { after: ./add }").plainText == """
         inventory/cluster.yaml:4:1: error: "rollout" and "turns" cannot both be set
@@ -83,7 +83,7 @@ struct RolloutSectionTests {
   }
 
   @Test(
-    "hooks under rollout.hooks are checked like those under turns",
+    "validates hooks identically under rollout.hooks and the deprecated turns key",
     arguments: [
       "before: { run: ./drain, hosts: s2 }", "after: { run: ./add, hosts: 'all:!s1' }",
       "before-all: [kubectl, -n, shop]", "after-all: { run: ./finish, on: node }",
@@ -108,7 +108,7 @@ struct RolloutSectionTests {
   }
 
   @Test(
-    "a check that could not work is an error at its position",
+    "reports an invalid check at its source location",
     arguments: [
       ("checks: [curl, -f]", "3:27"), ("checks: { run: a, hosts: 'all:!s1' }", "3:37"),
       ("watch: 0s, checks: a", "3:31"), ("checks: { run: a, timeout: 0s }", "3:39"),
@@ -125,7 +125,7 @@ struct RolloutSectionTests {
     #expect(errors("rollout: { after: ./add }").count == 1)
   }
 
-  @Test("the JSON Schema marks only turns as deprecated")
+  @Test("the turns key is the only deprecated key in the JSON Schema")
   func deprecated() throws {
     let text = try #require(DocumentSchemas.schema(of: "cluster.yaml"))
     let schema = try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any]

@@ -22,7 +22,7 @@ struct UnusualInputTests {
     ])
   }
 
-  @Test("a manifest keeps a time, and warns about values that change on their way to the cluster")
+  @Test("keeps 22:30 as a string and warns about manifest values that Kubernetes would alter")
   func manifest() throws {
     let inventory = try read(
       manifest: #"""
@@ -86,7 +86,7 @@ struct UnusualInputTests {
     }
   }
 
-  @Test("the group all cannot be a child")
+  @Test("the 'all' group cannot be a child group")
   func allAsChild() {
     let error = #expect(throws: Diagnostics.self) {
       try read(["inventory/hosts": "[a]\nm1\n[a:children]\nall\n"])

@@ -4,9 +4,9 @@ import Testing
 
 @testable import HelixInventory
 
-@Suite("variables that ansible-vault has encrypted")
+@Suite("Vault-encrypted variables")
 struct VaultedValuesTests {
-  /// Takes all behind the first line for the plaintext.
+  /// A reader that fakes decryption by dropping the header line.
   private struct Reader: SourceReader {
     var files: MemoryReader
     var isLocked = false
@@ -38,7 +38,7 @@ struct VaultedValuesTests {
 
   private func value(_ name: String, of host: String, in inventory: Inventory) throws -> String? {
     let variable = try #require(inventory.host(HostName(host))?.variables[name])
-    let secret = try #require(variable.value.secrets.first, "\(name) is no secret")
+    let secret = try #require(variable.value.secrets.first, "\(name) is not a secret")
     return try inventory.vaultedValues.map { store in
       String(decoding: try store.value(of: secret).reveal(), as: UTF8.self)
     }
@@ -54,7 +54,7 @@ struct VaultedValuesTests {
     url: "https://{{ user }}"
     """
 
-  @Test("of a whole file are secrets with Ansible's precedence, and written as Ansible writes them")
+  @Test("reads an encrypted file's variables as secrets with Ansible's precedence and formatting")
   func wholeFile() throws {
     let inventory = try read([
       "group_vars/all/vault.yml": Self.encrypted, "group_vars/web.yml": "user: web",
@@ -72,12 +72,12 @@ struct VaultedValuesTests {
     let nested = try #require(variables["db"]?.mapping?["odd \"key"]?.list?[1].mapping?["b"])
     let name = try #require(nested.value.secrets.first)
     #expect(try inventory.vaultedValues?.value(of: name) == SecretValue("c"))
-    #expect(throws: Diagnostic.self, "Ansible would fill its template in") {
+    #expect(throws: Diagnostic.self, "only Ansible can render this template") {
       try value("url", of: "w1", in: inventory)
     }
   }
 
-  @Test("among others are secrets at their places, and no templates")
+  @Test("names inline !vault values by location and does not render them as templates")
   func inline() throws {
     let inventory = try read([
       "group_vars/all.yml": "a: { b: !vault \"VAULT\\none\", c: !vault \"VAULT\\n{{ two }}\" }",
@@ -95,7 +95,7 @@ struct VaultedValuesTests {
         "‹secret ansible-vault inventory/host_vars/w1.yml:1:4›"))
   }
 
-  @Test("say how to reach a host, by Ansible's recommended layout, too")
+  @Test("resolves encrypted connection variables, directly or through vault_* references")
   func connections() throws {
     let files = [
       "group_vars/all/main.yml": "ansible_become_password: \"{{ vault_become }}\"",
@@ -110,7 +110,7 @@ struct VaultedValuesTests {
     #expect(host.connection.user == "admin")
     #expect(host.connection.port == 2222)
     #expect(host.connection.becomeMethod.password == SecretValue("horse"))
-    // Who decrypts nothing does not know whether the name is there, and takes it for so.
+    // Without decryption, an undefined variable is assumed to be in the vault file.
     let locked = try #require(read(files, isLocked: true).host("w1"))
     #expect(locked.connectionProblems.isEmpty)
     #expect(
@@ -118,7 +118,7 @@ struct VaultedValuesTests {
         == "\(secret: .vaulted(file: "inventory/group_vars/all/vault.yml").entry("vault_become"))")
   }
 
-  @Test("that cannot be read in host_vars are an error of their host only, which keeps no variable")
+  @Test("an unreadable host_vars file fails only its host and hides the host's other variables")
   func unreadableHostFile() throws {
     let inventory = try read(["host_vars/w1.yml": "VAULT\n- damaged"])
     #expect(inventory.host("w2")?.connectionProblems == [])
@@ -131,7 +131,7 @@ struct VaultedValuesTests {
     #expect(host.variables.undecryptedFile == "inventory/host_vars/w1.yml")
   }
 
-  @Test("that cannot be read in group_vars are an error of the group's hosts only")
+  @Test("an unreadable group_vars file fails only the group's hosts")
   func unreadableGroupFile() throws {
     let inventory = try read(["group_vars/web/vault.yml": "VAULT\n- damaged"])
     #expect(inventory.host("w1")?.connectionProblems == [])
@@ -141,17 +141,17 @@ struct VaultedValuesTests {
       ])
   }
 
-  @Test("that are no variables are refused without a word of them")
+  @Test("rejects a malformed vault file without quoting its plaintext")
   func damaged() throws {
     for text in ["a: 1\na: 2", "- canary", "canary: [", "a: !canary b"] {
       do {
         _ = try read(["group_vars/all.yml": "VAULT\n\(text)"])
         Issue.record("\(text) was read")
       } catch let error as Diagnostics {
-        let said = error.all.map(\.plainText).joined()
+        let output = error.all.map(\.plainText).joined()
         #expect(
-          said.contains("error: cannot parse the variables in inventory/group_vars/all.yml"))
-        #expect(!said.contains("canary"))
+          output.contains("error: cannot parse the variables in inventory/group_vars/all.yml"))
+        #expect(!output.contains("canary"))
       }
     }
   }

@@ -8,9 +8,9 @@ import Testing
 
 @testable import HelixApp
 
-/// The real Ansible, where it is installed with the collections that the playbooks name.
+/// Queries the installed Ansible, which must have the collections that the playbooks use.
 enum Ansible {
-  /// What `ansible-doc` says of a module.
+  /// The `ansible-doc` output for a module.
   struct Documentation: Decodable {
     struct Option: Decodable {
       var aliases: [String]?
@@ -18,7 +18,7 @@ enum Ansible {
       var required: Bool?
       var choices: Choices?
 
-      /// A value that the module takes.
+      /// Returns a valid example value for the option.
       func example(of name: String) -> String {
         if let choice = choices?.texts.first { return choice }
         return switch name.hasSuffix("mode") ? "mode" : type {
@@ -32,7 +32,7 @@ enum Ansible {
       }
     }
 
-    /// Texts, mostly; where Ansible has truth values, the text beside them is a choice, too.
+    /// The string choices of an option; boolean choices are skipped.
     struct Choices: Decodable {
       var texts: [String]
 
@@ -74,7 +74,7 @@ enum Ansible {
     return try JSONDecoder().decode([String: Documentation].self, from: Data(answer.output.utf8))
   }
 
-  /// The modules of ansible-core, and the short names of those that collections have taken over.
+  /// Returns the modules of ansible-core, and the short names of modules that moved to collections.
   static func modules() throws -> [String] {
     let answer = try run("ansible-doc", ["--json", "--list", "ansible.builtin"])
     let own = try JSONDecoder().decode([String: String].self, from: Data(answer.output.utf8)).keys
@@ -93,7 +93,7 @@ enum Ansible {
   }
 }
 
-@Suite("Ansible's own modules", .enabled(if: Ansible.isUsable, Ansible.reason))
+@Suite("Ansible module compatibility", .enabled(if: Ansible.isUsable, Ansible.reason))
 struct AnsibleModulesTests {
   private struct Playbook: SourceReader {
     var text: String
@@ -102,15 +102,15 @@ struct AnsibleModulesTests {
     func names(in folder: String) -> [String]? { nil }
   }
 
-  @Test("none is taken for a typing mistake", .long)
+  @Test("no real Ansible module is reported as a typo", .long)
   func names() throws {
     let names = try Ansible.modules()
     try #require(names.count > 1000)
-    let mistakes = try mistakes(names.map { "\($0): {}" }).filter { $0.contains("unknown module") }
-    #expect(mistakes.isEmpty, "\(mistakes.joined(separator: "\n"))")
+    let errors = try errors(names.map { "\($0): {}" }).filter { $0.contains("unknown module") }
+    #expect(errors.isEmpty, "\(errors.joined(separator: "\n"))")
   }
 
-  @Test("what native plays do not know of an argument is left to Ansible")
+  @Test("every documented module argument is supported or delegated to Ansible")
   func arguments() throws {
     let modules = Catalogue.core.specs.modules.compactMap(\.names.first)
     let documentation = try Ansible.documentation(of: modules)
@@ -132,12 +132,12 @@ struct AnsibleModulesTests {
         }
       }
     }
-    let mistakes = try mistakes(tasks)
-    #expect(mistakes.isEmpty, "\(mistakes.joined(separator: "\n"))")
+    let errors = try errors(tasks)
+    #expect(errors.isEmpty, "\(errors.joined(separator: "\n"))")
   }
 
-  /// The tasks that nobody would run, each in a play of its own, with what is said against them.
-  private func mistakes(_ tasks: [String]) throws -> [String] {
+  /// Reads each task in its own play, and returns the errors for tasks that neither engine can run.
+  private func errors(_ tasks: [String]) throws -> [String] {
     let plays = tasks.map { "- { hosts: all, tasks: [{ \($0) }] }\n" }
     let host = Host(
       name: "web-1", connection: Connection(address: "web-1", become: .root), groups: ["all"],

@@ -3,7 +3,7 @@ import HelixPlaybooks
 import HelixSpec
 import Testing
 
-@Suite("the user of a task follows Ansible's precedence")
+@Suite("Precedence of become settings")
 struct BecomeTests {
   private struct Playbook: SourceReader {
     var text: String
@@ -20,7 +20,7 @@ struct BecomeTests {
       })
   }
 
-  /// `connection` has what the inventory, `-e` and ansible.cfg select together.
+  /// Returns a task's user; `connection` is the merged result of the inventory, `-e` and ansible.cfg.
   private func user(
     play: String = "", task: String = "", _ connection: Connection = Connection(address: "web-1"),
     inventory: [String: Value] = [:], extra: [String: Value] = [:]
@@ -42,21 +42,21 @@ struct BecomeTests {
   private let app = Connection(
     address: "web-1", become: .user("app"), becomeMethod: BecomeMethod(user: .user("app")))
 
-  @Test("keywords override ansible.cfg")
+  @Test("become keywords override ansible.cfg")
   func keywords() throws {
     #expect(try user(app) == .user("app"))
     #expect(try user(play: "become: false,", app) == .never)
     #expect(try user(play: "become_user: root,", app) == .root)
   }
 
-  @Test("variables of the inventory and -e override keywords")
+  @Test("inventory variables and -e override become keywords")
   func variables() throws {
     let named: [String: Value] = ["ansible_become_user": .text("app")]
     #expect(try user(task: "become_user: root,", app, inventory: named) == .user("app"))
     #expect(try user(task: "become: true,", extra: ["ansible_become": .bool(false)]) == .never)
   }
 
-  @Test("variables of a task override those of the play and the inventory, but not -e")
+  @Test("task variables override play and inventory variables, but not -e")
   func playbookVariables() throws {
     let play =
       "become: false, vars: { ansible_become: yes, ansible_become_user: '{{ a }}', a: db },"
@@ -67,7 +67,7 @@ struct BecomeTests {
     #expect(try user(play: play, app, extra: named) == .user("app"))
   }
 
-  @Test("a login as root needs no become")
+  @Test("a root login runs tasks as root without become")
   func rootLogin() throws {
     #expect(try user(Connection(address: "web-1", user: "root")) == .root)
   }

@@ -2,7 +2,7 @@ import HelixModel
 import HelixSpec
 import HelixTemplates
 
-/// Demands as plain text: a line per play, item and argument.
+/// Formats plays as text, with one line per play, item and argument.
 func dump(_ plays: [PlayCall]) -> String {
   plays.map { play in
     let hosts = play.hosts.map(\.rawValue).joined(separator: " ")
@@ -27,10 +27,10 @@ private func dump(_ item: PlayItem) -> String {
 private func dump(_ task: TaskCall) -> String {
   "  \(task.host) \(task.module) \"\(task.title)\" as \(task.become == .root ? "root" : "itself")"
     + " at \(task.location)\n"
-    + task.arguments.entries.map { "    \($0.key): \(shown($0.value.value))\n" }.joined()
+    + task.arguments.entries.map { "    \($0.key): \(formatted($0.value.value))\n" }.joined()
 }
 
-/// A value that shows its type.
-private func shown(_ value: Value) -> String {
+/// Formats a value in Python syntax, so that its type is visible.
+private func formatted(_ value: Value) -> String {
   Value.list([YAMLNode(value, at: SourceLocation(file: "", line: 1, column: 1))]).templateText
 }

@@ -6,9 +6,9 @@ import HelixSpec
 import TestSupport
 import Testing
 
-@Suite("the repository's own playbooks")
+@Suite("Bundled playbooks")
 struct OwnPlaybooksTests {
-  @Test("the released ones are supported, and produce these calls")
+  @Test("the released playbooks produce the expected calls")
   func calls() throws {
     let reader = FolderReader(root: releasedExample)
     let plays = try PlaybookReader(
@@ -17,7 +17,7 @@ struct OwnPlaybooksTests {
     try expectRecorded(dump(plays), at: fixtures.appending(path: "own/expected.txt"))
   }
 
-  @Test("the released ones fit the released inventory")
+  @Test("the released playbooks target all hosts of the released inventory")
   func ownInventory() throws {
     let reader = FolderReader(root: releasedExample)
     let inventory = try InventoryReader.read(folder: "inventory", reader: reader)
@@ -38,7 +38,8 @@ struct OwnPlaybooksTests {
   }
 
   @Test(
-    "what Ansible can run, Ansible understands", .enabled(if: Ansible.isUsable, Ansible.reason),
+    "the Ansible-compatible playbooks pass ansible-playbook --syntax-check",
+    .enabled(if: Ansible.isUsable, Ansible.reason),
     arguments: ["prepare.yaml", "raspberry-pi.yaml"])
   func syntax(playbook: String) throws {
     let path = repository.appending(path: "playbooks/\(playbook)").path
@@ -47,7 +48,7 @@ struct OwnPlaybooksTests {
     #expect(check.status == 0, "\(check.all)")
   }
 
-  /// A server and an agent, in the groups that the playbooks name.
+  /// Returns an inventory with one server and one agent, in the groups that the playbooks target.
   private static func inventory() -> Inventory {
     let place = SourceLocation(file: "hosts.yaml", line: 1, column: 1)
     let hosts = [("master-1", "master"), ("worker-1", "worker")].map { name, group in

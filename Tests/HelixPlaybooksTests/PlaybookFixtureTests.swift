@@ -11,7 +11,7 @@ import Testing
 struct PlaybookFixtureTests {
   private let reader = FolderReader(root: fixtures)
 
-  @Test("a valid playbook produces these calls", arguments: try cases(in: "good"))
+  @Test("a valid playbook produces the expected calls", arguments: try cases(in: "good"))
   func good(name: String) throws {
     try expectRecorded(
       dump(try read("good/\(name)")), at: fixtures.appending(path: "good/\(name)/expected.txt"))
@@ -23,23 +23,24 @@ struct PlaybookFixtureTests {
       try read("broken/\(name)", engine: "native")
     }
     try expectRecorded(
-      shown(error.all), at: fixtures.appending(path: "broken/\(name)/expected.txt"))
+      formatted(error.all), at: fixtures.appending(path: "broken/\(name)/expected.txt"))
   }
 
-  @Test("a play that is not all native is Ansible's, for the first reason in it")
+  @Test("delegates a play with unsupported features to Ansible and reports the first reason")
   func ansible() throws {
     try expectRecorded(
       dump(try read("ansible")), at: fixtures.appending(path: "ansible/expected.txt"))
   }
 
-  @Test("what no engine can run is an error", arguments: ["beside-role", "typing-mistakes"])
-  func neither(name: String) throws {
+  @Test(
+    "rejects a play that neither engine can run", arguments: ["beside-role", "typing-mistakes"])
+  func unrunnablePlays(name: String) throws {
     let error = try #require(throws: Diagnostics.self) { try read("neither/\(name)") }
     try expectRecorded(
-      shown(error.all), at: fixtures.appending(path: "neither/\(name)/expected.txt"))
+      formatted(error.all), at: fixtures.appending(path: "neither/\(name)/expected.txt"))
   }
 
-  @Test("reading twice gives the same bytes")
+  @Test("reading a playbook is deterministic")
   func repeatable() throws {
     for name in try cases(in: "good") {
       #expect(dump(try read("good/\(name)")) == dump(try read("good/\(name)")))
@@ -59,7 +60,7 @@ struct PlaybookFixtureTests {
     return try reading.read(["\(folder)/site.yaml"]).plays
   }
 
-  /// What a case's options.yaml adds on the command line.
+  /// Returns the command-line options from a fixture's options.yaml.
   private func options(_ folder: String) throws -> PlaybookOptions {
     let path = "\(folder)/options.yaml"
     guard let text = try reader.text(of: path) else { return PlaybookOptions() }

@@ -14,7 +14,7 @@ private struct Files: SourceReader {
 
 @Suite("playbooks for many hosts")
 struct ScaleTests {
-  /// Five tasks of every sort: constant, with a variable, with a loop's variable, from a file.
+  /// Generates a playbook that repeats five tasks with constants, variables and a template file.
   private static func playbook(tasks: Int) -> String {
     let body = (0..<tasks / 5).map { number in
       """
@@ -52,7 +52,7 @@ struct ScaleTests {
   }
 
   @Test(
-    "ten thousand hosts with twenty tasks each are read whole", .timeLimit(.minutes(10)),
+    "renders 20 tasks for each of 10,000 hosts", .timeLimit(.minutes(10)),
     .long)
   func manyHosts() throws {
     let reader = PlaybookReader(

@@ -5,16 +5,16 @@ import HelixPlaybooks
 import HelixSpec
 import Testing
 
-/// The folder of this test target's fixtures.
+/// The fixture directory of this test target.
 let fixtures = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Fixtures")
 
-/// The folders in a folder of fixtures.
+/// Returns the sorted case names in a fixture directory.
 func cases(in folder: String) throws -> [String] {
   try FileManager.default.contentsOfDirectory(atPath: fixtures.appending(path: folder).path)
     .sorted()
 }
 
-/// Files below a folder, as the user's working folder.
+/// Reads files with `root` as the working directory.
 struct FolderReader: SourceReader {
   var root: URL
 
@@ -29,8 +29,8 @@ struct FolderReader: SourceReader {
   }
 }
 
-/// Diagnostics as people read them, without the marked line.
-func shown(_ diagnostics: [Diagnostic]) -> String {
+/// Formats diagnostics without the source excerpt.
+func formatted(_ diagnostics: [Diagnostic]) -> String {
   diagnostics.map { diagnostic in
     let place = diagnostic.location.map { "\($0): " } ?? ""
     return "\(place)\(diagnostic.severity.rawValue): \(diagnostic.summary)\n"
@@ -40,7 +40,7 @@ func shown(_ diagnostics: [Diagnostic]) -> String {
 }
 
 extension ModuleCatalogue {
-  /// Modules and roles in the shapes that real ones have.
+  /// A catalogue of modules and roles modelled on the real catalogue.
   static let sample = ModuleCatalogue(
     modules: [
       ModuleSpec(

@@ -36,7 +36,7 @@ struct SecretTests {
   }
 
   @Test(
-    "stay named through what only joins and codes them",
+    "preserves secret references through concatenation and encoding",
     arguments: [
       ("{{ pw }}", "‹secret pw›"), ("a {{ pw }} b\n", "a ‹secret pw› b\n"),
       ("{{ pw }}\n", "‹secret pw›\n"),
@@ -69,7 +69,7 @@ struct SecretTests {
   }
 
   @Test(
-    "and whatever needs to know them is refused at its place",
+    "rejects an operation that needs a secret's plaintext, and reports its column",
     arguments: [
       ("{{ pw == 'x' }}", 4), ("{{ 'x' in pw }}", 4), ("{{ pw in ['x'] }}", 4),
       ("{{ 'x' in keys }}", 4),
@@ -101,7 +101,7 @@ struct SecretTests {
     }
   }
 
-  @Test("rendered text is available only where it can be known")
+  @Test("formats a single secret as template output, but not a list of secrets")
   func written() throws {
     #expect(try render("{{ keys }}").written == nil)
     #expect(try render("{{ pw }}").written == "\(secret: SecretName("pw"))")

@@ -4,26 +4,26 @@ import Testing
 
 @testable import HelixTemplates
 
-/// The folder of this test target's fixtures.
+/// The fixture directory of this test target.
 let fixtures = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Fixtures")
 
 func read(_ path: String) throws -> String {
   try String(decoding: Data(contentsOf: fixtures.appending(path: path)), as: UTF8.self)
 }
 
-/// The lines of a fixture that hold something.
+/// Returns the non-empty lines of a fixture.
 func lines(_ path: String) throws -> [String] {
   try read(path).split(separator: "\n").map(String.init)
 }
 
-/// The names of a folder's files with an ending, without it.
+/// Returns the base names of the fixture files that have the given suffix.
 func cases(in folder: String, ending: String) throws -> [String] {
   try FileManager.default.contentsOfDirectory(atPath: fixtures.appending(path: folder).path)
     .filter { $0.hasSuffix(ending) }.map { String($0.dropLast(ending.count)) }.sorted()
 }
 
-/// Diagnostics as people read them, without the marked line.
-func shown(_ diagnostics: [Diagnostic]) -> String {
+/// Formats diagnostics without the source excerpt.
+func formatted(_ diagnostics: [Diagnostic]) -> String {
   diagnostics.map { diagnostic in
     let place = diagnostic.location.map { "\($0): " } ?? ""
     return "\(place)\(diagnostic.severity.rawValue): \(diagnostic.summary)\n"
@@ -40,7 +40,7 @@ struct Files: SourceReader {
   func names(in folder: String) -> [String]? { nil }
 }
 
-/// Variables as a file declares them.
+/// A variable scope backed by a mapping.
 struct Variables: VariableScope {
   let identity = ""
   private let mapping: Mapping
@@ -54,13 +54,13 @@ struct Variables: VariableScope {
 }
 
 extension Template {
-  /// Fills the template in once.
+  /// Renders the template with a new renderer.
   func render(_ scope: some VariableScope) throws(Diagnostic) -> YAMLNode {
     try Renderer().render(self, in: scope)
   }
 }
 
-/// The value of an expression as Python would show it.
+/// Evaluates a single expression.
 func evaluate(_ expression: String, in variables: Variables) throws -> Value {
   let template = try Template("{{ \(expression) }}", origin: .file("expression"))
   return try template.render(variables).value

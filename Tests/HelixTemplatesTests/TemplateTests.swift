@@ -7,7 +7,7 @@ import Testing
 
 @Suite("templates")
 struct TemplateTests {
-  @Test("expressions evaluate to the values in the table")
+  @Test("expressions evaluate to the expected values")
   func table() throws {
     let variables = try fixtureVariables()
     var answers = ""
@@ -25,7 +25,7 @@ struct TemplateTests {
     try expectRecorded(answers, at: fixtures.appending(path: "expressions.expected.txt"))
   }
 
-  @Test("texts are rendered", arguments: try cases(in: "texts", ending: ".j2"))
+  @Test("template files render as expected", arguments: try cases(in: "texts", ending: ".j2"))
   func text(name: String) throws {
     let template = try Template(try read("texts/\(name).j2"), origin: .file("\(name).j2"))
     let result = try template.render(fixtureVariables()).value
@@ -46,10 +46,11 @@ struct TemplateTests {
       problems = [error]
     }
     #expect(!problems.isEmpty)
-    try expectRecorded(shown(problems), at: fixtures.appending(path: "broken/\(name).expected.txt"))
+    try expectRecorded(
+      formatted(problems), at: fixtures.appending(path: "broken/\(name).expected.txt"))
   }
 
-  @Test("the table and the texts agree with Jinja2", .enabled(if: Oracle.isUsable, Oracle.reason))
+  @Test("the expected results match Jinja2's output", .enabled(if: Oracle.isUsable, Oracle.reason))
   func oracle() throws {
     let answers = try Oracle.answers()
     let recorded = try read("expressions.expected.txt").split(separator: "\n").map(String.init)
@@ -64,11 +65,11 @@ struct TemplateTests {
   }
 }
 
-/// Python's Jinja2, where it is installed.
+/// Runs Python's Jinja2 as the reference implementation.
 enum Oracle {
   static let reason: Comment = "python3 with jinja2 is not installed"
 
-  /// Never skipped on CI: there it has to be installed.
+  /// Whether to run the comparison tests: always in CI, and otherwise only if Jinja2 is installed.
   static var isUsable: Bool {
     ProcessInfo.processInfo.environment["CI"] == "true"
       || (try? run("python3", ["-c", "import jinja2"]))?.status == 0
@@ -88,22 +89,22 @@ enum Oracle {
 }
 
 @Suite("truncated templates")
-struct CutTemplateTests {
-  @Test("every prefix of every expression gives a value or an error")
-  func beginnings() throws {
+struct TruncatedTemplateTests {
+  @Test("truncated expressions never crash the renderer")
+  func truncatedExpressions() throws {
     let variables = try fixtureVariables()
     for line in try lines("expressions.txt") {
       let whole = Array("{{ \(line) }}")
       for length in 0..<whole.count {
-        answer(String(whole[..<length]), variables)
-        answer(String(whole[..<length]) + " }}", variables)
-        answer("{{ " + String(whole[length...]), variables)
+        renderIgnoringErrors(String(whole[..<length]), variables)
+        renderIgnoringErrors(String(whole[..<length]) + " }}", variables)
+        renderIgnoringErrors("{{ " + String(whole[length...]), variables)
       }
     }
   }
 
-  /// Works as long as it returns: neither a value nor a message is a crash.
-  private func answer(_ text: String, _ variables: Variables) {
+  /// Renders a template and ignores the result, since the test checks only for crashes.
+  private func renderIgnoringErrors(_ text: String, _ variables: Variables) {
     _ = try? Template(text, origin: .file("cut.j2")).render(variables)
   }
 }

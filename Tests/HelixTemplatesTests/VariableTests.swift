@@ -7,7 +7,7 @@ import Testing
 struct VariableTests {
   private static let file = "vars.yaml"
 
-  /// Variables whose texts all stand at the same column of successive lines.
+  /// Returns a scope with the variables located at the same column of successive lines.
   private func variables(_ pairs: [(String, Value)]) -> Variables {
     var mapping = Mapping()
     for (index, (name, value)) in pairs.enumerated() {
@@ -21,13 +21,13 @@ struct VariableTests {
     try Template(text, origin: .file("t.j2")).render(variables(pairs)).value
   }
 
-  @Test("a variable may be a template of other variables")
+  @Test("a variable can reference other variables")
   func chain() throws {
     let result = try render("{{ a }}!", [("a", .text("{{ b }}-{{ b }}")), ("b", .text("x"))])
     #expect(result == .text("x-x!"))
   }
 
-  @Test("an expression alone keeps its type through several variables")
+  @Test("a single-expression template keeps its type through a chain of variables")
   func native() throws {
     let pairs: [(String, Value)] = [("a", .text("{{ b }}")), ("b", .integer(6443))]
     #expect(try render("{{ a }}", pairs) == .integer(6443))
@@ -48,7 +48,7 @@ struct VariableTests {
     #expect(throws: Diagnostic.self) { try render("{{ a }}", pairs) }
   }
 
-  @Test("variables that refer to themselves are refused with the cycle")
+  @Test("rejects circular variable references and reports the cycle")
   func recursion() throws {
     let pairs: [(String, Value)] = [
       ("a", .text("{{ b }}")), ("b", .text("x {{ c.d }}")), ("c", .text("{{ a }}")),
@@ -71,7 +71,7 @@ struct VariableTests {
   }
 
   @Test(
-    "expressions that would exhaust the stack are refused",
+    "rejects expressions that would overflow the stack",
     arguments: [
       String(repeating: "[", count: 5000), String(repeating: "1+", count: 5000) + "1",
       String(repeating: "not ", count: 5000) + "1", String(repeating: "-", count: 5000) + "1",
@@ -85,8 +85,8 @@ struct VariableTests {
 }
 
 @Suite("locations in YAML scalars")
-struct ScalarPlaceTests {
-  /// A file, where its scalar begins, what it decodes to, and where `oops` stands.
+struct ScalarLocationTests {
+  /// A YAML file, the start and decoded value of its scalar, and the expected position of `oops`.
   struct Sample: Sendable, CustomTestStringConvertible {
     var file: String
     var start: (line: Int, column: Int)
@@ -113,8 +113,8 @@ struct ScalarPlaceTests {
       expected: (2, 7)),
   ]
 
-  @Test("an error inside a scalar has its location in the file", arguments: samples)
-  func place(sample: Sample) throws {
+  @Test("reports an error inside a scalar at its exact position in the file", arguments: samples)
+  func errorLocation(sample: Sample) throws {
     let start = SourceLocation(
       file: "a.yaml", line: sample.start.line, column: sample.start.column)
     let origin = TextOrigin.scalar(start, Files(texts: ["a.yaml": sample.file]))

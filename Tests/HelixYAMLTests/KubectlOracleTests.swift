@@ -3,7 +3,7 @@ import HelixYAML
 import TestSupport
 import Testing
 
-@Suite("manifests are read as kubectl reads them")
+@Suite("Comparison with kubectl's manifest parsing")
 struct KubectlOracleTests {
   private static let head = "apiVersion: example.org/v1\nkind: Test\nmetadata: { name: a }\nspec:\n"
   private static let pieces = """
@@ -19,7 +19,7 @@ struct KubectlOracleTests {
     return try #require(try JSONReader.read(json.output).mapping?["spec"]?.list)
   }
 
-  /// Compares what kubectl makes of a manifest with what it makes of the JSON that helix-infra sends.
+  /// Checks that kubectl parses the manifest and the JSON that helix-infra sends to the same values.
   private func compare(_ text: String, _ items: [String]) throws {
     let document = try #require(try YAMLReader.readManifests(text, file: "a").documents.first)
     let (ours, theirs) = (try spec(of: JSONText.write(document)), try spec(of: text))
@@ -33,7 +33,7 @@ struct KubectlOracleTests {
     try compare(Self.head + items.map { "- \($0)" }.joined(separator: "\n"), items)
   }
 
-  @Test("generated scalars, as values and as keys", arguments: 0..<tries(6))
+  @Test("parses random scalars like kubectl, as values and as keys", arguments: 0..<tries(6))
   func generated(seed: Int) throws {
     var random = SeededGenerator(seed: UInt64(seed))
     let scalars = (0..<3000).map { _ in
@@ -47,7 +47,7 @@ struct KubectlOracleTests {
     try compare(values + keys.map { "\($0): a" })
   }
 
-  @Test("limits, tags, merges and a block scalar at the end of the file")
+  @Test("parses numeric limits, tags, merges and a final block scalar like kubectl")
   func examples() throws {
     try compare([
       "22:30", "52:54:00:12:34:56", "1e3", "1e999", "1e-999", "0b-1", ".5_5", "0644", "089", "1.0",

@@ -5,10 +5,10 @@ import Yams
 
 @testable import HelixYAML
 
-/// The reader of YAML is our own, for the sake of exact bytes; libyaml says whether it is right.
-@Suite("YAML is read as libyaml reads it")
+/// Checks the custom YAML parser, which exists to record exact byte ranges, against libyaml.
+@Suite("Comparison with libyaml")
 struct YAMLOracleTests {
-  @Test("generated documents have the same maps, lists and text", arguments: 0..<tries(30))
+  @Test("parses generated documents like libyaml", arguments: 0..<tries(30))
   func generated(block: Int) throws {
     for number in 0..<60 {
       let text = YAMLMaker.make(seed: UInt64(block * 1000 + number))
@@ -16,7 +16,7 @@ struct YAMLOracleTests {
     }
   }
 
-  @Test("documents with a byte changed are refused or read alike", arguments: 0..<tries(20))
+  @Test("accepts or rejects mutated documents like libyaml", arguments: 0..<tries(20))
   func mutated(block: Int) throws {
     var random = SeededGenerator(seed: UInt64(7_000 + block))
     let alphabet = Array(" \n\t:-#'\"[]{},&*!|>?%@`~ab1\\.\r=".utf8)
@@ -35,7 +35,7 @@ struct YAMLOracleTests {
     }
   }
 
-  @Test("published files", .needsPublicData(.sops))
+  @Test("parses the public SOPS test files like libyaml", .needsPublicData(.sops))
   func published() throws {
     for part in ["files", "plain", "negative"] {
       let part = PublicData.sops.directory.appending(path: part)
@@ -58,17 +58,17 @@ struct YAMLOracleTests {
     do throws(ParseError) {
       let (tree, padded) = try YAMLParser.parse(Array(text.utf8))
       guard let roots else {
-        // Yams's own additions to libyaml, and what SOPS takes no part in.
+        // The duplicate key check is an addition by Yams, not part of libyaml's grammar.
         if problem.contains("duplicat") { return }
-        Issue.record("\(name): read, but libyaml says \(problem)\n\(text.debugDescription)")
+        Issue.record("\(name): parsed, but libyaml reports \(problem)\n\(text.debugDescription)")
         return
       }
       let oracle = roots.map(Self.outline).joined(separator: "\n---\n")
       let outline = Outline(tree: tree, text: padded, bytes: Array(text.utf8))
       let ours = tree.documents.map { outline.outline($0.root) }.joined(separator: "\n---\n")
-      // A lone carriage return ends a line for libyaml, and for no editor.
-      let isOld = text.replacing("\r\n", with: "").utf8.contains(0x0D)
-      if Self.unplaced(oracle, isOld) != Self.unplaced(ours, isOld) {
+      // Unlike editors, libyaml counts a lone CR as a new line, so locations would differ.
+      let hasLoneCR = text.replacing("\r\n", with: "").utf8.contains(0x0D)
+      if Self.withoutLocations(oracle, hasLoneCR) != Self.withoutLocations(ours, hasLoneCR) {
         Issue.record("\(name):\n\(ours)\nbut libyaml:\n\(oracle)\n\(text.debugDescription)")
       }
     } catch {
@@ -77,19 +77,19 @@ struct YAMLOracleTests {
     }
   }
 
-  /// Without the places of values that are not written, which stand nowhere.
-  private static func unplaced(_ outline: String, _ isUnplaced: Bool) -> String {
+  /// Removes the locations of empty values, or all locations if `removesAll` is set.
+  private static func withoutLocations(_ outline: String, _ removesAll: Bool) -> String {
     let outline = outline.replacing(#/[0-9]+:[0-9]+  plain ""/#, with: "nothing")
-    return isUnplaced ? outline.replacing(#/[0-9]+:[0-9]+ /#, with: "") : outline
+    return removesAll ? outline.replacing(#/[0-9]+:[0-9]+ /#, with: "") : outline
   }
 
-  /// What both say where no tag is written; Yams adds some by itself.
+  /// Normalizes a tag by dropping the default tags that Yams adds.
   private static func tag(_ tag: String?) -> String {
     let added = ["str", "map", "seq"].map { "tag:yaml.org,2002:\($0)" } + ["!"]
     return tag.flatMap { added.contains($0) ? nil : $0 } ?? ""
   }
 
-  /// The node with its tag and its place.
+  /// Formats a node with its tag and location.
   private static func outline(_ node: Yams.Node) -> String {
     let place = "\(node.mark?.line ?? 0):\(node.mark?.column ?? 0)"
     switch node {
@@ -152,7 +152,7 @@ struct YAMLOracleTests {
 }
 
 extension Yams.Parser {
-  /// All documents; those that are empty are scalars too.
+  /// Returns the root of every document; an empty document is a scalar.
   fileprivate func roots() throws -> [Yams.Node] {
     var result: [Yams.Node] = []
     while let root = try nextRoot() { result.append(root) }

@@ -46,8 +46,8 @@ struct YAMLReaderTests {
     #expect(read.entries.map(\.value.scalarText) == ["0644", "1.30", "x", "7"])
   }
 
-  @Test("knows line, column and length of keys and values")
-  func places() throws {
+  @Test("records the line, column and length of keys and values")
+  func locations() throws {
     let read = try entries("a: 1\nlong: \"q\\\"x\"\nlist:\n  - {k: vé}\n")
     #expect(
       read.entries.map(\.keyLocation.description) == ["a.yaml:1:1", "a.yaml:2:1", "a.yaml:3:1"])
@@ -56,7 +56,7 @@ struct YAMLReaderTests {
     #expect(inner.value.location == SourceLocation(file: "a.yaml", line: 4, column: 9, length: 2))
   }
 
-  @Test("lets a mapping's own keys win over merged ones, and the first merged over later ones")
+  @Test("explicit keys override merged keys, and earlier merge sources override later sources")
   func mergeKeys() throws {
     let read = try entries(
       "x: &x {a: 1, b: 1}\ny: &y {b: 2, c: 2}\nz:\n  <<: [*x, *y]\n  a: 3\n")
@@ -66,7 +66,8 @@ struct YAMLReaderTests {
     #expect(merged["c"]?.value == .integer(2))
     #expect(merged["c"]?.location.line == 2)
     let twice = try entries("m: {<<: {b: first}, <<: {b: second}}")
-    #expect(twice["m"]?.mapping?["b"]?.value == .text("second"), "as PyYAML has it")
+    #expect(
+      twice["m"]?.mapping?["b"]?.value == .text("second"), "the last merge key wins, as in PyYAML")
   }
 
   @Test("finds every duplicate key and reports both lines")
@@ -81,7 +82,7 @@ struct YAMLReaderTests {
   }
 
   @Test(
-    "says what is wrong with text that is no YAML",
+    "reports YAML syntax errors with their location",
     arguments: [
       ("a:\n\tb: 1\n", "a.yaml:2:1 a tab is used where YAML needs spaces"),
       ("a: b: c\n", "a.yaml:1:5 \": \" is not allowed here"),
@@ -99,7 +100,7 @@ struct YAMLReaderTests {
     #expect(problems(text) == [problem])
   }
 
-  @Test("refuses aliases that expand exponentially")
+  @Test("rejects aliases that expand exponentially")
   func expansion() {
     var text = "a0: &a0 [x, x, x, x, x, x, x, x, x, x]\n"
     for level in 1...8 {
@@ -110,8 +111,8 @@ struct YAMLReaderTests {
       problems(text).map { $0.drop { $0 != " " } } == [" this file expands to too many values"])
   }
 
-  @Test("reads nothing, several documents, a byte order mark and Windows line ends")
-  func shapes() throws {
+  @Test("reads empty input, multiple documents, a byte order mark and CRLF line endings")
+  func inputVariants() throws {
     #expect(try YAMLReader.read("# nothing\n", file: "a").isEmpty)
     #expect(try YAMLReader.readOne("---\n", file: "a") == nil)
     #expect(try YAMLReader.read("a\n---\nb\n", file: "a").map(\.text) == ["a", "b"])
@@ -120,7 +121,7 @@ struct YAMLReaderTests {
     #expect(windows.first?.mapping?["b"]?.value == .integer(2))
   }
 
-  @Test("survives deep nesting")
+  @Test("rejects excessive nesting without crashing")
   func depth() {
     #expect(problems(String(repeating: "[", count: 5000)).count == 1)
     #expect(

@@ -4,12 +4,11 @@ package import HelixModel
 ///
 /// `ReportedSetting` lists the settings that only cause a warning.
 package struct AnsibleConfiguration {
-  /// Where a setting may stand, in ansible-core's lib/ansible/config/base.yml and
-  /// plugins/connection/ssh.py.
+  /// The names of a setting, from ansible-core's lib/ansible/config/base.yml and plugins/connection/ssh.py.
   ///
-  /// What that has besides for the timeout is outweighed by the default of `--timeout`.
+  /// The SSH plugin's own timeout settings are omitted, because the default of `--timeout` overrides them.
   private struct Setting {
-    /// The variable that outweighs it; of its names the last one that ConnectionReader looks for.
+    /// The host variable that overrides the setting, under the alias that `ConnectionReader` checks last.
     let variable: String
     let section: String
     let key: String
@@ -63,13 +62,13 @@ package struct AnsibleConfiguration {
   private(set) var inventory: Located<[String]>?
   /// A warning for each setting that helix-infra does not apply.
   private(set) var warnings: [Diagnostic] = []
-  /// How to log in, as variables that all others override.
+  /// The connection settings, as variables with the lowest precedence.
   private(set) var variables = Mapping()
-  /// Folders of roles beside those that Ansible knows by itself.
+  /// Role directories in addition to Ansible's defaults.
   package private(set) var rolePaths: [String] = []
   package private(set) var vault = VaultSettings()
 
-  /// Reads the environment, and the first file that there is, as Ansible does.
+  /// Reads the environment and the first configuration file that exists, as Ansible does.
   package init(_ reader: any SourceReader) throws(Diagnostic) {
     var lines: [ConfigurationLine] = []
     for path in reader.ansibleConfigurations {
@@ -82,7 +81,7 @@ package struct AnsibleConfiguration {
         reader.environment(setting.environment).map {
           Located($0, at: SourceLocation(file: setting.environment))
         } ?? lines.last { $0.section == setting.section && $0.key == setting.key }?.value
-      // Something empty is nothing, and still outweighs what stands elsewhere.
+      // An empty value means unset, but still overrides lower-precedence sources.
       return value.flatMap { $0.value.isEmpty ? nil : $0 }
     }
     rolePaths = (value(Self.rolesPath)?.value ?? "").split(separator: ":").map {
@@ -173,7 +172,7 @@ package struct AnsibleConfiguration {
     return path.hasPrefix("/") ? "/" + joined : joined.isEmpty ? "." : joined
   }
 
-  /// A path in ansible.cfg begins in the file's own folder.
+  /// Resolves a path in ansible.cfg relative to that file's directory.
   private func absolute(_ path: String, beside file: String) -> String {
     if path.hasPrefix("$HOME/") { return "~" + path.dropFirst(5) }
     guard !path.hasPrefix("/"), !path.hasPrefix("~"), let slash = file.lastIndex(of: "/") else {
@@ -183,7 +182,7 @@ package struct AnsibleConfiguration {
   }
 }
 
-/// A setting of ansible.cfg, as Python's configparser reads it, with comments behind ` ;`.
+/// A setting in ansible.cfg, parsed like Python's configparser with ` ;` as the inline comment prefix.
 private struct ConfigurationLine {
   let section: String
   let key: String
@@ -193,7 +192,7 @@ private struct ConfigurationLine {
     var found: [ConfigurationLine] = []
     var section = ""
     var sections: [String] = []
-    // How far the last setting is indented; nil where no line can go on with it.
+    // The indentation of the previous setting; nil if no continuation line can follow.
     var indentation: Int?
     // A byte order mark would hide the first section.
     let lines = String(String.UnicodeScalarView(text.unicodeScalars.drop { $0 == "\u{FEFF}" }))
@@ -203,7 +202,7 @@ private struct ConfigurationLine {
       let line = whole[..<(comment ?? whole.endIndex)].trimmingBlanks
       guard !line.isEmpty, !"#;".contains(line.first ?? "#") else { continue }
       let indented = whole.prefix(while: \.isWhitespace).count
-      if let begun = indentation, indented > begun {
+      if let previous = indentation, indented > previous {
         found[found.count - 1].value.value += "\n" + line
         continue
       }

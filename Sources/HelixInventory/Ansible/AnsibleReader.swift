@@ -2,20 +2,20 @@ internal import HelixModel
 import HelixSpec
 internal import HelixYAML
 
-/// Reads the Ansible part of an inventory folder: the hosts file, group_vars/ and host_vars/.
+/// Reads the Ansible part of an inventory directory: the hosts files, group_vars/ and host_vars/.
 struct AnsibleReader {
   private let inventorySource: InventorySource
-  /// The folder of a playbook whose group_vars/ and host_vars/ are used too.
+  /// A playbook directory whose group_vars/ and host_vars/ also apply.
   private let playbooks: String?
   private let reader: any SourceReader
   private let extraVariables: Mapping
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
-  /// Errors that concern one host, and matter only if a run uses it; also in its `connectionProblems`.
+  /// Per-host errors, which fail a run only if it uses the host; also stored in `connectionProblems`.
   private var hostProblems: [HostName: [Diagnostic]] = [:]
   private(set) var hostsFiles: [String] = []
   private var undecrypted: [HostName: UndecryptedFile] = [:]
-  /// What `ansible-inventory` made of the hosts files; nil where all of them are read here.
+  /// The output of `ansible-inventory`; nil if there is no dynamic inventory.
   private var answer: InventoryAnswer?
 
   private var folder: String { inventorySource.folder }
@@ -30,7 +30,7 @@ struct AnsibleReader {
     self.extraVariables = extraVariables
   }
 
-  /// The hosts and groups; nil when a hosts file could not be read at all.
+  /// Returns the hosts and groups, or nil if a hosts file cannot be read.
   mutating func read() -> (hosts: [Host], groups: [HelixSpec.Group])? {
     var finder = HostsFiles(reader: reader)
     hostsFiles = finder.paths(of: inventorySource)
@@ -68,7 +68,7 @@ struct AnsibleReader {
     return (hosts, groups)
   }
 
-  /// Returns the errors, including those of the cluster's nodes, which every command about the cluster uses.
+  /// Returns the general errors and the per-host errors of cluster nodes, which every cluster command uses.
   func problems(withNodesOf inventory: Inventory) -> [Diagnostic] {
     let nodes = (inventory.cluster?.k3s.servers ?? []) + (inventory.cluster?.k3s.agents ?? [])
     return problems + nodes.flatMap { hostProblems[$0] ?? [] }
@@ -85,7 +85,7 @@ struct AnsibleReader {
       location: known.location)
   }
 
-  /// Comes last, because a template may name the variables of every host.
+  /// Sets each host's connection; must run last, because a template can refer to any host's variables.
   private mutating func readConnections(of hosts: inout [Host], in groups: [HelixSpec.Group]) {
     let names = SharedVariables(
       Inventory(hosts: hosts, groups: groups), folder: folder, extraVariables: extraVariables)
@@ -113,7 +113,7 @@ struct AnsibleReader {
 
   // MARK: - The hosts file
 
-  /// All hosts files read one after the other; by `ansible-inventory`, where one of them is a program.
+  /// Merges the hosts files in order, using `ansible-inventory` if any of them is a dynamic inventory.
   private mutating func inventoryDraft() -> InventoryDraft? {
     let programs = InventoryPrograms(reader: reader)
     problems += hostsFiles.compactMap(programs.obstacle)
@@ -196,7 +196,7 @@ struct AnsibleReader {
 
   // MARK: - Checks
 
-  /// Host and node names are not case-sensitive.
+  /// Reports host names that are invalid or differ only in case.
   private mutating func checkNames(_ hosts: [Host]) {
     var byName: [String: Host] = [:]
     for host in hosts {
@@ -207,7 +207,7 @@ struct AnsibleReader {
           remedy: "correct the name, and set the host's address in ansible_host", at: host.location)
         problem = placed(problem, at: host.name)
         hostProblems[host.name, default: []].append(problem)
-        // It may be a mistyped line, so it is also reported if no play uses the host.
+        // An invalid name may be a mistyped line, so warn even if no play uses the host.
         problem.severity = .warning
         warnings.append(problem)
       }

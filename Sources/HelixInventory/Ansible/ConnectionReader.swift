@@ -4,7 +4,7 @@ internal import HelixModel
 struct ConnectionReader {
   private let host: HostName
   private let variables: Mapping
-  /// What holds where no variable does.
+  /// Fallback values for unset variables.
   private let defaults: Mapping
   var problems: [Diagnostic] = []
   var warnings: [Diagnostic] = []
@@ -16,7 +16,7 @@ struct ConnectionReader {
     self.defaults = defaults
   }
 
-  /// The connection; parts that could not be read have their defaults, and a problem each.
+  /// Returns the connection, recording a problem and using the default for each invalid setting.
   mutating func connection() -> Connection {
     checkTransport()
     warnAboutMisspelt()
@@ -43,7 +43,7 @@ struct ConnectionReader {
       .first { $0.value.value != .null }
   }
 
-  /// A text that may be secret, which it is noted to be.
+  /// Returns a plaintext value, or records a secret value under `setting` and returns nil.
   mutating func text(_ names: [String], orSecret setting: SecretSetting) -> String? {
     guard case .sensitive(let secret)? = entry(names)?.value.value else { return text(names) }
     secrets[setting] = secret
@@ -73,7 +73,7 @@ struct ConnectionReader {
       return nil
     }
     guard let text = entry.value.scalarText else {
-      problems.append(wrongType(entry, wants: "text"))
+      problems.append(wrongType(entry, expected: "text"))
       return nil
     }
     return text
@@ -104,18 +104,18 @@ struct ConnectionReader {
       _ = plainText(entry)
       return nil
     default:
-      problems.append(wrongType(entry, wants: "true or false"))
+      problems.append(wrongType(entry, expected: "true or false"))
       return nil
     }
   }
 
-  func wrongType(_ entry: Mapping.Entry, wants: String) -> Diagnostic {
+  func wrongType(_ entry: Mapping.Entry, expected: String) -> Diagnostic {
     Diagnostic(
-      "\(entry.key) must be \(wants), not \(entry.value.value.typeName)",
-      remedy: "set it to \(wants)", at: entry.value.location)
+      "\(entry.key) must be \(expected), not \(entry.value.value.typeName)",
+      remedy: "set it to \(expected)", at: entry.value.location)
   }
 
-  /// Ansible hands its own limit of time to ssh, before the arguments that may follow.
+  /// Returns the ssh arguments for the connection timeout, which Ansible places before the extra arguments.
   private mutating func timeout() -> [Located<String>] {
     guard let entry = entry(["ansible_timeout", "ansible_ssh_timeout"]),
       let text = plainText(entry)
@@ -167,9 +167,9 @@ struct ConnectionReader {
     }
   }
 
-  // MARK: - Arguments of ssh
+  // MARK: - SSH arguments
 
-  /// Whether `UserKnownHostsFile=/dev/null` is there to trust only the global file, and so must apply.
+  /// Whether `UserKnownHostsFile=/dev/null` must be kept, because it restricts trust to the global file.
   private var restrictsKnownHosts: Bool {
     let options = ["ansible_ssh_args", "ansible_ssh_common_args", "ansible_ssh_extra_args"]
       .compactMap { entry([$0])?.value.scalarText }
@@ -201,12 +201,12 @@ struct ConnectionReader {
   }
 }
 
-/// An argument of ssh: an `-o` setting, or anything else as it stands.
+/// An ssh argument: either an `-o` setting or any other word, unchanged.
 enum SSHOption: Hashable {
   case setting(key: String, value: String)
   case other(String)
 
-  /// Two words for a setting, `-o` and `Key=value`, however it was written.
+  /// The command-line arguments, with a setting normalized to `-o` and `Key=value`.
   var arguments: [String] {
     switch self {
     case .setting(let key, let value): ["-o", "\(key)=\(value)"]
@@ -214,7 +214,7 @@ enum SSHOption: Hashable {
     }
   }
 
-  /// Reads `-o Key=value`, `-oKey=value` and `-o "Key value"`.
+  /// Parses `-o Key=value`, `-oKey=value` and `-o "Key value"`.
   static func options(in words: [String]) -> [SSHOption] {
     var options: [SSHOption] = []
     var rest = words[...]
@@ -231,7 +231,7 @@ enum SSHOption: Hashable {
     return options
   }
 
-  /// As ssh does: one `=` may stand between name and value, and blanks on both sides of it.
+  /// Parses a setting as ssh does: whitespace, one `=`, or both separate the name from the value.
   private static func setting(_ text: String) -> SSHOption? {
     let text = text.drop(while: \.isWhitespace)
     guard let split = text.firstIndex(where: { $0 == "=" || $0.isWhitespace }) else { return nil }
@@ -241,7 +241,7 @@ enum SSHOption: Hashable {
       value: (rest.first == "=" ? rest.dropFirst() : rest).trimmingBlanks)
   }
 
-  /// Returns the unquoted, lower-case value if this is the setting with the lower-case name.
+  /// Returns the unquoted, lower-case value if this option sets `name`, which must be lower case.
   func value(of name: String) -> String? {
     guard case .setting(let key, let value) = self, key.lowercased() == name else { return nil }
     return ShellWords.split(value)?.joined(separator: " ").lowercased()
@@ -256,15 +256,15 @@ enum SSHOption: Hashable {
 
 /// The login user, privilege escalation and the host key.
 extension ConnectionReader {
-  /// A password in plain text; nil when it is secret.
+  /// Returns a plaintext password, or nil if the password is a secret.
   mutating func password(_ names: [String], _ setting: SecretSetting) -> SecretValue? {
     text(names, orSecret: setting).map(SecretValue.init)
   }
 
-  /// The become method, and the default become user.
+  /// Returns the become method and the default become user.
   mutating func becomeMethod() -> BecomeMethod {
     let method = method()
-    // Ansible needs sudo.ws, the classic sudo, where sudo is sudo-rs; helix-infra works with both.
+    // On hosts with sudo-rs, Ansible needs the classic sudo (sudo.ws); helix-infra works with both.
     warnAboutUnused(
       "ansible_become_exe", unless: [method.rawValue, "/usr/bin/\(method.rawValue)", "sudo.ws"])
     warnAboutUnused("ansible_become_flags", unless: ["-H", "-S", "-n", "-H -S", "-H -S -n"])
@@ -305,7 +305,7 @@ extension ConnectionReader {
         severity: .warning))
   }
 
-  /// The key that the inventory pins for the host; whether it is one is found out where it is used.
+  /// Returns the pinned host key, which is not validated until it is used.
   mutating func hostKey() -> Located<String>? {
     guard let entry = entry(["host_key"]), text(["host_key"]) != nil,
       let key = entry.value.scalarText
@@ -313,7 +313,7 @@ extension ConnectionReader {
     return Located(key, at: entry.value.location)
   }
 
-  /// Existing inventories may use a variable of this name for something else.
+  /// Parses `transport`; an unknown value only warns, because existing inventories may already use the name.
   mutating func transport() -> TransportChoice {
     guard let entry = entry(["transport"]) else { return .auto }
     let words = TransportChoice.allCases.map(\.rawValue)

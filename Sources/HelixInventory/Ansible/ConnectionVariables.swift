@@ -1,16 +1,14 @@
 internal import HelixModel
 internal import HelixTemplates
 
-/// The `ansible_*` names that mean something to Ansible, so that misspelt ones can be told apart.
+/// The known `ansible_*` variable names, used to detect misspellings.
 enum ConnectionVariables {
-  /// What the login may be answered with.
   static let loginPasswords = ["ansible_password", "ansible_ssh_pass", "ansible_ssh_password"]
-  /// What sudo may be answered with.
   static let becomePasswords = [
     "ansible_become_password", "ansible_become_pass", "ansible_sudo_pass",
   ]
 
-  /// Read by helix-infra.
+  /// Variables that helix-infra reads.
   private static let read = [
     "ansible_host", "ansible_ssh_host", "ansible_port", "ansible_ssh_port", "ansible_user",
     "ansible_ssh_user", "ansible_ssh_private_key_file", "ansible_private_key_file",
@@ -20,7 +18,7 @@ enum ConnectionVariables {
     "ansible_timeout",
   ]
 
-  /// Means something to `ansible-playbook` alone.
+  /// Variables that only `ansible-playbook` reads.
   private static let ansibleOnly = [
     "ansible_python_interpreter", "ansible_shell_type", "ansible_shell_executable",
     "ansible_ssh_executable", "ansible_sftp_extra_args", "ansible_scp_extra_args",
@@ -33,24 +31,22 @@ enum ConnectionVariables {
     "ansible_all_ipv4_addresses", "ansible_default_ipv4", "ansible_interfaces", "ansible_async_dir",
   ]
 
-  /// Where a host is.
   static let addresses = ["ansible_host", "ansible_ssh_host"]
 
-  /// Those that cannot be secrets.
+  /// Variables that cannot be secrets.
   static let plain = Set(read).subtracting(addresses + ["ansible_user", "ansible_ssh_user"])
 
-  /// May be templates; `transport` may be a variable of the user's own.
+  /// Variables that can contain templates; excludes `transport`, which may be an unrelated user variable.
   static let templatable = loginPasswords + becomePasswords + read + ["host_key"]
 
   static let all = Set(loginPasswords + becomePasswords + read + ansibleOnly)
 
-  /// The connection variables, without those of privilege escalation.
+  /// The connection variables, except `ansible_become` and `ansible_become_user`.
   static let ofLogin = Set(loginPasswords + becomePasswords + read)
     .subtracting(["ansible_become", "ansible_become_user"])
 }
 
-/// Fills in the templates among the variables that say how to reach a host, as Ansible does before it
-/// connects.
+/// Renders the templates in connection variables, as Ansible does before connecting.
 struct ConnectionTemplates {
   private let shared: SharedVariables
   private let renderer: Renderer
@@ -60,7 +56,7 @@ struct ConnectionTemplates {
     renderer = Renderer(sources: reader)
   }
 
-  /// A host's variables, filled in, and what could not be: that matters only to who connects to it.
+  /// Returns a host's rendered variables and any errors, which matter only when connecting to the host.
   func rendered(_ host: Host) -> (variables: Mapping, problems: [Diagnostic]) {
     var variables = host.variables
     var problems: [Diagnostic] = []
@@ -72,14 +68,14 @@ struct ConnectionTemplates {
       do throws(Diagnostic) {
         entry.value = try renderer.render(entry.value, in: HostScope(host, shared))
         switch entry.value.value {
-        // As with Ansible, an empty value counts as no variable.
+        // As in Ansible, an empty value means unset.
         case .text(""): entry.value.value = .null
         case .bool, .integer, .number: entry.value.written = entry.value.value.templateText
         default: break
         }
       } catch {
         problems.append(renderingProblem(name, error))
-        // An address stays as it is written, which is nobody's: the host's name could be another's.
+        // Keep the unrendered, unusable address: falling back to the host name could reach the wrong machine.
         if !ConnectionVariables.addresses.contains(name) { entry.value.value = .null }
       }
       variables.set(entry)

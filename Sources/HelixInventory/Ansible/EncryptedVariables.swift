@@ -1,35 +1,34 @@
 internal import HelixModel
 internal import HelixYAML
 
-/// Variables in files that SOPS has encrypted: what SOPS left plain is a variable like others, and
-/// what it encrypted is a secret that is named by its place.
+/// Parses SOPS variable files, replacing each encrypted value with a secret named by its file and key path.
 ///
-/// SOPS marks every value that it encrypts, so that nothing need be decrypted to know which are.
+/// SOPS marks every encrypted value, so parsing needs no decryption. Unencrypted values are ordinary variables.
 package enum EncryptedVariables {
-  /// In the order in which `community.sops` looks for them, and stops at the first.
+  /// The file extensions in the search order of `community.sops`, which uses the first match.
   static let extensions = [".sops.yml", ".sops.yaml", ".sops.json"]
   static let ciphertextPrefix = "ENC[AES256_GCM,"
   private static let metadata = "sops"
 
-  /// Whether a file's name says that SOPS has encrypted it.
+  /// Returns whether a path has a SOPS file extension.
   package static func isEncryptedFile(_ path: String) -> Bool {
     extensions.contains { path.hasSuffix($0) && path.count > $0.count }
   }
 
-  /// A file's name without the ending that says so.
+  /// Returns a file name without its SOPS extension, or nil if it has none.
   static func stem(_ name: String) -> String? {
     extensions.first { name.hasSuffix($0) && name.count > $0.count }
       .map { String(name.dropLast($0.count)) }
   }
 
-  /// Whether a document carries what SOPS needs to decrypt it.
+  /// Returns whether a document has SOPS metadata.
   static func isEncrypted(_ document: Mapping) -> Bool {
     document[metadata]?.mapping?["mac"] != nil
   }
 
-  /// The variables of a file, which holds one mapping.
+  /// Parses the variables of a file that contains one mapping.
   ///
-  /// - Throws: all mistakes, none of which quotes what stands in the file.
+  /// - Throws: all errors in the file, without quoting its contents.
   static func read(_ text: String, file: String) throws(Diagnostics) -> Mapping {
     let top = SourceLocation(file: file)
     let document: YAMLNode?
@@ -73,7 +72,7 @@ package enum EncryptedVariables {
   private struct Reading {
     var problems: [Diagnostic] = []
 
-    /// The node with its encrypted values named; nil for an encrypted remark in a list.
+    /// Replaces encrypted values with secret references; returns nil for an encrypted comment in a list.
     mutating func node(_ node: YAMLNode, _ name: SecretName) -> YAMLNode? {
       var named = node
       switch node.value {
@@ -81,7 +80,7 @@ package enum EncryptedVariables {
       case .list(let nodes):
         var elements: [YAMLNode] = []
         for element in nodes {
-          // A remark is no element, and counts for none.
+          // Encrypted comments do not count toward list indexes.
           guard let value = self.node(element, name.element(elements.count)) else { continue }
           elements.append(value)
         }

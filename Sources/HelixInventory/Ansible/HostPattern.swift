@@ -3,16 +3,16 @@ package import HelixSpec
 
 /// A host pattern of a play, of `--limit` or of cluster.yaml, in Ansible's syntax.
 ///
-/// `all`, `*`, names, globs, `~regex`, `group[0]`, `group[1:3]`, `group[-1]`, joined by `:` or
-/// `,`; `&x` keeps only what is also in x, `!x` takes x away. As in Ansible, plain parts count
-/// first, then `&`, then `!`, wherever they stand. Unlike Ansible, a name that matches nothing is
-/// an error: a misspelt `!x` would otherwise select the very hosts that it should spare.
+/// The terms are `all`, `*`, names, globs, `~regex`, `group[0]`, `group[1:3]` and `group[-1]`, joined by `:` or
+/// `,`. `&x` intersects with x, and `!x` excludes x. As in Ansible, plain terms apply first, then `&`, then `!`,
+/// regardless of position. Unlike in Ansible, a name that matches nothing is an error: a misspelt `!x` would
+/// otherwise select the hosts that it was meant to exclude.
 package struct HostPattern: Sendable, Hashable {
   enum Sign: Sendable, Hashable { case plain, intersection, exclusion }
 
   enum Subscript: Sendable, Hashable {
     case index(Int)
-    /// Both ends belong to it; nil reaches to the last.
+    /// An inclusive range; a nil upper bound extends to the last host.
     case range(Int, Int?)
   }
 
@@ -29,17 +29,17 @@ package struct HostPattern: Sendable, Hashable {
   package let text: Located<String>
   let terms: [Term]
 
-  /// Reads a pattern.
+  /// Parses a pattern.
   ///
-  /// - Throws: a diagnostic when it is empty, a part is, a subscript or an expression is malformed.
+  /// - Throws: a diagnostic for an empty pattern or term, or a malformed subscript or regular expression.
   package init(_ text: Located<String>) throws(Diagnostic) {
     self.text = text
     terms = try HostPatternParser(text).terms()
   }
 
-  /// The hosts the pattern selects, each once, in Ansible's order.
+  /// Returns the selected hosts in Ansible's order, without duplicates.
   ///
-  /// - Throws: a diagnostic when a name is unknown, or a subscript reaches past the last host.
+  /// - Throws: a diagnostic for an unknown name or an out-of-range subscript.
   package func select(from inventory: Inventory) throws(Diagnostic) -> [HostName] {
     var selected: [HostName] = []
     var known: Set<HostName> = []
@@ -61,7 +61,7 @@ package struct HostPattern: Sendable, Hashable {
   }
 }
 
-/// Answers single terms from an inventory.
+/// Resolves individual pattern terms against an inventory.
 private struct HostLookup {
   /// The names that mean the controller when the inventory has no such host.
   private static let controllerNames: Set<String> = ["localhost", "127.0.0.1", "::1"]
@@ -79,7 +79,7 @@ private struct HostLookup {
   func hosts(ofGroup name: String) -> [HostName] { tree.hosts(of: name) }
 
   func hosts(for term: HostPattern.Term) throws(Diagnostic) -> [HostName] {
-    // Ansible looks for a host of the whole part's name, "!" and "&" included, before it looks for groups.
+    // Ansible first matches the whole term, including any "!" or "&", against host names, and then tries groups.
     if term.sign == .plain, term.part == nil, known.contains(HostName(term.expression)) {
       return [HostName(term.expression)]
     }
@@ -93,7 +93,7 @@ private struct HostLookup {
     let test = try Self.test(for: term)
     let groups = tree.names.filter(test)
     var matched = tree.hosts(ofEach: groups)
-    // A plain word that names a group never means a host as well.
+    // A plain name that matches a group is not also matched against hosts.
     let isPattern = expression.hasPrefix("~") || Glob.isPattern(expression)
     if groups.isEmpty || isPattern || expression.contains(".") {
       matched += names.filter { test($0.rawValue) }
@@ -157,9 +157,9 @@ private struct HostLookup {
 }
 
 extension HostPattern {
-  /// Several patterns as one, as the list form of `hosts:` has them; nil for none.
+  /// Joins the patterns of a `hosts:` list; returns nil if the list is empty.
   ///
-  /// - Throws: a diagnostic when one of them is malformed.
+  /// - Throws: a diagnostic for a malformed pattern.
   package init?(joining patterns: [Located<String>]) throws(Diagnostic) {
     guard let first = patterns.first else { return nil }
     var terms: [Term] = []
@@ -175,9 +175,9 @@ extension HostPattern {
   }
 }
 
-/// The groups of an inventory as Ansible walks them.
+/// The group hierarchy of an inventory, traversed in Ansible's order.
 package struct GroupTree: Sendable {
-  /// In the order in which the files name them, `all` and `ungrouped` first.
+  /// The group names in declaration order, with `all` and `ungrouped` first.
   package let names: [String]
   private let groups: [String: HelixSpec.Group]
 
@@ -186,11 +186,10 @@ package struct GroupTree: Sendable {
     self.groups = Dictionary(groups.map { ($0.name, $0) }) { first, _ in first }
   }
 
-  /// The hosts of a group and its descendants, each once: the group's own come first, then those
-  /// of its children, level by level.
+  /// Returns the hosts of a group and its descendants in breadth-first order, without duplicates.
   package func hosts(of name: String) -> [HostName] { hosts(ofEach: [name]) }
 
-  /// The hosts of several groups in turn, each once.
+  /// Returns the hosts of several groups in order, without duplicates.
   func hosts(ofEach names: [String]) -> [HostName] {
     var seen: Set<String> = []
     let ordered = names.flatMap { descendants(of: $0, seen: &seen) }
@@ -199,7 +198,7 @@ package struct GroupTree: Sendable {
 
   func contains(_ name: String) -> Bool { groups[name] != nil }
 
-  /// The group and the groups below it, level by level, except those that were already seen.
+  /// Returns a group and its descendants in breadth-first order, skipping the groups in `seen`.
   private func descendants(of name: String, seen: inout Set<String>) -> [String] {
     guard seen.insert(name).inserted else { return [] }
     var ordered = [name]

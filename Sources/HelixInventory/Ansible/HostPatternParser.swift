@@ -29,7 +29,7 @@ struct HostPatternParser {
 
   // MARK: - Splitting
 
-  /// A comma anywhere makes commas the separator; else colons outside brackets are.
+  /// Splits the pattern at commas if it has any, and otherwise at colons outside brackets.
   private func pieces() -> [Substring] {
     let whole = text.value[...]
     let parts: [Substring]
@@ -43,7 +43,7 @@ struct HostPatternParser {
     return parts.map(trimmed).filter { !$0.isEmpty }
   }
 
-  /// `fe80::1` is one name, not three.
+  /// Returns whether the text looks like an IPv6 address, which must not be split at its colons.
   private func isAddress(_ text: Substring) -> Bool {
     let body = text.first == "!" || text.first == "&" ? text.dropFirst() : text
     return body.count(where: { $0 == ":" }) >= 2
@@ -51,7 +51,7 @@ struct HostPatternParser {
   }
 
   private func splitAtColons(_ text: Substring) -> [Substring] {
-    // A regular expression may hold colons of its own; it ends where the pattern does.
+    // A regular expression can contain colons, so it extends to the end of the pattern.
     if text.first == "~" { return [text] }
     var parts: [Substring] = []
     var start = text.startIndex
@@ -73,7 +73,7 @@ struct HostPatternParser {
     text.drop(while: \.isWhitespace).dropLast(while: \.isWhitespace)
   }
 
-  // MARK: - One part
+  // MARK: - Terms
 
   private func term(
     _ piece: Substring, at place: SourceLocation
@@ -100,10 +100,10 @@ struct HostPatternParser {
     return .init(sign: sign, expression: String(name), part: part, location: place)
   }
 
-  /// Where a part stands; exact while the pattern is on one line.
+  /// Returns the source location of a term, which is exact for single-line patterns.
   private func location(of piece: Substring, _ offset: Int) -> SourceLocation {
     let place = text.location
-    // Quotation marks take a place of their own in the file.
+    // An opening quotation mark shifts the column by one.
     let quote = place.length == length + 2 ? 1 : 0
     guard place.length >= length else { return place }
     return SourceLocation(
@@ -111,7 +111,7 @@ struct HostPatternParser {
       length: max(1, piece.count))
   }
 
-  /// `name` and what stands in the brackets at its end.
+  /// Splits `name[inner]` into the name and the contents of the brackets.
   private func bracketed(_ body: Substring) -> (name: Substring, inner: Substring)? {
     guard body.last == "]", let open = body.lastIndex(of: "["), open > body.startIndex else {
       return nil
@@ -119,14 +119,14 @@ struct HostPatternParser {
     return (body[..<open], body[body.index(after: open)...].dropLast())
   }
 
-  /// The subscript in brackets; nil when they hold a glob's set of characters.
+  /// Parses a subscript; returns nil if the brackets contain a glob character class.
   private func subscripted(
     _ inner: Substring, at place: SourceLocation
   ) throws(Diagnostic) -> HostPattern.Subscript? {
     if let index = number(inner.first == "-" ? inner.dropFirst() : inner) {
       return .index(inner.first == "-" ? -index : index)
     }
-    // Ansible also takes [0-2] for a range: PATTERN_WITH_SUBSCRIPT in lib/ansible/inventory/manager.py.
+    // Ansible also accepts [0-2] as a range: PATTERN_WITH_SUBSCRIPT in lib/ansible/inventory/manager.py.
     guard let separator = inner.firstIndex(where: { $0 == ":" || $0 == "-" }),
       let first = number(inner[..<separator])
     else { return nil }
@@ -150,7 +150,7 @@ struct HostPatternParser {
     _ pattern: Substring, at place: SourceLocation
   ) throws(Diagnostic) -> RE2Pattern {
     do {
-      // As in Ansible, a match begins where the name does.
+      // As in Ansible, the match is anchored at the start of the name.
       return try RE2Pattern(String(pattern), isAnchored: true)
     } catch {
       throw Diagnostic(

@@ -1,11 +1,11 @@
 internal import HelixModel
 
-/// Host names with ranges in them: `node[01:20]`, `db-[a:d]`, `rack[1:9:2]-node[1:4]`.
+/// Expands ranges in host names, such as `node[01:20]`, `db-[a:d]` and `rack[1:9:2]-node[1:4]`.
 enum HostRange {
-  /// More names than any inventory has; a typo should not exhaust the memory.
+  /// A limit far above any real inventory, so that a typo cannot exhaust memory.
   private static let maxNames = 100_000
 
-  /// The names that a key stands for, and their port as a variable when it ends in one (`web:2222`).
+  /// Returns the expanded host names, and `ansible_port` if the text ends in a port (`web:2222`).
   static func expand(
     _ text: Located<String>
   ) throws(Diagnostic) -> (names: [HostName], variables: Mapping) {
@@ -24,7 +24,7 @@ enum HostRange {
     return (names.map { HostName($0) }, variables)
   }
 
-  /// The names of the first range's values, each expanded in turn.
+  /// Expands the first range in a name, then recursively expands the remaining ranges.
   private static func expanded(
     _ name: String, in text: Located<String>
   ) throws(Diagnostic) -> [String] {
@@ -44,7 +44,7 @@ enum HostRange {
     return names
   }
 
-  /// `name:22`, but not an IPv6 address, whose colons are its own.
+  /// Splits `name:22` into name and port, leaving a bare IPv6 address intact.
   private static func splitPort(_ text: String) -> (String, Int?) {
     var depth = 0
     var colons: [String.Index] = []
@@ -106,7 +106,7 @@ enum HostRange {
     }
   }
 
-  /// The letters from one to another, as ASCII orders them within a case; empty when backwards.
+  /// Returns an inclusive range of letters, ordered a-z and then A-Z; empty if the bounds are reversed.
   private static func letters(_ first: Substring, _ last: Substring) -> [String]? {
     let alphabet = Array("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ").map(String.init)
     guard let start = alphabet.firstIndex(of: String(first)),

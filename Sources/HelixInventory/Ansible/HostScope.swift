@@ -2,9 +2,9 @@ package import HelixModel
 package import HelixSpec
 package import HelixTemplates
 
-/// What is the same in the templates of every host of an inventory.
+/// The template variables that all hosts of an inventory share.
 package final class SharedVariables: Sendable {
-  /// `inventory_dir` as the user named it; nil in plays, where Ansible tells the whole path.
+  /// `inventory_dir` as the user specified it; nil in plays, where Ansible uses the absolute path.
   let folder: String?
   package let extraVariables: Mapping
   let hosts: [String: Host]
@@ -18,9 +18,9 @@ package final class SharedVariables: Sendable {
   }
 }
 
-/// The variables of one host, without those of a play; also what `hostvars['name']` is.
+/// The variables of one host without play variables, as exposed by `hostvars['name']`.
 package final class HostScope: VariableScope {
-  /// Names that Ansible sets, and that no variable should have.
+  /// The reserved names of Ansible's magic variables.
   package static let magic: Set<String> = [
     "group_names", "groups", "hostvars", "inventory_dir", "inventory_hostname",
     "inventory_hostname_short",
@@ -50,7 +50,7 @@ package final class HostScope: VariableScope {
     shared.extraVariables.undecryptedFile ?? host.variables.undecryptedFile
   }
 
-  /// Names that no variable can hide.
+  /// Looks up a magic variable, which no other variable can shadow.
   package func magic(_ name: String) -> Member? {
     switch name {
     case "inventory_hostname": return .value(.text(identity))
@@ -66,10 +66,10 @@ package final class HostScope: VariableScope {
     }
   }
 
-  /// What the command line sets for all.
+  /// Looks up an extra variable from the command line.
   package func extra(_ name: String) -> Member? { shared.extraVariables[name].map(Member.written) }
 
-  /// What the inventory sets; Ansible fills in `ansible_host` where it does not.
+  /// Looks up an inventory variable; as in Ansible, `ansible_host` has a default.
   package func own(_ name: String) -> Member? {
     if let node = host.variables[name] { return .written(node) }
     if name == Self.address { return .value(.text(host.connection.address)) }
@@ -81,9 +81,9 @@ package final class HostScope: VariableScope {
 struct GroupLists: VariableScope {
   let identity = "groups"
   private let tree: GroupTree
-  /// The lists of the first groups, since templates read them once per host.
+  /// Cached host lists for the first groups, since templates read them once per host.
   ///
-  /// The others are computed on use, because computing all takes quadratic time for nested groups.
+  /// Other lists are computed on demand, because computing all takes quadratic time for nested groups.
   private var lists: [String: Value] = [:]
 
   init(_ inventory: Inventory) {
@@ -115,7 +115,7 @@ private struct HostVariables: VariableScope {
   var memberNames: [String] { shared.hosts.keys.sorted() }
 }
 
-/// Ansible's facts, which it puts among the variables and we do not.
+/// The facts that Ansible injects as variables and helix-infra does not.
 enum FactNames {
   private static let facts: Set<String> = [
     "all_ipv4_addresses", "all_ipv6_addresses", "apparmor", "architecture", "bios_date",
@@ -131,9 +131,9 @@ enum FactNames {
     "virtualization_role", "virtualization_type",
   ]
 
-  /// The answer to a fact's name; nil for every other name.
+  /// Returns a member that raises an error if `name` is an Ansible fact, or nil otherwise.
   ///
-  /// `default` would otherwise quietly choose its other value, where Ansible knows the fact.
+  /// If facts were merely undefined, the `default` filter would silently give a different result than in Ansible.
   static func refusal(of name: String) -> Member? {
     guard name.hasPrefix("ansible_") else { return nil }
     let fact = name.dropFirst("ansible_".count)

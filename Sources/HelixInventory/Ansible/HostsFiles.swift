@@ -30,7 +30,7 @@ struct HostsFiles {
     Self.names.contains { path.hasSuffix("/\($0)") } || listsHosts(path)
   }
 
-  /// Whether Ansible would read a file in an inventory directory, unless it is one of helix-infra's own.
+  /// Whether Ansible would read a file in an inventory directory, excluding helix-infra's own files.
   private static func isCandidate(_ name: String) -> Bool {
     !TypedDocuments.names.contains(name) && !["group_vars", "host_vars"].contains(name)
       && !name.hasPrefix(".") && !name.hasPrefix("hosts-")

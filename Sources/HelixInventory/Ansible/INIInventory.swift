@@ -1,10 +1,10 @@
 internal import HelixModel
 
-/// Fills a draft from Ansible's INI form: `[group]`, `[group:children]`, `[group:vars]`.
+/// Parses Ansible's INI inventory format: `[group]`, `[group:children]` and `[group:vars]`.
 struct INIInventory {
   private enum Section { case hosts, children, variables }
 
-  /// A group that a section names before any section defines it.
+  /// A reference to a group that may not be defined yet.
   private struct PendingGroup {
     var name: String
     var location: SourceLocation
@@ -14,12 +14,12 @@ struct INIInventory {
   private let file: String
   private(set) var draft: InventoryDraft
   private var group = InventoryDraft.ungrouped
-  /// Nil below a header that could not be read, whose lines could mean anything.
+  /// The current section; nil after an invalid header, whose lines are skipped.
   private var section: Section? = .hosts
   private var defined: Set<String>
   private var pendingGroups: [PendingGroup] = []
 
-  /// Goes on with what other files say.
+  /// Creates a parser that adds to the draft from earlier files.
   init(file: String, _ draft: InventoryDraft) {
     self.file = file
     self.draft = draft
@@ -27,7 +27,7 @@ struct INIInventory {
   }
 
   mutating func read(_ text: String) {
-    // A mark that some editors put before the text is no part of it.
+    // Skip the byte order mark that some editors add.
     let text = text.first == "\u{FEFF}" ? text.dropFirst() : text[...]
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
     for (number, line) in lines.enumerated() {
@@ -60,8 +60,7 @@ struct INIInventory {
 
   // MARK: - Lines
 
-  /// Whether a line that begins with a bracket also ends with one; others name hosts, as
-  /// `[1:3].example.org` and `[fd00::57]:2022` do.
+  /// Distinguishes a section header from a host line such as `[1:3].example.org` or `[fd00::57]:2022`.
   private static func isHeader(_ line: String) -> Bool {
     withoutComment(line).last == "]" || !line.contains("]")
   }
@@ -170,7 +169,7 @@ struct INIInventory {
     }
   }
 
-  /// Where a word stands; exact unless it was quoted.
+  /// Returns the source location of a word, which is exact unless the word was quoted.
   private func wordPlace(
     _ word: String, in line: String, at place: SourceLocation
   ) -> SourceLocation {

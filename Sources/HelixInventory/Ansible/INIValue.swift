@@ -1,7 +1,8 @@
 internal import HelixModel
 
-/// Reads a value of an INI inventory as Ansible does: what Python's `ast.literal_eval` takes for a
-/// literal is that literal, a comment behind it is passed over, and everything else is text.
+/// Parses a value in an INI inventory as Ansible does, following Python's `ast.literal_eval`.
+///
+/// A comment after a literal is ignored. Anything that is not a literal is a string.
 enum INIValue {
   static func node(_ text: String, at place: SourceLocation) -> YAMLNode {
     var literal = PythonLiteral(text, at: place)
@@ -11,10 +12,9 @@ enum INIValue {
   }
 }
 
-/// A small reader of Python's literals: None, True, False, numbers, strings, tuples, lists, sets and
-/// dictionaries.
+/// A parser for Python literals: None, True, False, numbers, strings, tuples, lists, sets and dictionaries.
 ///
-/// Bytes, complex numbers and `\N{…}`, which nobody means in an inventory, are taken for no literals.
+/// Bytes, complex numbers and `\N{…}` are not recognized, because inventories have no use for them.
 private struct PythonLiteral {
   private static let maxDepth = 50
 
@@ -26,7 +26,7 @@ private struct PythonLiteral {
     self.place = place
   }
 
-  /// The literal that the whole text is, and how it is written; nil when it is none.
+  /// Parses the entire input and returns its value and source text, or nil if it is not a literal.
   mutating func whole() -> (value: Value, written: String)? {
     let text = rest
     guard let value = elements(closing: nil, depth: 0) else { return nil }
@@ -76,14 +76,14 @@ private struct PythonLiteral {
     return true
   }
 
-  /// Takes a closing bracket; where there is none, the end of the text or a comment closes.
+  /// Consumes `closing`; if that is nil, checks for the end of the input or a comment instead.
   private mutating func takeEnd(_ closing: Unicode.Scalar?) -> Bool {
     if let closing { return take(closing) }
     skipBlanks()
     return rest.isEmpty || rest.first == "#"
   }
 
-  /// A list, or a tuple; one value without a comma in round brackets, or in none, is that value.
+  /// Parses a list or tuple; outside square brackets, a single value without a comma is returned unwrapped.
   private mutating func elements(closing: Unicode.Scalar?, depth: Int) -> Value? {
     var elements: [YAMLNode] = []
     var commas = 0
@@ -96,9 +96,9 @@ private struct PythonLiteral {
     return closing == nil && elements.isEmpty ? nil : .list(elements)
   }
 
-  /// A dictionary, or a set, which Ansible makes a list of.
+  /// Parses a dictionary or a set, which Ansible converts to a list.
   ///
-  /// Neither takes a key that holds others: `{{ "x" }}` is no literal but a template.
+  /// Collections are not valid keys, so `{{ "x" }}` remains a template.
   private mutating func braces(depth: Int) -> Value? {
     var entries = Mapping()
     var elements: [YAMLNode] = []
@@ -140,7 +140,7 @@ private struct PythonLiteral {
     switch Self.number(token) {
     case .integer(let number): return .integer(sign * number)
     case .number(let number): return .number(Double(sign) * number)
-    // One that does not fit in 64 bits: no digit may be lost.
+    // An integer that exceeds 64 bits is kept as a string to preserve all digits.
     case .text(let digits): return .text(sign < 0 ? "-\(digits)" : digits)
     default: return nil
     }
@@ -172,7 +172,7 @@ private struct PythonLiteral {
     return Int(parts[0]).map(Value.integer) ?? .text(parts[0])
   }
 
-  /// Digits without the `_` that may stand between two of them.
+  /// Returns the digits without `_` separators, or nil if they are malformed.
   private static func digits(
     _ text: Substring, _ isDigit: (Unicode.Scalar) -> Bool = { ("0"..."9").contains($0) }
   ) -> String? {
@@ -183,7 +183,7 @@ private struct PythonLiteral {
 
   // MARK: - Strings
 
-  /// Strings one behind the other, which are one; nil when no string begins here, or one is none.
+  /// Parses and concatenates adjacent string literals; returns nil if there are none or any is malformed.
   private mutating func strings() -> String? {
     var text: String?
     while true {
@@ -217,7 +217,7 @@ private struct PythonLiteral {
     return text
   }
 
-  /// What a backslash and a scalar behind it stand for; one that means nothing stays.
+  /// Decodes a backslash escape, leaving an unknown escape unchanged.
   private mutating func escape(_ scalar: Unicode.Scalar) -> String? {
     switch scalar {
     case "\\", "'", "\"": String(scalar)

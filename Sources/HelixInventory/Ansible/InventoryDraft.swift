@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// Groups and hosts while the inventory file is read, with Ansible's bookkeeping.
+/// The groups and hosts collected while parsing hosts files.
 struct InventoryDraft {
   struct Group {
     var name: String
@@ -9,9 +9,9 @@ struct InventoryDraft {
     var parents: [String] = []
     var hosts: [HostName] = []
     var variables = Mapping()
-    /// `ansible_group_priority`: of groups equally deep, the higher number wins.
+    /// `ansible_group_priority`; among groups of equal depth, the higher number takes precedence.
     var priority = 1
-    /// The longest way down from `all`.
+    /// The length of the longest path from `all`.
     var depth = 0
   }
 
@@ -19,7 +19,7 @@ struct InventoryDraft {
     var name: HostName
     var location: SourceLocation
     var variables = Mapping()
-    /// The groups that name the host themselves.
+    /// The groups that list the host directly.
     var groups: [String] = []
   }
 
@@ -27,7 +27,7 @@ struct InventoryDraft {
   static let ungrouped = "ungrouped"
 
   private(set) var groups: [String: Group] = [:]
-  /// In the order of their first mention.
+  /// The group names in order of first appearance.
   private(set) var groupNames: [String] = []
   private(set) var hosts: [HostName: Host] = [:]
   private(set) var hostNames: [HostName] = []
@@ -49,7 +49,7 @@ struct InventoryDraft {
     }
   }
 
-  /// Makes one group a child of another; a group can never end up below itself.
+  /// Adds a child group, or records a problem if that would create a cycle.
   mutating func addChild(_ child: String, to parent: String, at location: SourceLocation) {
     guard child != parent, !isAncestor(child, of: parent) else {
       problems.append(
@@ -109,9 +109,9 @@ struct InventoryDraft {
     groups[child]?.parents.append(parent)
   }
 
-  /// Searches from both groups in turn, so that the cost depends on the smaller side.
+  /// Uses a bidirectional search, so that the cost depends on the smaller side.
   private func isAncestor(_ upper: String, of lower: String) -> Bool {
-    // `reconcile` puts every group below it.
+    // `reconcile` makes every group a descendant of `all`.
     guard upper != Self.all else { return true }
     var (upward, downward) = ([lower], [upper])
     var (above, below) = (Set<String>(), Set<String>())
@@ -131,11 +131,10 @@ struct InventoryDraft {
   }
 }
 
-// MARK: - Settling
+// MARK: - Reconciliation
 
 extension InventoryDraft {
-  /// What Ansible does once everything is read: every group is below `all`, hosts without a
-  /// group of their own are `ungrouped`, and every group knows how deep it lies.
+  /// Attaches top-level groups to `all`, populates `ungrouped` and computes depths, as Ansible does after parsing.
   mutating func reconcile() {
     for name in groupNames where name != Self.all && groups[name]?.parents.isEmpty == true {
       link(Self.all, to: name)
@@ -182,7 +181,7 @@ extension InventoryDraft {
     }
   }
 
-  /// All groups of a host, ancestors included, without `all`, sorted as their variables count.
+  /// Returns a host's groups and their ancestors, except `all`, from lowest to highest variable precedence.
   func groupsByPrecedence(of host: HostName) -> [String] {
     var waiting = hosts[host]?.groups ?? []
     var names: Set<String> = []

@@ -1,7 +1,7 @@
 package import HelixModel
 package import HelixSpec
 
-/// Answers as `ansible-inventory` gives them: `--list`, `--host` and `--graph`.
+/// Formats an inventory like `ansible-inventory` with `--list`, `--host` or `--graph`.
 package enum InventoryListing {
   /// Names that Ansible sets itself and never lists, even when an inventory sets them.
   private static let unlisted: Set<String> = [
@@ -17,10 +17,10 @@ package enum InventoryListing {
 
   private static let nowhere = SourceLocation(file: "")
 
-  /// The JSON text of `ansible-inventory --list`.
+  /// Returns the JSON output of `ansible-inventory --list`.
   package static func list(_ inventory: Inventory) -> String { JSONText.write(node(inventory)) }
 
-  /// The JSON text of `ansible-inventory --host`.
+  /// Returns the JSON output of `ansible-inventory --host`.
   ///
   /// - Throws: a diagnostic when there is no such host.
   package static func host(
@@ -35,7 +35,7 @@ package enum InventoryListing {
     return JSONText.write(.mapping(listed(host)))
   }
 
-  /// The text of `ansible-inventory --graph`, from a group down.
+  /// Returns the output of `ansible-inventory --graph`, rooted at `group`.
   ///
   /// - Throws: a diagnostic when there is no such group.
   package static func graph(
@@ -52,7 +52,7 @@ package enum InventoryListing {
     return lines(of: group, in: groups).joined(separator: "\n")
   }
 
-  // MARK: - Parts
+  // MARK: - Helpers
 
   private static func node(_ inventory: Inventory) -> YAMLNode {
     let tree = GroupTree(inventory.groups)
@@ -62,7 +62,7 @@ package enum InventoryListing {
     for group in inventory.groups {
       var body = Mapping()
       if !group.children.isEmpty { body.set(entry("children", list(group.children))) }
-      // Ansible never lists the hosts of "all" by name: they are below its children.
+      // Ansible lists the hosts of "all" only under its child groups.
       if group.name != "all", !group.hosts.isEmpty {
         body.set(entry("hosts", list(group.hosts.map(\.rawValue))))
       }
@@ -83,7 +83,7 @@ package enum InventoryListing {
   private static func listed(_ host: Host) -> Mapping {
     Mapping(host.variables.entries.filter { !unlisted.contains($0.key) }).mapValues { entry in
       var node = entry.value
-      // Text that only looks like a template has a template that gives it.
+      // Literal text that looks like a template is stored escaped, so print the original.
       if let text = node.text, let written = node.written, text.contains("{{ '{' }}") {
         node.value = .text(written)
       }
@@ -99,7 +99,7 @@ package enum InventoryListing {
     .list(names.map { YAMLNode(.text($0), at: nowhere) })
   }
 
-  /// Uses no recursion, because the depth of groups has no limit.
+  /// Builds the graph iteratively, because group depth is unlimited.
   private static func lines(of name: String, in groups: [String: HelixSpec.Group]) -> [String] {
     var lines: [String] = []
     var waiting = [(name: name, isGroup: true, depth: 0)]

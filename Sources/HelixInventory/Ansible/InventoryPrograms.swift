@@ -1,16 +1,16 @@
 internal import HelixModel
 internal import HelixYAML
 
-/// Inventory files that Ansible runs: scripts, and configurations of inventory plugins.
+/// Reads dynamic inventories: scripts and inventory plugin configurations.
 ///
-/// The user's own `ansible-inventory` reads them, with all files beside them, since plugins such as
-/// `constructed` build on earlier ones. Variables of group_vars/ and host_vars/ are no part of its answer.
+/// The user's `ansible-inventory` receives all hosts files together, since plugins such as `constructed` build on
+/// earlier sources. Its output excludes group_vars/ and host_vars/.
 struct InventoryPrograms {
   private static let data = [".yaml", ".yml", ".json", ".ini", ".config"]
 
   let reader: any SourceReader
 
-  /// Whether a file is a program: its text says what runs it, or which plugin it is for.
+  /// Returns whether a file is an executable script or a plugin configuration.
   func isProgram(_ path: String) -> Bool {
     guard let bytes = bytes(of: path) else { return false }
     return isScript(bytes, path) && reader.isExecutable(path)
@@ -31,7 +31,7 @@ struct InventoryPrograms {
     return ((try? YAMLReader.readOne(text, file: path)) ?? nil)?.mapping
   }
 
-  /// Why nobody can say which hosts a file lists; nil where that is clear.
+  /// Returns an error if a hosts file is vault-encrypted or is a script without execute permission.
   func obstacle(in path: String) -> Diagnostic? {
     guard let bytes = bytes(of: path) else { return nil }
     let top = SourceLocation(file: path)
@@ -51,12 +51,12 @@ struct InventoryPrograms {
   }
 }
 
-// MARK: - The answer
+// MARK: - Output of ansible-inventory
 
 extension InventoryPrograms {
-  /// What `ansible-inventory` makes of all files together.
+  /// Runs `ansible-inventory` on all files together.
   ///
-  /// - Throws: why it did not answer: hosts that are missing must never look like removed ones.
+  /// - Throws: a diagnostic on any failure, so that missing hosts are never mistaken for removed hosts.
   func answer(of files: [String]) throws(Diagnostic) -> InventoryAnswer {
     for file in files {
       let options = bytes(of: file).flatMap { configuration($0, file) }
@@ -71,9 +71,9 @@ extension InventoryPrograms {
     return try reader.inventory(of: files)
   }
 
-  /// The answer in the form of a hosts file: groups, each with its hosts and their variables.
+  /// Converts the output to the structure of a YAML hosts file.
   ///
-  /// What a plugin made from secrets of the hosts files is secret itself.
+  /// Values that a plugin derived from secrets in the hosts files also become secrets.
   func inventory(
     from answer: InventoryAnswer, of files: [String]
   ) throws(Diagnostics) -> YAMLNode {
@@ -104,7 +104,7 @@ extension InventoryPrograms {
     return YAMLNode(.mapping(groups), at: top)
   }
 
-  /// How to reach a host is no secret, but for its address, user and passwords.
+  /// Replaces values that contain secrets with references, except in variables that cannot be secrets.
   private func hiding(
     _ secrets: [String], amongVariables node: YAMLNode, _ name: SecretName
   ) -> YAMLNode {
@@ -133,7 +133,7 @@ extension InventoryPrograms {
     return node
   }
 
-  /// A mistake in an answer, which is about a host and no place in a file.
+  /// Attributes a problem in the `ansible-inventory` output to a host, since it has no file location.
   static func placed(
     _ problem: Diagnostic, at host: HostName, in answer: InventoryAnswer, of files: [String]
   ) -> Diagnostic {

@@ -2,16 +2,17 @@ package import HelixModel
 package import HelixSpec
 
 extension InventoryReader {
-  /// An inventory as the plays of a playbook see it: group_vars/ and host_vars/ beside the playbook count
-  /// as well, and outweigh the inventory's of the same rank.
+  /// Returns the inventory with a playbook's group_vars/ and host_vars/ applied.
+  ///
+  /// These files override the inventory's files at the same precedence level.
   ///
   /// - Parameters:
-  ///   - inventory: What was read from the inventory's own folder.
-  ///   - playbooks: The folder that holds the playbook.
+  ///   - inventory: The inventory as read from its own directory.
+  ///   - playbooks: The directory that contains the playbook.
   ///   - reader: Reads the files.
-  ///   - extraVariables: What templates see before all other variables.
-  /// - Returns: The inventory itself when nothing stands beside the playbook.
-  /// - Throws: every mistake in those files.
+  ///   - extraVariables: The variables with the highest precedence.
+  /// - Returns: The unchanged inventory if the playbook has no variable directories.
+  /// - Throws: all errors in the variable files.
   package static func inventory(
     _ inventory: Inventory, besidePlaybooksIn playbooks: String, reader: any SourceReader,
     extraVariables: Mapping
@@ -39,7 +40,7 @@ extension InventoryReader {
     seen.warnings = (inventory.warnings + ansible.warnings).uniqued()
     let hosts = Dictionary(
       ansibleInventory.hosts.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
-    // Lost nodes are in the files still.
+    // Update only the existing hosts, because the files still list lost nodes.
     for position in seen.hosts.indices {
       guard let host = hosts[seen.hosts[position].name] else { continue }
       seen.hosts[position].variables = host.variables
@@ -56,12 +57,12 @@ extension InventoryReader {
 }
 
 extension Inventory {
-  /// What the plays of one folder see, and the hosts that they are about.
+  /// The inventory for one playbook directory, and the hosts that its plays target.
   package typealias View = (inventory: Inventory, hosts: Set<HostName>)
 
-  /// The inventory, with hosts reached as the plays see them that are about them.
+  /// Returns the inventory with each host's connection settings taken from the playbooks that target it.
   ///
-  /// - Throws: what differs between them: one run logs in to a host in one way.
+  /// - Throws: diagnostics if playbooks disagree, because a run uses one set of connection settings per host.
   package func reached(as views: [View]) throws(Diagnostics) -> Inventory {
     var inventory = self
     var problems: [Diagnostic] = []

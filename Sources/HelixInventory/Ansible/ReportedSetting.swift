@@ -4,12 +4,12 @@ internal import HelixModel
 ///
 /// Names and defaults are from `ansible-config list -t all` of ansible-core 2.19 and 2.22.
 struct ReportedSetting: Sendable {
-  /// Its names in ansible.cfg, as `section.key`.
+  /// The setting's names in ansible.cfg, as `section.key`.
   let keys: [String]
   let environment: [String]
-  /// What helix-infra does instead.
+  /// A description of helix-infra's behavior, for the warning.
   private let behavior: String
-  /// Whether helix-infra already behaves as a value requires; it receives the list's elements in lower case.
+  /// Whether helix-infra already matches a value, given as its lower-case, comma-separated elements.
   private let isSatisfied: @Sendable ([String]) -> Bool
 
   private init(
@@ -101,7 +101,7 @@ struct ReportedSetting: Sendable {
         "ANSIBLE_SOPS_\($0)"
       },
       "uses secrets.identity in cluster.yaml, and the keys that sops finds by default"),
-    // Only the profile and the key ID, because a warning quotes its line.
+    // The secret key is omitted, because a warning would print its line.
     .init(
       ["community.sops.aws_profile", "community.sops.aws_access_key_id"],
       ["ANSIBLE_SOPS_AWS_PROFILE", "ANSIBLE_SOPS_AWS_ACCESS_KEY_ID"],
@@ -179,7 +179,7 @@ struct ReportedSetting: Sendable {
       unless: { $0 == ["root"] }),
   ]
 
-  /// Returns the warning for one of its names; nil if helix-infra already behaves as the value requires.
+  /// Returns a warning for the setting, or nil if helix-infra's behavior already matches the value.
   func warning(name: String, value: Located<String>) -> Diagnostic? {
     let words = value.value.split(separator: ",").map {
       $0.trimmingBlanks.lowercased().replacing("ansible.builtin.", with: "")

@@ -1,9 +1,9 @@
-/// Splits text into words as Python's `shlex.split` does: quotes, backslashes, and comments if asked.
+/// Splits text into words like Python's `shlex.split`, handling quotes, backslashes and optional comments.
 enum ShellWords {
-  /// The words; nil when a quotation mark is never closed or a backslash ends the text.
+  /// Returns the words, or nil for an unclosed quotation mark or a trailing backslash.
   static func split(_ text: String, comments: Bool = false) -> [String]? {
     var words: [String] = []
-    // Nil between words: an empty pair of quotation marks is a word too.
+    // Nil between words, because an empty quoted string is also a word.
     var word: String?
     var rest = text[...]
     while let character = rest.popFirst() {
@@ -18,7 +18,7 @@ enum ShellWords {
       case "\\":
         guard let next = rest.popFirst() else { return nil }
         word = (word ?? "") + String(next)
-      // Unlike in a shell, a comment begins inside a word, too.
+      // Unlike in a shell, a comment can start inside a word.
       case "#" where comments: return words + [word].compactMap(\.self)
       case " ", "\t", "\r", "\n":
         if let finished = word { words.append(finished) }
@@ -30,7 +30,7 @@ enum ShellWords {
     return words
   }
 
-  /// The text up to the closing double quotation mark; a backslash guards only `"` and itself.
+  /// Consumes a double-quoted string, in which a backslash escapes only `"` and itself.
   private static func takeQuoted(_ rest: inout Substring) -> String? {
     var text = ""
     while let character = rest.popFirst() {

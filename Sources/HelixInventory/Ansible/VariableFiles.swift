@@ -4,16 +4,16 @@ internal import HelixYAML
 /// The variables of one group or host in group_vars/ or host_vars/.
 struct FileVariables {
   var plain = Mapping()
-  /// Of files that SOPS has encrypted, which Ansible reads after all others.
+  /// The variables from SOPS files, which Ansible reads after all other files.
   var encrypted = Mapping()
 }
 
-/// A file of a host or a group that ansible-vault has encrypted, and that cannot be decrypted or parsed.
+/// A vault-encrypted host or group variable file that cannot be decrypted or parsed.
 struct UndecryptedFile {
   let path: String
   let problems: [Diagnostic]
 
-  /// The variables of its hosts: secrets that cannot be resolved, because the file may override any of them.
+  /// Unresolvable placeholders for the affected hosts' variables, since the file could override any variable.
   var variables: Mapping {
     let top = SourceLocation(file: path)
     let address = SecretName.vaulted(file: path).entry("ansible_host")
@@ -27,30 +27,29 @@ struct UndecryptedFile {
   }
 }
 
-/// Finds and reads group_vars/ and host_vars/, by Ansible's rules for which files count, and those of
-/// `community.sops` for encrypted ones.
+/// Finds and reads the files in group_vars/ and host_vars/, following Ansible and `community.sops`.
 struct VariableFiles {
-  /// Ansible takes the first that exists: the bare name (a folder or a file), then these.
+  /// The extensions that Ansible tries after the bare file or directory name; the first match wins.
   private static let extensions = [".yml", ".yaml", ".json"]
-  /// Each file that belongs to nobody is warned about, until it is clear that all of them are meant.
+  /// The maximum number of individual warnings about files that match no host or group.
   private static let maxWarnings = 10
 
   private let reader: any SourceReader
   private let folder: String
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
-  /// The files by `host_vars/HOST` or `group_vars/GROUP`; one of the group `all` is in `problems` instead.
+  /// Undecryptable files, keyed by `host_vars/HOST` or `group_vars/GROUP`; errors for `all` go to `problems`.
   private(set) var undecrypted: [String: UndecryptedFile] = [:]
 
   /// - Parameters:
-  ///   - folder: The folder that holds group_vars/ and host_vars/.
+  ///   - folder: The directory that contains group_vars/ and host_vars/.
   ///   - reader: Reads the files.
   init(in folder: String, reader: any SourceReader) {
     self.folder = folder
     self.reader = reader
   }
 
-  /// The variables of every name that has any, from `group_vars` or `host_vars`.
+  /// Reads the variable files of all known groups or hosts.
   ///
   /// - Parameters:
   ///   - kind: `group_vars` or `host_vars`.
@@ -79,7 +78,7 @@ struct VariableFiles {
     return found
   }
 
-  // MARK: - Which files count
+  // MARK: - File selection
 
   private mutating func read(
     _ candidates: [String], of owner: String, in root: String
@@ -104,7 +103,7 @@ struct VariableFiles {
     return variables
   }
 
-  /// The first of the files that Ansible looks for; the others are never read.
+  /// Returns the first match in Ansible's search order, and reports the files that it shadows.
   private mutating func first(
     of extensions: [String], for owner: String, among candidates: [String], in root: String
   ) -> String? {
@@ -120,7 +119,7 @@ struct VariableFiles {
     return "\(root)/\(first)"
   }
 
-  /// The files of a folder, those of folders without a dot in their names included; a file is itself.
+  /// Lists variable files recursively, skipping directories with a dot in their name; a file path is returned as is.
   private mutating func filesBelow(_ path: String) -> [String] {
     let files = catching { reader throws(Diagnostic) in
       try reader.files(below: path) { name, isFolder in
@@ -131,7 +130,7 @@ struct VariableFiles {
     return files ?? []
   }
 
-  /// What a reading gives; when it fails, that is a problem, and there is nothing.
+  /// Returns the result of `read`, or records its error and returns nil.
   private mutating func catching<Result>(_ read: (any SourceReader) throws(Diagnostic) -> Result?)
     -> Result?
   {
@@ -219,11 +218,11 @@ struct VariableFiles {
   }
 }
 
-/// A file of variables, whoever has encrypted it.
+/// Parses a variable file that is plaintext or encrypted with SOPS or ansible-vault.
 package enum VariableFile {
-  /// Its variables, where encrypted values are secrets that are named by their places.
+  /// Returns the file's variables, with encrypted values replaced by secret references.
   ///
-  /// - Throws: all mistakes in it.
+  /// - Throws: all errors in the file.
   package static func read(
     _ text: String, file: String, reader: any SourceReader
   ) throws(Diagnostics) -> Mapping {
@@ -236,7 +235,7 @@ package enum VariableFile {
     return try mapping(YAMLReader.readOne(text, file: file), file: file)
   }
 
-  /// What a document says; nothing where it is empty.
+  /// Returns the document's top-level mapping, which is empty for an empty file.
   static func mapping(_ document: YAMLNode?, file: String) throws(Diagnostics) -> Mapping {
     guard let document else { return Mapping() }
     if let mapping = document.mapping { return mapping }

@@ -1,24 +1,23 @@
 internal import HelixModel
 
-/// Decides which value of a variable a host gets.
+/// Merges a host's variables in Ansible's precedence order.
 ///
-/// From weakest to strongest, as Ansible has it: `all` in the inventory file, the other groups
-/// there (shallow before deep, then by `ansible_group_priority`, then by name), group_vars/all,
-/// the other groups' group_vars in the same order, the host in the inventory file, host_vars.
-/// So group_vars/all beats a child group's vars in hosts.yaml.
+/// From lowest to highest: `all` in the inventory file, the other groups in that file (by depth, then
+/// `ansible_group_priority`, then name), group_vars/all, the other group_vars in the same order, the host in the
+/// inventory file, and host_vars. So group_vars/all overrides a child group's vars in hosts.yaml.
 ///
-/// Files beside a playbook come right after the inventory's of the same rank (ansible-core's
+/// Files next to a playbook override the inventory's files at the same level (ansible-core's
 /// lib/ansible/vars/manager.py and its setting VARIABLE_PRECEDENCE).
 ///
-/// Encrypted files come each time after all others, as those of a later vars plugin do: what stands
-/// encrypted for a group beats what stands plain for its children.
+/// At each level, SOPS files apply last, because a later vars plugin reads them. A group's encrypted variables
+/// therefore override the plaintext variables of its children.
 struct VariablePrecedence {
   private let draft: InventoryDraft
-  /// By the name of their group; one table for each folder that holds group_vars/, the weakest first.
+  /// Variables by group name, with one table per group_vars/ directory, lowest precedence first.
   private let groupFiles: [[String: FileVariables]]
-  /// The same by the name of their host.
+  /// Variables by host name, in the same order as `groupFiles`.
   private let hostFiles: [[String: FileVariables]]
-  /// Hosts with the same groups share all but their own variables.
+  /// A cache of merged group variables, shared by hosts with the same groups.
   private var shared: [[String]: Mapping] = [:]
 
   init(

@@ -3,19 +3,18 @@ internal import HelixTemplates
 private import Synchronization
 internal import HelixYAML
 
-/// What ansible-vault has encrypted: whole files of variables, and values among others.
+/// A secret store for ansible-vault files and inline `!vault` values.
 ///
-/// Only names of a whole file are needed to plan, and nothing of a value; each is decrypted when it is
-/// looked up.
+/// Planning needs only the variable names of an encrypted file. Inline values are decrypted on lookup.
 package final class VaultedValues: SecretStore {
-  /// What stands at a place: the value, or what it is encrypted as.
+  /// The plaintext or ciphertext of a secret.
   private enum Content {
     case value(String)
     case encrypted(String, SourceLocation)
   }
 
   private static let mark = "$ANSIBLE_VAULT;"
-  /// Shorter ones would hide ordinary words.
+  /// The minimum length of a secret to redact; shorter secrets would match ordinary words.
   private static let shortest = 4
 
   private let reader: any SourceReader
@@ -24,10 +23,10 @@ package final class VaultedValues: SecretStore {
   /// - Parameter reader: Reads the files, and decrypts them.
   package init(_ reader: any SourceReader) { self.reader = reader }
 
-  /// Whether ansible-vault has encrypted the whole of a text.
+  /// Returns whether a text starts with the ansible-vault header.
   package static func isEncrypted(_ text: String) -> Bool { text.hasPrefix(mark) }
 
-  /// The variables of such a file, all of them secrets; where nothing is decrypted, it says so instead.
+  /// Returns a vault file's variables as secrets, or a mapping marked as undecrypted if decryption is disabled.
   static func variables(
     in text: String, file: String, reader: any SourceReader
   ) throws(Diagnostics) -> Mapping {
@@ -38,7 +37,7 @@ package final class VaultedValues: SecretStore {
         return unknown
       }
       var variables = named(document, .vaulted(file: file)).mapping ?? Mapping()
-      // How to reach a host is no secret, but for its address, user and passwords.
+      // Connection variables other than the address, user and passwords stay plaintext.
       for var entry in document.mapping?.entries ?? []
       where ConnectionVariables.plain.contains(entry.key) {
         entry.keyLocation = document.location
@@ -51,11 +50,11 @@ package final class VaultedValues: SecretStore {
     }
   }
 
-  /// The plaintext of a file, read; nil where nothing is decrypted.
+  /// Decrypts and parses a file; returns nil if decryption is disabled.
   private static func document(
     _ text: String, file: String, _ reader: any SourceReader
   ) throws(Diagnostic) -> YAMLNode? {
-    // Lines of the plaintext are none of the file.
+    // Plaintext line numbers do not correspond to lines of the encrypted file.
     let top = SourceLocation(file: file)
     guard let bytes = try reader.decrypted(text, at: top, toHide: false) else { return nil }
     do {
@@ -88,7 +87,7 @@ package final class VaultedValues: SecretStore {
   }
 }
 
-// MARK: - Looking them up
+// MARK: - Lookup
 
 extension VaultedValues {
   package func value(of name: SecretName) throws(Diagnostic) -> SecretValue {
@@ -101,7 +100,7 @@ extension VaultedValues {
     case .encrypted(let text, let place):
       return SecretValue(try decrypted(text, at: place))
     case .value(let text):
-      // Ansible fills templates in there, and not in values that are encrypted among others.
+      // Ansible renders templates in encrypted files, but not in inline `!vault` values.
       guard !TemplatedNode.mayBeTemplate(text) else {
         throw Diagnostic(
           "the secret \(name.rawValue) contains a template",
@@ -114,7 +113,7 @@ extension VaultedValues {
     }
   }
 
-  /// Whether Ansible would fill in a template in a value.
+  /// Returns whether a secret contains a template that Ansible would render.
   package func hasTemplate(_ name: SecretName) -> Bool {
     guard let file = name.vaultedFile, case .value(let text)? = (try? contents(of: file))?[name]
     else {
@@ -139,7 +138,7 @@ extension VaultedValues {
       guard let document = try Self.document(text, file: file, reader) else { return [:] }
       Self.collect(document, .vaulted(file: file), into: &contents)
     } else {
-      // All of an answer may be derived from secrets, and is named by its path.
+      // Any value from ansible-inventory may derive from a secret, so index all of them by key path.
       let isAnswer = file.hasPrefix("\(InventoryAnswer.program) ")
       let documents =
         try? isAnswer
@@ -151,8 +150,9 @@ extension VaultedValues {
     return contents
   }
 
-  /// What single values of files are, to be hidden wherever it appears; where no password fits, nobody
-  /// else has decrypted them either.
+  /// Returns the plaintext of the files' inline `!vault` values, for redaction.
+  ///
+  /// Values without a matching password are skipped, because Ansible cannot have decrypted them either.
   func plaintexts(in files: [String]) -> [String] {
     files.flatMap { file in
       ((try? contents(of: file)) ?? [:]).values.compactMap { content -> String? in
@@ -166,7 +166,7 @@ extension VaultedValues {
     }
   }
 
-  /// Values by their names; in a file that is not encrypted as a whole, only those that are.
+  /// Indexes values by secret name; if `name` is nil, indexes only inline `!vault` values.
   private static func collect(
     _ node: YAMLNode, _ name: SecretName?, into contents: inout [SecretName: Content]
   ) {

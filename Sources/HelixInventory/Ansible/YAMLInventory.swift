@@ -1,22 +1,20 @@
 internal import HelixModel
 
-/// Fills a draft from hosts.yaml: groups of `hosts`, `children` and `vars`.
+/// Parses Ansible's YAML inventory format: groups with `hosts`, `children` and `vars`.
 ///
-/// Where Ansible skips what it does not know with a warning, this is an error: a group whose
-/// hosts stand under a misspelt key would otherwise be empty.
+/// Unknown keys are errors, although Ansible only warns: a misspelt `hosts` key would leave the group empty.
 struct YAMLInventory {
   private static let sections = ["children", "hosts", "vars"]
 
   private(set) var draft: InventoryDraft
 
-  /// Goes on with what other files say.
+  /// Creates a parser that adds to the draft from earlier files.
   init(_ draft: InventoryDraft) { self.draft = draft }
 
-  /// Reads the file's one document.
   mutating func read(_ document: YAMLNode) {
     guard let top = document.mapping else {
       draft.problems.append(
-        wrongType(document, what: "an inventory", wants: "a mapping of groups", example: "all:"))
+        wrongType(document, what: "an inventory", expected: "a mapping of groups", example: "all:"))
       return
     }
     for entry in top.entries { readGroup(entry) }
@@ -31,7 +29,7 @@ struct YAMLInventory {
       draft.problems.append(
         wrongType(
           entry.value, what: "the group \"\(entry.key)\"",
-          wants: "a mapping with hosts, children or vars", example: "hosts:"))
+          expected: "a mapping with hosts, children or vars", example: "hosts:"))
     }
   }
 
@@ -84,7 +82,7 @@ struct YAMLInventory {
     case .mapping(let mapping): hosts.variables = hosts.variables.merging(mapping)
     default:
       throw wrongType(
-        entry.value, what: "the host \"\(entry.key)\"", wants: "a mapping of variables",
+        entry.value, what: "the host \"\(entry.key)\"", expected: "a mapping of variables",
         example: Self.variable(in: entry.value.scalarText ?? "192.168.1.10"))
     }
     for name in hosts.names {
@@ -93,14 +91,14 @@ struct YAMLInventory {
     }
   }
 
-  /// A variable as YAML has it, of one that stands as in an INI file, or of an address alone.
+  /// Converts an INI-style `name=value` or a bare address to a YAML example.
   private static func variable(in text: String) -> String {
     let word = text.prefix { !$0.isWhitespace }
     guard let sign = word.firstIndex(of: "=") else { return "ansible_host: \(text)" }
     return "\(word[..<sign]): \(word[word.index(after: sign)...])"
   }
 
-  /// A section's entries; one bare word stands for a mapping with just that key, as in Ansible.
+  /// Returns a section's entries; as in Ansible, a bare word is a mapping with that single key.
   private mutating func entries(of section: Mapping.Entry, what: String) -> Mapping? {
     let node = section.value
     switch node.value {
@@ -114,17 +112,17 @@ struct YAMLInventory {
       draft.problems.append(
         wrongType(
           node, what: "\"\(what)\"",
-          wants: what == "vars" ? "a mapping of variables" : "a mapping of names",
+          expected: what == "vars" ? "a mapping of variables" : "a mapping of names",
           example: what == "vars" ? "name: value" : "\(first):"))
       return nil
     }
   }
 
   private func wrongType(
-    _ node: YAMLNode, what: String, wants: String, example: String
+    _ node: YAMLNode, what: String, expected: String, example: String
   ) -> Diagnostic {
     Diagnostic(
-      "\(what) must be \(wants), not \(node.value.typeName)",
+      "\(what) must be \(expected), not \(node.value.typeName)",
       remedy: "use indented lines such as \"\(example)\"", at: node.location)
   }
 }

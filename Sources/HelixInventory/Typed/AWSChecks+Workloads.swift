@@ -1,7 +1,7 @@
 internal import HelixModel
 import HelixSpec
 
-/// The checks of what a target restores, scales and runs.
+/// Validation of a target's restore, autoscaling and service settings.
 extension AWSDocument {
   static func restoreProblems(_ target: Fields) -> [Diagnostic] {
     guard let restore = target.fields("restore"),

@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// What is wrong in aws.yaml beyond its schema.
+/// Checks of aws.yaml that its schema cannot express.
 extension AWSDocument {
   static func problems(_ document: YAMLNode) -> [Diagnostic] {
     guard let top = Fields(document) else { return [] }
@@ -17,8 +17,8 @@ extension AWSDocument {
 
   private static func accountProblems(_ top: Fields) -> [Diagnostic] {
     guard let account = top.text("account") else { return [] }
-    let isGood = account.value.count == 12 && account.value.allSatisfy { ("0"..."9").contains($0) }
-    guard !isGood else { return [] }
+    let isValid = account.value.count == 12 && account.value.allSatisfy { ("0"..."9").contains($0) }
+    guard !isValid else { return [] }
     return [
       Diagnostic(
         "invalid AWS account ID \"\(account.value)\"", reason: "an account ID has 12 digits",
@@ -101,7 +101,7 @@ extension AWSDocument {
     return problems
   }
 
-  /// EKS drops minors on its own calendar, so a target has to say which one it wants.
+  /// Requires an explicit Kubernetes version, because EKS retires minor versions on its own schedule.
   private static func kubernetesProblems(
     _ target: Fields, of entry: Mapping.Entry
   ) -> [Diagnostic] {
@@ -146,7 +146,7 @@ extension AWSDocument {
 }
 
 extension StringProtocol {
-  /// `eu-central-1`, `us-gov-west-1`.
+  /// Whether the string has the form of an AWS region, such as `eu-central-1` or `us-gov-west-1`.
   fileprivate var isRegion: Bool {
     let parts = split(separator: "-", omittingEmptySubsequences: false)
     guard parts.count == 3 || parts.count == 4, let last = parts.last, last.count == 1,

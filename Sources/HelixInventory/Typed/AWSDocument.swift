@@ -1,7 +1,7 @@
 internal import HelixModel
 import HelixSpec
 
-/// aws.yaml: places in AWS that can take over when the machines at home cannot.
+/// The schema and parser of aws.yaml, which declares the failover targets.
 enum AWSDocument {
   static let schema = Schema.fields([
     .optional(

@@ -3,7 +3,7 @@ import HelixSpec
 
 /// Checks of cluster.yaml that its schema cannot express.
 struct ClusterChecks {
-  /// The minor releases whose flags, limits and upgrades are known.
+  /// The oldest k3s version whose flags, limits and upgrades are known.
   ///
   /// The health check of a server needs the node condition `EtcdIsVoter` (k3s commit c5cd7b3d6).
   private static let oldestKnown = (minor: 28, patch: 4)
@@ -25,7 +25,7 @@ struct ClusterChecks {
     hosts = Dictionary(inventory.hosts.map { ($0.name, $0) }) { first, _ in first }
   }
 
-  /// Checks everything; what concerns hosts only when the hosts themselves were read well.
+  /// Runs all checks, skipping the host checks unless `checkingHosts` is true.
   mutating func check(checkingHosts: Bool) {
     checkName()
     checkVersion()
@@ -96,7 +96,7 @@ struct ClusterChecks {
         remedy: "try it on a test cluster first", at: tag.location, severity: .warning))
   }
 
-  /// A tag near to what was written: `1.29` lacks the rest, `v1.29.4` only the build.
+  /// Returns an example tag for an incomplete version, such as `1.29` or `v1.29.4`.
   private static func example(for text: String) -> String {
     let numbers = text.drop { $0 == "v" }.split(separator: "+").first ?? ""
     let parts = numbers.split(separator: ".").compactMap { Int($0) }
@@ -134,7 +134,7 @@ struct ClusterChecks {
 
   // MARK: - Hosts
 
-  /// The hosts of a key's patterns; nil when a pattern is wrong.
+  /// Returns the hosts that a key's patterns select, or nil if a pattern is invalid.
   private mutating func select(_ key: String) -> [HostName]? {
     do throws(Diagnostic) {
       guard let pattern = try HostPattern(joining: k3s.texts(key)) else { return [] }
@@ -196,14 +196,14 @@ struct ClusterChecks {
       return true
     }
     let bare = text.withoutSchemeAndPort
-    let isBareGood = bare != text && (IPAddress(bare) != nil || DNSName.isSubdomain(bare))
+    let isBareValid = bare != text && (IPAddress(bare) != nil || DNSName.isSubdomain(bare))
     problems.append(
       Diagnostic(
         "invalid endpoint \"\(text)\"",
-        reason: isBareGood
+        reason: isBareValid
           ? "the endpoint must not include a scheme, port or path; nodes always use HTTPS on port 6443"
           : "the endpoint must be an IP address or a DNS name",
-        remedy: isBareGood
+        remedy: isBareValid
           ? "use \(bare)" : "use an address such as 192.168.1.10 or k3s.example.org",
         at: endpoint.location))
     return false
@@ -237,12 +237,12 @@ struct ClusterChecks {
 }
 
 extension String {
-  /// Digits and dots only: an address, well-formed or not, rather than a name.
+  /// Whether the string has only digits and dots, like a possibly malformed IPv4 address.
   var looksLikeAddress: Bool {
     allSatisfy { $0 == "." || ("0"..."9").contains($0) }
   }
 
-  /// `https://name:6443/` without all but the name.
+  /// The host part of a URL, such as `name` in `https://name:6443/`.
   var withoutSchemeAndPort: String {
     var rest = self[...]
     for scheme in ["https://", "http://"] where rest.hasPrefix(scheme) {

@@ -1,7 +1,7 @@
 internal import HelixModel
 import HelixSpec
 
-/// cluster.yaml: its schema, and what it becomes.
+/// The schema and parser of cluster.yaml.
 enum ClusterDocument {
   static let schema = Schema.fields([
     .required(
@@ -148,7 +148,7 @@ enum ClusterDocument {
     .either(.list(of: .text(example: example)), .text(example: example))
   }
 
-  /// What the file declares; nil when a part that everything hangs on is missing or wrong.
+  /// Builds the cluster spec; returns nil if a required field is missing or invalid.
   static func spec(
     _ document: YAMLNode, in hosts: Inventory,
     manifests read: ([Located<String>]) -> [SecretManifest],
@@ -181,12 +181,12 @@ enum ClusterDocument {
     return spec
   }
 
-  /// The hosts of patterns that are known to be good; bad ones were reported by `ClusterChecks`.
+  /// Returns the hosts that the patterns select; `ClusterChecks` reports invalid patterns.
   private static func selected(_ patterns: [Located<String>], in hosts: Inventory) -> [HostName] {
     (try? HostPattern(joining: patterns)?.select(from: hosts)) ?? []
   }
 
-  /// The servers' certificate must be good for the endpoint, or no node could join through it.
+  /// Adds the endpoint to `tls-san`, since nodes can join through it only if the server certificate covers it.
   private static func servingEndpoint(
     _ config: Mapping, _ endpoint: Located<String>?
   ) -> Mapping {
@@ -226,7 +226,7 @@ enum ClusterDocument {
     return KubeconfigSpec(path: path, merge: fields.bool("merge") ?? KubeconfigSpec.defaultMerge)
   }
 
-  /// What a document of any other schema says of secrets; the manifests it names are not read.
+  /// Parses the `secrets` section of an unvalidated document, without reading the manifests that it lists.
   static func secrets(_ document: YAMLNode) -> SecretsSpec? {
     secrets(Fields(document)?.fields("secrets")) { _ in [] }
   }
@@ -250,7 +250,7 @@ enum ClusterDocument {
   }
 }
 
-/// The `os-update:` part of cluster.yaml: its schema, and what it becomes.
+/// The schema and parser of the `os-update` section of cluster.yaml.
 enum OSUpdateDocument {
   static let schema = Schema.fields([
     .optional(
@@ -269,7 +269,7 @@ enum OSUpdateDocument {
       default: .bool(OSUpdateSpec().drain != nil)),
   ])
 
-  /// What the part declares; nil when there is none.
+  /// Builds the spec; returns nil if the section is missing.
   static func spec(_ fields: Fields?) -> OSUpdateSpec? {
     guard let fields else { return nil }
     var spec = OSUpdateSpec()

@@ -4,8 +4,8 @@ internal import HelixTemplates
 
 /// Renders the templates of cluster.yaml and `k3s_config` with the variables of its nodes.
 ///
-/// cluster.yaml says one thing for all nodes, so a template must give the same on each: on every server
-/// below `server-config`, on every agent below `agent-config`, and on all of them elsewhere.
+/// cluster.yaml applies to all nodes, so a template must render the same value on each: on every server under
+/// `server-config`, on every agent under `agent-config`, and on all nodes elsewhere.
 struct ClusterTemplates {
   private let inventory: Inventory
   private let names: SharedVariables
@@ -24,7 +24,7 @@ struct ClusterTemplates {
     let agents = hosts(k3s?.texts("agents") ?? [])
     return mapping(document) { templates, entry in
       switch entry.key {
-      // The commands about secrets read this part without any host.
+      // The secrets commands read this section without host variables.
       case "secrets": templates.refused(entry.value)
       case "k3s":
         templates.mapping(entry.value) { templates, entry in
@@ -75,7 +75,7 @@ struct ClusterTemplates {
     return node.mapping
   }
 
-  /// The hosts of patterns; what is wrong with one is found by `ClusterChecks`.
+  /// Returns the hosts that the patterns select; `ClusterChecks` reports invalid patterns.
   private func hosts(_ patterns: [Located<String>]) -> [Host] {
     let selected = (try? HostPattern(joining: patterns)?.select(from: inventory)) ?? []
     return selected.compactMap { names.hosts[$0.rawValue] }
@@ -120,7 +120,7 @@ struct ClusterTemplates {
     return rendered
   }
 
-  /// What a template gives on all nodes; nil without any.
+  /// Renders a template that must have the same value on all nodes; returns nil if there are no nodes.
   private func result(
     of node: YAMLNode, _ key: String, on nodes: [Host]
   ) throws(Diagnostic) -> YAMLNode? {

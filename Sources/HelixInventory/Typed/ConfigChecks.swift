@@ -2,12 +2,12 @@ internal import HelixModel
 import HelixSpec
 import HelixYAML
 
-/// Checks the keys under config, server-config and agent-config against the flags of the wanted release.
+/// Checks the keys under config, server-config and agent-config against the flags of the configured k3s version.
 struct ConfigChecks {
   private let k3s: Fields
   private let hasAgents: Bool
   private let hasFlannelConf: Bool
-  /// Nil when it is none; that is told elsewhere.
+  /// The configured k3s version; nil if it is invalid, which `ClusterChecks` reports.
   private let release: K3sVersion?
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
@@ -33,7 +33,7 @@ struct ConfigChecks {
     for entry in hostConfig.entries where entry.key != "node-name" {
       check(entry, in: isServer ? "server-config" : "agent-config")
     }
-    // What a group says is wrong once.
+    // Report an error in a group variable once, not once per host.
     let new = problems[known.count...]
     problems = known + new.filter { !known.contains($0) }
     warnings = warnings.uniqued()
@@ -58,7 +58,7 @@ struct ConfigChecks {
   }
 
   private mutating func check(_ entry: Mapping.Entry, in part: String) {
-    // "key+" adds to what earlier files say.
+    // "key+" appends to the value from earlier files.
     let key = entry.key.hasSuffix("+") ? String(entry.key.dropLast()) : entry.key
     guard let flag = K3sFlags[key] else { return refuseUnknown(key, at: entry, in: part) }
     if flag.secrecy == .always, flag.refusal == nil {
@@ -113,11 +113,11 @@ struct ConfigChecks {
       remedy: nearest.map { "did you mean \"\($0)\"?" }
         ?? "see \"k3s server --help\"; write flags without the leading dashes",
       at: entry.keyLocation, severity: isNewer ? .warning : .error)
-    // A release that came later may well know more.
+    // A newer k3s version may have flags that are not in the table.
     if isNewer { warnings.append(diagnostic) } else { problems.append(diagnostic) }
   }
 
-  /// A server's flag keeps an agent from starting.
+  /// Rejects a server-only flag in a section that applies to agents, which would fail to start.
   private mutating func checkPart(_ key: String, at entry: Mapping.Entry, in part: String) {
     guard goesToAgents(part) else { return }
     problems.append(
@@ -135,7 +135,7 @@ struct ConfigChecks {
     let isSecret = { (node: YAMLNode) in
       node.namedSecret != nil && K3sFlags[key]?.secrecy == .sometimes
     }
-    let isGood =
+    let isValid =
       switch (type, value.value) {
       case (.flag, .bool): true
       case (.flag, .text(let text)): text == "true" || text == "false"
@@ -148,7 +148,7 @@ struct ConfigChecks {
       case (.text, _), (.list, _): true
       default: false
       }
-    guard !isGood else { return }
+    guard !isValid else { return }
     let wanted =
       switch type {
       case .flag: "true or false"
@@ -217,7 +217,7 @@ struct ConfigChecks {
         remedy: "use a path such as /srv/k3s", at: node.location))
   }
 
-  /// Refuses the decimal value of a common mode, which JSON, `| int` or Ansible make of an octal one.
+  /// Rejects a common octal file mode that JSON, `| int` or Ansible converted to decimal.
   private mutating func checkMode(_ node: YAMLNode) {
     let text = node.scalarText ?? node.value.templateText
     guard let octal = K3sFlags.mode(convertedTo: text) else { return }
@@ -228,8 +228,10 @@ struct ConfigChecks {
         remedy: "use \"\(octal)\", in quotes", at: node.location))
   }
 
-  /// k3s takes any word for `disable`, and takes away the manifest of that name
-  /// (pkg/cli/server/server.go, pkg/deploy/controller.go); what it is built of has other flags.
+  /// Warns about `disable` entries that are not packaged components.
+  ///
+  /// k3s accepts any name and removes the manifest of that name (pkg/cli/server/server.go,
+  /// pkg/deploy/controller.go). Built-in components have their own flags.
   private mutating func checkComponents(_ node: YAMLNode) {
     for word in Self.words(node) where !K3sFlags.components.contains(word) {
       let isFlannel = word == "flannel"
@@ -252,7 +254,7 @@ struct ConfigChecks {
     }
   }
 
-  /// A list may also hold several words, joined by commas.
+  /// Splits a value or list item at commas.
   private static func words(_ node: YAMLNode) -> [String] {
     (node.scalarText ?? "").split(separator: ",").map(\.trimmingBlanks)
   }
@@ -311,8 +313,9 @@ struct ConfigChecks {
         at: place))
   }
 
-  /// The kubelet refuses to start unless the low threshold is below the high one; raising or
-  /// lowering only one of the two crosses the other's default easily.
+  /// Checks that the low image GC threshold is below the high threshold, or the kubelet fails to start.
+  ///
+  /// Setting only one threshold can easily cross the default of the other.
   private mutating func checkImageThresholds(in part: String) {
     let own = k3s.open(part)
     let common = k3s.open("config")["kubelet-arg"]
@@ -329,7 +332,7 @@ struct ConfigChecks {
     }
     let high = last("image-gc-high-threshold")
     let low = last("image-gc-low-threshold")
-    // A configuration file of the kubelet may set the other one.
+    // A kubelet configuration file may set the missing threshold.
     let hasFile = arguments.contains {
       $0.scalarText?.trimmingPrefix("--").hasPrefix("config") == true
     }
@@ -354,7 +357,7 @@ struct ConfigChecks {
     guard let written = node.scalarText else { return }
     // k3s removes two leading dashes before it adds its own (pkg/util/args.go, `GetArgs`).
     let text = written.trimmingPrefix("--")
-    // CHANGELOG-3.6 of etcd; k3s brings it from v1.33.11 and v1.34 on.
+    // etcd 3.6 removed this flag (CHANGELOG-3.6); k3s ships etcd 3.6 since v1.33.11 and v1.34.
     if key == "etcd-arg", text == "enable-v2" || text == "enable-v2=true",
       let release, release >= K3sVersion(major: 1, minor: 33, patch: 11, build: 1)
     {

@@ -37,7 +37,7 @@ struct EncryptedManifests {
     }
   }
 
-  /// Adds the local files of a kustomization that kubectl has built, which therefore has no cycle.
+  /// Adds the local files of a kustomization; kubectl has already built it, so it has no cycles.
   mutating func add(kustomization directory: String, reader: any SourceReader) throws {
     for name in ["kustomization.yaml", "kustomization.yml", "Kustomization"] {
       let file = "\(directory)/\(name)"

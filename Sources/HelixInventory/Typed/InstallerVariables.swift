@@ -96,7 +96,7 @@ struct InstallerVariables {
     return (k3s.hostConfig[host]?[key] ?? role[key] ?? k3s.config[key])?.scalarText
   }
 
-  /// Returns whether a value requests nothing, as the installers' defaults do.
+  /// Returns whether a value is null, false or empty, like the installers' defaults.
   private static func isEmpty(_ value: Value) -> Bool {
     switch value {
     case .null, .bool(false): true

@@ -1,18 +1,18 @@
 internal import HelixModel
 
-/// A JSON Schema (2020-12), put together from the schemas of its parts.
+/// A composable JSON Schema (draft 2020-12).
 package struct JSONSchema: Sendable {
   private var keywords: [String: Value]
 
-  private init(_ type: String, _ meaning: String, _ further: [String: Value?] = [:]) {
-    keywords = further.compactMapValues { $0 }
+  private init(_ type: String, _ description: String, _ extraKeywords: [String: Value?] = [:]) {
+    keywords = extraKeywords.compactMapValues { $0 }
     keywords["type"] = .text(type)
-    if !meaning.isEmpty { keywords["description"] = .text(meaning) }
+    if !description.isEmpty { keywords["description"] = .text(description) }
   }
 
   private init(_ keywords: [String: Value]) { self.keywords = keywords }
 
-  /// The text of the schema; `definitions` are what `reference` names.
+  /// Serializes the schema, with `definitions` as the targets of `reference`.
   package func document(title: String, definitions: [String: JSONSchema] = [:]) -> String {
     var whole = keywords
     whole["$schema"] = .text("https://json-schema.org/draft/2020-12/schema")
@@ -21,9 +21,9 @@ package struct JSONSchema: Sendable {
     return JSONText.write(Self.mapping(whole))
   }
 
-  /// The schema with a description.
-  func described(_ meaning: String) -> JSONSchema {
-    meaning.isEmpty ? self : and(JSONSchema(["description": .text(meaning)]))
+  /// Returns the schema with a description.
+  func described(_ description: String) -> JSONSchema {
+    description.isEmpty ? self : and(JSONSchema(["description": .text(description)]))
   }
 
   /// Returns the schema with a default, if there is one.
@@ -51,34 +51,37 @@ package struct JSONSchema: Sendable {
   private static let nowhere = SourceLocation(file: "")
 }
 
-// MARK: - Single values
+// MARK: - Scalars
 
 extension JSONSchema {
   package static func string(
-    _ meaning: String = "", pattern: String? = nil, format: String? = nil
+    _ description: String = "", pattern: String? = nil, format: String? = nil
   ) -> JSONSchema {
     JSONSchema(
-      "string", meaning, ["pattern": pattern.map { .text($0) }, "format": format.map { .text($0) }])
+      "string", description,
+      ["pattern": pattern.map { .text($0) }, "format": format.map { .text($0) }])
   }
 
   package static func integer(
-    _ meaning: String = "", from minimum: Int? = nil, to maximum: Int? = nil
+    _ description: String = "", from minimum: Int? = nil, to maximum: Int? = nil
   ) -> JSONSchema {
     JSONSchema(
-      "integer", meaning,
+      "integer", description,
       ["minimum": minimum.map { .integer($0) }, "maximum": maximum.map { .integer($0) }])
   }
 
-  package static func number(_ meaning: String = "", from minimum: Int? = nil) -> JSONSchema {
-    JSONSchema("number", meaning, ["minimum": minimum.map { .integer($0) }])
+  package static func number(_ description: String = "", from minimum: Int? = nil) -> JSONSchema {
+    JSONSchema("number", description, ["minimum": minimum.map { .integer($0) }])
   }
 
-  package static func bool(_ meaning: String = "") -> JSONSchema { JSONSchema("boolean", meaning) }
+  package static func bool(_ description: String = "") -> JSONSchema {
+    JSONSchema("boolean", description)
+  }
 
-  /// Text that may stand in YAML without quotation marks.
+  /// A string, including an unquoted string that YAML parses as a number or boolean.
   static let scalar = JSONSchema(["type": list(["string", "number", "boolean"])])
 
-  /// Seconds, as a number or as Go writes a duration.
+  /// A number of seconds or a Go duration string.
   static let duration = JSONSchema([
     "type": list(["string", "integer"]), "pattern": .text("^([0-9]+[hms])+$"),
   ])
@@ -89,13 +92,13 @@ extension JSONSchema {
     JSONSchema(["const": .integer(number)])
   }
 
-  package static func word(_ words: [String], _ meaning: String = "") -> JSONSchema {
-    JSONSchema(["enum": list(words)]).described(meaning)
+  package static func word(_ words: [String], _ description: String = "") -> JSONSchema {
+    JSONSchema(["enum": list(words)]).described(description)
   }
 
-  /// What `document` defines under a name.
-  package static func reference(_ name: String, _ meaning: String = "") -> JSONSchema {
-    JSONSchema(["$ref": .text("#/$defs/\(name)")]).described(meaning)
+  /// Returns a `$ref` to one of the definitions passed to `document`.
+  package static func reference(_ name: String, _ description: String = "") -> JSONSchema {
+    JSONSchema(["$ref": .text("#/$defs/\(name)")]).described(description)
   }
 }
 
@@ -103,36 +106,37 @@ extension JSONSchema {
 
 extension JSONSchema {
   package static func list(
-    of element: JSONSchema, _ meaning: String = "", upTo count: Int? = nil
+    of element: JSONSchema, _ description: String = "", upTo count: Int? = nil
   ) -> JSONSchema {
-    JSONSchema("array", meaning, ["items": element.value, "maxItems": count.map { .integer($0) }])
+    JSONSchema(
+      "array", description, ["items": element.value, "maxItems": count.map { .integer($0) }])
   }
 
-  /// An object with just these properties, of which those with a `?` may be absent.
+  /// Returns a schema for an object with only these properties; names that end in `?` are optional.
   package static func object(
-    _ properties: [String: JSONSchema], _ meaning: String = ""
+    _ properties: [String: JSONSchema], _ description: String = ""
   ) -> JSONSchema {
-    openObject(properties, meaning).and(JSONSchema(["additionalProperties": .bool(false)]))
+    openObject(properties, description).and(JSONSchema(["additionalProperties": .bool(false)]))
   }
 
-  /// An object that may have other properties, too.
+  /// Returns a schema for an object that allows additional properties.
   package static func openObject(
-    _ properties: [String: JSONSchema] = [:], _ meaning: String = ""
+    _ properties: [String: JSONSchema] = [:], _ description: String = ""
   ) -> JSONSchema {
-    JSONSchema("object", meaning).and(.properties(properties))
+    JSONSchema("object", description).and(.properties(properties))
   }
 
-  /// An object with free names.
-  package static func mapping(of element: JSONSchema, _ meaning: String = "") -> JSONSchema {
-    JSONSchema("object", meaning, ["additionalProperties": element.value])
+  /// Returns a schema for an object with arbitrary keys.
+  package static func mapping(of element: JSONSchema, _ description: String = "") -> JSONSchema {
+    JSONSchema("object", description, ["additionalProperties": element.value])
   }
 
-  /// An object that has one property only.
+  /// The schema, restricted to objects with exactly one property.
   package var single: JSONSchema {
     and(JSONSchema(["minProperties": .integer(1), "maxProperties": .integer(1)]))
   }
 
-  /// What an object's properties must be; those with a `?` may be absent.
+  /// Returns the `properties` and `required` keywords; names that end in `?` are optional.
   package static func properties(_ properties: [String: JSONSchema]) -> JSONSchema {
     var keywords: [String: Value] = [:]
     let required = properties.keys.filter { !$0.hasSuffix("?") }
@@ -145,10 +149,10 @@ extension JSONSchema {
   }
 }
 
-// MARK: - Together
+// MARK: - Composition
 
 extension JSONSchema {
-  /// What another schema says, too.
+  /// Merges the keywords of two schemas; `other` takes precedence.
   package func and(_ other: JSONSchema) -> JSONSchema {
     JSONSchema(keywords.merging(other.keywords) { $1 })
   }
@@ -161,17 +165,17 @@ extension JSONSchema {
     JSONSchema(["anyOf": list(schemas)])
   }
 
-  /// Just one of several.
+  /// Returns a schema that requires exactly one of `schemas` to match.
   package static func one(_ schemas: [JSONSchema]) -> JSONSchema {
     JSONSchema(["oneOf": list(schemas)])
   }
 
-  /// An object with some properties, whatever they are.
+  /// Returns a schema that requires the properties, with any values.
   package static func having(_ properties: String...) -> JSONSchema {
     JSONSchema(["required": list(properties)])
   }
 
-  /// What else holds where a property has one of some values, and what holds elsewhere.
+  /// Returns an `if`/`then`/`else` schema that depends on the value of a property.
   package static func when(
     _ property: String, is value: JSONSchema, _ then: JSONSchema, otherwise: JSONSchema? = nil
   ) -> JSONSchema {

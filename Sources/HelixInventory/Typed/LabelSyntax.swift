@@ -2,7 +2,7 @@
 enum LabelSyntax {
   private static let effects = ["NoSchedule", "PreferNoSchedule", "NoExecute"]
 
-  /// `name` or `prefix/name`.
+  /// Returns whether the text is a valid label key: `name` or `prefix/name`.
   static func isKey(_ text: some StringProtocol) -> Bool {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false)
     guard let name = parts.last, parts.count <= 2, isWord(name), !name.isEmpty else { return false }
@@ -11,7 +11,7 @@ enum LabelSyntax {
 
   static func isValue(_ text: some StringProtocol) -> Bool { text.isEmpty || isWord(text) }
 
-  /// `key=value:Effect` or `key:Effect`.
+  /// Returns whether the text is a valid taint: `key=value:Effect` or `key:Effect`.
   static func isTaint(_ text: String) -> Bool {
     guard let colon = text.lastIndex(of: ":"),
       effects.contains(String(text[text.index(after: colon)...]))
@@ -21,7 +21,7 @@ enum LabelSyntax {
     return isKey(parts[0]) && (parts.count == 1 || isValue(parts[1]))
   }
 
-  /// Labels that the API server's NodeRestriction lets no kubelet set on itself.
+  /// Returns whether the NodeRestriction admission plugin prevents a kubelet from setting the label.
   static func isReserved(_ key: some StringProtocol) -> Bool {
     let parts = key.split(separator: "/")
     guard parts.count == 2 else { return false }
@@ -60,7 +60,7 @@ enum DNSName {
     "a name may contain only lower-case letters, digits and dashes, and must not start or end"
     + " with a dash"
 
-  /// A name of labels joined by dots.
+  /// Returns whether the text consists of valid DNS labels joined by dots.
   static func isSubdomain(_ text: String) -> Bool {
     guard !text.isEmpty, text.count <= 253 else { return false }
     return text.split(separator: ".", omittingEmptySubsequences: false).allSatisfy(isLabel)
@@ -73,12 +73,12 @@ enum DNSName {
       }
   }
 
-  /// A valid name similar to an invalid one.
+  /// Returns a valid name that resembles the given text.
   static func suggestion(for text: String) -> String {
     var name = ""
     for scalar in text.lowercased().unicodeScalars {
-      let isGood = ("a"..."z").contains(scalar) || ("0"..."9").contains(scalar)
-      if isGood || (scalar == "." && !name.isEmpty) {
+      let isValid = ("a"..."z").contains(scalar) || ("0"..."9").contains(scalar)
+      if isValid || (scalar == "." && !name.isEmpty) {
         name.unicodeScalars.append(scalar)
       } else if !name.isEmpty, name.last != "-" {
         name.append("-")

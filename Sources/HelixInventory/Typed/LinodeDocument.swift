@@ -1,7 +1,7 @@
 internal import HelixModel
 import HelixSpec
 
-/// linode.yaml: pools of Linodes that grow and shrink with the cluster's needs.
+/// The schema and parser of linode.yaml, which declares autoscaling node pools.
 enum LinodeDocument {
   static let schema = Schema.fields([
     .required("token", .secret, "The secret that contains the Linode API token."),
@@ -53,7 +53,7 @@ enum LinodeDocument {
         + " file path or a secret. Defaults to the top-level `user-data`."),
   ])
 
-  /// What the file declares; `read` gives the text of a file that it names, or nil for a faulty one.
+  /// Builds the spec; `read` returns the contents of a referenced file, or nil if the file is invalid.
   static func spec(
     _ document: YAMLNode, read: (Located<String>) -> String?
   ) -> LinodeSpec? {
@@ -107,7 +107,7 @@ enum LinodeDocument {
       }
   }
 
-  /// The name becomes part of node names and of Linode labels, which allow no double dash.
+  /// Validates a pool name for use in node names and Linode labels, which do not allow double dashes.
   private static func nameProblems(_ entry: Mapping.Entry) -> [Diagnostic] {
     let name = entry.key
     let startsWithLetter = name.unicodeScalars.first.map { ("a"..."z").contains($0) } ?? false
@@ -180,7 +180,7 @@ enum LinodeDocument {
 }
 
 extension String {
-  /// `g6-nanode-1`, `g1-gpu-rtx6000-1`, `g7-premium-2`.
+  /// Whether the string has the form of a Linode type, such as `g6-nanode-1` or `g1-gpu-rtx6000-1`.
   fileprivate var isLinodeType: Bool {
     let parts = split(separator: "-", omittingEmptySubsequences: false)
     guard let generation = parts.first, parts.count >= 3, generation.first == "g",
@@ -192,7 +192,7 @@ extension String {
 
 /// Reads files with user data for cloud-init.
 struct UserDataFiles {
-  /// By its first line cloud-init tells what user data is (docs.cloud-init.io, user-data formats).
+  /// The first-line prefixes from which cloud-init detects the format (docs.cloud-init.io, user-data formats).
   private static let beginnings = [
     "#!", "#cloud-config", "#cloud-boothook", "#include", "## template:",
   ]
@@ -202,7 +202,7 @@ struct UserDataFiles {
 
   init(reader: any SourceReader) { self.reader = reader }
 
-  /// The text of a file; nil when it cannot be user data.
+  /// Returns the contents of a file, or nil if it is not valid user data.
   mutating func read(_ file: Located<String>) -> String? {
     do throws(Diagnostic) {
       guard let text = try reader.text(of: file.value) else {
@@ -211,7 +211,7 @@ struct UserDataFiles {
           reason: "paths are relative to the parent of the inventory directory",
           remedy: "correct the path, or create the file", at: file.location)
       }
-      // A shell on Linux takes the other half of Windows' line ends for a part of each command.
+      // A Linux shell would treat the CR of Windows line endings as part of each command.
       let lines = text.replacing("\r\n", with: "\n")
       guard Self.beginnings.contains(where: lines.hasPrefix) else {
         throw Diagnostic(

@@ -2,41 +2,40 @@ internal import HelixModel
 import HelixSpec
 internal import HelixYAML
 
-/// Reads files of Kubernetes objects: which there are, and whether each says what it is.
+/// Finds, parses and validates Kubernetes manifest files.
 struct ManifestFiles {
   private static let extensions = [".yaml", ".yml", ".json"]
 
   private let reader: any SourceReader
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
-  /// Why kubectl has not built a folder.
+  /// The errors from `kubectl kustomize`.
   ///
-  /// That stops only who would apply it, not a look at the cluster.
+  /// They fail only the commands that apply manifests, not the commands that inspect the cluster.
   private(set) var unbuilt: [Diagnostic] = []
 
   init(reader: any SourceReader) {
     self.reader = reader
   }
 
-  /// What a folder without manifests comes to, and what to do about it.
+  /// The reason and fix to report for a directory without manifests.
   typealias EmptyFolderMessage = (reason: String, remedy: String)
 
-  private static let nothing: EmptyFolderMessage = (
+  private static let emptyMessage: EmptyFolderMessage = (
     "with no manifests, all previously applied objects would be deleted",
     "add *.yaml, *.yml or *.json files, or remove the directory from \"files\" in cluster.yaml"
   )
 
-  /// The objects of groups of files and folders, in the order of the files; a file belongs to the
-  /// first group that names it.
+  /// Returns the objects for each group of paths, in file order; a file belongs to the first group that lists it.
   mutating func read(
-    _ groups: [[Located<String>]], nothing: EmptyFolderMessage = Self.nothing
+    _ groups: [[Located<String>]], emptyMessage: EmptyFolderMessage = Self.emptyMessage
   ) -> [[ManifestObject]] {
     var seen: Set<ExactText> = []
     var objects: [ManifestObject] = []
     var ends: [Int] = []
     for paths in groups {
       for path in paths {
-        for file in files(below: path, nothing) where seen.insert(ExactText(file)).inserted {
+        for file in files(below: path, emptyMessage) where seen.insert(ExactText(file)).inserted {
           guard let source = source(file, at: path.location) else { continue }
           objects += source.documents.compactMap { object($0, in: source) }
         }
@@ -61,7 +60,7 @@ extension ManifestFiles {
   }
 
   private mutating func files(
-    below path: Located<String>, _ nothing: EmptyFolderMessage
+    below path: Located<String>, _ emptyMessage: EmptyFolderMessage
   ) -> [String] {
     var name = path.value
     while name.count > 1, name.hasSuffix("/") { name.removeLast() }
@@ -72,7 +71,7 @@ extension ManifestFiles {
       guard let found else { return [name] }
       if found.isEmpty {
         refuse(
-          "no manifests found in \(name)", nothing.reason, nothing.remedy, path.location)
+          "no manifests found in \(name)", emptyMessage.reason, emptyMessage.remedy, path.location)
       }
       let built = found.filter(isKustomization).map(Self.folder)
       return found.filter { file in
@@ -85,7 +84,7 @@ extension ManifestFiles {
     }
   }
 
-  /// The folder that a file is in, with a slash behind it.
+  /// Returns a file's directory, with a trailing slash.
   private static func folder(of file: String) -> String {
     String(file[..<(file.lastIndex(of: "/").map(file.index(after:)) ?? file.startIndex)])
   }
@@ -149,7 +148,7 @@ extension ManifestFiles {
     return ["kustomization.yaml", "kustomization.yml"].contains(name)
   }
 
-  /// What kubectl makes of a folder; places in it are those in its output.
+  /// Builds a kustomization with kubectl; source locations refer to kubectl's output.
   private mutating func kustomized(_ folder: String, at file: String) throws -> Source? {
     let folder = folder.isEmpty ? "." : String(folder.dropLast())
     let text: String
@@ -162,7 +161,7 @@ extension ManifestFiles {
       return nil
     }
     let objects = try parse(text, file: "kubectl kustomize \(folder)")
-    // Flux's own definitions describe such variables.
+    // Skip CRDs, because Flux's own CRDs mention substitution variables in their descriptions.
     for object in objects
     where object.mapping?["kind"]?.text != "CustomResourceDefinition" {
       let hasData = ["ConfigMap", "Secret"].contains(object.mapping?["kind"]?.text ?? "")
@@ -182,7 +181,7 @@ extension ManifestFiles {
     return Source(documents: objects, origin: .kustomization, names: sources.names)
   }
 
-  /// The first text with a variable of Flux's (`postBuild.substitute`).
+  /// Returns the first string that contains a Flux variable (`postBuild.substitute`).
   private static func substitution(in node: YAMLNode) -> Located<String>? {
     switch node.value {
     case .text(let text):
@@ -193,7 +192,7 @@ extension ManifestFiles {
     }
   }
 
-  /// The elements of a list of objects; any other document by itself.
+  /// Returns the items of a Kubernetes list, or the document itself if it is not a list.
   private func items(of document: YAMLNode) -> [YAMLNode] {
     guard let mapping = document.mapping, mapping["kind"]?.text?.hasSuffix("List") == true,
       mapping["apiVersion"] != nil, let items = mapping["items"]?.list
@@ -295,7 +294,7 @@ extension ManifestFiles {
     return object
   }
 
-  /// Accepts an object that only shares an encrypted file with a Secret.
+  /// Removes the SOPS metadata from a plaintext object that shares an encrypted file with a Secret.
   private func withoutSOPSBlock(_ object: ManifestObject) throws(Diagnostic) -> ManifestObject {
     var object = object
     object.body = Mapping(object.body.entries.filter { $0.key != "sops" })
@@ -332,10 +331,10 @@ extension ManifestFiles {
   }
 }
 
-// MARK: - Together
+// MARK: - Namespaces and duplicates
 
 extension ManifestFiles {
-  /// Gives namespaced kinds that name none the one that Kubernetes would take.
+  /// Defaults the namespace of namespaced objects, and removes it from cluster-scoped objects.
   private mutating func assignNamespaces(_ objects: inout [ManifestObject]) {
     let added = Dictionary(
       objects.compactMap(Self.definition), uniquingKeysWith: { first, _ in first })
@@ -347,7 +346,7 @@ extension ManifestFiles {
       case .unknown: break
       case .namespaced: objects[position].namespace = object.namespace ?? "default"
       case .cluster:
-        // As the API server does: https://github.com/kubernetes/kubernetes, BeforeCreate
+        // The API server also drops the namespace: https://github.com/kubernetes/kubernetes, BeforeCreate
         guard object.namespace != nil, var metadata = object.body.entry("metadata"),
           let entries = metadata.value.mapping?.entries
         else { break }
@@ -358,7 +357,7 @@ extension ManifestFiles {
     }
   }
 
-  /// The kind that a CustomResourceDefinition brings, and where its objects live.
+  /// Returns the kind that a CustomResourceDefinition defines, and its scope.
   private static func definition(_ object: ManifestObject) -> (String, KindScope)? {
     guard let names = object.defined, let scope = Fields(object.body["spec"])?.text("scope") else {
       return nil

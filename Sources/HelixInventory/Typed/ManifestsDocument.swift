@@ -1,7 +1,7 @@
 internal import HelixModel
 import HelixSpec
 
-/// The `manifests:` part of cluster.yaml: its schema, and what it becomes.
+/// The schema and parser of the `manifests` section of cluster.yaml.
 enum ManifestsDocument {
   private static let files = Schema.list(of: .text(example: "manifests"))
   private static let filesMeaning =
@@ -47,7 +47,7 @@ enum ManifestsDocument {
       .required("has", .text(example: "ok"), "The text that the response must contain."),
     ]), .text(example: "deployment.apps/shop/web"))
 
-  /// What the part declares; `read` finds the objects of each group of files.
+  /// Builds the spec; `read` returns the objects in each group of files.
   static func spec(
     _ part: Fields, _ read: ([[Located<String>]]) -> [[ManifestObject]]
   ) -> ManifestsSpec {
@@ -74,7 +74,7 @@ enum ManifestsDocument {
       type: parts[0], namespace: parts.count == 3 ? parts[1] : nil, name: parts[parts.count - 1])
   }
 
-  /// What the schema cannot express.
+  /// Returns the errors that the schema cannot detect.
   static func problems(_ part: Fields) -> [Diagnostic] {
     var problems: [Diagnostic] = []
     let phases = (part.mapping["phases"]?.list ?? []).compactMap(Fields.init)

@@ -2,7 +2,7 @@ internal import HelixModel
 
 /// Checks that the cluster's networks do not overlap with each other or the hosts.
 struct NetworkChecks {
-  /// A network and where it was set; nil where k3s's default is meant.
+  /// A network and its source location, which is nil for a k3s default.
   private struct Network {
     var name: String
     var range: CIDR
@@ -44,7 +44,7 @@ struct NetworkChecks {
       ?? k3s.open("config").entry(key)
   }
 
-  /// The parts of a list, or of text joined by commas (two address families).
+  /// Splits a list or a comma-separated string, as used for dual-stack settings.
   private func parts(_ node: YAMLNode) -> [Located<String>] {
     (node.list ?? [node]).flatMap { element in
       (element.scalarText ?? "").split(separator: ",").map {
@@ -70,7 +70,9 @@ struct NetworkChecks {
     }
   }
 
-  /// k3s checks this only after it has created the datastore, when neither can be changed (pkg/agent/run.go).
+  /// Checks that the pod and Service networks have the same IP families.
+  ///
+  /// k3s checks this only after creating the datastore, when neither network can be changed (pkg/agent/run.go).
   private mutating func checkFamilies(_ pods: [Network], _ services: [Network]) {
     guard let pod = pods.first, let service = services.first,
       families(pods) != families(services), let place = service.location ?? pod.location
@@ -82,7 +84,7 @@ struct NetworkChecks {
           "\(pod.name) is \(families(pods)), but \(service.name) is \(families(services))",
           reason: reason, remedy: "give both the same IP families in the same order", at: place))
     } else if pods.count > 1 || services.count > 1 {
-      // A default has the one family of the node's address; config.yaml.d on the hosts may replace it.
+      // The default network has only the node's IP family. Only warn, because config.yaml.d may override it.
       let (dual, unset) = pod.location == nil ? (service, pod) : (pod, service)
       warnings.append(
         Diagnostic(
@@ -100,7 +102,7 @@ struct NetworkChecks {
   private mutating func checkOverlap(_ pods: [Network], _ services: [Network]) {
     for pod in pods {
       for service in services where pod.range.overlaps(service.range) {
-        // The one that was set is the one to correct; the default stays where it is.
+        // Report the error at a network that the user set, not at a default.
         guard let place = service.location ?? pod.location else { continue }
         report(
           asWarning: mayBeUnused(pod),
@@ -166,7 +168,7 @@ struct NetworkChecks {
     entry(key).map { parts($0.value).contains { $0.value == word } } ?? false
   }
 
-  /// Another CNI, such as Cilium or Calico, may assign pod addresses from its own pool.
+  /// Returns whether the network may be unused, because a CNI such as Cilium or Calico has its own address pool.
   private func mayBeUnused(_ network: Network) -> Bool {
     network.name == "cluster-cidr" && has("none", in: "flannel-backend")
   }

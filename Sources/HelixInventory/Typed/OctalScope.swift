@@ -25,7 +25,7 @@ struct OctalScope: VariableScope {
   private static func withOctalText(_ node: YAMLNode) -> YAMLNode {
     var result = node
     switch node.value {
-    // Below 8, the decimal digits mean the same.
+    // Values below 8 are the same in octal and decimal.
     case .integer(let number) where number > 7:
       guard let written = node.written, written.hasPrefix("0"), Int(written, radix: 8) == number
       else { break }
@@ -42,7 +42,7 @@ struct OctalScope: VariableScope {
 extension YAMLNode {
   /// Takes octal digits from the same template as rendered in an `OctalScope`.
   ///
-  /// Types, and therefore the results of arithmetic, stay those of the normal rendering.
+  /// Types and arithmetic results still come from the normal rendering.
   func withOctalDigits(from other: YAMLNode?) -> YAMLNode {
     var result = self
     switch (value, other?.value) {

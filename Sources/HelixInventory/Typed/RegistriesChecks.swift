@@ -16,7 +16,7 @@ struct RegistriesChecks {
       "ca_file": text, "cert_file": text, "key_file": text, "insecure_skip_verify": .bool,
     ]),
   ])
-  /// `RegistriesFile` refuses any other section except `auths`.
+  /// The schemas of the supported sections; `RegistriesFile` rejects any other section except `auths`.
   static let sections: [String: Schema] = ["mirrors": mirror, "configs": config]
 
   private(set) var warnings: [Diagnostic] = []

@@ -128,7 +128,7 @@ enum RolloutDocument {
     part[key].map { $0.list ?? [$0] } ?? []
   }
 
-  /// Returns an error if the file has both names; a key without a value counts as absent.
+  /// Returns an error if both `rollout` and `turns` are set; a key without a value counts as absent.
   static func nameConflict(_ top: Fields) -> Diagnostic? {
     guard let new = top.entry("rollout"), let old = top.entry("turns") else { return nil }
     return Diagnostic(
@@ -155,7 +155,7 @@ enum RolloutDocument {
       remedy: "set rollout.watch to a longer duration, or remove the checks", at: check.location)
   }
 
-  /// Returns the errors of commands; `noun` is what messages call them.
+  /// Validates commands; `noun` is "hook" or "check", for error messages.
   private static func problems(
     _ commands: [YAMLNode], of noun: String, in hosts: Inventory
   ) -> [Diagnostic] {

@@ -1,10 +1,10 @@
 internal import HelixModel
 
-/// What a typed document may hold: the one description that checks it and gives its JSON Schema.
+/// The structure of a typed document, used both to validate it and to generate its JSON Schema.
 package indirect enum Schema: Sendable {
-  /// Any scalar, taken as it was written; `example` is what messages show.
+  /// Any scalar, read as a string; `example` appears in error messages.
   case text(example: String)
-  /// One of a few words.
+  /// One of a fixed set of strings.
   case enumeration([String])
   case integer(ClosedRange<Int>)
   case bool
@@ -15,13 +15,13 @@ package indirect enum Schema: Sendable {
   /// `{ secret: NAME }`: the name of a secret, never its value.
   case secret
   case list(of: Schema)
-  /// A mapping with just these keys.
+  /// A mapping that allows only these keys.
   case fields([Field])
-  /// A mapping from free names to things of one schema.
+  /// A mapping with arbitrary keys whose values share a schema.
   case mapping(of: Schema)
-  /// A mapping whose keys another table knows.
+  /// A mapping whose keys are validated elsewhere.
   case open
-  /// The first that fits counts; the last is the one that mistakes are judged by.
+  /// Two alternatives, tried in order; if neither matches, errors refer to the second.
   case either(Schema, Schema)
 
   /// One key of a mapping.
@@ -65,7 +65,7 @@ package indirect enum Schema: Sendable {
     }
   }
 
-  /// The expected value, as messages name it.
+  /// A description of the expected value, for error messages.
   var wanted: String {
     switch self {
     case .text(let example): "a string such as \(example)"
@@ -84,7 +84,7 @@ package indirect enum Schema: Sendable {
 }
 
 extension Schema {
-  /// The same as a JSON Schema.
+  /// The equivalent JSON Schema.
   var json: JSONSchema {
     switch self {
     case .text: .scalar
@@ -113,7 +113,7 @@ extension Value {
     .text(seconds.isMultiple(of: 60) ? "\(seconds / 60)m" : "\(seconds)s")
   }
 
-  /// Returns a list of values that come from no file.
+  /// Returns a list of values without source locations.
   static func list(of values: [Value]) -> Value {
     .list(values.map { YAMLNode($0, at: SourceLocation(file: "")) })
   }
@@ -124,7 +124,7 @@ package enum DocumentSchemas {
   /// The files that have a schema.
   package static let files = ["cluster.yaml", "linode.yaml", "aws.yaml"]
 
-  /// The schema of a file by its name; nil for a file that has none.
+  /// Returns the JSON Schema for a file name, or nil if there is none.
   package static func schema(of file: String) -> String? {
     switch file {
     case "cluster.yaml": ClusterDocument.schema.json.document(title: "A k3s cluster")
@@ -135,7 +135,7 @@ package enum DocumentSchemas {
   }
 }
 
-/// Reads values from a mapping that `SchemaValidator` has checked; invalid ones are absent.
+/// Typed access to a mapping that `SchemaValidator` has checked; invalid values are returned as nil.
 struct Fields {
   let mapping: Mapping
   let location: SourceLocation
@@ -146,7 +146,7 @@ struct Fields {
     location = node.location
   }
 
-  /// Returns the entry of a key; one without a value counts as absent.
+  /// Returns the entry for a key, treating a null value as absent.
   func entry(_ key: String) -> Mapping.Entry? {
     mapping.entry(key).flatMap { $0.value.value == .null ? nil : $0 }
   }
@@ -178,7 +178,7 @@ struct Fields {
     return Located(SecretName(name.value), at: name.location)
   }
 
-  /// The texts of a list, or the one text that stands in its stead.
+  /// Returns a list of strings, treating a single string as a one-element list.
   func texts(_ key: String) -> [Located<String>] {
     let node = self[key]
     return (node?.list ?? node.map { [$0] } ?? []).compactMap { element in
@@ -192,10 +192,10 @@ struct Fields {
 }
 
 extension Fields {
-  /// The API's address, whether the servers hold it or somebody else.
+  /// The API server address, either a managed virtual IP or an external address.
   var endpoint: Located<String>? { text("endpoint") ?? fields("endpoint")?.text("address") }
 
-  /// What stands under `allow` and is no network with its prefix.
+  /// Returns an error for each `allow` entry that is not in CIDR notation.
   func networkProblems(because reason: String) -> [Diagnostic] {
     texts("allow").filter { CIDR($0.value) == nil }.map { network in
       Diagnostic(

@@ -4,7 +4,7 @@ internal import HelixModel
 struct SchemaValidator {
   private(set) var problems: [Diagnostic] = []
 
-  /// Checks a node; `name` is what messages call it.
+  /// Validates a node; `name` identifies it in error messages.
   mutating func check(_ node: YAMLNode, is schema: Schema, name: String) {
     switch schema {
     case .fields(let fields): checkFields(node, fields, name: name)
@@ -26,7 +26,7 @@ struct SchemaValidator {
     }
   }
 
-  /// Whether a node has the outer form of a schema.
+  /// Returns whether a node has the schema's type, without checking nested values.
   private static func fits(_ node: YAMLNode, _ schema: Schema) -> Bool {
     switch schema {
     case .text: node.value != .null && node.scalarText?.isEmpty == false
@@ -42,7 +42,7 @@ struct SchemaValidator {
     }
   }
 
-  /// What tells two kinds of mappings apart.
+  /// Returns whether a node has any of the schema's keys, to choose between two mapping schemas.
   private static func hasKey(_ node: YAMLNode, of schema: Schema) -> Bool {
     guard case .fields(let fields) = schema else { return true }
     return fields.contains { node.mapping?[$0.key] != nil }
@@ -52,7 +52,7 @@ struct SchemaValidator {
     guard let mapping = node.mapping else { return refuse(node, name, .fields(fields)) }
     for entry in mapping.entries {
       if let field = fields.first(where: { $0.key == entry.key }) {
-        // A key without a value counts as absent, unless it must be there.
+        // An optional key without a value counts as absent.
         guard entry.value.value != .null || field.isRequired else { continue }
         check(entry.value, is: field.schema, name: entry.key)
       } else {
@@ -84,7 +84,7 @@ struct SchemaValidator {
 
   private mutating func checkSecret(_ node: YAMLNode, name: String) {
     if node.mapping == nil, node.value != .null {
-      // The message must not repeat what may be the secret itself.
+      // The message must not quote the value, which may be the secret itself.
       problems.append(
         Diagnostic(
           "\(name) must be a secret reference, not the secret's value",
@@ -120,7 +120,7 @@ struct SchemaValidator {
 }
 
 extension YAMLNode {
-  /// The scalar itself, or the word for what it is.
+  /// The quoted scalar or the type name, for error messages.
   fileprivate var shown: String {
     switch value {
     case .null: "empty"
@@ -154,7 +154,7 @@ extension Schema {
   }
 }
 
-/// What names of secrets look like; they are file names too.
+/// The syntax of secret names, which are also used as file names.
 enum SecretNameSyntax {
   static func isName(_ text: String) -> Bool {
     guard let first = text.unicodeScalars.first, isLetterOrDigit(first) else { return false }
@@ -168,9 +168,9 @@ enum SecretNameSyntax {
   }
 }
 
-/// Reads durations as Go and Kubernetes write them.
+/// Parses durations in Go and Kubernetes syntax.
 enum DurationText {
-  /// The whole seconds; nil for anything else.
+  /// Returns the duration in whole seconds, or nil if it is invalid.
   static func seconds(_ node: YAMLNode) -> Int? {
     if case .integer(let seconds) = node.value { return seconds >= 0 ? seconds : nil }
     return node.text.flatMap(DurationSyntax.standard.seconds)

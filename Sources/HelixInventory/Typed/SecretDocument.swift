@@ -1,9 +1,9 @@
 internal import HelixModel
 import HelixSpec
 
-/// Converts a YAML document to a Secret whose values are secret names; it needs no key.
+/// Converts a YAML document to a Secret whose values are secret references, without decrypting it.
 struct SecretDocument {
-  /// Where a document comes from, which determines the fix for its errors.
+  /// The source of a document, which determines the suggested fix for its errors.
   enum Origin {
     case plainFile, encryptedFile, kustomization
   }
@@ -16,11 +16,11 @@ struct SecretDocument {
   /// The secret names by ciphertext.
   let names: [String: SecretName]
 
-  /// Diagnostics point at `kind`, because they quote the source line, which must not be that of a value.
+  /// The location of `kind`, used for all diagnostics so that they never quote a line with a secret value.
   private var location: SourceLocation { top["kind"]?.location ?? top.location }
   private var file: String { shellQuoted(location.file) }
 
-  /// The annotation of an exported Secret repeats its values, and the usual rule does not encrypt it.
+  /// A warning for the last-applied annotation, which repeats the values and which the usual SOPS rule skips.
   var warnings: [Diagnostic] {
     guard top.fields("metadata")?.fields("annotations")?[Self.lastApplied] != nil else { return [] }
     return [
@@ -53,7 +53,7 @@ struct SecretDocument {
         + " encrypt it again\(commands)", at: location)
   }
 
-  /// Rejects what the API would reject, because a Secret gets no dry run.
+  /// Validates the fields locally, because Secrets are not sent to the API server for a dry run.
   func requireKnownFields() throws(Diagnostic) {
     guard top.text("apiVersion")?.value == "v1" else {
       throw Diagnostic(

@@ -11,7 +11,7 @@ struct SecretManifests {
     self.reader = reader
   }
 
-  /// The Secrets in some files, in order.
+  /// Returns the Secrets in the files, in order.
   mutating func read(_ files: [Located<String>]) -> [SecretManifest] {
     var manifests: [SecretManifest] = []
     for file in files {
@@ -99,7 +99,7 @@ extension SecretManifests {
     return problems
   }
 
-  /// Adds an alternative to the errors of a `bootstrap` section that only lists Secrets.
+  /// Suggests `manifests` in the errors for a `bootstrap` section that only lists Secrets.
   static func suggestManifests(in problems: inout [Diagnostic], of cluster: YAMLNode) {
     guard let bootstrap = Fields(cluster)?.fields("secrets")?.fields("bootstrap"),
       bootstrap.mapping.keys == ["secrets"]

@@ -2,7 +2,7 @@ internal import HelixModel
 import HelixSpec
 internal import HelixYAML
 
-/// Reads the typed files of an inventory folder: cluster.yaml, linode.yaml, aws.yaml.
+/// Reads the typed files of an inventory directory: cluster.yaml, linode.yaml and aws.yaml.
 struct TypedDocuments {
   static let names = ["aws.yaml", "cluster.yaml", "linode.yaml"]
 
@@ -19,7 +19,7 @@ struct TypedDocuments {
     self.extraVariables = extraVariables
   }
 
-  /// Adds what the files declare to an inventory that has its hosts already.
+  /// Parses the typed files into an inventory whose hosts are already loaded.
   mutating func read(names: [String], into inventory: inout Inventory, checkingHosts: Bool) {
     checkNames(names, &inventory)
     inventory.warnings += ignoredDocuments
@@ -37,7 +37,7 @@ struct TypedDocuments {
       problems += renderingProblems
       if var checks = ClusterChecks(document, in: inventory, hostConfigs: hostConfigs) {
         checks.check(checkingHosts: checkingHosts)
-        // What could not be filled in is judged no further.
+        // Suppress further errors for values that failed to render.
         problems += checks.problems.filter { problem in
           !renderingProblems.contains { $0.location == problem.location }
         }
@@ -71,7 +71,7 @@ struct TypedDocuments {
         inventory.cluster?.upgrade?.controller.objects =
           objects.read(
             [[inventorySource.resolved(folder)]],
-            nothing: (
+            emptyMessage: (
               "upgrade.controller.manifests must contain the manifests that install the controller",
               "add system-upgrade-controller.yaml from the controller's release, or remove"
                 + " upgrade.controller.manifests"
@@ -97,7 +97,7 @@ struct TypedDocuments {
     }
   }
 
-  /// What the variable `helix_cluster` lays over cluster.yaml, for a hosts file of another site.
+  /// Returns the `helix_cluster` variable, with which another site's hosts file overrides cluster.yaml.
   private mutating func clusterOverrides(_ hosts: [Host]) -> YAMLNode? {
     let name = "helix_cluster"
     let entries = hosts.compactMap { $0.variables.entry(name) }
@@ -112,7 +112,7 @@ struct TypedDocuments {
     return first.value
   }
 
-  /// A file of the right YAML, whatever its schema; differences from the schema are reported here.
+  /// Parses a file and records its schema violations; returns the document even if it has violations.
   private mutating func document(
     _ name: String, _ schema: Schema, filling fill: (YAMLNode) -> YAMLNode = { $0 }
   ) -> YAMLNode? {
@@ -148,13 +148,13 @@ struct TypedDocuments {
       }
   }
 
-  /// An inventory in a repository's root may be next to a playbook named cluster.yml.
+  /// Detects a playbook, since an inventory in the repository root may be next to a playbook named cluster.yml.
   private func isPlaybook(_ path: String) -> Bool {
     guard let text = try? reader.text(of: path) else { return false }
     return (try? YAMLReader.readOne(text, file: path))?.list != nil
   }
 
-  /// A file under nearly the right name would be passed over in silence.
+  /// Reports misspelt file names, which would otherwise be ignored silently.
   private mutating func checkNames(_ found: [String], _ inventory: inout Inventory) {
     let read = inventory.hostsFiles.filter { $0.hasPrefix("\(folder)/") }.map {
       String($0.dropFirst(folder.count + 1))

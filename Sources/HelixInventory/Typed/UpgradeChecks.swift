@@ -1,10 +1,10 @@
 internal import HelixModel
 
-/// Checks of the `upgrade` part that its schema cannot express.
+/// Checks of the `upgrade` section that its schema cannot express.
 struct UpgradeChecks {
   private let upgrade: Fields
   private let wanted: Located<K3sVersion>?
-  /// Nil when it is not known which hosts are servers.
+  /// The number of servers; nil if unknown.
   private let servers: Int?
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
@@ -33,7 +33,7 @@ struct UpgradeChecks {
 
   private var goesOverSSH: Bool { upgrade.text("strategy")?.value == "ssh" }
 
-  // MARK: - Where to
+  // MARK: - Target version
 
   private mutating func checkChannel() {
     guard let channel = upgrade.text("channel") else { return }
@@ -62,7 +62,7 @@ struct UpgradeChecks {
     }
   }
 
-  /// Stops ascend, a minor at a time, and the wanted release comes last.
+  /// Checks that the intermediate versions ascend to `k3s.version` without skipping a minor version.
   private mutating func checkUpgradePath() {
     var before: Located<K3sVersion>?
     for tag in upgrade.texts("through") {
@@ -113,7 +113,7 @@ struct UpgradeChecks {
       at: stop.location)
   }
 
-  // MARK: - How
+  // MARK: - Plans
 
   private mutating func checkConcurrency(_ plan: Fields) {
     guard let servers, servers > 0, let concurrency = plan.integer("concurrency") else { return }
@@ -126,7 +126,7 @@ struct UpgradeChecks {
         remedy: "set concurrency: \(spare)", at: place))
   }
 
-  /// A job of the servers that waits for the servers waits for itself.
+  /// Rejects `prepare` for servers, whose Jobs would deadlock waiting for the server upgrade.
   private mutating func refusePrepare(_ plan: Fields) {
     guard !goesOverSSH, let entry = plan.entry("prepare") else { return }
     problems.append(
@@ -161,7 +161,7 @@ struct UpgradeChecks {
     }
   }
 
-  /// A job that runs out of time fails, and a failed job stops all others.
+  /// Rejects a deadline that is too short, because a Job that times out blocks all other Jobs.
   private mutating func checkDeadline(_ plan: Fields) {
     guard let deadline = plan.seconds("deadline"), let place = plan.mapping["deadline"]?.location
     else { return }
@@ -186,7 +186,7 @@ extension UpgradeChecks {
   private static let tolerationKeys = ["key", "operator", "value", "effect", "tolerationSeconds"]
 
   private static func problem(ofToleration node: YAMLNode) -> Diagnostic? {
-    // What is no mapping was reported by the schema.
+    // Schema validation has already reported a toleration that is not a mapping.
     guard let fields = node.mapping else { return nil }
     for entry in fields.entries where !tolerationKeys.contains(entry.key) {
       return Diagnostic(
@@ -220,7 +220,7 @@ extension UpgradeChecks {
   }
 }
 
-// MARK: - Windows
+// MARK: - Maintenance windows
 
 extension UpgradeChecks {
   private mutating func check(window: Fields) {
@@ -256,7 +256,7 @@ extension UpgradeChecks {
     }
   }
 
-  /// Minutes since midnight; nil for what is no time.
+  /// Parses HH:MM as minutes since midnight; returns nil if it is invalid.
   private static func minutes(_ text: String) -> Int? {
     let parts = text.split(separator: ":", omittingEmptySubsequences: false)
     guard parts.count == 2, (1...2).contains(parts[0].count), parts[1].count == 2,
@@ -266,7 +266,7 @@ extension UpgradeChecks {
     return hours * 60 + minutes
   }
 
-  /// The form of an IANA name; which there are, the controller's own files say.
+  /// Checks only the format of an IANA name, because the controller has its own time zone database.
   private static func isZone(_ text: String) -> Bool {
     if text == "UTC" || text == "Local" { return true }
     let parts = text.split(separator: "/", omittingEmptySubsequences: false)

@@ -1,9 +1,9 @@
 internal import HelixModel
 import HelixSpec
 
-/// The `upgrade:` part of cluster.yaml: its schema, and what it becomes.
+/// The schema and parser of the `upgrade` section of cluster.yaml.
 enum UpgradeDocument {
-  /// The release of the controller that its facts were checked with.
+  /// The default system-upgrade-controller version, against which its behavior was verified.
   static let controllerVersion = "v0.13.4"
 
   private static let defaultPlan = UpgradeSpec.PlanSpec(location: SourceLocation(file: ""))
@@ -136,7 +136,7 @@ enum UpgradeDocument {
     "monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday",
   ]
 
-  /// What the part declares; nil when there is none.
+  /// Builds the spec; returns nil if the section is missing.
   static func spec(_ fields: Fields?) -> UpgradeSpec? {
     guard let fields else { return nil }
     let plans = fields.fields("plans")
@@ -170,7 +170,7 @@ enum UpgradeDocument {
     return plan
   }
 
-  /// How the pods are taken off, as `drain:` of a part says; nil when they stay.
+  /// Parses a section's `drain` key; returns nil if draining is disabled.
   static func drain(_ plan: Fields) -> UpgradeSpec.Drain? {
     guard let fields = plan.fields("drain") else {
       return plan.bool("drain") == true ? UpgradeSpec.Drain() : nil

@@ -4,7 +4,7 @@ internal import HelixTemplates
 
 /// Checks a module's arguments against its parameters.
 struct CallParser {
-  /// What a source file's text is called when the kinds see it.
+  /// The argument that passes a source file's contents to resource types.
   static let contentName = "content"
 
   private let module: ModuleSpec
@@ -26,20 +26,20 @@ struct CallParser {
 
   private var problems: Problems { context.problems }
 
-  /// The call; nil when something in it was refused.
+  /// Returns the parsed call, or nil if any argument is invalid.
   func parse() -> ModuleCall? {
     guard let written = writtenArguments() else { return nil }
     var taken: [String: Mapping.Entry] = [:]
     var arguments: [ModuleCall.Argument] = []
-    var isSound = true
+    var isValid = true
     for entry in written {
       guard let parameter = parameter(entry) else {
-        isSound = false
+        isValid = false
         continue
       }
       if let first = taken[parameter.name] {
         problems.add(twice(entry, first, parameter))
-        isSound = false
+        isValid = false
         continue
       }
       taken[parameter.name] = entry
@@ -47,16 +47,16 @@ struct CallParser {
       if let argument = argument(entry, parameter) {
         arguments.append(argument)
       } else {
-        isSound = false
+        isValid = false
       }
     }
     let call = ModuleCall(
       module: module, writtenName: entry.key, location: entry.keyLocation, arguments: arguments,
       folder: folder)
-    return checkPresence(taken, of: call) && isSound ? call : nil
+    return checkPresence(taken, of: call) && isValid ? call : nil
   }
 
-  // MARK: - What is written
+  // MARK: - Collecting arguments
 
   private func writtenArguments() -> [Mapping.Entry]? {
     guard var own = arguments(in: entry) else { return nil }
@@ -99,7 +99,7 @@ struct CallParser {
     return nil
   }
 
-  // MARK: - One argument
+  // MARK: - Parsing arguments
 
   private func argument(
     _ entry: Mapping.Entry, _ parameter: ModuleSpec.Parameter
@@ -123,7 +123,7 @@ struct CallParser {
     }
   }
 
-  /// A file whose path is known now is read now, so that a mistake in it shows without any host.
+  /// Reads a file with a constant path immediately, so that its errors are reported even if no host matches.
   private func file(_ entry: Mapping.Entry, rendered: Bool) -> ModuleCall.Content? {
     let place = entry.value.location
     guard let path = entry.value.text else {
@@ -141,22 +141,22 @@ struct CallParser {
     }
   }
 
-  // MARK: - What is missing or too much
+  // MARK: - Missing and conflicting arguments
 
   private func checkPresence(_ taken: [String: Mapping.Entry], of call: ModuleCall) -> Bool {
-    var isSound = true
+    var isValid = true
     for parameter in module.parameters where parameter.isRequired {
       guard (taken[parameter.name]?.value.value ?? .null) == .null else { continue }
       problems.add(call.missing(parameter))
-      isSound = false
+      isValid = false
     }
     let sourceFile = module.parameters.first { parameter in
       if case .sourceFile = parameter.type { true } else { false }
     }
     guard let sourceFile, module.parameters.contains(where: { $0.name == Self.contentName }) else {
-      return isSound
+      return isValid
     }
-    return checkContent(taken, orFile: sourceFile.name) && isSound
+    return checkContent(taken, orFile: sourceFile.name) && isValid
   }
 
   private func checkContent(_ taken: [String: Mapping.Entry], orFile file: String) -> Bool {

@@ -2,8 +2,7 @@ internal import HelixModel
 import HelixSpec
 internal import HelixTemplates
 
-/// Turns a value into the type a parameter wants, where Ansible would; refuses it where Ansible
-/// would guess.
+/// Converts a value to a parameter's type as Ansible does, but rejects ambiguous conversions.
 struct Coercion {
   private let parameter: ModuleSpec.Parameter
   private let module: String
@@ -21,7 +20,7 @@ struct Coercion {
       || parameter.type == .mode && node.text == ""
   }
 
-  /// The value; nil when it stands for leaving the argument out.
+  /// Returns the converted value, or nil if the argument is omitted.
   func coerced(_ node: YAMLNode) throws(Diagnostic) -> YAMLNode? {
     guard !isOmitted(node) else { return nil }
     try Self.rejectNestedOmit(in: node.value, at: node.location)
@@ -185,7 +184,7 @@ extension Coercion {
     }
   }
 
-  /// Ansible's words for true and false.
+  /// Parses Ansible's spellings of true and false.
   static func boolean(_ value: Value) -> Bool? {
     switch value {
     case .bool(let flag): flag
@@ -201,15 +200,15 @@ extension Coercion {
     }
   }
 
-  /// The words of a text between commas.
+  /// Splits text at commas, trimming whitespace and dropping empty parts.
   static func separated(_ text: String) -> [String] {
     text.split(separator: ",").map(\.trimmingBlanks).filter { !$0.isEmpty }
   }
 }
 
-/// Reads file modes as their author meant them.
+/// Parses file modes and detects confusion between octal and decimal.
 enum FileMode {
-  /// `0644`, or symbolic letters as written.
+  /// Returns a mode as octal digits, such as `0644`, or a symbolic mode unchanged.
   static func text(of node: YAMLNode, named name: String) throws(Diagnostic) -> String {
     switch node.value {
     case .text(let text):
@@ -217,7 +216,7 @@ enum FileMode {
       if isSymbolic(text) { return text }
     case .integer(let number):
       if let written = node.written, let octal = octal(written) {
-        // YAML reads 0644 as octal; 644 it reads as a decimal number, which is another mode.
+        // YAML parses 0644 as octal but 644 as decimal, which is a different mode.
         guard written.hasPrefix("0") else { throw decimal(written, at: node.location) }
         return octal
       } else if isMisread(number) {
@@ -235,10 +234,10 @@ enum FileMode {
     ).delegated(node.text == "preserve" ? .always : .never)
   }
 
-  /// Whether a variable says 644 and means 0644.
+  /// Returns whether an integer is probably an octal mode that lacks its leading zero, such as 644.
   ///
-  /// How it was written is not known any more; read as a decimal number it would be a mode that
-  /// nobody wants: 01204, or 0620 for 400. Others are wanted, such as 1023, which is 01777.
+  /// A variable's source text is not available, so this detects implausible results: decimal 644 is 01204, and 400
+  /// is 0620. Plausible values are accepted, such as 1023, which is 01777.
   private static func isMisread(_ number: Int) -> Bool {
     let (owner, group, others) = (number >> 6 & 7, number >> 3 & 7, number & 7)
     let isUsual = owner & 4 != 0 && group & ~owner == 0 && others & ~group == 0
@@ -246,7 +245,7 @@ enum FileMode {
       || number > 0o777 && octal(String(number)) != nil && !isUsual
   }
 
-  /// Three or four octal digits, with a nought in front.
+  /// Normalizes an octal mode to four digits; returns nil if it is invalid.
   private static func octal(_ text: String) -> String? {
     var digits = text[...]
     if digits.hasPrefix("0o") { digits = digits.dropFirst(2) }
@@ -257,7 +256,7 @@ enum FileMode {
     return digits.zeroPadded(to: 4)
   }
 
-  /// `u=rw,g=r,o=` and its like.
+  /// Returns whether the text is a symbolic mode, such as `u=rw,g=r,o=`.
   private static func isSymbolic(_ text: String) -> Bool {
     let clauses = text.split(separator: ",", omittingEmptySubsequences: false)
     return !text.isEmpty

@@ -1,10 +1,10 @@
 internal import HelixModel
 import HelixSpec
 
-/// What a task copies to a host from beside the playbook: a file, or a folder with all that is in it.
+/// The local file or directory tree that a task copies to a host.
 struct CopySource {
   struct Item {
-    /// Below the destination.
+    /// The path relative to the destination.
     var name: String
     var content: Content
   }
@@ -23,7 +23,7 @@ struct CopySource {
       items: [Item(name: FilePath.name(of: path), content: .text(content))], isFolder: false)
   }
 
-  /// A task's calls: one for each file and folder, each with its own destination.
+  /// Expands a task into one call per file and directory.
   func calls(_ task: TaskCall, at place: SourceLocation) -> [TaskCall] {
     let arguments = task.arguments
     let destination = arguments["dest"]?.text ?? ""

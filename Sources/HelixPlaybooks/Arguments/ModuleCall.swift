@@ -2,9 +2,9 @@ internal import HelixModel
 import HelixSpec
 internal import HelixTemplates
 
-/// A module with its arguments: what is the same for every host is already checked and filled in.
+/// A module and its arguments, with the host-independent arguments already validated.
 struct ModuleCall {
-  /// One argument under its parameter's own name.
+  /// An argument, with any alias resolved to its parameter.
   struct Argument {
     var parameter: ModuleSpec.Parameter
     var keyLocation: SourceLocation
@@ -12,23 +12,23 @@ struct ModuleCall {
   }
 
   enum Content {
-    /// Checked, and the same everywhere.
+    /// A validated value that is the same for every host.
     case fixed(YAMLNode)
     case template(TemplatedNode)
-    /// A file or folder whose path is the same everywhere.
+    /// A file or directory with a constant path.
     case source(CopySource, at: SourceLocation)
-    /// A file whose path is the same everywhere, and whose templates are filled in.
+    /// A template file with a constant path.
     case fileTemplate(Template, path: String, at: SourceLocation)
     /// A file whose path is a template.
     case file(TemplatedNode, rendered: Bool)
   }
 
   let module: ModuleSpec
-  /// The module's name as the task writes it.
+  /// The module name as written in the task.
   let writtenName: String
   let location: SourceLocation
   let arguments: [Argument]
-  /// The playbook's folder, beside which files are looked for.
+  /// The playbook's directory, against which source paths are resolved.
   let folder: String
   /// The arguments that are the same for every host.
   private let fixed: Mapping
@@ -48,11 +48,10 @@ struct ModuleCall {
       })
   }
 
-  /// The name the module is known by: `ansible.builtin.copy`.
+  /// The fully qualified module name, such as `ansible.builtin.copy`.
   var fullName: String { module.names.first ?? writtenName }
 
-  /// Fills in a task's arguments with the variables of its host, and makes a call of each file and folder
-  /// that it copies.
+  /// Renders a task's arguments for its host; a copy task produces one call per file and directory.
   func calls(
     _ task: TaskCall, in scope: TaskScope, _ renderer: Renderer, _ sources: SourceFiles
   ) throws(Diagnostic) -> [TaskCall] {
@@ -75,7 +74,7 @@ struct ModuleCall {
     return source.map { $0.files.calls(task, at: $0.place) } ?? [task]
   }
 
-  /// What is copied; nil when the argument says something else, or is left out.
+  /// Returns the files to copy, or nil if the argument is omitted or is not a source path.
   private func files(
     of argument: Argument, in scope: TaskScope, _ renderer: Renderer, _ sources: SourceFiles
   ) throws(Diagnostic) -> (files: CopySource, place: SourceLocation)? {
@@ -100,7 +99,7 @@ struct ModuleCall {
     }
   }
 
-  /// A template whose path only a host's variables tell; of its mistakes the first is thrown.
+  /// Loads a template whose path depends on host variables, throwing only its first error.
   private func template(
     _ path: String, _ sources: SourceFiles, at place: SourceLocation
   ) throws(Diagnostic) -> Template {

@@ -2,7 +2,7 @@ internal import HelixInventory
 internal import HelixModel
 internal import HelixTemplates
 
-/// The files that playbooks name; each is read, and each template taken apart, once.
+/// Reads and caches the files and parsed templates that playbooks refer to.
 final class SourceFiles {
   let reader: any SourceReader
   private var texts: [ExactText: String] = [:]
@@ -10,7 +10,7 @@ final class SourceFiles {
 
   init(_ reader: any SourceReader) { self.reader = reader }
 
-  /// A file's text; nil when there is no such file.
+  /// Returns a file's contents, or nil if it does not exist.
   func text(of path: String) throws(Diagnostic) -> String? {
     if let text = texts[ExactText(path)] { return text }
     let text = try reader.text(of: path)
@@ -18,7 +18,7 @@ final class SourceFiles {
     return text
   }
 
-  /// Reads what Ansible may find beside a playbook, so that a saved plan notices when it changes.
+  /// Reads all files that Ansible might use with a playbook, so that changing one invalidates a saved plan.
   func noteFiles(beside folder: String) {
     let folder = folder.isEmpty ? "." : folder
     let plays = names(in: folder).filter { $0.hasSuffix(".yaml") || $0.hasSuffix(".yml") }
@@ -28,19 +28,18 @@ final class SourceFiles {
     let others = (names.map { "\(folder)/\($0)" } + configured).flatMap {
       (try? reader.files(below: $0) { _, _ in true }) ?? []
     }
-    // What cannot be read is told by whoever needs it.
+    // Read errors are reported later, if the file is used.
     for path in plays + others { _ = try? reader.bytes(of: path) }
   }
 
-  /// The names in a folder, for guessing what was meant; none when it cannot be read.
+  /// Lists a directory for spelling suggestions; returns an empty list on error.
   func names(in folder: String) -> [String] {
     ((try? reader.names(in: folder.isEmpty ? "." : folder)) ?? []).filter { !$0.hasPrefix(".") }
   }
 
-  /// Whether a folder has that name.
   func isFolder(_ path: String) throws(Diagnostic) -> Bool { try reader.names(in: path) != nil }
 
-  /// A file for `copy`, or a folder with all that is in it, looked for where Ansible does.
+  /// Loads the source file or directory tree for `copy`, using Ansible's search path.
   func copied(
     _ path: String, beside folder: String, at place: SourceLocation
   ) throws(Diagnostic) -> CopySource {
@@ -50,7 +49,7 @@ final class SourceFiles {
     do throws(Diagnostic) {
       for candidate in candidates(path, in: "files", beside: folder) {
         if try isFolder(candidate) {
-          // As with rsync: a slash at the end means what is in the folder, without it.
+          // As in rsync, a trailing slash copies only the directory's contents.
           let name = path.hasSuffix("/") ? "" : "\(FilePath.name(of: candidate))/"
           do throws(Diagnostic) {
             return CopySource(
@@ -93,7 +92,7 @@ final class SourceFiles {
     return items
   }
 
-  /// Folders in each other, as for group_vars.
+  /// The maximum directory depth, which is the same as for group_vars.
   private static let maxDepth = 16
 
   private func content(
@@ -109,9 +108,9 @@ final class SourceFiles {
     Diagnostic("\(path) is encrypted with ansible-vault", at: place).delegated()
   }
 
-  /// A file for `template`, taken apart.
+  /// Loads and parses the source file for `template`.
   ///
-  /// - Throws: all its mistakes.
+  /// - Throws: all errors in the template.
   func template(
     _ path: String, beside folder: String, at place: SourceLocation
   ) throws(Diagnostics) -> Template {
@@ -131,7 +130,7 @@ final class SourceFiles {
     return template
   }
 
-  /// A file of text, looked for where Ansible does: in a folder for its kind, and beside the playbook.
+  /// Finds a text file as Ansible does: first in `subfolder`, then in the playbook's directory.
   func found(
     _ path: String, in subfolder: String, beside folder: String, at place: SourceLocation
   ) throws(Diagnostic) -> (path: String, text: String) {
@@ -162,7 +161,7 @@ final class SourceFiles {
     let inSubfolder = FilePath.joined(folder, "\(subfolder)/\(path)")
     let beside = FilePath.joined(folder, path)
     var candidates = path.hasPrefix("/") ? [path] : [inSubfolder, beside]
-    // `playbook_dir` is as it was written, so it may be relative itself.
+    // `playbook_dir` can be relative, so a path that starts with it is also tried unchanged.
     if !folder.isEmpty, path.hasPrefix("\(folder)/") { candidates.append(path) }
     return candidates
   }

@@ -3,7 +3,7 @@ internal import HelixModel
 import HelixSpec
 internal import HelixTemplates
 
-/// Turns a play as written into calls of tasks and roles on its hosts.
+/// Renders a parsed play into task and role calls for its hosts.
 struct PlayRenderer {
   private let context: PlaybookContext
   private let inventoryScope: InventoryScope
@@ -19,7 +19,7 @@ struct PlayRenderer {
 
   private var problems: Problems { context.problems }
 
-  /// The call; nil when the play's own keys are at fault.
+  /// Returns the rendered play, or nil if its variables, hosts or name are invalid.
   func playCall(of play: PlaySyntax) -> PlayCall? {
     guard let scope = scope(of: play), let (pattern, hosts) = hosts(of: play, in: scope),
       let name = name(of: play, pattern, in: scope)
@@ -45,14 +45,14 @@ struct PlayRenderer {
     }
   }
 
-  /// The hosts of a play that Ansible runs; nil where only that can tell them.
+  /// Returns the hosts of a delegated play, or nil if only Ansible can resolve them.
   func hosts(of play: PlaySyntax) -> [HostName]? {
     scope(of: play).flatMap { hosts(of: play, in: $0)?.hosts }
   }
 
   var allHosts: [HostName] { selection.inventory.hosts.map(\.name) }
 
-  // MARK: - The play's own keys
+  // MARK: - Play keywords
 
   private func hosts(
     of play: PlaySyntax, in scope: PlayScope
@@ -84,21 +84,21 @@ struct PlayRenderer {
     }
   }
 
-  /// The play's variables, the strongest layer first.
+  /// Builds the play's variable scope, with the highest-precedence layer first.
   private func scope(of play: PlaySyntax) -> PlayScope? {
     let written = [play.variables.imported, play.variables.own]
     let outer = PlayScope(
       folder: play.folder, extraVariables: inventoryScope.extraVariables, layers: written)
     var files: [Mapping] = []
-    var isSound = true
+    var isValid = true
     for file in play.variables.files {
       if let mapping = variables(in: file, of: play, scope: outer) {
         files.insert(mapping, at: 0)
       } else {
-        isSound = false
+        isValid = false
       }
     }
-    guard isSound else { return nil }
+    guard isValid else { return nil }
     return PlayScope(
       folder: play.folder, extraVariables: inventoryScope.extraVariables, layers: files + written)
   }

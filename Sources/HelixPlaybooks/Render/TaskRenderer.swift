@@ -5,7 +5,7 @@ internal import HelixTemplates
 
 /// Renders one task for each of its hosts.
 struct TaskRenderer {
-  /// A mistake on this many hosts is the same on the others; looking for it there takes time.
+  /// The number of failed hosts after which rendering stops, to avoid repeating the same error for every host.
   private static let maxFailedHosts = 10
 
   let task: TaskSyntax
@@ -14,7 +14,7 @@ struct TaskRenderer {
   let renderer: Renderer
   let context: PlaybookContext
 
-  /// One call per host and element of the loop, host by host.
+  /// Returns one call per host and loop item, grouped by host.
   func taskCalls(on hosts: [HostScope]) -> [TaskCall] {
     var taskCalls: [TaskCall] = []
     taskCalls.reserveCapacity(hosts.count)

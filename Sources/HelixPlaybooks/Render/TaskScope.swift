@@ -3,15 +3,15 @@ internal import HelixModel
 import HelixSpec
 internal import HelixTemplates
 
-/// The variables in force for a play, before any host is known.
+/// The host-independent variables of a play.
 final class PlayScope: VariableScope {
-  /// Names that Ansible sets, and that no variable should have.
+  /// The reserved names of Ansible's magic variables.
   static let magic: Set<String> = ["omit", "playbook_dir"]
 
   let identity = "play"
   let folder: String
   private let extraVariables: Mapping
-  /// The strongest first.
+  /// The variable layers, highest precedence first.
   private let layers: [Mapping]
 
   init(folder: String, extraVariables: Mapping, layers: [Mapping]) {
@@ -40,7 +40,7 @@ final class PlayScope: VariableScope {
     }
   }
 
-  /// What the play's own keys set.
+  /// Looks up a variable that the play defines.
   func own(_ name: String) -> Member? {
     for layer in layers {
       if let node = layer[name] { return .written(node) }
@@ -49,16 +49,16 @@ final class PlayScope: VariableScope {
   }
 }
 
-/// The variables in force for one task on one host, in Ansible's precedence.
+/// The variables of one task on one host, with Ansible's precedence.
 struct TaskScope: VariableScope {
-  /// What `omit` stands for: text that nobody writes.
+  /// The sentinel value of `omit`.
   static let omitPlaceholder = "\u{0}omit this argument\u{0}"
 
   let host: HostScope
   let play: PlayScope
   let variables: Mapping
   var loopVariable: (name: String, value: Value)?
-  /// In template files Ansible also knows `ansible_managed`.
+  /// Whether the scope renders a template file, where `ansible_managed` is also defined.
   private var isFile = false
 
   init(host: HostScope, play: PlayScope, variables: Mapping) {
@@ -67,14 +67,14 @@ struct TaskScope: VariableScope {
     self.variables = variables
   }
 
-  /// The same for a template file.
+  /// A copy of the scope for rendering template files.
   var forFiles: TaskScope {
     var scope = self
     scope.isFile = true
     return scope
   }
 
-  /// `hostvars` knows the same host without what a play and a task set.
+  /// An identity distinct from the host's `hostvars` scope, which lacks play and task variables.
   var identity: String { "task on \(host.identity)" }
 
   var sharedNames: Set<String> { loopVariable == nil ? ["groups"] : [] }
@@ -95,7 +95,7 @@ struct TaskScope: VariableScope {
   }
 }
 
-/// The inventory as templates see it: hosts by name, and the lists under `groups`.
+/// The variable scopes of all hosts in an inventory.
 struct InventoryScope {
   let hosts: [HostName: HostScope]
   let extraVariables: Mapping
@@ -111,7 +111,7 @@ struct InventoryScope {
     self.hosts = hosts
   }
 
-  /// The machine helix-infra runs on, which Ansible knows without an inventory.
+  /// Ansible's implicit localhost: the machine that runs helix-infra.
   private static let controller = Host(
     name: .controller, connection: Connection(address: HostName.controller.rawValue), groups: [],
     variables: Mapping(), location: SourceLocation(file: "localhost"))

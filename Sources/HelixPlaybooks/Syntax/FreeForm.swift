@@ -1,19 +1,19 @@
 package import HelixModel
 internal import HelixTemplates
 
-/// Parses values in one line: `name=web state=present`.
+/// Parses inline arguments, such as `name=web state=present`.
 ///
-/// The rules are those of `parse_kv` in ansible-core's lib/ansible/parsing/splitter.py. What Ansible would
-/// drop or turn into something else is refused.
+/// It follows `parse_kv` in ansible-core's lib/ansible/parsing/splitter.py, but rejects input that Ansible would
+/// drop or alter.
 package struct FreeForm {
-  /// What Ansible reads as an escape when it stands behind a backslash.
+  /// The characters that Ansible treats as an escape sequence after a backslash.
   private static let escapes = Set("\\'\"abfnrtvxuUN=".unicodeScalars)
 
   private let node: YAMLNode
   private let text: String
   private let scalars: [Unicode.Scalar]
   private let sources: any SourceReader
-  /// What one of them is called in messages, and how else they can be written.
+  /// The term for an entry and the suggested alternative syntax, for error messages.
   private let (noun, otherForm): (String, String)
 
   package init(
@@ -27,9 +27,9 @@ package struct FreeForm {
     scalars = Array(text.unicodeScalars)
   }
 
-  /// The values in order, each of them text.
+  /// Returns the entries in order, with string values.
   ///
-  /// - Throws: all mistakes.
+  /// - Throws: all syntax errors.
   package func entries() throws(Diagnostics) -> [Mapping.Entry] {
     var entries: [Mapping.Entry] = []
     var problems: [Diagnostic] = []
@@ -67,7 +67,7 @@ package struct FreeForm {
     return next == " " || next == "\n" || Self.escapes.contains(next)
   }
 
-  /// Pieces between blanks, where quotation marks, `{{ }}`, `{% %}` and `{# #}` keep blanks together.
+  /// Splits the text at whitespace outside quotes, `{{ }}`, `{% %}` and `{# #}`.
   private func words() throws(Diagnostics) -> [Range<Int>] {
     var words: [Range<Int>] = []
     var start: Int?

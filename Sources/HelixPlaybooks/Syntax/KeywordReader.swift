@@ -9,15 +9,14 @@ struct KeywordReader {
 
   private var problems: Problems { context.problems }
 
-  /// `become`, which may only be a plain boolean value; `become_user` and `become_method` are
-  /// accepted where they say what is done anyway.
+  /// Parses `become` as a literal boolean; `become_user` must be root and `become_method` must be sudo.
   func become() -> BecomeKeywords {
     require("become_user", toBe: "root")
     require("become_method", toBe: "sudo")
     return BecomeKeywords(become: boolean("become"), namesRoot: mapping["become_user"] != nil)
   }
 
-  /// A key's boolean value, in Ansible's words for it.
+  /// Parses a key as a boolean, accepting Ansible's spellings.
   func boolean(_ key: String) -> Bool? {
     guard let node = mapping[key], node.value != .null else { return nil }
     if let flag = Coercion.boolean(node.value) { return flag }
@@ -37,7 +36,7 @@ struct KeywordReader {
       ).delegated())
   }
 
-  /// `tags:` as a list, or as text with commas.
+  /// Parses `tags`, which is a list or a comma-separated string.
   func tags() -> Set<String> {
     guard let node = mapping["tags"], node.value != .null else { return [] }
     var tags: Set<String> = []
@@ -54,7 +53,7 @@ struct KeywordReader {
     return tags
   }
 
-  /// A plain scalar: tags such as `1.29` are text to Ansible too.
+  /// Returns a string or number as text, since Ansible also treats a tag such as `1.29` as a string.
   private func text(of node: YAMLNode) -> String? {
     switch node.value {
     case .text(let text): text
@@ -67,7 +66,7 @@ struct KeywordReader {
     node.text == nil ? node.value.typeName : "a template"
   }
 
-  /// `vars:`, a mapping whose templates are checked and kept.
+  /// Parses `vars`, validating its templates without rendering them.
   func variables() -> Mapping {
     guard let node = mapping["vars"], node.value != .null else { return Mapping() }
     guard let variables = node.mapping else {
@@ -82,7 +81,7 @@ struct KeywordReader {
     return variables
   }
 
-  /// `name:`, which may be a template.
+  /// Parses `name`, which can be a template.
   func name() -> TemplatedNode? {
     guard let node = mapping["name"], node.value != .null else { return nil }
     guard node.list == nil, node.mapping == nil else {
@@ -92,7 +91,7 @@ struct KeywordReader {
     return context.template(node)
   }
 
-  /// The elements of a key that holds a list; none when it is left out.
+  /// Returns the elements of a list, or an empty list if the key is absent.
   func list(_ key: String) -> [YAMLNode] {
     guard let node = mapping[key], node.value != .null else { return [] }
     if let list = node.list { return list }

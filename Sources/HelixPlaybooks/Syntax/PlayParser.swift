@@ -18,7 +18,7 @@ struct PlayParser {
   private var location: SourceLocation { entry.location }
   private var problems: Problems { context.problems }
 
-  /// The play; nil when it has no hosts.
+  /// Returns the parsed play, or nil if `hosts` is missing.
   func parse() -> PlaySyntax? {
     if let condition = entry.condition { problems.add(condition) }
     for entry in mapping.entries {
@@ -53,7 +53,7 @@ struct PlayParser {
     }
   }
 
-  /// `any_errors_fatal: true` would stop siblings of a failed step, which no plan does.
+  /// Rejects `any_errors_fatal: true`, because a failed step stops only the steps that depend on it.
   private func refuseFatalErrors() {
     guard keywords.boolean("any_errors_fatal") == true,
       let entry = mapping.entry("any_errors_fatal")
@@ -125,22 +125,22 @@ struct PlaySyntax {
   var name: TemplatedNode?
   var hosts: YAMLNode
   var become: BecomeKeywords
-  /// `vars:`, then `vars_files:`, later ones winning.
+  /// The variables from `vars` and `vars_files`; later sources take precedence.
   var variables: PlayVariables
   var tags: Set<String>
   var roles: [RoleSyntax]
-  /// `pre_tasks` first; the roles come behind these.
+  /// The `pre_tasks`.
   var tasksBeforeRoles: [TaskSyntax]
   var tasksAfterRoles: [TaskSyntax]
-  /// The playbook's folder, as written.
+  /// The playbook's directory, as the user specified it.
   var folder: String
   var location: SourceLocation
 }
 
-/// Where a play's variables come from.
+/// The sources of a play's variables.
 struct PlayVariables {
   var own: Mapping
-  /// What the `import_playbook` lines above it say; they win over its own.
+  /// The variables from enclosing `import_playbook` entries, which override the play's `vars`.
   var imported: Mapping
   var files: [TemplatedNode]
 }
@@ -152,22 +152,22 @@ struct RoleSyntax {
   var location: SourceLocation
 }
 
-/// A task as written.
+/// A parsed task, before rendering.
 struct TaskSyntax {
   var name: TemplatedNode?
   var call: ModuleCall
   var loop: LoopSyntax?
   var variables: Mapping
   var become: BecomeKeywords
-  /// Its own and those of its play.
+  /// The task's tags, including the tags inherited from its play.
   var tags: Set<String>
   var location: SourceLocation
 }
 
-/// `loop:` or `with_items:`.
+/// A parsed `loop` or `with_items`.
 struct LoopSyntax {
   var elements: TemplatedNode
-  /// `with_items` takes lists within the list apart, one level deep.
+  /// Whether to flatten nested lists by one level, as `with_items` does.
   var flattens: Bool
   var variable = "item"
   var label: TemplatedNode?

@@ -1,14 +1,14 @@
 internal import HelixModel
 
-/// The keys of one part of a playbook: those we act on, and those we only know by name.
+/// The supported and unsupported Ansible keywords of a playbook element.
 struct PlaybookKeywords {
-  /// What has these keys: "a play".
+  /// The element's name in error messages, such as "a play".
   let owner: String
   let supported: Set<String>
-  /// Ansible's other keys.
+  /// Valid Ansible keywords that native plays do not support.
   let others: Set<String>
 
-  /// Why a key cannot stand here; nil when it can.
+  /// Returns an error if the key is unknown or unsupported.
   func problem(with entry: Mapping.Entry) -> Diagnostic? {
     if supported.contains(entry.key) { return nil }
     guard others.contains(entry.key) || entry.key.hasPrefix("with_") else { return unknown(entry) }
@@ -27,7 +27,7 @@ struct PlaybookKeywords {
       at: entry.keyLocation)
   }
 
-  /// Whether a key is one of these, acted on or not.
+  /// Returns whether a key is an Ansible keyword, supported or not.
   func knows(_ key: String) -> Bool {
     supported.contains(key) || others.contains(key) || key.hasPrefix("with_")
   }
@@ -73,7 +73,7 @@ extension PlaybookKeywords {
     owner: "loop_control", supported: ["label", "loop_var"],
     others: ["break_when", "extended", "extended_allitems", "index_var", "pause"])
 
-  /// Keys that Ansible has for plays, roles and tasks alike.
+  /// Unsupported keywords common to plays, roles and tasks.
   private static let shared: Set<String> = [
     "become_exe", "become_flags", "check_mode", "collections", "connection", "debugger", "diff",
     "environment", "ignore_errors", "ignore_unreachable", "module_defaults", "no_log", "port",

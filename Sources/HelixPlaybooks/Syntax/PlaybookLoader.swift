@@ -2,11 +2,11 @@ internal import HelixInventory
 internal import HelixModel
 internal import HelixYAML
 
-/// A play that is not parsed yet, with what the imports above it hand down.
+/// An unparsed play, with the settings that it inherits from imports.
 struct PlayEntry {
-  /// A condition of an import, which only Ansible can evaluate.
+  /// The diagnostic for an import condition that only Ansible can evaluate.
   var condition: Diagnostic?
-  /// Whether an import that only Ansible can follow brings it, or plays before it.
+  /// Whether the entry is, or follows, an import that only Ansible can resolve.
   var followsUnknown = false
   var mapping: Mapping
   var location: SourceLocation
@@ -14,7 +14,7 @@ struct PlayEntry {
   var tags: Set<String>
   var variables: Mapping
 
-  /// Whether a task of it may bring hosts and groups that no inventory has.
+  /// Whether the play may add hosts or groups with `add_host` or `group_by`.
   var makesGroups: Bool { Self.makesGroups(YAMLNode(.mapping(mapping), at: location)) }
 
   private static func makesGroups(_ node: YAMLNode) -> Bool {
@@ -26,31 +26,31 @@ struct PlayEntry {
   }
 }
 
-/// Reads playbook files and what they import.
+/// Loads playbook files and follows their imports.
 struct PlaybookLoader {
   private let context: PlaybookContext
-  /// More than anybody imports on purpose; playbooks that import each other twice double each time.
+  /// The maximum number of playbooks, which stops repeated imports from growing exponentially.
   private static let maxPlaybooks = 1000
-  /// Playbooks in playbooks.
+  /// The maximum import depth.
   private static let maxDepth = 50
 
-  /// The files that led here, to refuse circles.
+  /// The stack of importing files, used to detect cycles.
   private var chain: [String] = []
   private var count = 0
-  /// The first import that only Ansible can follow: of all behind it the number is not known.
+  /// The first import that only Ansible can resolve; the indexes of later plays are unknown.
   private var unknown: Diagnostic?
 
   init(_ context: PlaybookContext) { self.context = context }
 
   private var problems: Problems { context.problems }
 
-  /// The plays of a playbook named on the command line, in the order in which Ansible counts them.
+  /// Returns the plays of a top-level playbook, in Ansible's order.
   mutating func plays(of path: String) -> [PlayEntry] {
     unknown = nil
     return plays(of: path, namedAt: nil, inheriting: Inheritance())
   }
 
-  /// What an `import_playbook` hands down.
+  /// The settings that plays inherit from `import_playbook`.
   private struct Inheritance {
     var tags: Set<String> = []
     var variables = Mapping()
@@ -70,7 +70,7 @@ struct PlaybookLoader {
       return []
     }
     guard count <= Self.maxPlaybooks else {
-      // Once is enough, and none is read any more.
+      // Report the limit once, and read no more playbooks.
       if count <= Self.maxPlaybooks + 1 { problems.add(tooMany(at: place)) }
       count = Self.maxPlaybooks + 1
       return []
@@ -158,8 +158,7 @@ struct PlaybookLoader {
     return plays(of: target, namedAt: imported.location, inheriting: inherited)
   }
 
-  /// Whether an import names a file, and not a template or a playbook of a collection, such as
-  /// `k3s.orchestration.site`.
+  /// Returns whether an import is a file path, not a template or a collection playbook like `k3s.orchestration.site`.
   private func isKnown(_ name: String, as target: String) -> Bool {
     guard !name.contains("{{") else { return false }
     let parts = name.split(separator: ".")
@@ -225,19 +224,19 @@ struct PlaybookLoader {
   }
 }
 
-/// Paths as text, joined and cut without asking a file system.
+/// Lexical path operations that do not access the file system.
 enum FilePath {
-  /// The folder a file is in; empty for a bare name.
+  /// Returns a file's directory, or an empty string for a bare name.
   static func folder(of path: String) -> String {
     path.lastIndex(of: "/").map { $0 == path.startIndex ? "/" : String(path[..<$0]) } ?? ""
   }
 
-  /// What stands behind the last slash.
+  /// Returns the last path component.
   static func name(of path: String) -> String {
     path.lastIndex(of: "/").map { String(path[path.index(after: $0)...]) } ?? path
   }
 
-  /// A path seen from a folder, with `.` and `..` resolved as far as they can be.
+  /// Resolves a path against a directory, collapsing `.` and `..` where possible.
   static func joined(_ folder: String, _ path: String) -> String {
     let whole = path.hasPrefix("/") || folder.isEmpty ? path : "\(folder)/\(path)"
     var parts: [Substring] = []

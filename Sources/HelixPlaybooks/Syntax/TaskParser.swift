@@ -10,7 +10,7 @@ struct TaskParser {
   private let context: PlaybookContext
   private let keywords: KeywordReader
 
-  /// Nil, with a message, when the node is no task at all.
+  /// Records an error and returns nil if the node is not a mapping.
   init?(_ node: YAMLNode, folder: String, context: PlaybookContext) {
     guard let mapping = node.mapping else {
       context.problems.add(
@@ -28,7 +28,7 @@ struct TaskParser {
 
   private var problems: Problems { context.problems }
 
-  /// The task; nil when it has no module that we know.
+  /// Returns the parsed task, or nil if its module is unsupported or its arguments are invalid.
   func parse(inheritedTags: Set<String>) -> TaskSyntax? {
     let chosen = module()
     let (name, become, tags) = (keywords.name(), keywords.become(), keywords.tags())
@@ -44,10 +44,10 @@ struct TaskParser {
 
   // MARK: - The module
 
-  /// The one key that names a module; everything wrong with the others is reported on the way.
+  /// Returns the task's module, and reports unknown or unsupported keys.
   private func module() -> (Mapping.Entry, ModuleSpec)? {
     var found: [(Mapping.Entry, ModuleSpec)] = []
-    var strange: [Mapping.Entry] = []
+    var unknownKeys: [Mapping.Entry] = []
     var isExplained = false
     for entry in mapping.entries {
       if let module = context.catalogue.module(entry.key) {
@@ -57,17 +57,17 @@ struct TaskParser {
         isExplained = isExplained || Self.standsForModule.contains(entry.key)
         problems.add(problem)
       } else {
-        strange.append(entry)
+        unknownKeys.append(entry)
       }
     }
-    for entry in strange {
+    for entry in unknownKeys {
       problems.add(found.isEmpty ? unknownModule(entry) : PlaybookKeywords.task.unknown(entry))
     }
     if let second = found.dropFirst().first {
       problems.add(twoModules(found[0].0, second.0))
       return nil
     }
-    if found.isEmpty, strange.isEmpty, !isExplained {
+    if found.isEmpty, unknownKeys.isEmpty, !isExplained {
       problems.add(
         Diagnostic(
           "this task has no module", remedy: "add one, for example copy",
@@ -76,7 +76,7 @@ struct TaskParser {
     return found.first
   }
 
-  /// Keys that a task may have in the place of a module.
+  /// Keys that can replace the module in a task.
   private static let standsForModule: Set<String> = ["action", "block", "local_action"]
 
   private func unknownModule(_ entry: Mapping.Entry) -> Diagnostic {
@@ -90,13 +90,13 @@ struct TaskParser {
     let modules = context.catalogue.modules.flatMap(\.names)
     let keys = PlaybookKeywords.task.supported.union(PlaybookKeywords.task.others)
     let nearest = nearestName(to: entry.key, among: modules + keys)
-    // Of the thousands that collections bring under short names, none is so near to these.
+    // A very close match is a typo, because no collection module has such a similar short name.
     let near =
       entry.key.contains(".")
       ? nil
       : nearestName(
         to: entry.key, among: modules + keys, edits: min(2, entry.key.count / 4))
-    let isTypingMistake = near != nil || nearest != nil && entry.key.hasPrefix("ansible.builtin.")
+    let isTypo = near != nil || nearest != nil && entry.key.hasPrefix("ansible.builtin.")
     let remedy =
       nearest.map { "did you mean \"\($0)\"?" }
       ?? "use a supported module: "
@@ -106,7 +106,7 @@ struct TaskParser {
       "unknown module \"\(entry.key)\"",
       reason: "native plays support only modules whose changes can be shown in a plan",
       remedy: remedy, at: entry.keyLocation
-    ).delegated(isTypingMistake ? .never : .always)
+    ).delegated(isTypo ? .never : .always)
   }
 
   private func twoModules(_ first: Mapping.Entry, _ second: Mapping.Entry) -> Diagnostic {

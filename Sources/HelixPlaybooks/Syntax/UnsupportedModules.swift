@@ -1,6 +1,6 @@
-/// Ansible's well-known modules that are not supported, so that messages can say why.
+/// Well-known Ansible modules that native plays do not support, grouped by the reason to report.
 enum UnsupportedModules {
-  /// Modules that do something rather than describe a state.
+  /// Modules that run an action instead of declaring a state.
   private static let actions: Set<String> = [
     "add_host", "assert", "find", "gather_facts", "getent", "mount_facts", "package_facts",
     "service_facts", "set_stats", "validate_argument_spec", "async_status", "command", "debug",
@@ -9,12 +9,12 @@ enum UnsupportedModules {
     "setup", "shell", "slurp", "stat", "uri", "wait_for", "wait_for_connection",
   ]
 
-  /// Modules that bring in other tasks.
+  /// Modules that import or include other tasks.
   private static let imports: Set<String> = [
     "import_role", "import_tasks", "include_role", "include_tasks",
   ]
 
-  /// Modules that describe a state, without a kind here yet.
+  /// Declarative modules that have no resource type yet.
   private static let states: Set<String> = [
     "apt_key", "apt_repository", "dnf5", "dpkg_selections", "sysvinit", "assemble",
     "authorized_key", "blockinfile", "cron",
@@ -24,7 +24,7 @@ enum UnsupportedModules {
     "synchronize", "tempfile", "ufw", "unarchive", "user", "yum", "yum_repository",
   ]
 
-  /// The bare name of a module we know of, however it is written.
+  /// Returns the unqualified name of a listed module, or nil for any other module.
   static func shortName(of name: String) -> String? {
     let short = name.split(separator: ".").last.map(String.init) ?? name
     let isKnown = actions.contains(short) || imports.contains(short) || states.contains(short)
@@ -50,7 +50,7 @@ enum UnsupportedModules {
   }
 }
 
-/// What Ansible's native modules take beside what is supported, by their short names.
+/// The arguments that Ansible accepts but native plays do not support, by unqualified module name.
 enum UnsupportedArguments {
   private static let ofFiles: Set<String> = [
     "attr", "attributes", "backup", "follow", "selevel", "serole", "setype", "seuser",
@@ -84,7 +84,7 @@ enum UnsupportedArguments {
     "timezone": ["hwclock", "rtc"],
   ]
 
-  /// Values by the argument's name.
+  /// Unsupported values, by module and argument.
   private static let values: [String: [String: Set<String>]] = [
     "apt": ["state": ["build-dep", "fixed"]],
     "file": ["state": ["hard", "touch"]],
@@ -94,7 +94,7 @@ enum UnsupportedArguments {
     ],
   ]
 
-  /// Whether a module of Ansible does without an argument that native plays need.
+  /// Returns whether an argument that native plays require is optional in Ansible.
   static func isOptional(_ argument: String, _ module: String) -> Bool {
     short(module) == "mount" && argument == "fstype"
   }
@@ -104,12 +104,12 @@ enum UnsupportedArguments {
     return short == "systemd" ? "systemd_service" : short
   }
 
-  /// Whether a module of Ansible has an argument.
+  /// Returns whether an argument is valid only in Ansible.
   static func has(_ argument: String, _ module: String) -> Bool {
     names[short(module)]?.contains(argument) == true
   }
 
-  /// Whether an argument may have a value; file systems are too many to list.
+  /// Returns whether a value is valid only in Ansible; any `fstype` qualifies, as there are too many to list.
   static func has(_ value: String, in argument: String, of module: String) -> Bool {
     values[short(module)]?[argument]?.contains(value) == true || argument == "fstype"
   }

@@ -1,7 +1,7 @@
 internal import HelixModel
 
 extension Evaluation {
-  /// Python's methods of mappings: in Jinja2 `.items` finds the method before a key.
+  /// Python's dict methods, which shadow keys of the same name in Jinja2's dot notation.
   private static let methods: Set<String> = [
     "clear", "copy", "fromkeys", "get", "items", "keys", "pop", "popitem", "setdefault", "update",
     "values",
@@ -15,7 +15,7 @@ extension Evaluation {
     return try operand(for: member, named: name, in: scope, at: span)
   }
 
-  /// What a name stands for, with templates filled in as far as needed.
+  /// Converts a scope member to an operand, rendering templates lazily.
   private func operand(
     for member: Member, named name: String, in scope: any VariableScope, at span: Span
   ) throws(Diagnostic) -> Operand {
@@ -30,7 +30,7 @@ extension Evaluation {
     }
   }
 
-  /// What `base.name` stands for.
+  /// Evaluates `base.name`.
   func member(
     _ name: String, of base: Operand, at span: Span
   ) throws(Diagnostic) -> Operand {
@@ -43,7 +43,7 @@ extension Evaluation {
     return try item(.text(name), of: base, at: span)
   }
 
-  /// What `base[key]` stands for.
+  /// Evaluates `base[key]`.
   func item(_ key: Value, of base: Operand, at span: Span) throws(Diagnostic) -> Operand {
     try placed(span) { () throws(TemplateError) in try SecretText.refuse([key]) }
     switch base {
@@ -122,7 +122,7 @@ extension Evaluation {
         known: { scope?.memberNames ?? [] }))
   }
 
-  /// The value of an operand, with every template in it filled in.
+  /// Returns an operand's value, with all nested templates rendered.
   func resolved(_ operand: Operand, at span: Span) throws(Diagnostic) -> Value {
     switch operand {
     case .value(let value): return value

@@ -6,7 +6,7 @@ struct Evaluation {
   let scope: any VariableScope
   let renderer: Renderer
 
-  /// The finished value of an expression.
+  /// Returns the fully rendered value of an expression.
   func value(of expression: Expression) throws(Diagnostic) -> Value {
     try resolved(operand(of: expression), at: expression.span)
   }
@@ -88,7 +88,7 @@ struct Evaluation {
     try placed(span) { () throws(TemplateError) in try Operators.isTrue(value) }
   }
 
-  /// A value as a template writes it.
+  /// Converts a value to template output.
   func written(_ value: Value, at span: Span) throws(Diagnostic) -> TemplateText {
     try placed(span) { () throws(TemplateError) in try SecretText.text(of: value) }
   }
@@ -115,7 +115,7 @@ struct Evaluation {
     return .mapping(mapping)
   }
 
-  /// Values that an expression makes stand where its template begins.
+  /// Wraps a computed value in a node located at the start of the template.
   private func node(_ value: Value) -> YAMLNode { YAMLNode(value, at: source.origin.start) }
 
   // MARK: - Filters and tests
@@ -123,7 +123,7 @@ struct Evaluation {
   private func filter(
     _ call: Expression.FilterCall, on base: Expression
   ) throws(Diagnostic) -> Operand {
-    // `default` is the one filter that may stand behind something that is not there.
+    // Only `default` accepts an undefined input.
     if call.filter.name == Filter.defaultName { return try fallback(call, on: base) }
     let input = try value(of: base)
     let arguments = try call.arguments.map { argument throws(Diagnostic) in
@@ -140,7 +140,7 @@ struct Evaluation {
     let operand = try operand(of: base)
     let alsoForFalse = try call.arguments[1].map { one throws(Diagnostic) in try isTrue(one) }
     if case .undefined = operand {
-      // Nothing there: the other value it is.
+      // Fall through to the default value.
     } else if alsoForFalse != true {
       return operand
     } else {
@@ -163,7 +163,7 @@ struct Evaluation {
     }
   }
 
-  /// Runs what can complain without knowing places, and adds the place.
+  /// Runs `work` and adds a source location to any error that it throws.
   func placed<Result>(
     _ span: Span, _ work: () throws(TemplateError) -> Result
   ) throws(Diagnostic) -> Result {

@@ -3,33 +3,33 @@ internal import HelixModel
 /// The value of an expression during evaluation.
 enum Operand {
   case value(Value)
-  /// A list or mapping as written; what is taken out of it may still be a template.
+  /// An unrendered list or mapping, whose elements can be templates.
   case written(YAMLNode, any VariableScope, name: String)
   case scope(any VariableScope)
   case undefined(Undefined)
 }
 
-/// Something that is not there; no message is made until it is clear that one is needed.
+/// An undefined value, whose diagnostic is built only when needed.
 struct Undefined {
   enum Kind {
     case variable(String)
     case key(String)
     case position(Int, count: Int)
-    /// A method of Python's.
+    /// A Python method.
     case method(String)
     case member(String, of: String)
   }
 
   var kind: Kind
   var span: Span
-  /// The template that asked.
+  /// The template that contains the reference.
   var source: TemplateSource
-  /// Where it may be all the same, encrypted.
+  /// An undecrypted file that may define the name.
   var undecryptedFile: String?
-  /// Names that would have been there.
+  /// Returns the defined names, for spelling suggestions.
   var known: () -> [String]
 
-  /// The secret that it may be.
+  /// The secret that the name refers to if `undecryptedFile` defines it.
   var secret: SecretName? {
     switch kind {
     case .variable(let name), .key(let name):

@@ -1,11 +1,11 @@
 internal import HelixModel
 
-/// Python's operators, as far as expressions use them.
+/// The Python operators that expressions support.
 enum Operators {
-  /// A text or list repeated further than this would fill the memory, not a file.
+  /// The size limit for string repetition, to prevent memory exhaustion.
   private static let maxRepetition = 1_000_000
 
-  /// Whether Python takes a value for true.
+  /// Returns whether a value is truthy in Python.
   static func isTrue(_ value: Value) throws(TemplateError) -> Bool {
     switch value {
     case .null: return false
@@ -57,7 +57,7 @@ enum Operators {
     }
   }
 
-  /// True and false count as one and nought.
+  /// Converts true and false to 1 and 0.
   private static func number(_ value: Value) -> Value {
     if case .bool(let flag) = value { .integer(flag ? 1 : 0) } else { value }
   }
@@ -78,7 +78,7 @@ enum Operators {
       let (quotient, overflow) = left.dividedReportingOverflow(by: right)
       guard !overflow else { throw tooLarge() }
       let rest = left - quotient * right
-      // Python rounds towards the smaller number.
+      // Python rounds toward negative infinity.
       let isShort = rest != 0 && (rest < 0) != (right < 0)
       if operation == .remainder { return .integer(isShort ? rest + right : rest) }
       return .integer(isShort ? quotient - 1 : quotient)
@@ -187,12 +187,12 @@ extension Operators {
     }
   }
 
-  /// Python's `==`: places do not count, 1 equals 1.0 and true, mappings have no order.
+  /// Implements Python's `==`: 1 equals 1.0 and true; key order and source locations are ignored.
   static func areEqual(_ left: Value, _ right: Value) -> Bool {
     switch (left, right) {
     case (.null, .null): return true
     case (.text(let first), .text(let second)):
-      // Swift takes é and e with an accent for the same, Python does not.
+      // Unlike Swift, Python distinguishes composed and decomposed characters.
       return first.unicodeScalars.elementsEqual(second.unicodeScalars)
     case (.list(let first), .list(let second)):
       return first.count == second.count
@@ -209,7 +209,7 @@ extension Operators {
     }
   }
 
-  /// The same for values that are equal.
+  /// Returns a hash that is consistent with `areEqual`.
   static func hash(of value: Value) -> Int {
     switch value {
     case .null: 0

@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// Values as Python writes them, because that is what templates put into files.
+/// Formats values as Python does, to match Jinja2's output.
 enum PythonText {
   /// Python's `str()`.
   static func string(of value: Value) -> String {
@@ -17,7 +17,7 @@ enum PythonText {
     case .integer(let number): String(number)
     case .number(let number): number.description
     case .text(let text): quoted(text)
-    // For people only: `SecretText` refuses it where it would be written.
+    // For display only; `SecretText` rejects this case in template output.
     case .sensitive(let text): text.shown
     case .list(let nodes):
       "[" + nodes.map { representation(of: $0.value) }.joined(separator: ", ") + "]"
@@ -29,7 +29,7 @@ enum PythonText {
     }
   }
 
-  /// In single quotation marks, unless the text holds those and no double ones.
+  /// Wraps text in single quotes, or in double quotes if it contains only single quotes.
   private static func quoted(_ text: String) -> String {
     let mark: Unicode.Scalar =
       text.unicodeScalars.contains("'") && !text.unicodeScalars.contains("\"") ? "\"" : "'"
@@ -52,19 +52,19 @@ enum PythonText {
 }
 
 extension Value {
-  /// The text a template would write for it, with secrets by name: for people to read.
+  /// The value as template output for display, with secrets shown by name.
   package var templateText: String { PythonText.string(of: self) }
 
-  /// The text a template would write for it; nil when that would need to know a secret.
+  /// The value as template output; nil if formatting it requires a secret's plaintext.
   package var written: TemplateText? { try? SecretText.text(of: self) }
 
-  /// As the filter `to_json` writes it; nil when it is longer than a text may be.
+  /// The output of the `to_json` filter; nil if it exceeds the size limit.
   package var json: Value? { try? SecretText.joined(PythonJSON.texts(of: self)) }
 }
 
-/// Values as Python's `json.dumps` writes them with Ansible's settings: ASCII only, on one line.
+/// Formats values like Python's `json.dumps` with Ansible's settings: ASCII only, on one line.
 enum PythonJSON {
-  /// The pieces of the text, to be joined; secrets stay named.
+  /// Returns the JSON fragments to concatenate, keeping secrets as references.
   static func texts(of value: Value) throws(TemplateError) -> [TemplateText] {
     switch value {
     case .null: return ["null"]

@@ -1,17 +1,17 @@
 package import HelixModel
 
-/// Renders templates; caches parsed ones, so that a variable of many hosts is parsed once.
+/// Renders templates, with a parse cache so that a variable shared by many hosts is parsed once.
 package final class Renderer {
-  /// Variables that lead to variables that lead …: more than anyone writes on purpose.
+  /// The maximum length of a chain of variable references.
   private static let maxDepth = 100
 
-  /// Texts with the same place and content are the same template.
+  /// A cache key that identifies a template by its text and source location.
   private struct Key: Hashable {
     var text: String
     var location: SourceLocation
   }
 
-  /// A variable that is being filled in.
+  /// A variable that is being rendered.
   private struct Link: Hashable {
     var identity: String
     var name: String
@@ -21,18 +21,17 @@ package final class Renderer {
   private let sources: (any SourceReader)?
   private var parsed: [Key: TemplatedNode] = [:]
   private var chain: [Link] = []
-  /// The variables that were filled in for the present template: one that names another twice fills it
-  /// in once.
+  /// A cache of the variables rendered for the current template, so that each is rendered once.
   private var rendered: [Link: Value] = [:]
   /// Results that are the same on every host.
   private var shared: [Key: Value] = [:]
   /// The names of the user-defined variables that any template has read so far.
   package private(set) var usedVariables: Set<String> = []
 
-  /// - Parameter sources: lets messages point into scalars, see `TextOrigin`.
+  /// - Parameter sources: Lets diagnostics point inside YAML scalars; see `TextOrigin`.
   package init(sources: (any SourceReader)? = nil) { self.sources = sources }
 
-  /// Renders a template; one that is only an expression keeps the type of its value.
+  /// Renders a template; a template with only one expression keeps the expression's type.
   package func render(
     _ template: Template, in scope: some VariableScope
   ) throws(Diagnostic) -> YAMLNode {
@@ -111,7 +110,7 @@ package final class Renderer {
       case .text(let text): whole.append(TemplateText(text))
       case .output(let expression):
         let value = try evaluation.value(of: expression)
-        // As with Ansible, nothing shows as nothing rather than as "None".
+        // As in Ansible, null renders as an empty string, not as "None".
         guard value != .null else { continue }
         whole.append(try evaluation.written(value, at: expression.span))
       }
@@ -133,7 +132,7 @@ package final class Renderer {
 
   // MARK: - Variables
 
-  /// A written value: a text is filled in at once, a list or mapping when something is taken out.
+  /// Returns a variable as an operand, rendering strings immediately and collections on access.
   func operand(
     for node: YAMLNode, named name: String, in scope: any VariableScope
   ) throws(Diagnostic) -> Operand {
@@ -146,7 +145,7 @@ package final class Renderer {
     }
   }
 
-  /// A written value with all its templates filled in.
+  /// Returns a variable's value with all templates rendered.
   func resolved(
     _ node: YAMLNode, named name: String, in scope: any VariableScope
   ) throws(Diagnostic) -> Value {

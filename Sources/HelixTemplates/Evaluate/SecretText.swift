@@ -1,9 +1,8 @@
 internal import HelixModel
 
-/// What can be done with text whose secrets stay named: join it and code it, and nothing that would
-/// need to know it.
+/// Concatenates and encodes text with secret references, and rejects operations that need the plaintext.
 enum SecretText {
-  /// A value as a template writes it.
+  /// Converts a value to template output.
   static func text(of value: Value) throws(TemplateError) -> TemplateText {
     switch value {
     case .sensitive(let text): return text
@@ -30,7 +29,7 @@ enum SecretText {
     ).delegated(name.isVaulted ? .always : .never)
   }
 
-  /// Several texts one behind the other.
+  /// Concatenates texts, enforcing the size limit.
   static func joined(_ texts: [TemplateText]) throws(TemplateError) -> Value {
     var size = 0
     for part in texts.lazy.flatMap(\.parts) { size += TemplateLimit.size(of: part) }
@@ -38,12 +37,12 @@ enum SecretText {
     return value(of: TemplateText(joining: texts.lazy.flatMap(\.parts)))
   }
 
-  /// Text as a value: one that is hidden only where it holds a secret.
+  /// Converts text to a value that is sensitive only if it contains a secret.
   static func value(of text: TemplateText) -> Value {
     text.plain.map(Value.text) ?? .sensitive(text)
   }
 
-  /// A value in a coding.
+  /// Applies an encoding, such as Base64, to a value.
   static func coded(
     _ value: Value, _ coding: SecretName.Coding
   ) throws(TemplateError) -> Value {
@@ -55,7 +54,7 @@ enum SecretText {
 }
 
 extension Operators {
-  /// `+` for values of which one holds a secret; everything else would need to know it.
+  /// Applies `+` to operands that contain a secret, and rejects other operators, which need the plaintext.
   static func joined(
     _ operation: Arithmetic, _ left: Value, _ right: Value
   ) throws(TemplateError) -> Value {

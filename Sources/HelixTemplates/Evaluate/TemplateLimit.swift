@@ -1,12 +1,11 @@
 internal import HelixModel
 
-/// How large a template's result may be: far more than a file that a template writes, and little enough
-/// that a variable that doubles another, over and over, is refused at once.
+/// Size limits for rendered templates, far above real files but low enough to stop exponential expansion quickly.
 enum TemplateLimit {
   private static let bytes = 16 << 20
   private static let elements = 1_000_000
 
-  /// A secret counts for what its name takes.
+  /// Returns a part's size in bytes, using a fixed estimate for a secret reference.
   static func size(of part: TemplateText.Part) -> Int {
     if case .literal(let text) = part { text.utf8.count } else { 64 }
   }
@@ -28,7 +27,7 @@ enum TemplateLimit {
       remedy: "check for a variable that is expanded repeatedly")
   }
 
-  /// Takes a value off what is left; stops as soon as nothing is.
+  /// Subtracts a value's size from the remaining budget; returns false as soon as the budget is exhausted.
   private static func fits(_ value: Value, _ left: inout (bytes: Int, elements: Int)) -> Bool {
     left.elements -= 1
     guard left.elements >= 0, left.bytes >= 0 else { return false }

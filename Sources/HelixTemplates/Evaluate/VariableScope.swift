@@ -2,15 +2,15 @@ package import HelixModel
 
 /// A namespace for templates: the variables in scope, or all hosts.
 package protocol VariableScope: Sendable {
-  /// Tells it from other namespaces that have the same names, such as another host's variables.
+  /// An identifier that distinguishes scopes with the same names, such as the variables of two hosts.
   var identity: String { get }
-  /// What a name stands for; nil when it stands for nothing.
+  /// Looks up a name; returns nil if it is undefined.
   func member(_ name: String) -> Member?
-  /// Every name, for messages that suggest the nearest.
+  /// All defined names, for spelling suggestions.
   var memberNames: [String] { get }
-  /// Names that stand for the same in every scope of a renderer.
+  /// The names that have the same value in every scope that a renderer uses.
   var sharedNames: Set<String> { get }
-  /// A file of variables that nobody has decrypted, where every name may be that is not here.
+  /// An undecrypted variable file that may define any name missing from the scope.
   var undecryptedFile: String? { get }
 }
 
@@ -19,14 +19,13 @@ extension VariableScope {
   package var undecryptedFile: String? { nil }
 }
 
-/// What a name in a scope stands for.
+/// The result of looking up a name in a scope.
 package enum Member: Sendable {
-  /// A finished value, used as it is.
+  /// A value that needs no rendering.
   case value(Value)
-  /// A value as the user wrote it: texts in it may be templates, filled in from the same
-  /// scope when they are asked for.
+  /// An unrendered value, whose templates are rendered in the same scope on access.
   case written(YAMLNode)
   case scope(any VariableScope)
-  /// A name that others know and we cannot answer; not even `default` may hide that.
+  /// A name that only Ansible can resolve; using it is an error, even with `default`.
   case refused(reason: String, remedy: String)
 }

@@ -1,14 +1,14 @@
 internal import HelixModel
 
 extension Filter {
-  /// Filters that turn one type into another, or into a text of some format.
+  /// Filters for type conversion and encoding.
   static let conversionFilters: [Filter] = [
     Filter("string", takesSecrets: true) { use throws(TemplateError) in
       SecretText.value(of: try SecretText.text(of: use.value))
     },
     Filter("int", ["default", "base"]) { use throws(TemplateError) in
       let base = try use.integer(1) ?? 10
-      // Python's whole numbers have no end; one that does not fit stays the text that it is.
+      // Python integers are unbounded, so keep a value that exceeds 64 bits as a string.
       if base == 10, case .text(let text) = use.value, isLong(text) { return use.value }
       return wholeNumber(use.value, base: base) ?? use.arguments[0] ?? .integer(0)
     },
@@ -23,7 +23,7 @@ extension Filter {
     coding(.quotedForShell),
   ]
 
-  /// A filter that writes text anew, secret or not.
+  /// Returns an encoding filter that also accepts secrets.
   private static func coding(_ coding: SecretName.Coding) -> Filter {
     Filter(coding.rawValue, takesSecrets: true) { use throws(TemplateError) in
       if coding == .encodedForURLs { try refuseQuery(use.value) }
@@ -32,7 +32,7 @@ extension Filter {
     }
   }
 
-  /// Of lists and mappings Jinja2 makes the query of a URL.
+  /// Rejects lists and mappings, which Jinja2 would convert to a query string.
   private static func refuseQuery(_ value: Value) throws(TemplateError) {
     switch value {
     case .list, .mapping:
@@ -62,7 +62,7 @@ extension Filter {
     }
   }
 
-  /// The whole number a text writes, as Python's `int(text, base)` reads it.
+  /// Parses an integer like Python's `int(text, base)`.
   private static func digits(_ text: String, base: Int) -> Int? {
     var body = text.trimmingBlanks
     let sign = body.first == "-" ? "-" : ""
@@ -82,7 +82,7 @@ extension Filter {
     case .number(let number): return number
     case .text(let text):
       let body = text.trimmingBlanks
-      // Swift reads hexadecimal fractions, Python does not.
+      // Swift parses hexadecimal floats, but Python does not.
       return body.lowercased().contains("x") ? nil : Double(body)
     default: return nil
     }

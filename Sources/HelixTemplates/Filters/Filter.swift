@@ -1,22 +1,22 @@
 internal import HelixModel
 
-/// One filter: `value | name(arguments)`.
+/// A Jinja2 filter: `value | name(arguments)`.
 struct Filter: Sendable {
-  /// What a filter gets to work with.
+  /// The input and arguments of a filter call.
   struct Use {
     var value: Value
-    /// In the order of the parameters; nil where one is left out.
+    /// The arguments in parameter order; nil for an omitted argument.
     var arguments: [Value?]
-    /// Where its template begins: the place of the values it makes.
+    /// The start of the template, used as the location of computed values.
     var location: SourceLocation
   }
 
   var name: String
-  /// The names of its parameters, in order.
+  /// The parameter names, in order.
   var parameters: [String]
-  /// How many of them must be given.
+  /// The number of required parameters.
   var required = 0
-  /// Whether it can work with secrets that stay named; it then refuses itself what it cannot do.
+  /// Whether the filter accepts secret references; if so, it must reject unsupported uses itself.
   var takesSecrets = false
   private var apply: @Sendable (Use) throws(TemplateError) -> Value
 
@@ -31,7 +31,7 @@ struct Filter: Sendable {
     self.apply = apply
   }
 
-  /// What becomes of a value.
+  /// Applies the filter, rejecting secrets unless it supports them.
   func applied(_ use: Use) throws(TemplateError) -> Value {
     if !takesSecrets { try SecretText.refuse([use.value] + use.arguments) }
     return try apply(use)
@@ -39,7 +39,7 @@ struct Filter: Sendable {
 }
 
 extension Filter {
-  /// The filter that may stand behind an undefined value; the evaluation itself applies it.
+  /// The name of the only filter that accepts undefined values; `Evaluation` implements it.
   static let defaultName = "default"
 
   private static let all: [Filter] =
@@ -54,7 +54,7 @@ extension Filter {
     return table
   }()
 
-  /// Looks a filter up; those of Ansible's own may be written with their collection's name.
+  /// Looks up a filter by name, with an optional `ansible.builtin.` prefix.
   static func named(_ name: String) -> Filter? {
     let collection = "ansible.builtin."
     return byName[name.hasPrefix(collection) ? String(name.dropFirst(collection.count)) : name]
@@ -70,7 +70,7 @@ extension Filter {
     ).delegated()
   }
 
-  /// Puts written arguments in the order of the parameters.
+  /// Binds positional and keyword arguments to the parameters.
   func bind(_ arguments: CallArguments, at span: Span) throws(TemplateError) -> [Expression?] {
     var bound = [Expression?](repeating: nil, count: parameters.count)
     for (position, expression) in arguments.positional.enumerated() {
@@ -115,10 +115,10 @@ extension Filter {
 }
 
 extension Filter.Use {
-  /// The value as Python's `str()` gives it.
+  /// The input, converted like Python's `str()`.
   var text: String { PythonText.string(of: value) }
 
-  /// An argument as text.
+  /// Returns an argument as a string.
   func text(_ position: Int) -> String? {
     arguments[position].map { PythonText.string(of: $0) }
   }
@@ -129,7 +129,7 @@ extension Filter.Use {
     return try Operators.isTrue(argument)
   }
 
-  /// A whole number given as argument.
+  /// Returns an integer argument, or nil if it is omitted or null.
   func integer(_ position: Int) throws(TemplateError) -> Int? {
     switch arguments[position] {
     case nil, .null?: return nil
@@ -138,7 +138,7 @@ extension Filter.Use {
     }
   }
 
-  /// What Python would walk over: elements, keys, or characters.
+  /// Returns the items that Python would iterate over: elements, keys or characters.
   func elements() throws(TemplateError) -> [Value] {
     switch value {
     case .list(let nodes): return nodes.map(\.value)

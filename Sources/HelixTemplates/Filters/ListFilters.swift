@@ -1,7 +1,6 @@
 internal import HelixModel
 
 extension Filter {
-  /// Filters that look into lists.
   static let listFilters: [Filter] = [
     Filter("length", takesSecrets: true) { use throws(TemplateError) in .integer(try count(use)) },
     Filter("first", takesSecrets: true) { use throws(TemplateError) in try end(use, \.first) },
@@ -44,7 +43,7 @@ extension Filter {
   }
 
   private static func unique(_ use: Use) throws(TemplateError) -> Value {
-    // By what equal values share, so that each is compared with few others.
+    // Bucket by hash to avoid a quadratic number of comparisons.
     var seen: [Int: [Value]] = [:]
     var kept: [Value] = []
     let caseSensitive = try use.isTrue(0)
@@ -93,7 +92,7 @@ extension Filter {
     return result + left[first...] + right[second...]
   }
 
-  /// What Jinja2 compares: text in lower case, unless asked otherwise.
+  /// Returns Jinja2's comparison key, which lowercases strings unless `caseSensitive` is set.
   private static func folded(_ value: Value, caseSensitive: Bool) -> Value {
     guard !caseSensitive, case .text(let text) = value else { return value }
     return .text(text.lowercased())

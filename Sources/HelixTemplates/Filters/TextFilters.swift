@@ -1,7 +1,6 @@
 internal import HelixModel
 
 extension Filter {
-  /// Filters that make text of text.
   static let textFilters: [Filter] = [
     Filter("lower") { use throws(TemplateError) in .text(use.text.lowercased()) },
     Filter("upper") { use throws(TemplateError) in .text(use.text.uppercased()) },
@@ -46,7 +45,7 @@ extension Filter {
     return result + rest
   }
 
-  /// Python finds the empty text before every character and at the end.
+  /// Inserts `new` before every character and at the end, as Python does when replacing an empty string.
   private static func interleaved(_ new: String, with text: String, atMost limit: Int) -> String {
     var left = limit
     var result = String.UnicodeScalarView()
@@ -59,15 +58,15 @@ extension Filter {
     return String(result)
   }
 
-  /// A path cut at its last slash, as Python's `posixpath` cuts.
+  /// Splits a path at its last slash, like Python's `posixpath`.
   private static func path(_ text: String) -> (folder: String, last: String) {
     let scalars = text.unicodeScalars
     guard let slash = scalars.lastIndex(of: "/") else { return ("", text) }
-    let behind = scalars.index(after: slash)
-    var folder = scalars[..<behind]
+    let nameStart = scalars.index(after: slash)
+    var folder = scalars[..<nameStart]
     if folder.contains(where: { $0 != "/" }) {
       while folder.last == "/" { folder.removeLast() }
     }
-    return (String(folder), String(scalars[behind...]))
+    return (String(folder), String(scalars[nameStart...]))
   }
 }

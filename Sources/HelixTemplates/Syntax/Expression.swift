@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// An expression and where it stands in its template.
+/// An expression and its position in the template.
 struct Expression: Sendable {
   indirect enum Form: Sendable {
     case literal(Value)
@@ -26,7 +26,7 @@ struct Expression: Sendable {
     var value: Expression
   }
 
-  /// A filter with its arguments in the order of its parameters; nil where one is left out.
+  /// A filter and its arguments in parameter order; nil for an omitted argument.
   struct FilterCall: Sendable {
     var filter: Filter
     var arguments: [Expression?]
@@ -38,7 +38,7 @@ struct Expression: Sendable {
 }
 
 extension Expression {
-  /// The variables that it names, however deep.
+  /// The variables referenced by the expression and its subexpressions.
   var variables: [String] {
     switch form {
     case .literal: []
@@ -59,12 +59,12 @@ extension Expression {
   }
 }
 
-/// The tests that `is` knows.
+/// The tests supported by the `is` operator.
 enum ValueTest: String, CaseIterable, Sendable {
   case defined, undefined, none
 }
 
-/// The operators between numbers.
+/// An arithmetic operator.
 enum Arithmetic: String, Sendable {
   case add = "+"
   case subtract = "-"
@@ -75,7 +75,7 @@ enum Arithmetic: String, Sendable {
   case power = "**"
 }
 
-/// The operators that compare.
+/// A comparison or membership operator.
 enum Comparison: String, Sendable {
   case equal = "=="
   case unequal = "!="

@@ -1,4 +1,4 @@
-/// Cuts the inside of `{{ … }}` into tokens.
+/// Tokenizes the contents of `{{ … }}`.
 struct Lexer {
   private static let symbols = [
     "//", "**", "==", "!=", ">=", "<=", "+", "-", "*", "/", "%", "~", "<", ">", "=", "|", ".",
@@ -8,9 +8,9 @@ struct Lexer {
   private let scalars: [Unicode.Scalar]
   private let readsEscapes: Bool
   private(set) var position: Int
-  /// Open brackets: inside them `}}` closes brackets, not the expression.
+  /// The stack of open brackets; while it is not empty, `}}` does not end the expression.
   private var open: [Token] = []
-  /// Whether the expression ended in `-}}`, which eats the blanks behind it.
+  /// Whether the expression ended in `-}}`, which strips the following whitespace.
   private(set) var trimsAfter = false
 
   init(_ scalars: [Unicode.Scalar], at position: Int, readsEscapes: Bool) {
@@ -19,7 +19,7 @@ struct Lexer {
     self.readsEscapes = readsEscapes
   }
 
-  /// All tokens up to and with the end of the expression; the position is then behind `}}`.
+  /// Returns all tokens including the closing `}}`, and advances past it.
   mutating func tokens() throws(TemplateError) -> [Token] {
     let start = position
     var tokens: [Token] = []
@@ -58,7 +58,7 @@ struct Lexer {
     return try symbol()
   }
 
-  /// Where the expression's end ends, if it is here.
+  /// Returns the index after the closing delimiter, or nil if there is none at the current position.
   private mutating func closing() -> Int? {
     if matches("-}}") {
       trimsAfter = true
@@ -128,7 +128,7 @@ extension Lexer {
     return try integer(slice(Span(start: start, end: position))[...], 10, start)
   }
 
-  /// Walks over a number such as `0x1f`; its base, or nil when it has no such prefix.
+  /// Consumes a prefixed number such as `0x1f` and returns its base, or nil if there is no prefix.
   private mutating func skipPrefixedDigits() -> Int? {
     let bases: [Unicode.Scalar: Int] = ["x": 16, "X": 16, "o": 8, "O": 8, "b": 2, "B": 2]
     let next = position + 1 < scalars.count ? scalars[position + 1] : " "
@@ -148,7 +148,7 @@ extension Lexer {
     return end
   }
 
-  /// The end of a number with a fraction or an exponent; nil when it has neither.
+  /// Returns the end index of a number's fraction or exponent, or nil if it has neither.
   private func fraction() -> Int? {
     var end = position
     if end + 1 < scalars.count, scalars[end] == ".", isDigit(scalars[end + 1]) {
@@ -230,7 +230,7 @@ extension Lexer {
     "f": "\u{c}", "v": "\u{b}", "\n": "",
   ]
 
-  /// `\x41`, `\u0041` and `\U00000041`; moves on only when the digits are there.
+  /// Decodes `\x41`, `\u0041` or `\U00000041`, advancing only on success.
   private mutating func numericEscape(_ letter: Unicode.Scalar) -> Unicode.Scalar? {
     let lengths: [Unicode.Scalar: Int] = ["x": 2, "u": 4, "U": 8]
     guard let length = lengths[letter], position + length <= scalars.count,
@@ -242,7 +242,7 @@ extension Lexer {
   }
 }
 
-/// The smallest piece of an expression that means something.
+/// A lexical token of an expression.
 struct Token: Sendable {
   enum Form: Hashable, Sendable {
     case name(String)
@@ -251,14 +251,14 @@ struct Token: Sendable {
     case number(Double)
     /// An operator or a bracket, as written.
     case symbol(String)
-    /// `}}`: the expression is over.
+    /// The closing `}}`.
     case end
   }
 
   var form: Form
   var span: Span
 
-  /// How messages quote it.
+  /// A description of the token for error messages.
   var shown: String {
     switch form {
     case .name(let name): "\"\(name)\""

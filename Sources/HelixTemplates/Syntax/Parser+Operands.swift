@@ -40,7 +40,7 @@ extension Parser {
     return Expression(form: .literal(value), span: token.span)
   }
 
-  /// Texts side by side are one text.
+  /// Parses and concatenates adjacent string literals.
   private mutating func text() -> Expression {
     let start = current.span
     var end = start
@@ -104,7 +104,7 @@ extension Parser {
     return Expression(form: .mapping(pairs), span: start...end)
   }
 
-  // MARK: - What may stand behind a value
+  // MARK: - Postfix expressions
 
   mutating func postfix(_ expression: Expression) throws(TemplateError) -> Expression {
     var expression = expression
@@ -187,7 +187,7 @@ extension Parser {
     }
   }
 
-  /// A name that may have dots: `ansible.builtin.bool`.
+  /// Parses a possibly qualified name, such as `ansible.builtin.bool`.
   private mutating func dottedName() throws(TemplateError) -> (name: String, span: Span) {
     let start = current.span
     var end = start
@@ -230,7 +230,7 @@ extension Parser {
     return (arguments, end)
   }
 
-  /// The value of `name=value`; nil, with nothing consumed, when it is no such thing.
+  /// Parses `name=value` and returns the value; otherwise returns nil without consuming tokens.
   private mutating func keywordValue() throws(TemplateError) -> Expression? {
     let before = self
     advance()

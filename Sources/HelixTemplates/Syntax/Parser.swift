@@ -1,8 +1,8 @@
 internal import HelixModel
 
-/// Builds an expression from tokens, with Jinja2's grammar and order of operators.
+/// Builds an expression from tokens, with Jinja2's grammar and operator precedence.
 struct Parser {
-  /// Deeper nesting is refused before it could exhaust the stack.
+  /// The maximum nesting depth, to prevent stack overflow.
   private static let maxDepth = 60
 
   private let tokens: [Token]
@@ -11,7 +11,7 @@ struct Parser {
 
   init(_ tokens: [Token]) { self.tokens = tokens }
 
-  /// The whole expression between `{{` and `}}`.
+  /// Parses the whole expression between `{{` and `}}`.
   mutating func parse() throws(TemplateError) -> Expression {
     if current.form == .end {
       throw TemplateError(
@@ -37,7 +37,7 @@ struct Parser {
 
   func isWord(_ word: String) -> Bool { current.form == .name(word) }
 
-  /// Steps over a symbol if it is there.
+  /// Consumes a symbol if it is the current token.
   mutating func skip(_ symbol: String) -> Bool {
     guard isSymbol(symbol) else { return false }
     advance()
@@ -54,7 +54,7 @@ struct Parser {
       remedy: "correct the expression", at: current.span)
   }
 
-  // MARK: - Operators, the loosest first
+  // MARK: - Operators, lowest precedence first
 
   mutating func choice() throws(TemplateError) -> Expression {
     depth += 1
@@ -157,7 +157,7 @@ struct Parser {
     try arithmetic(["**"]) { parser throws(TemplateError) in try parser.signed() }
   }
 
-  /// Operands with operators of one rank between them, taken from left to right.
+  /// Parses a left-associative chain of operators with equal precedence.
   private mutating func arithmetic(
     _ symbols: [String], operand: (inout Parser) throws(TemplateError) -> Expression
   ) throws(TemplateError) -> Expression {

@@ -1,8 +1,7 @@
-/// Cuts a template into the texts and expressions it consists of.
+/// Splits a template into literal text and expressions.
 ///
-/// It follows Jinja2 as Ansible's template module sets it up: `trim_blocks` on, `lstrip_blocks`
-/// off, line ends made `\n`. A file's first line may say otherwise. The final line end is the
-/// renderer's business.
+/// It uses the Jinja2 settings of Ansible's template module: `trim_blocks` on, `lstrip_blocks` off, and line endings
+/// normalized to `\n`. A `#jinja2:` header can override the first two. The renderer handles the trailing newline.
 struct Scanner {
   /// A run of literal text, or the tokens of one `{{ … }}`.
   enum Piece {
@@ -23,7 +22,7 @@ struct Scanner {
     self.readsEscapes = readsEscapes
   }
 
-  /// All pieces in order; what could not be read is in `errors`.
+  /// Returns all pieces in order, and records syntax errors in `errors`.
   mutating func scan() -> [Piece] {
     while position < scalars.count {
       let start = position
@@ -46,7 +45,7 @@ struct Scanner {
     return pieces
   }
 
-  /// Reads Ansible's own first line of a file, `#jinja2: trim_blocks: False`, which is no part of the text.
+  /// Consumes and applies an Ansible header line, such as `#jinja2: trim_blocks: False`.
   mutating func readHeader() {
     let mark = "#jinja2:".unicodeScalars
     guard scalars.starts(with: mark) else { return }
@@ -71,7 +70,7 @@ struct Scanner {
     position = min(end + 1, scalars.count)
   }
 
-  /// The blanks before a comment that begins its line go with `lstrip_blocks`.
+  /// Returns the end of the text without the indentation before a comment, for `lstrip_blocks`.
   private func withoutIndent(before end: Int, from start: Int) -> Int {
     var first = end
     while first > start, [" ", "\t"].contains(scalars[first - 1]) { first -= 1 }
@@ -87,7 +86,7 @@ struct Scanner {
     return scalars.count
   }
 
-  /// `{{-`, `{#-`: the blanks before go.
+  /// Whether the current tag strips the preceding whitespace, as `{{-` and `{#-` do.
   private var trimsBefore: Bool {
     position + 2 < scalars.count && scalars[position + 2] == "-"
   }
@@ -109,15 +108,15 @@ struct Scanner {
     pieces.append(.text(String(text)))
   }
 
-  /// Moves behind the opening and the sign that may follow it.
-  private mutating func enter() {
+  /// Advances past an opening delimiter and its optional `-` or `+`.
+  private mutating func enterTag() {
     position += 2
     if position < scalars.count, ["-", "+"].contains(scalars[position]) { position += 1 }
   }
 
   private mutating func readExpression() {
     let start = position
-    enter()
+    enterTag()
     var lexer = Lexer(scalars, at: position, readsEscapes: readsEscapes)
     do {
       pieces.append(.expression(try lexer.tokens()))
@@ -125,7 +124,7 @@ struct Scanner {
       if lexer.trimsAfter { skipBlanks() }
     } catch {
       errors.append(error)
-      leave(from: start, behind: "}}")
+      skipTag(from: start, past: "}}")
     }
   }
 
@@ -151,7 +150,7 @@ struct Scanner {
     while position < scalars.count, scalars[position].properties.isWhitespace { position += 1 }
   }
 
-  /// `trim_blocks`: the line end right behind a comment goes.
+  /// Skips the newline directly after a comment, for `trim_blocks`.
   private mutating func skipLineEnd() {
     if position < scalars.count, scalars[position] == "\r" { position += 1 }
     if position < scalars.count, scalars[position] == "\n" { position += 1 }
@@ -159,13 +158,13 @@ struct Scanner {
 
   private mutating func refuseStatement() {
     let start = position
-    enter()
+    enterTag()
     skipBlanks()
     let nameStart = position
     while position < scalars.count, scalars[position].properties.isXIDContinue { position += 1 }
     let word = String(String.UnicodeScalarView(scalars[nameStart..<position]))
-    leave(from: start, behind: "%}")
-    // The end of a statement that was already refused is no mistake of its own.
+    skipTag(from: start, past: "%}")
+    // The statement's opening tag has already been reported.
     guard !word.hasPrefix("end"), word != "else", word != "elif" else { return }
     errors.append(
       TemplateError(
@@ -176,7 +175,7 @@ struct Scanner {
       ).delegated())
   }
 
-  private mutating func leave(from start: Int, behind closing: String) {
+  private mutating func skipTag(from start: Int, past closing: String) {
     position = index(of: closing, from: start + 2).map { $0 + 2 } ?? scalars.count
   }
 

@@ -1,20 +1,20 @@
 internal import HelixModel
 
-/// A stretch of a template, counted in Unicode scalars.
+/// A range in a template, measured in Unicode scalars.
 struct Span: Hashable, Sendable {
   var start: Int
   var end: Int
 
-  /// From the start of one to the end of another.
+  /// Returns the span from the start of `first` to the end of `last`.
   static func ... (first: Span, last: Span) -> Span { Span(start: first.start, end: last.end) }
 }
 
-/// What is wrong with a piece of a template, before its place in a file is known.
+/// A template error that has not yet been mapped to a source location.
 struct TemplateError: Error {
   var summary: String
   var reason: String?
   var remedy: String?
-  /// Nil when the one who noticed does not know the text, as in a filter.
+  /// The position of the error; nil if the throwing code, such as a filter, has no access to the template.
   var span: Span?
   var delegation = Diagnostic.Delegation.never
 
@@ -25,7 +25,7 @@ struct TemplateError: Error {
     self.span = span
   }
 
-  /// The same, of something that Ansible's templates can do.
+  /// Returns the error marked for delegation, because Ansible supports the construct.
   func delegated(_ delegation: Diagnostic.Delegation = .always) -> TemplateError {
     var error = self
     error.delegation = delegation
@@ -33,12 +33,12 @@ struct TemplateError: Error {
   }
 }
 
-/// A template's text together with where it was written.
+/// A template's text and origin.
 struct TemplateSource: Sendable {
   let text: String
   let origin: TextOrigin
 
-  /// Turns an error into a message with a place.
+  /// Converts an error to a diagnostic with a source location.
   func diagnostic(_ error: TemplateError, at span: Span) -> Diagnostic {
     Diagnostic(
       error.summary, reason: error.reason, remedy: error.remedy,
@@ -46,7 +46,7 @@ struct TemplateSource: Sendable {
     ).delegated(error.delegation)
   }
 
-  /// Where a stretch stands in the user's file; only worked out for messages.
+  /// Maps a span to its location in the source file; called only for diagnostics.
   func location(of span: Span) -> SourceLocation {
     origin.location(of: span.start..<max(span.start, span.end), in: text)
   }
